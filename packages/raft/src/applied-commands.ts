@@ -22,7 +22,7 @@ type Source = Pick<RaftCore, 'log' | 'appliedIndex' | 'recoveredIndex' | 'wasSki
 export class AppliedLog {
   readonly #core: Source;
   readonly #groupId: number;
-  /** Duplicates among the commands that were applied before this process started; null until somebody reads such commands. */
+  /** Duplicates among the commands that were applied before this process started; null until such commands are read. */
   #duplicates: ReadonlySet<number> | null = null;
 
   constructor(core: Source, groupId: number) {

@@ -31,13 +31,13 @@ export class ApplyThrottle {
     else this.#held = { goOn, timer: this.#clock.setTimer(waitMs, () => this.release()) };
   }
 
-  /** Somebody waits for this replica. */
+  /** A caller is waiting for this replica. */
   awaited(): void {
     this.#awaitedUntilMs = this.#clock.nowMs() + awaitedMs;
     this.release();
   }
 
-  /** Lets the core go on now. */
+  /** Lets the core continue now. */
   release(): void {
     const held = this.#held;
     this.#held = null;

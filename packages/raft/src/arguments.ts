@@ -1,4 +1,4 @@
-/** Checks the arguments of a replica's calls before anything happens. */
+/** Validates the arguments of a replica's calls before any side effect. */
 import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core';
 import { isInside, isTime } from './backup/format.ts';
 
@@ -28,7 +28,7 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
     to: rules.name,
     changes,
     fromIndex: rules.whole(1),
-    // Of the functions that open folders, and of the objects that the application supplies.
+    // Rules for the functions that open directories, and for the objects that the application supplies.
     dataDir: rules.name,
     dataDirs: names,
     file: {

@@ -41,7 +41,7 @@ export class ByteWriter {
     this.#length = 0;
   }
 
-  /** Takes the next bytes as they are: what was written there before the last reset. */
+  /** Skips the next bytes, which keep what was written there before the last reset. */
   skip(count: number): void {
     this.#advance(count);
   }
@@ -65,7 +65,7 @@ export class ByteWriter {
   /** Writes a non-negative integer of up to 52 bits in eight bytes. */
   u64(value: number): void {
     const at = this.#advance(8);
-    // Each keeps the lowest 32 bits of the whole part.
+    // Each call keeps the lowest 32 bits of the integer part.
     this.#view.setUint32(at, value, true);
     this.#view.setUint32(at + 4, value / 0x1_0000_0000, true);
   }
@@ -196,7 +196,7 @@ export class ByteReader {
     this.#at += 8;
     const high = u32At(this.#bytes, this.#at - 4);
     const low = u32At(this.#bytes, this.#at - 8);
-    // V8 would take the sum for a fraction, and keep each index and term of the log in an object of its own.
+    // V8 would treat the sum as a double, and box each index and term of the log on the heap.
     if (high === 0) return low;
     const value = high * 0x1_0000_0000 + low;
     if (value <= integerMax) return value;

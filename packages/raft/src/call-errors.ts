@@ -13,7 +13,7 @@ import {
   tooMuchUncommitted,
 } from './errors.ts';
 
-/** @param hasSession whether the proposal belongs to a session. Repeating it is safe then, whatever its outcome was. */
+/** @param hasSession whether the proposal belongs to a session. A retry is safe then, whatever the outcome was. */
 export function answerError(
   groupId: number,
   answer: Exclude<Answer, { status: 'applied' }>,

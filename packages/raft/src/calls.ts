@@ -1,14 +1,13 @@
 /**
- * The calls on a replica that are not answered yet, and the queue of proposals that wait to be given to the core.
+ * The pending calls on a replica, and the queue of proposals that have not been passed to the core yet.
  *
- * All reads of one turn of the event loop are given to the core together. So are proposals, and those that arrive while
- * the leader's disk is busy wait for it. This makes the batches of a busy leader as large as needed, while an idle
- * leader gets single entries. If the first proposal of a turn went alone, the others would wait for its flush, get
- * their answers together, and be followed by the next proposals together. Clients that wait for their answers would
- * then always need two rounds, where one is enough.
+ * All reads of one event loop turn are passed to the core as a batch. So are proposals, and those that arrive while the leader's
+ * disk is busy wait for it. So a busy leader's batches grow as needed, while an idle leader gets single entries. If the first
+ * proposal of a turn went alone, the rest would wait for its flush, complete together, and be followed by the next proposals
+ * together. Clients that wait for their responses would then always need two rounds instead of one.
  *
- * For the same reason, several proposals in one turn are taken as the beginning of a larger group, which reaches a busy
- * node in more than one piece. They wait for the next poll of the event loop. A single proposal does not wait.
+ * For the same reason, several proposals in one turn are treated as the start of a larger burst, which reaches a busy node in
+ * several parts. They wait for the next poll of the event loop. A single proposal does not wait.
  */
 import { type Clock, type ClusterError, type Done, NumberedTable, type TimerHandle } from '@cluster/core';
 import { copyOf } from './bytes.ts';
@@ -48,7 +47,7 @@ export interface CallsOptions {
   readonly dispatch: (input: RaftInput) => void;
   /** Whether this node leads and its disk is busy. */
   readonly isWriting: () => boolean;
-  /** Runs a function after the present turn of the event loop. */
+  /** Runs a function after the current event loop turn. */
   readonly afterTurn: (run: () => void) => void;
   /** Runs a function after everything that has arrived by now has been received. Without it, proposals never wait for others. */
   readonly afterPoll: ((run: () => void) => void) | undefined;
@@ -76,7 +75,7 @@ export class Calls {
     this.#options = options;
   }
 
-  /** Number of proposals and reads that are not answered yet. */
+  /** Number of pending proposals and reads. */
   get size(): number {
     return this.#waiting.size;
   }
@@ -118,8 +117,8 @@ export class Calls {
   }
 
   /**
-   * @param shortcuts what the read may rely on instead of a majority; null if it has to wait for one. A read with
-   * shortcuts relies on a fresh check of the clocks, so it is given to the core at once.
+   * @param shortcuts what the read may rely on instead of a majority; null if it has to wait for one. A read with shortcuts relies
+   * on a fresh clock check, so it is passed to the core immediately.
    * @returns a function that stops waiting: `done` then gets RAFT_ABORTED.
    */
   read(timeoutMs: number | undefined, shortcuts: ReadShortcuts | null, done: Done<number>): () => void {
@@ -243,7 +242,7 @@ export class Calls {
       const tookMs = clock.nowMs() - waiting.startedMs;
       (isRead ? metrics.readMs : metrics.proposalMs).observe(tookMs);
       const { index, term } = answer;
-      // A session keeps the result, for repetitions and snapshots. The caller may change or transfer its own.
+      // A session keeps the result for retries and snapshots. The caller may modify or transfer its own copy.
       const result = waiting.kind === 'sessionCommand' ? copyOf(answer.result) : answer.result;
       return waiting.done({ ok: true, value: { index, term, result } });
     }

@@ -1,11 +1,9 @@
 /**
- * Lets several groups share one channel. Each message names its group, and heartbeats of several groups are sent
- * together.
+ * Lets several groups share one channel. Each message names its group, and the heartbeats of several groups are coalesced.
  *
- * Without this, a node with a thousand groups would send a thousand heartbeats to each peer at every interval, and get
- * as many answers. So a heartbeat waits a moment for others. Any other message is sent at once, together with the
- * waiting ones, in the order in which they were made. The answers to messages that arrived together are sent together
- * as well.
+ * Without this, a node with a thousand groups would send a thousand heartbeats to each peer at every interval, and get as many
+ * responses. So a heartbeat lingers briefly. Any other message is sent immediately, together with the queued ones, in their original
+ * order. The responses to a batch of messages are batched as well.
  */
 import { type AnyLogger, callUser, type Clock, guardedLogger, type TimerHandle } from '@cluster/core';
 import { calls } from './arguments.ts';
@@ -34,7 +32,7 @@ interface Held {
   timer: TimerHandle | null;
 }
 
-// Waiting messages are sent at once when they exceed this size.
+// Queued messages are sent immediately when they exceed this size.
 const heldBytesMax = 64 * 1024;
 
 /**
@@ -60,8 +58,8 @@ class GroupChannels {
   readonly #receivers = new Map<number, (from: string, bytes: Uint8Array) => void>();
   readonly #losses = new Map<number, (peer: string) => void>();
   readonly #held = new Map<string, Held>();
-  // The peer whose messages are being handled. Answers to it wait until all of them are.
-  #answering: string | null = null;
+  // The peer whose messages are being handled. Responses to it are queued until all of them have been handled.
+  #respondingTo: string | null = null;
 
   constructor(channel: RaftChannel, { clock, lingerMs = 20, onUnknown, logger }: GroupChannelsOptions) {
     this.#channel = channel;
@@ -88,12 +86,12 @@ class GroupChannels {
   #receive(from: string, bytes: Uint8Array): void {
     const together = decodeTogether(bytes);
     if (together === null) return this.#deliver(from, bytes);
-    this.#answering = from;
+    this.#respondingTo = from;
     try {
       for (const message of together) this.#deliver(from, message);
     } finally {
       // Even if a receiver throws: responses to this peer would otherwise wait forever.
-      this.#answering = null;
+      this.#respondingTo = null;
       this.#flush(from);
     }
   }
@@ -110,7 +108,7 @@ class GroupChannels {
     held.messages.push(bytes);
     held.bytes += bytes.length;
     if (held.bytes > heldBytesMax) return this.#flush(to);
-    if (to === this.#answering) return;
+    if (to === this.#respondingTo) return;
     if (this.#lingerMs === 0 || !isHeartbeat(bytes)) return this.#flush(to);
     held.timer ??= this.#clock.setTimer(this.#lingerMs, () => this.#flush(to));
   }

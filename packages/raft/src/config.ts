@@ -14,7 +14,7 @@ export const nodeIdSchema = z
   .string()
   .regex(/^[A-Za-z0-9._-]{1,128}$/, 'must be 1 to 128 letters, digits, dots, underscores or hyphens');
 
-/** The log is in memory, too, and a start reads it, which takes about a second for so many entries. */
+/** The log is also in memory, and is read at startup, which takes about a second for this many entries. */
 export const defaultSnapshotEntriesMax = 200_000;
 
 /** The zod schema of a replica's settings. */

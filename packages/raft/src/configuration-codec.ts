@@ -14,7 +14,7 @@ export function writeConfiguration(writer: ByteWriter, configuration: Configurat
   writer.u8(autoLeave ? 1 : 0);
 }
 
-/** Reads a configuration. If the bytes are no configuration, the reader has failed afterwards. */
+/** Reads a configuration. If the bytes are not a valid configuration, the reader is marked as failed. */
 export function readConfiguration(reader: ByteReader): Configuration {
   return {
     voters: readNames(reader),

@@ -6,7 +6,7 @@
 const polynomial = 0x82f63b78;
 const slices = 16;
 
-/** The tables in a row. That of slice n has the checksum of each byte with n zeros behind it. */
+/** The tables, concatenated. The table of slice n has the checksum of each byte followed by n zeros. */
 function makeTables(): Int32Array {
   const tables = new Int32Array(slices * 256);
   for (let byte = 0; byte < 256; byte++) {
@@ -32,7 +32,7 @@ const longBytes = 64;
  * @param seed the checksum of the bytes before them, to continue from.
  */
 export const crc32c: (bytes: Uint8Array, seed?: number, from?: number, to?: number) => number = (() => {
-  // Within a function, these are constants for V8 also in a bundle. It then checks no bounds of the tables.
+  // Within a function, V8 treats these as constants, also in a bundle. It then omits the bounds checks on the tables.
   const tables = makeTables();
   const ofByte = (slice: number, byte: number): number => tables[slice * 256 + (byte & 255)] as number;
   const ofWord = (slice: number, word: number): number =>

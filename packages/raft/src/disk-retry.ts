@@ -1,4 +1,4 @@
-/** Waits out a full disk or a lack of file descriptors, for operations that are safe to repeat. A failed flush never is. */
+/** Waits out a full disk or a lack of file descriptors, for operations that are safe to retry. A failed flush never is. */
 import { type Clock, ClusterError, type Task, wait } from '@cluster/core';
 
 const retryMs = 250;
@@ -37,15 +37,15 @@ export class DiskRetry {
 
   /** For an operation that flushes nothing. */
   *run<T>(attempt: () => Task<T>): Task<T> {
-    return yield* this.#repeat(attempt, isShortage);
+    return yield* this.#retry(attempt, isShortage);
   }
 
   /** For an operation that opens a file and flushes it. Only the first step can lack a descriptor. */
   *flush(attempt: () => Task<void>): Task<void> {
-    yield* this.#repeat(attempt, (error) => error.code === 'DISK_TOO_MANY_FILES');
+    yield* this.#retry(attempt, (error) => error.code === 'DISK_TOO_MANY_FILES');
   }
 
-  *#repeat<T>(attempt: () => Task<T>, mayRetry: (error: ClusterError) => boolean): Task<T> {
+  *#retry<T>(attempt: () => Task<T>, mayRetry: (error: ClusterError) => boolean): Task<T> {
     const watch = this.#watch;
     let hasFailed = false;
     try {

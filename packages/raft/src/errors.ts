@@ -1,11 +1,11 @@
 /** The errors of this package. Their codes are stable. */
 import { ClusterError, describeError } from '@cluster/core';
 
-/** The way back for a node whose data is of no use any more. */
+/** How to recover a node whose data is unusable. */
 const startEmpty =
   'If a majority is running without this node, start it with an empty data directory and an empty database. The leader restores it.';
 
-/** The log is damaged. The message names the file and the offset, so that a person can look there. */
+/** The log is corrupt. The message names the file and the offset, so that an operator can inspect it. */
 export function logDamaged(path: string, offset: number, problem: string): ClusterError {
   return new ClusterError({
     code: 'RAFT_LOG_DAMAGED',
@@ -16,7 +16,7 @@ export function logDamaged(path: string, offset: number, problem: string): Clust
   });
 }
 
-/** A snapshot is damaged. `what` is its file if it is this node's own. */
+/** A snapshot is corrupt. `what` is its file if it is this node's own. */
 export const snapshotDamaged = (what: string, problem: string): ClusterError =>
   new ClusterError({
     code: 'RAFT_SNAPSHOT_DAMAGED',
@@ -119,7 +119,7 @@ export function storageFailed(what: string, cause: unknown): ClusterError {
   });
 }
 
-/** This replica could not get the data folder for itself. */
+/** This replica could not lock the data directory. */
 export function dataNotTaken(cause: unknown): ClusterError {
   if (!ClusterError.is(cause) || cause.code !== 'DISK_LOCKED')
     return storageFailed('Cannot use the data directory', cause);

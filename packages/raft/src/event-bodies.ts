@@ -22,11 +22,11 @@ type EventEffect = Extract<
   }
 >;
 
-/** A log's number as text; null if there is none. */
+/** A log ID as a string; null if there is none. */
 export const logName = (log: number): string | null =>
   log === 0 ? null : log.toString(16).padStart(13, '0');
 
-/** @param readmits whether a member that has lost its storage gets its vote back automatically. */
+/** @param readmits whether a member that has lost its storage is readmitted automatically. */
 export function eventBodyOf(effect: EventEffect, readmits = true): RaftEventBody {
   switch (effect.type) {
     case 'snapshotTaken':

@@ -109,7 +109,7 @@ async function alone<T>(
 ): Promise<T> {
   calls.check('inspectLog', { dataDir });
   const disk = fileDisk(dataDir);
-  // Taking the lock would create the folder.
+  // Taking the lock would create the directory.
   await toPromise((done) => disk.list('', done));
   const lock = await guard(dataDir, { name: 'raft', owner: 'cutLog()' }).catch((error: unknown) => {
     throw dataNotTaken(error);

@@ -1,6 +1,6 @@
 /**
- * The steps of a busy replica as bytes, for the ring of a live node's trace. Such a step has several objects for each
- * of hundreds of proposals. If the ring kept those, they would grow old, and only full collections would free them.
+ * The steps of a busy replica as bytes, for the ring buffer of a live node's trace. Such a step has several objects for each of
+ * hundreds of proposals. If the ring kept those, they would be promoted to the old generation, and only a major GC would free them.
  */
 import type { PackedStep, TimerEffect, TimerInput } from '@cluster/core';
 import { ByteReader, ByteWriter } from './bytes.ts';
@@ -20,7 +20,7 @@ type Body = Omit<EntryBody, 'kind'> & { readonly kind?: EntryKind };
 const longList = 8;
 /** Longer commands and results are not copied. They are few objects for their bytes. */
 const copiedBytesMax = 1024;
-/** About what an object takes that is kept. */
+/** The approximate size of a retained object. */
 const objectBytes = 64;
 /** One large step must not keep its memory for ever. */
 const writerBytesMax = 1024 * 1024;
@@ -102,7 +102,7 @@ const packedStep = (bytes: Uint8Array, kept: readonly unknown[], keptBytes: numb
   unpack: () => new StepReader(bytes, kept).step(),
 });
 
-/** The message in an input or an effect, or else that itself. */
+/** The message in an input or an effect, or else the input or effect itself. */
 const contentOf = (part: Part) => (part.type === 'MESSAGE' || part.type === 'send' ? part.message : part);
 
 /** The list of proposals, reads, entries or results in an input or an effect. */
@@ -121,7 +121,7 @@ function withItems(part: Part, { name }: List, items: readonly unknown[]): Part 
   return (part.type === 'MESSAGE' || part.type === 'send' ? { ...part, message: content } : content) as Part;
 }
 
-/** The bytes of the commands, of the result or of the piece of a snapshot in an input or an effect that is kept as it is. */
+/** The size of the commands, the result or the snapshot chunk in an input or an effect that is not packed. */
 function bytesIn(part: Part): number {
   const content = contentOf(part);
   if ('bytes' in content && content.bytes instanceof Uint8Array) return content.bytes.length;
@@ -198,7 +198,7 @@ class StepReader {
   readonly #first: EntryBody[] = [];
 
   constructor(bytes: Uint8Array, kept: readonly unknown[]) {
-    // It copies commands and results, because the ring uses these bytes again.
+    // It copies commands and results, because the ring reuses these bytes.
     this.#reader = new ByteReader(bytes);
     this.#kept = kept.values();
   }

@@ -102,7 +102,7 @@ export class Raft {
    * `RAFT_COMMAND_TOO_LARGE`, `RAFT_SESSION_EXPIRED`, `RAFT_SEQUENCE_TOO_OLD`, `RAFT_SESSION_INVALID`, `RAFT_STOPPED`
    */
   propose(command: Uint8Array, options: ProposeOptions & WaitOptions = noOptions): Promise<ProposalResult> {
-    // The usual call has a short way, because there may be 100,000 a second.
+    // The common call has a fast path, because there may be 100,000 a second.
     if (options === noOptions && command instanceof Uint8Array)
       return toPromise((done) => this.#replica.propose(command, options, done));
     return this.#call(calls.mistake('propose', { command }, options), options, (done) =>

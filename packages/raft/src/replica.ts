@@ -110,7 +110,7 @@ export class RaftReplica {
   #flushes = false;
 
   /**
-   * @param rules differ from the thesis's rules only in tests, which check that the fault is found.
+   * @param rules differ from the thesis's rules only in tests, which check that the bug is found.
    * @throws ClusterError `RAFT_CONFIG_INVALID`, `RAFT_ARGUMENT_INVALID`
    */
   constructor(config: RaftConfigInput, ports: RaftPorts | WithSimpleStateMachine<RaftPorts>, rules?: Rules) {
@@ -180,7 +180,7 @@ export class RaftReplica {
       tracer: ports.tracer,
       view: raftView(this.core),
       pack: packStep,
-      // Those who watch a node are not shown its commands.
+      // Live observers of a node do not see its commands.
       saved: () => ({ settings: coreConfig, state: this.core.saved(false) }),
     });
   }
@@ -264,7 +264,10 @@ export class RaftReplica {
     return this.#calls.read(timeoutMs, byLease ? { byLease, staleMsMax } : { staleMsMax }, done);
   }
 
-  /** Says that somebody waits for `appliedIndex`, so that `applyEveryMs` delays nothing for a second. Proposals and reads do that themselves. */
+  /**
+   * Signals that a caller waits for `appliedIndex`, so that `applyEveryMs` delays nothing for a second. Proposals and reads do that
+   * themselves.
+   */
   applyAtOnce(): void {
     if (this.core.role !== 'leader') this.#throttle?.awaited();
   }
@@ -274,12 +277,12 @@ export class RaftReplica {
     if (this.#phase === 'running') this.#calls.failAll(error);
   }
 
-  /** Ends a rest, and keeps the group from resting while this replica runs. For programs that act by who leads. */
+  /** Ends quiescence, and disables it while this replica runs. For programs that depend on who the leader is. */
   stayAwake(): void {
     if (this.#phase === 'running' && this.core.restMs > 0) this.#dispatch({ type: 'STAY_AWAKE' });
   }
 
-  /** Hands the leadership to another voter. Completes when that voter leads. Call it at the leader. */
+  /** Transfers leadership to another voter. Completes when that voter is the leader. Call it on the leader. */
   transferLeadership(
     to: string,
     done: Done<void>,
@@ -356,11 +359,11 @@ export class RaftReplica {
     const { configuration, currentTerm: term, log } = this.core;
     const head = { groupId, nodeId, voters: configuration.voters, term, index: lastIndex };
     const held = heldLog(head, log);
-    // A later snapshot would shorten the log.
+    // A later snapshot would compact the log.
     return this.#snapshots === null ? held : { head, snapshot: null, entries: held.entries };
   }
 
-  /** Changes the members (thesis 4). Completes when the change is committed. Call it at the leader. */
+  /** Changes the membership (thesis 4). Completes when the change is committed. Call it on the leader. */
   changeMembers(changes: readonly MemberChange[], done: Done<void>, options: ChangeOptions = {}): () => void {
     if (this.#phase !== 'running') return refuse(done, this.#notRunning);
     const { transition = 'auto', timeoutMs } = options;
@@ -373,7 +376,7 @@ export class RaftReplica {
   status(): RaftStatus {
     const { nodeId, groupId } = this.config;
     const { currentTerm: term, configuration, log } = this.core;
-    // A replica that has stopped leads nobody, and hears from nobody.
+    // A stopped replica has no followers and no contacts.
     const isStopped = this.#phase === 'stopped';
     const role = isStopped && this.core.role === 'leader' ? 'follower' : this.core.role;
     const leaderId = isStopped ? null : this.core.leaderId;
@@ -432,10 +435,10 @@ export class RaftReplica {
   }
 
   /**
-   * Tells when `appliedIndex` has risen, and when the replica stops.
+   * Calls the listener when `appliedIndex` has risen, and when the replica stops.
    *
    * @param listener its errors are logged.
-   * @returns a function that removes the listener; null if the replica does not run.
+   * @returns a function that removes the listener; null if the replica is not running.
    */
   onProgress(listener: () => void): (() => void) | null {
     if (this.#phase !== 'running') return null;
@@ -443,7 +446,7 @@ export class RaftReplica {
     return () => void this.#progressListeners.delete(link);
   }
 
-  /** Stops at once, as a crash would. Calls that wait are answered with RAFT_STOPPED. The log stays open for its owner. */
+  /** Stops immediately, like a crash. Pending calls fail with RAFT_STOPPED. The log stays open for its owner. */
   stop(): void {
     this.#end(null);
   }
@@ -539,7 +542,7 @@ export class RaftReplica {
     return recovered;
   }
 
-  /** Writes this start to the storage before any other node hears of it. */
+  /** Writes this start ID to the storage before any other node hears of it. */
   *#recordStart(log: RecoveredLog, snapshot: SnapshotMeta | null): Task<StorageRecord> {
     const { clock, wallClock, seed } = this.#ports;
     const { nodeId, groupId, voters } = this.config;

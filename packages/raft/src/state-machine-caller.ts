@@ -1,7 +1,6 @@
 /**
- * Calls the application's state machine. Whatever goes wrong there becomes an error that names the state machine, and
- * the entries that it was given: a function that throws, a promise that rejects, an answer of the wrong kind. A call
- * that is not answered for long is named in the log.
+ * Calls the application's state machine. Any failure there (an exception, a rejected promise, a result of the wrong type) becomes an
+ * error that names the state machine and the entries that it was given. A call that takes long is logged.
  */
 import {
   callUser,
@@ -36,14 +35,14 @@ export interface StateMachineCallerOptions {
   readonly log: Logger['log'];
 }
 
-/** A call that takes longer is named in the log. */
+/** A call that takes longer is logged. */
 const longMs = 2000;
 
 export class StateMachineCaller implements StateMachine {
   readonly images: StateImages | undefined;
   readonly #options: StateMachineCallerOptions;
   readonly #stateMachine: StateMachine;
-  /** The call under way: its name, or the batch that is applied. The state machine gets one call at a time. */
+  /** The call in flight: its name, or the batch that is applied. The state machine gets one call at a time. */
   #inFlight: { readonly call: string | ApplyBatch } | null = null;
   #timer: TimerHandle | null = null;
 
@@ -88,14 +87,14 @@ export class StateMachineCaller implements StateMachine {
   }
 
   restore: StateMachine['restore'] = (done) =>
-    this.#call('restore()', (answer) => this.#stateMachine.restore(answer), mistakeInState, done);
+    this.#call('restore()', (answer) => this.#stateMachine.restore(answer), problemInState, done);
 
   apply: StateMachine['apply'] = (shared, done) => {
     const batch = this.#stateMachine.sharedCommands === true ? this.#markedShared(shared) : copied(shared);
     this.#call<readonly Uint8Array[]>(
       batch,
       (answer) => this.#stateMachine.apply(batch, answer),
-      (results) => mistakeInResults(results, batch),
+      (results) => problemInResults(results, batch),
       (outcome) => done(outcome.ok ? outcome : this.#failure(batch, outcome.error)),
     );
   };
@@ -140,7 +139,7 @@ export class StateMachineCaller implements StateMachine {
   /**
    * Calls `done` once, whatever the application does.
    *
-   * @param mistakeIn what is wrong with an answer; null if nothing is.
+   * @param mistakeIn what is wrong with a result; null if it is valid.
    */
   #guard<T>(
     call: string | ApplyBatch,
@@ -150,7 +149,7 @@ export class StateMachineCaller implements StateMachine {
   ): void {
     let isAnswered = false;
     const answer: Done<T> = (given) => {
-      // Without types, anything may come.
+      // Untyped code may pass anything.
       const outcome = given as
         | { readonly ok?: boolean; readonly value?: T; readonly error?: unknown }
         | undefined;
@@ -225,14 +224,14 @@ function nameOf(call: string | ApplyBatch): string {
   return first === last ? `apply() of entry ${first}` : `apply() of entries ${first} to ${last}`;
 }
 
-function mistakeInState(state: unknown): string | null {
+function problemInState(state: unknown): string | null {
   const { appliedIndex, sessions } = (state ?? {}) as Partial<AppliedState>;
   const isState = rules.whole(0).accepts(appliedIndex) && Array.isArray(sessions);
   return isState ? null : 'its result is not { appliedIndex, sessions }';
 }
 
 /** A missing result counts as an empty one. */
-function mistakeInResults(results: unknown, { entries }: ApplyBatch): string | null {
+function problemInResults(results: unknown, { entries }: ApplyBatch): string | null {
   if (!Array.isArray(results)) return 'its results are not an array';
   if (results.length !== entries.length)
     return `it returned ${results.length} results for ${entries.length} entries`;

@@ -25,8 +25,8 @@ import { decodeStorages } from './storages-codec.ts';
 
 export interface OpenedStorage {
   /**
-   * The storage's record with this start. It has to be written before the replica sends anything. It has no start if
-   * the storage keeps no such record.
+   * The storage's record with this start ID. It has to be written before the replica sends anything. It has no start ID if the
+   * storage keeps no such record.
    */
   readonly own: StorageRecord;
   /** The members in the log, if the configured voters differ from them; otherwise null. */
@@ -44,7 +44,7 @@ export function openStorage(
   const stored = log.storage ?? null;
   if (stored !== null && stored.nodeId !== nodeId) throw storageForeign(groupId, stored.nodeId, nodeId);
   const isEmpty = log.entries.length === 0 && log.base.index === 0 && snapshot === null;
-  const mayCorrectVoters = isEmpty && !wouldBeginOwnLog(voters, stored?.voters ?? voters);
+  const mayCorrectVoters = isEmpty && !wouldBootstrapOwnLog(voters, stored?.voters ?? voters);
   const first = mayCorrectVoters ? voters : (stored?.voters ?? voters);
   const members = membersOf(configurationIn(log, snapshot) ?? votersOnly(first));
   const named = new Set([...members, ...first, ...namesIn(log, snapshot)]);
@@ -75,13 +75,12 @@ export function knownVoters(
 }
 
 /**
- * Whether changed voters would let this node begin a log that it must not begin.
+ * Whether changed voters would let this node bootstrap a log that it must not bootstrap.
  *
- * The configured voters can be corrected as long as the log has not begun. But a node that was to begin a log with
- * others, or was to be added to one, must not begin a log alone or with only some of those voters. The others may have
- * begun theirs.
+ * The configured voters can be corrected until the log is bootstrapped. But a node that was to bootstrap a log with other nodes, or
+ * was to join one, must not bootstrap a log alone or with only some of those voters. The other nodes may have bootstrapped theirs.
  */
-function wouldBeginOwnLog(voters: readonly string[], before: readonly string[]): boolean {
+function wouldBootstrapOwnLog(voters: readonly string[], before: readonly string[]): boolean {
   if (voters.length === 0 || isSame(voters, before)) return false;
   return voters.length === 1 || voters.every((id) => before.includes(id));
 }

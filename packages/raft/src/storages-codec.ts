@@ -1,4 +1,4 @@
-/** The log's number and its members' storages as bytes, the same in log entries and in snapshots. */
+/** The log ID and the members' storage identities as bytes, the same in log entries and in snapshots. */
 import { ByteReader, ByteWriter } from './bytes.ts';
 import type { Storages } from './core/storages.ts';
 
@@ -18,7 +18,7 @@ export function writeStorages(writer: ByteWriter, { log, voters, starts }: Stora
   }
 }
 
-/** Reads storages. If the bytes are none, the reader has failed afterwards. */
+/** Reads storage identities. If the bytes are invalid, the reader is marked as failed. */
 export function readStorages(reader: ByteReader): Storages {
   if (reader.u8() !== version) reader.fail();
   const log = reader.u64();

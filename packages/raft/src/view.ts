@@ -1,4 +1,4 @@
-/** The state of a replica that a person wants to see at every step of a trace. */
+/** The replica state that is shown at every step of a trace. */
 import type { TraceView } from '@cluster/core';
 import type { RaftCore } from './core/raft-core.ts';
 

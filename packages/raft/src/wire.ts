@@ -62,8 +62,8 @@ const labelledLayout = `raft/${labelledVersion}
 message: version u8, group u32, flags u8 (1 the log is agreed on, 2 the storage is whole), log u64, start u64, knownAs u64, calledAs u64, type u8, ...
 17 hello: asks flag`;
 
-/** Messages of groups that rest. They always have a label. */
-const restLayout = `raft/${labelledVersion}
+/** Quiescence messages. They always have a label. */
+const quiescenceLayout = `raft/${labelledVersion}
 18 rest: round u64, commit u64, forMs u32
 19 rested: round u64
 20 wake:`;
@@ -85,7 +85,7 @@ export const raftCodecHash: string = hashOf(layout);
 export const raftLabelCodecHash: string = hashOf(labelledLayout);
 
 /** Identifies the wire format of the quiescence messages, which older releases ignore. */
-export const raftRestCodecHash: string = hashOf(restLayout);
+export const raftRestCodecHash: string = hashOf(quiescenceLayout);
 
 const types = [
   'voteRequest',
@@ -124,13 +124,13 @@ export interface Envelope {
   readonly label?: Label | undefined;
 }
 
-/** The group that a message is for, without decoding the message; undefined if the bytes are no message. */
+/** The group that a message is for, without decoding the message; undefined if the bytes are not a message. */
 export function groupOf(bytes: Uint8Array): number | undefined {
   if (bytes.length < headerBytes || (bytes[0] !== version && bytes[0] !== labelledVersion)) return undefined;
   return u32At(bytes, 1);
 }
 
-const togetherMark = 0x80;
+const batchMark = 0x80;
 // The fields prevIndex, prevTerm, commit and an entry count of 0.
 const heartbeatBytes = headerBytes + 28;
 
@@ -144,7 +144,7 @@ export function isHeartbeat(bytes: Uint8Array): boolean {
 /** Packs messages of any groups to one peer, in order. */
 export function encodeTogether(messages: readonly Uint8Array[]): Uint8Array {
   const writer = new ByteWriter(messages.reduce((sum, { length }) => sum + length + 4, 1));
-  writer.u8(togetherMark);
+  writer.u8(batchMark);
   for (const message of messages) writer.blob(message);
   return writer.take();
 }
@@ -155,7 +155,7 @@ export function encodeTogether(messages: readonly Uint8Array[]): Uint8Array {
  */
 export function decodeTogether(bytes: Uint8Array): readonly Uint8Array[] | null {
   const reader = new ByteReader(bytes, true);
-  if (reader.u8() !== togetherMark) return null;
+  if (reader.u8() !== batchMark) return null;
   const messages: Uint8Array[] = [];
   while (reader.remaining > 0 && !reader.failed) messages.push(reader.blob());
   return reader.failed ? null : messages;

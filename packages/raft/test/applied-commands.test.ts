@@ -1,4 +1,4 @@
-/** What was applied, read out of a log that began before this process did. */
+/** Reading applied commands from a log that predates this process. */
 import { expect, it } from 'vitest';
 import { AppliedLog } from '../src/applied-commands.ts';
 import type { Entry } from '../src/index.ts';
@@ -12,7 +12,7 @@ const entry = (index: number, command: string, sequence = 0, kind: Entry['kind']
   command: text(command),
 });
 
-it('leaves out duplicates from before the start, and says when the log begins later', () => {
+it('omits duplicates from before the restart, and reports when the log starts after the requested index', () => {
   const entries = [
     entry(5, 'a', 1),
     entry(6, '', 0, 'barrier'),
@@ -41,7 +41,7 @@ it('leaves out duplicates from before the start, and says when the log begins la
   const { commands, nextIndex } = applied.read(5, 1000);
   expect(commands.map(({ index, command }) => `${index} ${words(command)}`)).toEqual(['5 a', '8 b', '10 d']);
   expect(nextIndex).toBe(11);
-  // The second of the two is no less a duplicate when the first is not asked for.
+  // The second of the two is still a duplicate when the first is not in the requested range.
   expect(applied.read(7, 1000).commands[0]?.index).toBe(8);
   expect(() => applied.read(4, 1000)).toThrow(
     expect.objectContaining({ code: 'RAFT_CHANGES_GONE', retry: 'useless' }),

@@ -19,7 +19,7 @@ function setUp(applyEveryMs?: number) {
 }
 
 describe('a follower with applyEveryMs', () => {
-  it('applies the same writes in far fewer batches, and the leader as many as without it', () => {
+  it('applies the same writes in far fewer batches, while the leader’s batch count is unchanged', () => {
     const [paced, plain] = [setUp(20), setUp()];
     for (const { group, write } of [paced, plain]) {
       write(200);
@@ -44,7 +44,7 @@ describe('a follower with applyEveryMs', () => {
     ['reads', (replica) => replica.read(() => undefined)],
     ['proposes', (replica) => replica.propose(new Uint8Array(1), {}, () => undefined)],
     ['says that it waits', (replica) => replica.applyAtOnce()],
-  ])('applies at once where a caller %s, and only there', (_, call) => {
+  ])('applies immediately only on the node where a caller %s', (_, call) => {
     const { group, leader, follower, other, write } = setUp(1000);
     group.clock.advance(1000);
     write(50);
@@ -56,7 +56,7 @@ describe('a follower with applyEveryMs', () => {
     expect(other.replica.status().appliedIndex).toBeLessThan(commitIndex - 90);
   });
 
-  it('answers a write as the next leader without waiting for its pace', () => {
+  it('responds to a write without throttling once it becomes leader', () => {
     const { group, leader, follower, write } = setUp(1000);
     group.clock.advance(1000);
     write(50);

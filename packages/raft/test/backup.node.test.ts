@@ -1,4 +1,4 @@
-/** Backups, what is made of them, and the way back after a lost majority: over real files, in one process. */
+/** Backup, restore and recovery from quorum loss: on real files, in one process. */
 import {
   existsSync,
   mkdirSync,
@@ -32,7 +32,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Nodes of one cluster reach one another, and nobody else. */
+/** The nodes of one cluster can reach only each other. */
 class Cluster {
   readonly #receivers = new Map<string, (from: string, bytes: Uint8Array) => void>();
   readonly #takesImages: boolean;
@@ -65,7 +65,7 @@ async function write(raft: Raft, lines: readonly string[], clientId: number, fir
   );
 }
 
-it('keeps a log without snapshots as bytes, and unpacks it for a backup only as that is read', async () => {
+it('keeps a log without snapshots packed, and unpacks it lazily as a backup is read', async () => {
   const raft = await new Cluster(false).start('a', ['a'], new Ledger());
   const commands = numbers(1, 100).map(text);
   const [first] = await Promise.all(commands.map((command) => raft.propose(command)));
@@ -87,7 +87,7 @@ describe.each([
   { what: 'snapshots', takesImages: true },
   { what: 'a log that is never shortened', takesImages: false },
 ])('a backup of a replica with $what', ({ takesImages }) => {
-  it('is taken while writes go on, and begins a new cluster of other nodes', async () => {
+  it('is taken under write load, and bootstraps a new cluster on other nodes', async () => {
     const old = new Cluster(takesImages);
     const source = await old.start('a', ['a'], new Ledger());
     const clientId = await source.openSession({ owner: 'a client' });
@@ -105,7 +105,7 @@ describe.each([
     const next = new Cluster(takesImages);
     const ledgers = names.map(() => new Ledger());
     const nodes = await Promise.all(names.map((name, at) => next.start(name, names, ledgers[at] as Ledger)));
-    // The client repeats its last command, which must not be applied twice, and goes on.
+    // The client retries its last command, which must not be applied twice, and continues.
     await write(nodes[0] as Raft, ['line 50', 'line 61'], clientId, 50);
     await Promise.all(nodes.map((node) => node.barrier()));
     for (const ledger of ledgers) expect(ledger.lines).toEqual([...numbers(1, 50), 'line 61']);
@@ -144,7 +144,7 @@ describe.each([
     expect(ofZ.lines).not.toContain('new');
   });
 
-  it('is refused when a byte of it is wrong or missing, and leaves nothing behind', async () => {
+  it('is rejected if a byte is corrupt or missing, and leaves no files behind', async () => {
     const source = await new Cluster(takesImages).start('a', ['a'], new Ledger());
     await source.propose(text('one'));
     const file = join(folder, 'backup');
@@ -177,7 +177,7 @@ it('a backup of two logs that ends after the first is rejected', async () => {
   ]);
 });
 
-it('a folder with something in it is not written to', async () => {
+it('a non-empty directory is not written to', async () => {
   const source = await new Cluster(true).start('a', ['a'], new Ledger());
   const file = join(folder, 'backup');
   await writeFile(file, await source.backup());
@@ -190,14 +190,14 @@ it('a folder with something in it is not written to', async () => {
 });
 
 describe('after a majority was lost', () => {
-  it('a new log begins with the most complete folder that is left', async () => {
+  it('a new log is bootstrapped from the most complete surviving directory', async () => {
     const voters = ['a', 'b', 'c', 'd', 'e'];
     const old = new Cluster(true);
     const nodes = await Promise.all(voters.map((name) => old.start(name, voters, new Ledger())));
     const [a, b] = nodes as [Raft, Raft];
     await a.propose(text('one'));
     await Promise.all(nodes.map((node) => node.barrier()));
-    // A proposal on its way to a leader that stops has no known outcome.
+    // A proposal in flight to a leader that stops has an unknown outcome.
     if (b.status().role === 'leader') await b.transferLeadership('a');
     await b.stop();
     await a.propose(text('two'));
@@ -216,7 +216,7 @@ describe('after a majority was lost', () => {
     expect(existsSync(second)).toBe(true);
   });
 
-  it('a log that was compacted without a snapshot begins with a snapshot of its state machine', async () => {
+  it('a log that was compacted without a snapshot is bootstrapped from a snapshot of its state machine', async () => {
     const [old, stored] = [join(folder, 'old'), new StoredLedger()];
     const config = { nodeId: 'a', voters: ['a'], dataDir: old, snapshotEntries: 10, logTailEntries: 0 };
     const raft = await startRaft(config, { channel: { send() {}, onMessage() {} }, stateMachine: stored });
@@ -242,7 +242,7 @@ describe('after a majority was lost', () => {
     expect(ledger.lines).toEqual(lines);
   });
 
-  it('folders without a log are no help', async () => {
+  it('recovery fails if no directory has a log', async () => {
     const owner = { dataDir: join(folder, 'new'), nodeId: 'new', voters: ['new'] };
     await expect(recoverLogs([join(folder, 'empty')], owner)).rejects.toMatchObject({
       code: 'RAFT_NOTHING_TO_RECOVER',
@@ -250,13 +250,13 @@ describe('after a majority was lost', () => {
   });
 });
 
-it('a backup names only folders that it can be restored to', async () => {
+it('a backup accepts only directory names that it can be restored to', async () => {
   const source = await new Cluster(false).start('a', ['a'], new Ledger());
   for (const name of ['..', 'a/b', ''])
     await expect(source.backup({ folder: name })).rejects.toMatchObject({ code: 'RAFT_ARGUMENT_INVALID' });
 });
 
-it('large entries are written in small batches, and one that is too large alone', () => {
+it('large entries are written in small batches, and an oversized entry gets its own batch', () => {
   const entries = [10, 10, 500, 10, 10].map((bytes, at): Entry => ({
     index: at + 1,
     term: 1,

@@ -25,7 +25,7 @@ const changes = [
 ] as const;
 const transfers = ['abandoned', 'notLeader', 'targetUnknown', 'underWay', 'failed'] as const;
 
-test('whatever a call ends with names its group', () => {
+test('every call error names its Raft group', () => {
   const errors = [
     ...answers.flatMap((status) => [
       answerError(7, { status, submitted: false }, false),
@@ -37,7 +37,7 @@ test('whatever a call ends with names its group', () => {
   for (const { message } of errors) expect(message).toMatch(/[Gg]roup 7\b/);
 });
 
-test('repeating is unsafe only where something was submitted without a session', () => {
+test('a retry is unsafe only if a command was submitted without a session', () => {
   expect(answerError(0, { status: 'abandoned', submitted: false }, false).retry).toBe('safe');
   expect(answerError(0, { status: 'abandoned', submitted: true }, true).retry).toBe('safe');
   expect(answerError(0, { status: 'abandoned', submitted: true }, false)).toMatchObject({

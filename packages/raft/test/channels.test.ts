@@ -27,7 +27,7 @@ const vote: RaftMessage = { type: 'voteRequest', term: 1, pre: false, lastIndex:
 const accepted: RaftMessage = { type: 'appendAccepted', term: 1, match: 0 };
 const of = (groupId: number, message: RaftMessage): Uint8Array => encodeMessage({ groupId, message });
 
-/** Two ends; each counts what its channel is given. */
+/** Two endpoints; each counts the messages that it sends on its channel. */
 function pair() {
   const clock = new ManualClock();
   const network = new TestNetwork(clock);
@@ -58,7 +58,7 @@ function pair() {
 }
 
 describe('groups that share a channel', () => {
-  it('send their heartbeats together, a moment later, and are answered together', () => {
+  it('coalesce their heartbeats after a short delay, and get coalesced responses', () => {
     const { clock, counts, a, heard, listen } = pair();
     for (const group of [1, 2, 3]) {
       listen(group, accepted);
@@ -72,7 +72,7 @@ describe('groups that share a channel', () => {
     expect(counts).toEqual({ a: 1, b: 1 });
   });
 
-  it('send anything else at once, behind what waits', () => {
+  it('send other messages immediately, after the queued heartbeats', () => {
     const { clock, counts, a, heard, listen } = pair();
     listen(1);
     listen(2);
@@ -84,7 +84,7 @@ describe('groups that share a channel', () => {
     expect(counts.a).toBe(1);
   });
 
-  it('let nothing wait that has become much', () => {
+  it('flush the queued heartbeats when they exceed the size limit', () => {
     const { counts, a, heard, listen, clock } = pair();
     for (let group = 0; group < 2000; group++) {
       listen(group);
@@ -95,7 +95,7 @@ describe('groups that share a channel', () => {
     expect([counts.a, heard.length]).toEqual([2, 2000]);
   });
 
-  it('pass on what is no message, or is together and cut short, as unknown', () => {
+  it('pass invalid messages and truncated batches to onUnknown', () => {
     const { network, clock, a, unknown, heard, listen } = pair();
     listen(1);
     a(1).send('b', of(1, heartbeat));
@@ -105,7 +105,7 @@ describe('groups that share a channel', () => {
     expect([unknown, heard]).toEqual([['a', 'a'], []]);
   });
 
-  it('send their answers even if the listener for unknown groups throws', () => {
+  it('send their responses even if the listener for unknown groups throws', () => {
     const sent: Uint8Array[] = [];
     let receive = (_from: string, _bytes: Uint8Array): void => undefined;
     const channelOf = groupChannels(
@@ -124,7 +124,7 @@ describe('groups that share a channel', () => {
     expect(sent).toEqual([of(1, accepted), of(1, vote)]);
   });
 
-  it('of a hundred, one process sends a peer few messages a heartbeat, and nobody gets impatient', () => {
+  it('send each peer few messages per heartbeat with a hundred groups, and trigger no election', () => {
     const clock = new ManualClock();
     const network = new TestNetwork(clock);
     const sent = new Map<string, number>();
@@ -160,7 +160,7 @@ describe('groups that share a channel', () => {
     clock.advance(500);
     expect(replicas.map(({ core }) => core.currentTerm)).toEqual(terms);
     const messages = [...sent.values()].reduce((sum, count) => sum + count, 0);
-    // Each for itself: 100 groups, 2 followers, 10 beats, and as many answers.
+    // Without coalescing: 100 groups, 2 followers, 10 heartbeats, and as many responses.
     expect(messages).toBeLessThanOrEqual(4000 / 8);
   });
 });

@@ -8,7 +8,7 @@ import { StoredGroup } from './support/stored-group.ts';
 const three = ['a', 'b', 'c'];
 const slowLink = { snapshotBytesPerSecondMax: 10_240 };
 
-/** A follower is cut off until the leader's log has passed it. */
+/** A follower is partitioned until the leader has compacted its log past it. */
 function withLaggingFollower(config = {}): { group: StoredGroup; leader: string; lagging: string } {
   const group = new StoredGroup(three, config);
   const [lagging] = group.followerNames;
@@ -102,7 +102,7 @@ describe('a state machine that flushes', () => {
     expect([group.snapshotFiles('a'), group.status('a').snapshot]).toEqual([[], null]);
   });
 
-  it('keeps the file of `snapshot()` until the next compaction, and that of a backup only open', () => {
+  it('keeps the file of `snapshot()` until the next compaction, and only an open handle for a backup', () => {
     const group = new StoredGroup(['a']);
     const { replica } = group.node('a');
     group.write(3);
@@ -143,7 +143,7 @@ describe('a snapshot of a state machine that flushes', () => {
     expect(group.divergedAfterCatchUp()).toEqual([]);
   });
 
-  it('is shared by followers that need it together', () => {
+  it('is shared by followers that need it concurrently', () => {
     const group = new StoredGroup([...three, 'd', 'e'], slowLink);
     const lagging = group.followerNames;
     for (const name of lagging) group.network.cut(name);
@@ -223,7 +223,7 @@ describe('a snapshot of a state machine that flushes', () => {
     expect(group.divergedAfterCatchUp()).toEqual([]);
   });
 
-  it('does not let the log grow beyond `logBytesMax`: the transfer restarts, and says why', () => {
+  it('does not let the log grow beyond `logBytesMax`: the transfer restarts, and reports why', () => {
     const limits = { ...slowLink, logTailBytes: 1024, logBytesMax: 8192 };
     const { group, leader, lagging } = withLaggingFollower(limits);
     group.network.mend(lagging);
@@ -241,7 +241,7 @@ describe('a snapshot of a state machine that flushes', () => {
     expect(group.ledger(lagging).imageIndexes).toHaveLength(1);
   });
 
-  it('is discarded at the start if its header is corrupt and the log does not need it', () => {
+  it('is discarded at startup if its header is corrupt and the log does not need it', () => {
     const group = new StoredGroup(['a']);
     group.write(15);
     group.node('a').replica.snapshot(() => undefined);

@@ -17,7 +17,7 @@ const after = (changed: Changed): Configuration => {
   return changed.configuration;
 };
 
-describe('a change of configuration', () => {
+describe('a configuration change', () => {
   it('4.1: alters one voter at a time, so that any two majorities overlap', () => {
     const three = votersOnly(['a', 'b', 'c']);
     expect(after(simpleChange(three, [{ nodeId: 'd', becomes: 'voter' }])).voters).toEqual([
@@ -44,7 +44,7 @@ describe('a change of configuration', () => {
     expect(enterJoint(votersOnly(['a']), removal, false)).toEqual({ problem: 'noVoters' });
   });
 
-  it('4.2.1: a staged learner counts nowhere, and is staged no longer once it is anything else', () => {
+  it('4.2.1: a staged learner counts towards no quorum, and is unstaged when its role changes', () => {
     const staged = after(simpleChange(votersOnly(['a']), [{ nodeId: 'b', becomes: 'staged' }]));
     expect(staged).toMatchObject({ voters: ['a'], learners: ['b'], staging: ['b'] });
     const changed = (becomes: MemberChange['becomes']): Configuration =>
@@ -55,7 +55,7 @@ describe('a change of configuration', () => {
   });
 });
 
-describe('a voter that is staged', () => {
+describe('a staged voter', () => {
   const three = votersOnly(['a', 'b', 'c']);
   const staged: readonly MemberChange[] = [{ nodeId: 'b', becomes: 'staged' }];
 
@@ -65,13 +65,13 @@ describe('a voter that is staged', () => {
     expect(after(enterJoint(three, more, true))).toMatchObject({ voters: ['a', 'b', 'c', 'd'], staging: [] });
   });
 
-  it('gives its vote up to be readmitted', () => {
+  it('loses its vote for readmission', () => {
     const next = after(simpleChange(three, readmission('b')));
     expect(next).toMatchObject({ voters: ['a', 'c'], learners: ['b'], staging: ['b'] });
   });
 });
 
-// What the vectors say, in our words.
+// The errors in the test vectors, mapped to ours.
 const problems: Readonly<Record<string, ChangeProblem>> = {
   'config is already joint': 'alreadyJoint',
   "can't apply simple config change in joint config": 'alreadyJoint',
@@ -81,14 +81,14 @@ const problems: Readonly<Record<string, ChangeProblem>> = {
 
 const kinds = { v: 'voter', l: 'learner', r: 'removed' } as const;
 
-/** `v1 l2 r3 u4`; an update changes nothing, and node 0 stands for nobody. */
+/** `v1 l2 r3 u4`; an update changes nothing, and node 0 means no node. */
 const changesOf = (text: string): MemberChange[] =>
   text
     .split(/\s+/)
     .filter((token) => /^[vlr][1-9]/.test(token))
     .map((token) => ({ nodeId: token.slice(1), becomes: kinds[token[0] as keyof typeof kinds] }));
 
-/** As the vectors write it. */
+/** In the format of the test vectors. */
 function written({ voters, outgoing, learners, learnersNext, autoLeave }: Configuration): string {
   const list = (name: string, ids: readonly string[]): string =>
     ids.length === 0 ? '' : ` ${name}=(${ids.join(' ')})`;
@@ -114,7 +114,7 @@ function vectorsOf(text: string): Vector[] {
   return vectors;
 }
 
-/** And how many each holds. */
+/** With the number of vectors in each. */
 const vectorFiles = [
   ['joint_autoleave.txt', 4],
   ['joint_idempotency.txt', 3],
@@ -128,14 +128,14 @@ const vectorFiles = [
 
 const folder = vectorFolder('confchange');
 
-describe.skipIf(folder === null)('the configuration vectors of etcd-io/raft', () => {
-  it('are there, each of them', () => {
+describe.skipIf(folder === null)('the configuration test vectors of etcd-io/raft', () => {
+  it('are all present', () => {
     expect(readdirSync(folder ?? '').sort()).toEqual(vectorFiles.map(([file]) => file));
   });
 
   it.each(vectorFiles)('%s, %i steps', (file, steps) => {
     let now: Configuration = votersOnly([]);
-    // Where each member's log began to be fed: the step in which it came, the first counting as one.
+    // Where replication to each member began: the step in which it was added, counting from one.
     const begun = new Map<string, number>();
     const vectors = vectorsOf(readFileSync(`${folder}${file}`, 'utf8'));
     expect(vectors).toHaveLength(steps);

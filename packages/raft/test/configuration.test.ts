@@ -19,7 +19,7 @@ function bytesOf(write: (writer: ByteWriter) => void): Uint8Array {
 }
 
 describe('a configuration', () => {
-  it('names each of its members once, learners included', () => {
+  it('lists each member once, including learners', () => {
     expect(membersOf(joint)).toEqual(['a', 'b', 'd', 'c', 'e']);
     expect(membersOf(votersOnly(['a', 'b']))).toEqual(['a', 'b']);
   });
@@ -30,7 +30,7 @@ describe('a configuration', () => {
     expect(jointVotersOf(joint)).toEqual({ incoming: joint.voters, outgoing: joint.outgoing });
   });
 
-  it('comes back from its bytes', () => {
+  it('round-trips through encoding', () => {
     const reader = new ByteReader(bytesOf((writer) => writeConfiguration(writer, joint)));
     expect(readConfiguration(reader)).toEqual(joint);
     expect([reader.failed, reader.remaining]).toEqual([false, 0]);
@@ -41,7 +41,7 @@ describe('a configuration', () => {
     ['with a name twice', bytesOf((writer) => writeConfiguration(writer, votersOnly(['a', 'a'])))],
     ['with an empty name', bytesOf((writer) => writeConfiguration(writer, votersOnly([''])))],
     ['with more names than a group can have', Uint8Array.of(0xff, 0xff)],
-  ])('is refused when its bytes are %s', (_, bytes) => {
+  ])('is rejected when its bytes are %s', (_, bytes) => {
     const reader = new ByteReader(bytes);
     readConfiguration(reader);
     expect(reader.failed).toBe(true);

@@ -101,7 +101,7 @@ describe('the write-ahead log', () => {
     expect(blocked(['allocate', 'DISK_FULL'], false).outcomes).toEqual([true, false, false]);
   });
 
-  it('closes while it waits, and opens again with what it has acknowledged', async () => {
+  it('closes while it waits, and reopens with all acknowledged writes', async () => {
     const { clock, entries, inner, outcomes, state, wal } = blocked(['allocate', 'DISK_FULL']);
     await toPromise<void>((done) => wal.close(done));
     expect([outcomes, state.problem, clock.pending]).toEqual([[true, false, false], null, 0]);
@@ -142,7 +142,7 @@ describe('snapshot files', () => {
     expect(state.problem).toBeNull();
   });
 
-  it('cancel a snapshot when other files take the space meanwhile', async () => {
+  it('cancel a snapshot when other files use up the free space meanwhile', async () => {
     const { names, save, state } = opened();
     await expect(save(100, () => void (state.freeBytes = 70 * mebibyte))).rejects.toMatchObject({
       code: 'DISK_FULL',

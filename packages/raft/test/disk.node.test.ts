@@ -37,7 +37,7 @@ class Wire {
 const three = ['a', 'b', 'c'];
 
 describe('three replicas on real disks', () => {
-  it('agree, lose their leader, go on, and take it back with all it had acknowledged', async () => {
+  it('replicate, fail over, and let the old leader rejoin with all it had acknowledged', async () => {
     const wire = new Wire();
     const ledgers = new Map(three.map((name) => [name, new Ledger()]));
     const start = (nodeId: string): Promise<Raft> =>
@@ -66,7 +66,7 @@ describe('three replicas on real disks', () => {
     expect(performance.now() - killed).toBeLessThan(1500);
     await Promise.all(Array.from({ length: 100 }, () => put(survivors[1] as string)));
 
-    // Its state machine lost everything: the log brings it back.
+    // Its state machine lost everything, and is rebuilt from the log.
     const reborn = ledgers.get(old) as Ledger;
     reborn.lines.length = 0;
     reborn.sessions.clear();
@@ -128,7 +128,7 @@ describe('one replica on a real disk', () => {
     },
   );
 
-  it('refuses a log with damage in its middle, naming the file and the offset', async () => {
+  it('rejects a log that is corrupt in the middle, naming the file and the offset', async () => {
     const raft = await start();
     for (let i = 0; i < 5; i++) await raft.propose(text(String(i)));
     await raft.stop();
@@ -144,7 +144,7 @@ describe('one replica on a real disk', () => {
     });
   });
 
-  it('keeps a second replica off its log until it has stopped', async () => {
+  it('locks its log against a second replica until it has stopped', async () => {
     const raft = await start();
     await expect(start()).rejects.toMatchObject({
       code: 'RAFT_DATA_LOCKED',
@@ -155,7 +155,7 @@ describe('one replica on a real disk', () => {
     await (await start()).stop();
   });
 
-  it('says clearly that its folder is none', async () => {
+  it('reports clearly that its data directory is not a directory', async () => {
     writeFileSync(join(folder, 'a'), 'a file');
     await expect(start()).rejects.toMatchObject({ code: 'RAFT_STORAGE_FAILED', fault: 'environment' });
   });
@@ -171,7 +171,7 @@ describe('the order of write, sync and reply on a real file', () => {
       ['pwrite', 'pwrite done', 'fdatasync', 'fdatasync done'],
     ],
   ])(
-    '3.8: 22 and 23, with %s: term and vote in one, and no reply before its end',
+    '3.8: 22 and 23, with %s: writes term and vote together, and replies only after the write completes',
     async (_, inOne, expected, ofSystem) => {
       const steps: string[] = [];
       const raft = await Raft.start(
@@ -211,7 +211,7 @@ describe('groups that share a log on a real disk', () => {
   it.each([
     ['two flushes when the first write of the turn does not wait', undefined, 2],
     ['one flush when writes wait for the end of their turn', queueMicrotask, 1],
-  ])('need, for what eight of them write in one turn, %s', async (_, afterTurn, flushes) => {
+  ])('batch the writes of eight groups in one event loop turn into %s', async (_, afterTurn, flushes) => {
     const steps: string[] = [];
     const storage = new WriteAheadLog({ disk: noting(fileDisk(folder), false, steps), afterTurn });
     const timing = { heartbeatMs: 5, electionTimeoutMinMs: 10, electionTimeoutMaxMs: 20 };
@@ -236,7 +236,7 @@ describe('groups that share a log on a real disk', () => {
     await Promise.all(groups.map((raft) => raft.stop()));
   });
 
-  it('find it again, and keep others off it until the last of them has stopped', async () => {
+  it('recover it, and keep it locked until the last group has stopped', async () => {
     const metrics = new MetricsRegistry();
     const ledgers = [0, 1, 2].map(() => new Ledger());
     const open = () => openGroupStore({ dataDir: folder, nodeId: 'a', metrics });
@@ -267,7 +267,7 @@ describe('groups that share a log on a real disk', () => {
   });
 });
 
-/** Notes each write and sync of a segment, and when it was done. */
+/** Records each write and sync of a segment, and its completion. */
 const noting = (disk: Disk, inOne: boolean, steps: string[]): Disk => ({
   makeDirectory: (path, done) => disk.makeDirectory(path, done),
   list: (path, done) => disk.list(path, done),
@@ -307,8 +307,8 @@ function noted(file: DiskFile, inOne: boolean, steps: string[]): DiskFile {
   };
 }
 
-describe('a group on real disks whose log is short', () => {
-  it('5.1: 42, brings a replica back by snapshot, state machine and log included, and drops what it covers', async () => {
+describe('a group on real disks with a compacted log', () => {
+  it('5.1: 42, restores a replica’s state machine and log from a snapshot, and drops the covered entries', async () => {
     const wire = new Wire();
     const ledgers = new Map(three.map((name) => [name, new Ledger()]));
     const start = (nodeId: string): Promise<Raft> =>
@@ -359,7 +359,7 @@ describe('a group on real disks whose log is short', () => {
     await Promise.all(three.map((name) => node(name).stop()));
   });
 
-  it('shows the damage in a log that is not in use, and cuts it off when told to', async () => {
+  it('inspection finds corruption in an offline log, and truncates it on request', async () => {
     const only = { nodeId: 'a', voters: ['a'], electionTimeoutMinMs: 100, electionTimeoutMaxMs: 200 };
     const dataDir = join(folder, 'a');
     const open = (): Promise<Raft> =>
@@ -379,7 +379,7 @@ describe('a group on real disks whose log is short', () => {
   });
 });
 
-describe('what opens a folder', () => {
+describe('functions that open a directory', () => {
   const ports = { channel: new Wire().channel('a'), stateMachine: new Ledger() };
   it.each<[string, () => Promise<unknown>]>([
     ['startRaft(dataDir) must be a non-empty string', () => startRaft({ nodeId: 'a' } as never, ports)],
@@ -391,7 +391,7 @@ describe('what opens a folder', () => {
     ['inspectLog(dataDir)', () => inspectLog(undefined as never)],
     ['restoreBackup(voters)', () => restoreBackup('a', { dataDir: join(folder, 'a'), nodeId: 'a' } as never)],
     ['recoverLogs(dataDirs)', () => recoverLogs('a' as never, undefined as never)],
-  ])('names an argument that is wrong, and makes no folder: %s', async (message, call) => {
+  ])('name an invalid argument, and create no directory: %s', async (message, call) => {
     await expect(call()).rejects.toMatchObject({
       code: 'RAFT_ARGUMENT_INVALID',
       message: expect.stringContaining(message),
@@ -399,7 +399,7 @@ describe('what opens a folder', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('makes none either to look into a log that is not there', async () => {
+  it('create no directory when inspecting a missing log', async () => {
     await expect(inspectLog(join(folder, 'a'))).rejects.toMatchObject({ code: 'DISK_NOT_FOUND' });
     expect(readdirSync(folder)).toEqual([]);
   });

@@ -72,7 +72,7 @@ describe('proposeExactlyOnce', () => {
     expect(applied[0]).toEqual(['x', 'y']);
   });
 
-  it('says whether a command that timed out, was aborted or was stopped may have been applied', async () => {
+  it('reports whether a command that timed out, was aborted or was stopped may have been applied', async () => {
     const { network, run, follower } = await startGroup({ sessionResultsMax: 3, pendingProposalsMax: 3 });
     await Promise.all([follower.proposeExactlyOnce(text('x')), run(200)]);
     network.filter = () => false;

@@ -26,7 +26,7 @@ describe('a group of replicas', () => {
     for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(['hello']);
   });
 
-  it('answers a proposal made at a follower', () => {
+  it('completes a proposal made at a follower', () => {
     const group = new TestGroup(three);
     group.electLeader();
     const [follower] = group.followers;
@@ -35,7 +35,7 @@ describe('a group of replicas', () => {
     expect(words(valueOf(call).result)).toBe('1');
   });
 
-  it('answers reads everywhere, behind all that was acknowledged, and puts nothing into the log for them', () => {
+  it('serves linearizable reads on every node without appending to the log', () => {
     const group = new TestGroup(three);
     const leader = group.electLeader();
     const { index } = valueOf(proposeAndWait(group, leader.name, 'hello'));
@@ -49,7 +49,7 @@ describe('a group of replicas', () => {
     expect(leader.replica.status().lastIndex).toBe(index);
   });
 
-  it('loses no vote to a change of members that is asked for again while a voter is down', () => {
+  it('loses no vote when a membership change is repeated while a voter is down', () => {
     const group = new TestGroup(three);
     const leader = group.electLeader();
     const [up, down] = group.followers.map(({ name }) => name) as [string, string];
@@ -64,7 +64,7 @@ describe('a group of replicas', () => {
     expect(valueOf(proposeAndWait(group, leader.name, 'y')).index).toBeGreaterThan(1);
   });
 
-  it('is led by whom its leader hands over to, or not when that is cut off', () => {
+  it('transfers leadership to the target, unless the target is partitioned', () => {
     const group = new TestGroup(three);
     const old = group.electLeader();
     const [next, other] = group.followers;
@@ -98,7 +98,7 @@ describe('a group of replicas', () => {
     ]);
   });
 
-  it('answers no read at a leader that is cut off, until it is back and follows', () => {
+  it('serves no read at a partitioned leader until it rejoins as a follower', () => {
     const group = new TestGroup(three);
     const old = group.electLeader();
     group.network.cut(old.name);
@@ -113,7 +113,7 @@ describe('a group of replicas', () => {
     expect(old.ledger.lines).toEqual(['meanwhile']);
   });
 
-  it('goes on when its leader dies, within a second and a half, and takes it back', () => {
+  it('fails over within 1.5 s when its leader crashes, and lets it rejoin', () => {
     const group = new TestGroup(three);
     const old = group.electLeader();
     valueOf(proposeAndWait(group, old.name, 'before'));
@@ -134,7 +134,7 @@ describe('a group of replicas', () => {
     });
   });
 
-  it('loses messages, doubles and reorders them, and still applies one order everywhere', () => {
+  it('applies the same order everywhere despite lost, duplicated and reordered messages', () => {
     const group = new TestGroup(three);
     let n = 0;
     const { network, clock } = group;
@@ -155,14 +155,14 @@ describe('a group of replicas', () => {
     const { lines } = group.node('a').ledger;
     expect(group.node('b').ledger.lines).toEqual(lines);
     expect(group.node('c').ledger.lines).toEqual(lines);
-    // Once each, though nothing had a session: what was answered, and perhaps what is not known.
+    // Applied once each, even without sessions: the acknowledged commands, and perhaps those with an unknown outcome.
     expect(new Set(lines).size).toBe(lines.length);
     const answered = calls.flatMap(({ outcome }, i) => (outcome?.ok ? [String(i)] : []));
     expect(answered.length).toBeGreaterThan(150);
     expect(lines).toEqual(expect.arrayContaining(answered));
   });
 
-  it('runs over the write-ahead log, and comes back from it', () => {
+  it('runs on the write-ahead log, and recovers from it', () => {
     const disk = memoryDisk();
     const wal = (): LogStorage => new WriteAheadLog({ disk, segmentBytes: 4096, growthBytes: 4096 });
     const group = new TestGroup(['a'], { storage: wal });
@@ -212,7 +212,7 @@ describe('a group of replicas', () => {
 });
 
 describe('a recorded run', () => {
-  it('is replayed by a fresh core to the same effects, from every checkpoint', () => {
+  it('replays on a fresh core with identical effects, from every checkpoint', () => {
     const records: TraceEvent[] = [];
     const tracer = new Tracer({
       sink: { record: (record) => void records.push(record) },

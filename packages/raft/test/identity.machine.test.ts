@@ -14,7 +14,7 @@ const none: StorageEvidence = {
   isOutvoted: false,
 };
 
-describe('a node decides about its own storage, whatever it decided before', () => {
+describe('a node classifies its own storage regardless of its previous state', () => {
   it.each<[string, Partial<StorageEvidence>, string, string]>([
     ['an intact log', {}, 'intact', 'eligible'],
     ['an empty log, after all voters have responded', { isEmpty: true }, 'intact', 'eligible'],

@@ -111,7 +111,7 @@ describe.each<[string, (disk: Disk) => void]>([
   });
 });
 
-it('a group recovers by itself when every log is cut, and keeps what the longest one has', () => {
+it('a group recovers automatically when every log is truncated, and keeps the entries of the longest', () => {
   const { group, diskOf, restart } = afterOrders(true);
   names.forEach((name, at) =>
     damage(diskOf(name), (bytes) => bytes.subarray(0, bytes.indexOf(`order-${10 + at}-`))),
@@ -120,7 +120,7 @@ it('a group recovers by itself when every log is cut, and keeps what the longest
   for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(orders.slice(0, 12));
 });
 
-it('a node with a cut log does not wait for a voter that was wiped', () => {
+it('a node with a truncated log does not wait for a voter that was wiped', () => {
   const { group, leader, damaged, behind, diskOf, restart } = afterOrders(true);
   damage(diskOf(damaged), cutInFrame);
   group.replace(behind, logOn(memoryDisk()));
@@ -128,7 +128,7 @@ it('a node with a cut log does not wait for a voter that was wiped', () => {
   for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(orders);
 });
 
-describe('a minority of logs cut at a random byte, and restarts in a random order', () => {
+describe('a minority of logs truncated at a random byte, and restarts in a random order', () => {
   /** @returns whether every replica ends up with every acknowledged write. */
   function keepsAllWrites(seed: number, wrap = (log: LogStorage): LogStorage => log): boolean {
     const prng = Prng.fromSeed(seed, 'truncation');
@@ -272,7 +272,7 @@ it('a node that has lost its term does not help a deposed leader to commit', () 
     expect(ledger.lines.slice(0, 2)).toEqual(['first', 'second']);
 });
 
-describe('a node that was the only voter at first', () => {
+describe('a node that was initially the only voter', () => {
   function founded(others: readonly string[]) {
     const disk = memoryDisk();
     const group = new TestGroup(['a'], { storage: () => logOn(disk) });
@@ -290,7 +290,7 @@ describe('a node that was the only voter at first', () => {
     ['corrupt', (bytes) => flipAt(bytes, bytes.indexOf('order-10-'))],
     ['rolled back', zeroedFromOrder10],
     ['empty', (bytes) => bytes.subarray(0, 0)],
-  ])('does not lead alone when its log is %s from before the others were added', (_, change) => {
+  ])('does not lead alone when its log is %s from before the other voters were added', (_, change) => {
     const { group, disk } = founded(['b', 'c']);
     damage(disk, change);
     group.network.filter = (from, to) => from !== 'a' && to !== 'a';
@@ -306,7 +306,7 @@ describe('a node that was the only voter at first', () => {
     expect(replica.status()).toMatchObject({ role: 'follower', voters: names, isLogIncomplete: false });
   });
 
-  it('does not lead alone while it replays that time after a loss', () => {
+  it('does not lead alone while it replays its single-voter history after data loss', () => {
     const disk = memoryDisk();
     const group = new TestGroup(['a', 'b'], {
       storage: (name) => logOn(name === 'a' ? disk : memoryDisk()),
@@ -328,7 +328,7 @@ describe('a node that was the only voter at first', () => {
     expect(replica.status()).toMatchObject({ voters: ['a'], role: 'learner' });
   });
 
-  it('and still is refuses a corrupt log, and changes nothing', () => {
+  it('rejects a corrupt log and changes nothing if it is still the only voter', () => {
     const { group, disk } = founded([]);
     damage(disk, (bytes) => flipAt(bytes, bytes.indexOf('order-10-')));
     const before = [read(disk, segment), read(disk, mark)];
@@ -348,7 +348,7 @@ it('two corrupt logs of three elect no leader that lacks their entries', () => {
   expect(group.leader).toBeUndefined();
 });
 
-describe('a node whose state machine is stored', () => {
+describe('a node with a persistent state machine', () => {
   /** Rolls back one follower's log to the time before the orders, and restarts it with the lagging follower. */
   function rolledBack(paths: readonly string[]) {
     const disks = new Map(names.map((name) => [name, memoryDisk()]));

@@ -1,4 +1,4 @@
-/** The log in memory, which keeps applied entries as bytes, beside a plain list. */
+/** The in-memory log, which keeps applied entries as bytes, compared with a plain array. */
 import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { entryBytes, RaftLog } from '../src/core/log.ts';
@@ -52,8 +52,8 @@ function watchedLog() {
   return { log, snapshot, allocatedFor };
 }
 
-describe('the log in memory', () => {
-  it.each([1, 2, 3])('gives back what a list would, whatever happens to it (seed %i)', (seed) => {
+describe('the in-memory log', () => {
+  it.each([1, 2, 3])('behaves like an array under random operations (seed %i)', (seed) => {
     const prng = Prng.fromSeed(seed, 'log');
     let log = new RaftLog();
     let list: Entry[] = [];
@@ -102,7 +102,7 @@ describe('the log in memory', () => {
     expect(log.checkpoint().entries.map(shown)).toEqual(list.map(shown));
   });
 
-  it('lets go of the objects of applied commands, except for large and recent ones', () => {
+  it('releases the objects of applied commands, except for large and recent ones', () => {
     const log = new RaftLog();
     const entries = [...fill(log, 2, 16_384), ...fill(log, 1, 16_385), ...fill(log, 9, 1)];
     const letGo = entries.filter((entry) => log.entryAt(entry.index) !== entry);
@@ -117,7 +117,7 @@ describe('the log in memory', () => {
     expect(log.checkpoint(false).entries).toEqual([command(0, 0, 1), command(0, 0, 2), ...entries.slice(2)]);
   });
 
-  it('gives out commands that stay as they are when their page is used again', () => {
+  it('returns commands that stay intact when their page is reused', () => {
     const log = new RaftLog();
     const [first] = fill(log, 100, 10_000);
     const kept = log.entryAt(1);
@@ -129,7 +129,7 @@ describe('the log in memory', () => {
     expect(there.map(({ index }) => shown(log.entryAt(index)))).toEqual(there.map(shown));
   });
 
-  it('uses the pages again that a snapshot frees, until the next snapshot', () => {
+  it('reuses the pages that a snapshot frees, until the next snapshot', () => {
     const { snapshot, allocatedFor } = watchedLog();
     expect(allocatedFor(9)).toBeLessThan(20_000);
     expect(allocatedFor(300)).toBeGreaterThan(3_000_000);
@@ -141,7 +141,7 @@ describe('the log in memory', () => {
     expect(allocatedFor(300)).toBeGreaterThan(2_500_000);
   });
 
-  it('gives back its spare pages after ten seconds without an entry', () => {
+  it('releases its spare pages after ten seconds without an entry', () => {
     const { log, snapshot, allocatedFor } = watchedLog();
     allocatedFor(600);
     snapshot();
@@ -154,7 +154,7 @@ describe('the log in memory', () => {
     expect(shown(log.entryAt(601))).toBe(shown(command(601, 10_000)));
   });
 
-  it('goes on when a program has given the memory of a command to another thread', () => {
+  it('keeps working when a command’s buffer has been transferred to another thread', () => {
     const log = new RaftLog();
     const entry = command(1, 100);
     log.append([entry]);

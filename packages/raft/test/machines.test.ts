@@ -17,15 +17,15 @@ const withoutSection = (machine: { readonly root: StateNode }): string[] =>
     .filter(({ description }) => !/\((?:thesis|figure) \d[^)]*\)/.test(description ?? ''))
     .map(({ id }) => id);
 
-describe('the machines', () => {
-  it('say of every state what is true in it, and where the thesis says so', () => {
+describe('the statecharts', () => {
+  it('describe every state and cite the thesis for it', () => {
     const all = Object.values(machines);
     expect(all.length).toBe(9);
     expect(all.flatMap(({ root }) => statesOf(root)).length).toBeGreaterThan(25);
     expect(all.flatMap(withoutSection)).toEqual([]);
   });
 
-  it('would be told which of them does not', () => {
+  it('are checked by a function that names any state without that', () => {
     const machine = setup({}).createMachine({
       id: 'one',
       initial: 'a',

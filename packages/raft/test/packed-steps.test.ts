@@ -4,7 +4,7 @@ import type { RaftEffect } from '../src/core/inputs-and-effects.ts';
 import { packStep } from '../src/packed-steps.ts';
 import { TestGroup } from './support/group.ts';
 
-/** Bursts of writes and reads at all nodes, with a change of leader between them. */
+/** Bursts of writes and reads at all nodes, with a leader change between them. */
 function busyRun(sink: ListRecorder | RingRecorder): void {
   const turn: (() => void)[] = [];
   const group = new TestGroup(['a', 'b', 'c'], {
@@ -38,8 +38,8 @@ const answer = (ref: number, result: Uint8Array): RaftEffect => ({
   answer: { status: 'applied', index: 2 ** 40 + ref, term: 3, result },
 });
 
-describe('the steps of a busy replica', () => {
-  it('come out of a ring as they were', () => {
+describe('the trace steps of a busy replica', () => {
+  it('round-trip through the ring recorder', () => {
     const [ring, list] = [new RingRecorder(100_000), new ListRecorder()];
     busyRun(ring);
     busyRun(list);
@@ -51,7 +51,7 @@ describe('the steps of a busy replica', () => {
     expect(ring.from(0)).toEqual(list.records);
   });
 
-  it('keep results of every size, and those that are left out', () => {
+  it('preserve results of every size, and omitted results', () => {
     const results = [0, 1, 1024, 1025, 100_000, 0, 3].map((length) => new Uint8Array(length).fill(length));
     const input = { type: 'APPLIED', results: [...results, undefined as never] } as const;
     const effects = results.map((result, ref) => answer(ref, result));
@@ -60,7 +60,7 @@ describe('the steps of a busy replica', () => {
     expect(packed?.bytes).toBeGreaterThan(100_000);
   });
 
-  it('hold no small command, write it once, and give out a copy of it', () => {
+  it('retain no small command, store it once, and return a copy', () => {
     const entries = [0, 1, 1024, 1025, 100, 100, 100, 100].map((length, at) => ({
       index: at + 1,
       term: 2,
@@ -88,7 +88,7 @@ describe('the steps of a busy replica', () => {
     expect(bytesOf(2) - bytesOf(1)).toBeLessThan(300);
   });
 
-  it('count for the bound of the ring with their commands, and also without any', () => {
+  it('count towards the ring’s size limit, with or without commands', () => {
     const command = new Uint8Array(1000);
     const proposals = Array.from({ length: 10 }, (_, ref) => ({
       ref,

@@ -12,8 +12,8 @@ function leader(config: ConstructorParameters<typeof Bench>[0] = {}): Bench {
 const commands = (node: Bench, to: string): number[] =>
   node.sent('append', to).map(({ entries }) => entries.length);
 
-describe('a follower that is probed', () => {
-  it('gets one message, and no more until it answers', () => {
+describe('a follower in probe mode', () => {
+  it('gets one message, and no more until it responds', () => {
     const node = leader();
     node.propose('x');
     node.propose('y');
@@ -29,7 +29,7 @@ describe('a follower that is probed', () => {
     expect(node.sent('append', 'b')[0]).toMatchObject({ prevIndex: 3, prevTerm: 1 });
   });
 
-  it('is fed without waiting once it agrees', () => {
+  it('gets pipelined appends once its log matches', () => {
     const node = leader();
     node.accept('b');
     node.clear();
@@ -39,7 +39,7 @@ describe('a follower that is probed', () => {
     expect(commands(node, 'c')).toEqual([]);
   });
 
-  it('counts as agreeing when it answers a probe without anything new on its disk', () => {
+  it('counts as matching when it accepts a probe without new durable entries', () => {
     const node = leader();
     node.accept('b', 3);
     node.clear();
@@ -48,7 +48,7 @@ describe('a follower that is probed', () => {
     expect(commands(node, 'b')).toEqual([1, 1]);
   });
 
-  it('stays probed when it rejects, and gets the entries from where its hint says', () => {
+  it('stays in probe mode when it rejects, and gets entries from its hint onwards', () => {
     const node = leader();
     node.clear();
     node.receive('b', { type: 'appendRejected', term: 2, rejected: 3, hintIndex: 1, hintTerm: 1 });
@@ -58,7 +58,7 @@ describe('a follower that is probed', () => {
     expect(commands(node, 'b')).toEqual([3]);
   });
 
-  it('is not thrown back by a rejection of an earlier probe', () => {
+  it('ignores the rejection of an earlier probe', () => {
     const node = leader();
     node.receive('b', { type: 'appendRejected', term: 2, rejected: 3, hintIndex: 1, hintTerm: 1 });
     node.clear();
@@ -67,8 +67,8 @@ describe('a follower that is probed', () => {
   });
 });
 
-describe('a follower that is fed', () => {
-  it('is probed again when it lacks something', () => {
+describe('a follower in replicate mode', () => {
+  it('returns to probe mode when it lacks entries', () => {
     const node = leader();
     node.accept('b');
     node.propose('x');
@@ -83,7 +83,7 @@ describe('a follower that is fed', () => {
     expect(commands(node, 'b')).toEqual([2, 1]);
   });
 
-  it('is fed on when a rejection is older than what it has acknowledged', () => {
+  it('stays in replicate mode when a rejection is older than its match index', () => {
     const node = leader();
     node.accept('b');
     node.clear();
@@ -93,7 +93,7 @@ describe('a follower that is fed', () => {
     expect(commands(node, 'b')).toEqual([1, 1]);
   });
 
-  it('gets no more messages at once than the window allows, and the rest in batches', () => {
+  it('has no more messages in flight than the window allows, and gets the rest in batches', () => {
     const node = leader({ inflightMessagesMax: 3 });
     node.accept('b');
     node.clear();
@@ -103,7 +103,7 @@ describe('a follower that is fed', () => {
     expect(commands(node, 'b')).toEqual([1, 1, 1, 7]);
   });
 
-  it('gets no more bytes at once than the window allows', () => {
+  it('has no more bytes in flight than the window allows', () => {
     const node = leader({ inflightBytesMax: 3000 });
     node.accept('b');
     node.clear();
@@ -126,7 +126,7 @@ describe('a follower that is fed', () => {
   });
 });
 
-describe('a follower that is behind the log', () => {
+describe('a follower that needs compacted entries', () => {
   const behind = (config: ConstructorParameters<typeof Bench>[0] = {}): Bench => {
     const past = { base: { index: 3, term: 1 }, entries: log(1, 1, 1, 1, 1).slice(3), appliedIndex: 3 };
     const node = new Bench(config, { ...past, snapshot: snapshotOf(3) });
@@ -136,7 +136,7 @@ describe('a follower that is behind the log', () => {
   };
   const lacksAll = { type: 'appendRejected', term: 2, rejected: 5, hintIndex: 0, hintTerm: 0 } as const;
 
-  it('is sent a snapshot and no entries, until it holds what the log begins behind', () => {
+  it('is sent a snapshot and no entries until it reaches the base of the log', () => {
     const node = behind();
     node.receive('b', lacksAll);
     node.propose('x');
@@ -151,14 +151,14 @@ describe('a follower that is behind the log', () => {
     expect(commands(node, 'b')).toEqual([4, 1, 1]);
   });
 
-  it('is sent entries when it turns out to hold enough, however it came by it', () => {
+  it('is sent entries once it turns out to have reached the base by any means', () => {
     const node = behind();
     node.receive('b', lacksAll);
     node.accept('b', 4);
     expect(node.sent('append', 'b')).toMatchObject([{ prevIndex: 4 }]);
   });
 
-  it('is sent a snapshot when the log is shortened past it while it is fed', () => {
+  it('is sent a snapshot when the log is compacted past it during replication', () => {
     const node = behind({ inflightMessagesMax: 1 });
     node.accept('b', 4);
     node.accept('c');

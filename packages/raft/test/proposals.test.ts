@@ -1,4 +1,4 @@
-/** From a proposal to its answer, whoever leads and whatever gets lost or comes twice. */
+/** A proposal from submission to response, across leader changes and lost or duplicated messages. */
 import { describe, expect, it } from 'vitest';
 import { ForwardedProposals } from '../src/core/forwarded-proposals.ts';
 import type { RaftMessage } from '../src/index.ts';
@@ -35,7 +35,7 @@ const commandCount = (node: Bench): number =>
     .length;
 
 describe('at a leader, a proposal', () => {
-  it('is answered when it is applied, with its place and the state machine’s result', () => {
+  it('completes when it is applied, with its log position and the state machine’s result', () => {
     const node = leader();
     const ref = node.propose('x');
     expect(answers(node)).toEqual([]);
@@ -45,14 +45,14 @@ describe('at a leader, a proposal', () => {
     ]);
   });
 
-  it('is answered though it leads no more, when its entry is committed after all', () => {
+  it('completes after the leader steps down, if its entry is still committed', () => {
     const node = leader();
     const ref = node.propose('x');
     node.receive('b', { type: 'append', term: 2, prevIndex: 2, prevTerm: 1, commit: 2, entries: [] });
     expect(answers(node)).toEqual([`${ref} applied`]);
   });
 
-  it('is made again when another entry took its place', () => {
+  it('is retried when another entry overwrites it', () => {
     const node = leader();
     const ref = node.propose('x');
     const other = { index: 2, term: 2, kind: 'noop', session: null, command: new Uint8Array(0) } as const;
@@ -62,7 +62,7 @@ describe('at a leader, a proposal', () => {
     expect(again).toMatchObject({ term: 2, drafts: [{ ref }] });
   });
 
-  it('is made again when a later leader’s entry was committed before its place', () => {
+  it('is retried when a later leader’s entry is committed at a lower index', () => {
     const node = leader();
     for (let i = 0; i < 5; i++) node.propose(String(i));
     const other = { index: 2, term: 2, kind: 'noop', session: null, command: new Uint8Array(0) } as const;
@@ -71,8 +71,8 @@ describe('at a leader, a proposal', () => {
   });
 });
 
-describe('an index of the log', () => {
-  it('that is given again in a later term answers both who had it', () => {
+describe('a log index', () => {
+  it('that is reused in a later term resolves both of its proposals', () => {
     const node = leader();
     const old = ['x', 'y', 'z'].map((command) => node.propose(command));
     const other = { index: 2, term: 2, kind: 'noop', session: null, command: new Uint8Array(0) } as const;
@@ -90,7 +90,7 @@ describe('an index of the log', () => {
 });
 
 describe('at a follower, a proposal', () => {
-  it('goes to the leader, and is answered by it', () => {
+  it('is forwarded to the leader, which responds', () => {
     const node = follower();
     const ref = node.propose('x');
     const [sent] = node.sent('propose', 'b');
@@ -109,7 +109,7 @@ describe('at a follower, a proposal', () => {
     ]);
   });
 
-  it('asks each leader for results in one message, until they come that way', () => {
+  it('requests batched results from each leader until they arrive batched', () => {
     const node = new Bench({ asksForAll: true });
     const proposeTwo = (ref: number): number[] => {
       node.clear();
@@ -134,7 +134,7 @@ describe('at a follower, a proposal', () => {
     expect(proposeTwo(7)).toEqual([2, 0]);
   });
 
-  it('goes to the leader again when no answer comes, and only then', () => {
+  it('is resent to the leader only when no response arrives', () => {
     const node = follower();
     node.propose('x');
     for (let i = 0; i < 4; i++) {
@@ -148,7 +148,7 @@ describe('at a follower, a proposal', () => {
     expect(node.sent('propose')).toHaveLength(2);
   });
 
-  it('waits for a leader, and goes to it as soon as one is known', () => {
+  it('waits for a leader, and is forwarded as soon as one is known', () => {
     const node = new Bench();
     const ref = node.propose('x');
     expect(node.of('send')).toEqual([]);
@@ -156,7 +156,7 @@ describe('at a follower, a proposal', () => {
     expect(node.sent('propose', 'c')).toMatchObject([{ term: 4, drafts: [{ ref }] }]);
   });
 
-  it('is proposed here when this node becomes the leader', () => {
+  it('is proposed locally when this node becomes the leader', () => {
     const node = new Bench();
     const ref = node.propose('x');
     node.becomeLeader();
@@ -164,7 +164,7 @@ describe('at a follower, a proposal', () => {
     expect(answers(node)).toEqual([`${ref} applied`]);
   });
 
-  it('ends without a leader as one that was never made', () => {
+  it('fails as never submitted if there is no leader', () => {
     const node = new Bench({ voters: ['a', 'b', 'c'] });
     const ref = node.propose('x', { timeoutMs: 1000 });
     node.pass(1100);
@@ -173,7 +173,7 @@ describe('at a follower, a proposal', () => {
     ]);
   });
 
-  it('that has no answer in time may have been made', () => {
+  it('that times out may have been submitted', () => {
     const node = follower();
     const ref = node.propose('x', { timeoutMs: 200 });
     node.pass(250);
@@ -182,7 +182,7 @@ describe('at a follower, a proposal', () => {
     ]);
   });
 
-  it('that is abandoned says whether it was made', () => {
+  it('that is abandoned reports whether it was submitted', () => {
     const waiting = new Bench();
     waiting.input({ type: 'ABANDON', ref: waiting.propose('x') });
     const forwarded = follower();
@@ -193,7 +193,7 @@ describe('at a follower, a proposal', () => {
     ]);
   });
 
-  it('is not made twice over a change of leader: it ends as unknown', () => {
+  it('is not resubmitted after a leader change: its outcome is unknown', () => {
     const node = follower();
     const ref = node.propose('x');
     node.clear();
@@ -204,7 +204,7 @@ describe('at a follower, a proposal', () => {
     ]);
   });
 
-  it('is made again over a change of leader where that does no harm', () => {
+  it('is resubmitted after a leader change if it is safe to retry', () => {
     const node = follower();
     node.propose('x', { session: { clientId: 1, sequence: 1 } });
     node.propose('', { kind: 'barrier' });
@@ -219,7 +219,7 @@ describe('at a follower, a proposal', () => {
     expect(node.of('respond')).toEqual([]);
   });
 
-  it('refused by who leads no more waits for who does', () => {
+  it('rejected by a former leader waits for the new leader', () => {
     const node = follower();
     const ref = node.propose('x');
     const boot = node.sent('propose')[0]?.boot ?? 0;
@@ -228,7 +228,7 @@ describe('at a follower, a proposal', () => {
     node.clear();
     node.receive('c', heartbeat(2));
     expect(node.sent('propose', 'c')).toMatchObject([{ drafts: [{ ref }] }]);
-    // The old leader's word, once more, is not about this request.
+    // The old leader's duplicate verdict does not apply to this request.
     node.receive('b', { type: 'proposed', term: 2, boot, ref, asked: 1, verdict: { status: 'notLeader' } });
     node.clear();
     node.receive('b', { type: 'voteResponse', term: 3, pre: false, granted: false });
@@ -237,7 +237,7 @@ describe('at a follower, a proposal', () => {
     expect(answers(node)).toEqual([`${ref} unknown`]);
   });
 
-  it('ends as unknown when its leader has restarted on an older storage, and knows of no lead', () => {
+  it('has an unknown outcome when its leader restarts on rolled-back storage and forgets that it led', () => {
     const voters = ['a', 'b', 'c'];
     const node = new Bench({}, { own: { nodeId: 'a', voters, log: 0, starts: [7], missing: 0 } });
     const hear = (start: number, message: RaftMessage): void => {
@@ -248,7 +248,7 @@ describe('at a follower, a proposal', () => {
     const ref = node.propose('x');
     const boot = node.sent('propose')[0]?.boot ?? 0;
     hear(21, { type: 'hello', term: 0, asks: false });
-    // Sent again to the leader that has restarted: what counts is to whom it went first.
+    // Resent to the restarted leader: the incarnation that got it first is what counts.
     for (let i = 0; i < 6; i++) {
       node.pass(50);
       hear(21, heartbeat(1));
@@ -258,7 +258,7 @@ describe('at a follower, a proposal', () => {
     expect(answers(node)).toEqual([`${ref} unknown`]);
   });
 
-  it('ignores an answer that was meant for the incarnation before', () => {
+  it('ignores a response for the previous incarnation', () => {
     const node = follower();
     const ref = node.propose('x');
     const boot = (node.sent('propose')[0]?.boot ?? 0) + 1;
@@ -282,7 +282,7 @@ describe('a forwarded proposal', () => {
     drafts: refs.map((ref) => draft(ref)),
   });
 
-  it('is put into the log once, however often it comes, and answered each time', () => {
+  it('is appended once however often it arrives, and gets a response each time', () => {
     const node = leader();
     node.receive('c', forward(node, 1));
     node.receive('c', forward(node, 1));
@@ -298,13 +298,13 @@ describe('a forwarded proposal', () => {
     expect(node.sent('proposed', 'c')[1]).toMatchObject({ verdict: { status: 'applied', index: 2 } });
   });
 
-  it('is answered together with others, once its sender has asked for that', () => {
+  it('gets a batched response once its sender has requested that', () => {
     const node = leader();
     const refsOf = (to: string): number[][] =>
       node.sent('proposedAll', to).map(({ applied }) => applied.map(({ ref }) => ref));
     for (const from of ['b', 'c']) node.receive(from, forward(node, 1, 2, 3));
     node.receive('c', forward(node));
-    // Of an earlier start of `b`, which says nothing about this one.
+    // From an earlier incarnation of `b`, which says nothing about this one.
     node.receive('b', { ...forward(node), boot: 4 });
     node.accept('b');
     expect([refsOf('b'), refsOf('c')]).toEqual([[], [[1, 2, 3]]]);
@@ -319,7 +319,7 @@ describe('a forwarded proposal', () => {
     expect(node.sent('proposed', 'c')).toHaveLength(3);
   });
 
-  it('is answered in several messages when the results are too large for one', () => {
+  it('gets its results in several messages when they are too large for one', () => {
     // A result is one byte, and takes 29.
     const node = leader({ appendBytesMax: 60 });
     node.receive('c', forward(node, 1, 2, 3));
@@ -328,14 +328,14 @@ describe('a forwarded proposal', () => {
     expect(node.sent('proposedAll', 'c').map(({ applied }) => applied.length)).toEqual([2, 1]);
   });
 
-  it('of another incarnation is another', () => {
+  it('from another incarnation is a different proposal', () => {
     const node = leader();
     node.receive('c', forward(node, 1));
     node.receive('c', { ...forward(node, 1), boot: 6 });
     expect(commandCount(node)).toBe(2);
   });
 
-  it('that fell out of what is remembered is never taken again', () => {
+  it('that was evicted from the deduplication cache is never appended again', () => {
     const node = leader({ pendingProposalsMax: 2 });
     node.receive('c', forward(node, 1, 2, 3));
     node.receive('c', forward(node, 1));
@@ -343,7 +343,7 @@ describe('a forwarded proposal', () => {
     expect(node.sent('proposed', 'c')).toMatchObject([{ ref: 1, verdict: { status: 'unknown' } }]);
   });
 
-  it('keeps its result for who asks again, as far as there is room for results', () => {
+  it('keeps its result for retries, up to the size limit for results', () => {
     // A result is one byte.
     const node = leader({ inflightBytesMax: 2 });
     node.receive('c', forward(node, 1, 2, 3));
@@ -358,13 +358,13 @@ describe('a forwarded proposal', () => {
     expect(commandCount(node)).toBe(3);
   });
 
-  it('meant for an earlier lead is refused only if it certainly was not taken', () => {
+  it('for an earlier leadership is rejected only if it was certainly not appended', () => {
     const node = leader();
     const early = forward(node, 1);
     node.receive('c', early);
     node.receive('b', heartbeat(2));
     node.clear();
-    // In the log without a verdict: nothing can be said.
+    // In the log without a verdict: the outcome is not known yet.
     node.receive('c', early);
     expect(node.sent('proposed')).toEqual([]);
     node.receive('c', { ...early, drafts: [draft(2)] });
@@ -374,14 +374,14 @@ describe('a forwarded proposal', () => {
     expect(restarted.sent('proposed')).toMatchObject([{ ref: 1, verdict: { status: 'unknown' } }]);
   });
 
-  it('larger than a command may be is refused as impossible', () => {
+  it('above the command size limit is rejected as impossible', () => {
     const node = leader({ commandBytesMax: 10 });
     node.receive('c', { ...forward(node), drafts: [draft(1, 'far too large a command')] });
     expect(node.of('rejected')).toMatchObject([{ reason: 'commandTooLarge' }]);
     expect(commandCount(node)).toBe(0);
   });
 
-  it('is refused as busy beyond the cap, for good: its caller makes it anew under another ref', () => {
+  it('is permanently rejected as busy above the cap: its caller retries under another ref', () => {
     const node = leader({ uncommittedBytesMax: 100 });
     node.receive('c', forward(node, 1, 2, 3, 4));
     expect(node.sent('proposed', 'c').map(({ ref, verdict }) => `${ref} ${verdict.status}`)).toEqual([
@@ -398,7 +398,7 @@ describe('a forwarded proposal', () => {
     expect(commandCount(node)).toBe(4);
   });
 
-  it('goes in messages of bounded size', () => {
+  it('is sent in messages of bounded size', () => {
     const cluster = new BenchCluster(['a', 'b', 'c'], { appendBytesMax: 1000 });
     const node = cluster.node('b');
     const sizes: number[] = [];
@@ -414,7 +414,7 @@ describe('a forwarded proposal', () => {
 });
 
 describe('a barrier', () => {
-  it('at a follower is through when its place is applied there', () => {
+  it('at a follower completes when its index is applied there', () => {
     const node = follower();
     const ref = node.propose('', { kind: 'barrier' });
     const boot = node.sent('propose')[0]?.boot ?? 0;
@@ -434,7 +434,7 @@ describe('a barrier', () => {
 });
 
 describe('6.3: a retried command', () => {
-  it('is applied once across changes of leader', () => {
+  it('is applied once across leader changes', () => {
     const cluster = new BenchCluster(['a', 'b', 'c']);
     cluster.elect('a');
     const open = cluster.node('a').propose('', { kind: 'openSession' });
@@ -464,7 +464,7 @@ describe('6.3: a retried command', () => {
   });
 });
 
-it('a leader forgets the oldest verdicts first, also after it has dropped large results', () => {
+it('a leader evicts the oldest verdicts first, also after it has dropped large results', () => {
   const forwarded = new ForwardedProposals({ verdictsMax: 4, resultBytesMax: 100 });
   const add = (from: number, to: number): void => {
     for (let ref = from; ref <= to; ref++) expect(forwarded.add('b', 1, ref)).toBe('fresh');

@@ -13,7 +13,7 @@ function heartbeats(group: BenchCluster): number {
   return count;
 }
 
-describe('a group without work', () => {
+describe('an idle group', () => {
   it('sends no heartbeats, and keeps its leader', () => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');
@@ -30,7 +30,7 @@ describe('a group without work', () => {
     expect([...leader.timers.keys()]).toEqual(['heartbeat']);
   });
 
-  it('asks as often to go on, and wakes its leader only for that', () => {
+  it('renews quiescence at a fixed interval, and wakes its leader only for that', () => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');
     group.pass(3000);
@@ -42,7 +42,7 @@ describe('a group without work', () => {
     );
   });
 
-  it('hands over the leadership', () => {
+  it('transfers leadership', () => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');
     group.pass(2400);
@@ -51,7 +51,7 @@ describe('a group without work', () => {
     expect(group.leaders.map(({ name }) => name)).toEqual(['c']);
   });
 
-  it('rests only if every member understands that: a release before it gets all heartbeats', () => {
+  it('quiesces only if every member supports it: an older release gets all heartbeats', () => {
     const group = new BenchCluster(names, { rests: true }, {}, { c: { rests: false } });
     group.elect('a');
     group.pass(2000);
@@ -59,7 +59,7 @@ describe('a group without work', () => {
     expect(group.node('c').core.leaderId).toBe('a');
   });
 
-  it.each(names)('wakes up at once, and for good, when %s has to stay awake', (name) => {
+  it.each(names)('wakes up immediately and permanently when %s has to stay active', (name) => {
     const group = new BenchCluster(names, { rests: true });
     group.elect('a');
     group.pass(2400);
@@ -73,7 +73,7 @@ describe('a group without work', () => {
   it.each<[string, (leader: Bench) => void]>([
     ['its timers fire', (leader) => leader.pass(0)],
     ['somebody writes', (leader) => void leader.propose('x')],
-  ])('does not count on a majority when its process has stood still, and %s', (_, goOn) => {
+  ])('does not assume a majority when its process was suspended, and %s', (_, goOn) => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');
     group.pass(2400);
@@ -83,7 +83,7 @@ describe('a group without work', () => {
     expect(leader.nowMs - heardMs).toBeGreaterThan(3900);
   });
 
-  it('ends when its leader has stood still between a request and the answers', () => {
+  it('leaves quiescence when its leader was suspended between a request and the responses', () => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');
     group.pass(2400);
@@ -98,18 +98,18 @@ describe('a group without work', () => {
     expect(leader.sent('append')).toHaveLength(2);
   });
 
-  it('gives a leader that wakes up the time to hear from a majority', () => {
+  it('gives a waking leader time to hear from a majority', () => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');
     group.pass(2400);
-    // Just before the leader would have asked again. The answers take a while.
+    // Just before the leader would have renewed quiescence. The responses take a while.
     leader.propose('x');
     group.pass(260, ({ to }) => to !== 'a');
     group.pass(10);
     expect([leader.core.role, leader.core.currentTerm]).toEqual(['leader', 1]);
   });
 
-  it('does not keep a leader that nobody answers any more', () => {
+  it('does not keep a leader that gets no responses', () => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');
     group.pass(2000);
@@ -118,7 +118,7 @@ describe('a group without work', () => {
     expect(group.leaders).toHaveLength(1);
   });
 
-  it('wakes up when its leader loses the connection to a member, and to nobody else', () => {
+  it('wakes up when its leader loses the connection to a member, but not to a non-member', () => {
     const group = new BenchCluster(names, { rests: true });
     const leader = group.elect('a');
     group.pass(2400);
@@ -128,7 +128,7 @@ describe('a group without work', () => {
     expect(heartbeats(group)).toBe(2 * 20);
   });
 
-  it('hears a broken connection, and stands at once', () => {
+  it('campaigns immediately after a broken connection', () => {
     const group = new BenchCluster(names, { rests: true });
     group.elect('a');
     group.pass(2000);
@@ -139,7 +139,7 @@ describe('a group without work', () => {
   });
 });
 
-it('a node that is asked to rest for longer than any leader would does not', () => {
+it('a node rejects a quiescent period longer than any leader would request', () => {
   const node = new Bench({ rests: true });
   node.receive('b', { type: 'rest', term: 1, round: 1, commit: 0, forMs: 60_000 });
   node.pass(600);

@@ -33,10 +33,10 @@ describe('a majority', () => {
   });
 });
 
-describe('a joint majority', () => {
+describe('a joint quorum', () => {
   const joint = { incoming: ['a', 'b', 'c'], outgoing: ['c', 'd', 'e'] };
 
-  it('4.3: has acknowledged what the slower of both majorities has', () => {
+  it('4.3: has acknowledged the lower index of both majorities', () => {
     const acknowledged = { a: 9, b: 8, c: 7, d: 3, e: 5 } as Readonly<Record<string, number>>;
     const at = (voter: string): number => acknowledged[voter] ?? 0;
     expect(jointCommittedIndex(joint, at)).toBe(5);
@@ -83,7 +83,7 @@ function cases(text: string): Case[] {
     found.push({
       command: line.split(' ')[0] ?? '',
       voters: list(line, 'cfg'),
-      // `zero` stands for nobody.
+      // `zero` means the empty set.
       joint: line.includes('cfgj=') ? list(line, 'cfgj') : null,
       values: list(line, line.startsWith('vote') ? 'votes' : 'idx'),
       expected,
@@ -103,15 +103,15 @@ function byVoter(
 
 const folder = vectorFolder('quorum');
 
-describe.skipIf(folder === null)('the majority vectors of etcd-io/raft', () => {
+describe.skipIf(folder === null)('the quorum test vectors of etcd-io/raft', () => {
   const read = (name: string): Case[] => cases(readFileSync(`${folder}${name}`, 'utf8'));
 
-  it('are there, each of them', () => {
+  it('are all present', () => {
     const files = ['majority_commit.txt', 'majority_vote.txt', 'joint_commit.txt'];
     expect(files.map((name) => read(name).length)).toEqual([16, 22, 50]);
   });
 
-  it('agree on what is committed', () => {
+  it('match on the commit index', () => {
     for (const { voters, values, expected } of read('majority_commit.txt')) {
       const { ids, of } = byVoter(voters, values);
       const index = committedIndex(ids, (id) => Number(of.get(id) === '_' ? 0 : of.get(id)));
@@ -120,7 +120,7 @@ describe.skipIf(folder === null)('the majority vectors of etcd-io/raft', () => {
     }
   });
 
-  it('agree on who has won', () => {
+  it('match on the vote result', () => {
     const verdicts = { won: 'VoteWon', lost: 'VoteLost', pending: 'VotePending' } as const;
     for (const { voters, values, expected } of read('majority_vote.txt')) {
       const { ids, of } = byVoter(voters, values);
@@ -129,7 +129,7 @@ describe.skipIf(folder === null)('the majority vectors of etcd-io/raft', () => {
     }
   });
 
-  it('agree on what is committed by two majorities', () => {
+  it('match on the commit index of a joint quorum', () => {
     for (const { voters, joint: outgoing, values, expected } of read('joint_commit.txt')) {
       expect(outgoing).not.toBeNull();
       const { ids, of } = byVoter([...voters, ...(outgoing ?? [])], values);

@@ -23,7 +23,7 @@ async function startAlone(
 }
 
 describe('the service', () => {
-  it('resolves with the place and result of a command, a session’s id and a barrier’s index', async () => {
+  it('resolves with a command’s position and result, a session’s id and a barrier’s index', async () => {
     const { raft, clock } = await startAlone();
     clock.advance(600);
     const { index, term, result } = await raft.propose(text('x'));
@@ -37,7 +37,7 @@ describe('the service', () => {
     expect(raft.status()).toMatchObject({ role: 'leader', appliedIndex: 6 });
   });
 
-  it('repeats the result of a session’s command, whatever its caller has done to it', async () => {
+  it('returns a session command’s original result on retry, even if the caller mutated it', async () => {
     const { raft, clock } = await startAlone();
     clock.advance(600);
     const session = { clientId: await raft.openSession(), sequence: 1 };
@@ -47,7 +47,7 @@ describe('the service', () => {
     expect(words(await propose())).toBe('1');
   });
 
-  it('refuses an argument that is wrong before anything happens', async () => {
+  it('rejects an invalid argument before any side effect', async () => {
     const { raft, clock } = await startAlone();
     clock.advance(600);
     const before = raft.status();
@@ -71,7 +71,7 @@ describe('the service', () => {
     expect(raft.status()).toEqual(before);
   });
 
-  it('resolves a read with an index that is applied here, and writes nothing for it', async () => {
+  it('resolves a read with a locally applied index, without writing to the log', async () => {
     const { raft, clock } = await startAlone();
     clock.advance(600);
     await raft.propose(text('x'));
@@ -79,7 +79,7 @@ describe('the service', () => {
     expect(raft.status()).toMatchObject({ lastIndex: 2, appliedIndex: 2 });
   });
 
-  it('gives the commands that were applied, each once, from any index that the log still holds', async () => {
+  it('returns each applied command once, from any index still in the log', async () => {
     const { raft, clock } = await startAlone();
     clock.advance(600);
     const clientId = await raft.openSession();
@@ -105,7 +105,7 @@ describe('the service', () => {
     expect(() => raft.applied(0)).toThrow(expect.objectContaining({ code: 'RAFT_ARGUMENT_INVALID' }));
   });
 
-  it('rejects a read that finds no leader, is aborted, is one too many or comes too late', async () => {
+  it('rejects a read that finds no leader, is aborted, exceeds the limit or comes too late', async () => {
     const { raft, clock } = await startAlone({ voters: ['a', 'b'], pendingProposalsMax: 2 });
     const codeOf = (read: Promise<number>): Promise<unknown> =>
       read.then(
@@ -126,7 +126,7 @@ describe('the service', () => {
     expect(await codeOf(raft.read())).toBe('RAFT_STOPPED safe');
   });
 
-  it('says why a lead is not handed over', async () => {
+  it('reports why a leadership transfer failed', async () => {
     const { raft, clock } = await startAlone();
     const codeOf = (transfer: Promise<void>): Promise<unknown> =>
       transfer.then(
@@ -141,7 +141,7 @@ describe('the service', () => {
     expect(await codeOf(raft.transferLeadership('a'))).toBe('RAFT_STOPPED');
   });
 
-  it('rejects with what went wrong', async () => {
+  it('rejects with the cause of the failure', async () => {
     const { raft } = await startAlone({ commandBytesMax: 1024 });
     await expect(raft.propose(new Uint8Array(2000))).rejects.toMatchObject({
       code: 'RAFT_COMMAND_TOO_LARGE',
@@ -152,7 +152,7 @@ describe('the service', () => {
     });
   });
 
-  it('gives up when its signal aborts, also one that already has', async () => {
+  it('cancels a call when its signal aborts or has already aborted', async () => {
     const { raft } = await startAlone();
     const controller = new AbortController();
     const waiting = raft.propose(text('x'), { signal: controller.signal });
@@ -164,7 +164,7 @@ describe('the service', () => {
     });
   });
 
-  it('gives up after its timeout', async () => {
+  it('rejects a call after its timeout', async () => {
     const { raft, clock } = await startAlone({ voters: ['a', 'b'] });
     const calls = [
       raft.propose(text('x'), { timeoutMs: 100 }),
@@ -176,7 +176,7 @@ describe('the service', () => {
       await expect(call).rejects.toMatchObject({ code: 'RAFT_NO_LEADER', retry: 'safe' });
   });
 
-  it('tells events to every reader, and ends them when it stops', async () => {
+  it('emits events to every subscriber, and ends the streams when it stops', async () => {
     const { raft, clock, closed } = await startAlone();
     const seen: RaftEvent[] = [];
     const reading = (async () => {
@@ -191,7 +191,7 @@ describe('the service', () => {
     await expect(raft.propose(text('x'))).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
   });
 
-  it('ends what is under way when it is disposed of', async () => {
+  it('ends in-flight calls when it is disposed', async () => {
     const { raft } = await startAlone();
     const waiting = raft.propose(text('x'));
     await raft[Symbol.asyncDispose]();

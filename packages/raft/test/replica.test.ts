@@ -41,7 +41,7 @@ interface Filling {
   isFull: boolean;
 }
 
-/** A disk in memory that takes no more once a test says so. */
+/** An in-memory disk that becomes full on request. */
 function filling(): Filling {
   const inner = memoryDisk();
   const filled: Filling = {
@@ -73,7 +73,7 @@ function filling(): Filling {
 }
 
 describe('a replica', () => {
-  it('tells its status, and every change of role and leader', () => {
+  it('reports its status, and every role and leader change', () => {
     const group = new TestGroup(['a']);
     const { replica, events } = group.node('a');
     expect(replica.status()).toEqual({
@@ -118,7 +118,7 @@ describe('a replica', () => {
     });
   });
 
-  it('gathers what is proposed while the leader’s disk is busy into one write', () => {
+  it('batches proposals made while the leader’s disk is busy into one write', () => {
     const storage = new HeldStorage();
     const group = new TestGroup(['a'], { storage: () => storage });
     group.electLeader();
@@ -133,7 +133,7 @@ describe('a replica', () => {
     expect(group.node('a').ledger.lines).toHaveLength(50);
   });
 
-  it('puts what is proposed in one turn into one write when the turn has ended', () => {
+  it('batches the proposals of one event loop turn into one write at the end of the turn', () => {
     const turn: (() => void)[] = [];
     const storage = new HeldStorage();
     const group = new TestGroup(['a'], {
@@ -156,7 +156,7 @@ describe('a replica', () => {
     expect(storage.writes - before).toBe(1);
   });
 
-  it('lets the write of a follower begin before it applies earlier entries', () => {
+  it('starts a follower’s write before it applies earlier entries', () => {
     const turn: (() => void)[] = [];
     const storages = new Map(['a', 'b'].map((name) => [name, new HeldStorage()]));
     const group = new TestGroup(['a', 'b'], {
@@ -183,7 +183,7 @@ describe('a replica', () => {
     expect(follower.ledger.lines).toEqual(['first']);
   });
 
-  it('puts what arrives next to several that are proposed in one turn, and lets a lone one go on at once', () => {
+  it('delays several proposals from one turn to batch them with the next poll, but submits a single one immediately', () => {
     const polls: (() => void)[] = [];
     const turn: (() => void)[] = [];
     const storage = new HeldStorage();
@@ -214,7 +214,7 @@ describe('a replica', () => {
     end(polls);
     calls.push(group.propose('a', '8'), group.propose('a', '9'));
     end(turn);
-    // Those of a busy disk wait for that.
+    // While the disk is busy, proposals wait for the disk instead.
     expect([storage.writes - before, polls.length]).toEqual([3, 0]);
     storage.release();
     expect(storage.writes - before).toBe(4);
@@ -222,7 +222,7 @@ describe('a replica', () => {
     expect(calls.every(({ outcome }) => outcome?.ok)).toBe(true);
   });
 
-  it('asks with one round for what is read in one turn, when the turn has ended', () => {
+  it('confirms all reads of one event loop turn with one round at the end of the turn', () => {
     const turn: (() => void)[] = [];
     const group = new TestGroup(three, { afterTurn: (run) => void turn.push(run) });
     const { replica, name } = group.electLeader();
@@ -242,7 +242,7 @@ describe('a replica', () => {
     expect([codes.at(-1), replica.core.readRounds]).toEqual(['RAFT_STOPPED', 1]);
   });
 
-  it('does not hold proposals back for ever when the disk hangs: they time out', () => {
+  it('times out proposals when the disk hangs', () => {
     const storage = new HeldStorage();
     const group = new TestGroup(['a'], { storage: () => storage });
     group.electLeader();
@@ -273,7 +273,7 @@ describe('a replica', () => {
     expect(group.clock.pending).toBe(0);
   });
 
-  it('that leads steps down when its disk is full, says so, and another takes its place without what it was given', () => {
+  it('steps down as leader when its disk is full, reports it, and is replaced by a leader without its unwritten entries', () => {
     const disks = new Map(three.map((name) => [name, filling()]));
     const group = new TestGroup(three, {
       storage: (name) => new WriteAheadLog({ disk: disks.get(name)?.disk ?? memoryDisk() }),
@@ -296,7 +296,7 @@ describe('a replica', () => {
       expect(node.ledger.lines).toEqual(node.name === name ? [] : ['y']);
   });
 
-  it('stops when its state machine fails, or answers for more than it was given', () => {
+  it('stops when its state machine fails, or returns too many results', () => {
     const group = new TestGroup(['a']);
     group.electLeader();
     const { ledger, events } = group.node('a');
@@ -311,7 +311,7 @@ describe('a replica', () => {
     expect(failed?.type === 'Failed' ? failed.error.message : '').toContain('2 results for 1 entries');
   });
 
-  it('names its group in what it tells, logs and refuses', () => {
+  it('names its group in events, log output and errors', () => {
     const lines: (Readonly<Record<string, unknown>> | undefined)[] = [];
     const group = new TestGroup(three, {
       config: { groupId: 7 },
@@ -358,7 +358,7 @@ describe('a replica', () => {
     expect(ledger.batches.map(({ entries }) => entries.length)).toEqual([1, 2]);
   });
 
-  it('goes on from what its state machine holds', () => {
+  it('resumes from its state machine’s applied index', () => {
     const group = new TestGroup(['a']);
     group.electLeader();
     for (let i = 0; i < 5; i++) proposeAndWait(group, 'a', String(i));
@@ -369,7 +369,7 @@ describe('a replica', () => {
     expect(group.node('a').ledger.lines).toEqual(['0', '1', '2', '3', '4']);
   });
 
-  it('tells how many bytes a checkpoint takes at least, before one is made', () => {
+  it('reports the minimum size of a checkpoint before one is made', () => {
     const group = new TestGroup(['a']);
     group.electLeader();
     for (let i = 0; i < 20; i++) proposeAndWait(group, 'a', 'x'.repeat(1000));
@@ -378,7 +378,7 @@ describe('a replica', () => {
     expect(core.checkpoint().length).toBeGreaterThan(core.checkpointBytes);
   });
 
-  it('takes another snapshot when the one being written lacks what is applied at the call', () => {
+  it('takes another snapshot when the one being written does not cover the applied index at the call', () => {
     const inner = memoryDisk();
     const renames: (() => void)[] = [];
     const rename: Disk['rename'] = (from, to, done) => void renames.push(() => inner.rename(from, to, done));
@@ -410,7 +410,7 @@ describe('a replica', () => {
     expect(code).toBe('RAFT_LOG_BEHIND_STATE_MACHINE');
   });
 
-  it('refuses a command that is too large, and a session that is none', () => {
+  it('rejects an oversized command and an invalid session', () => {
     const group = new TestGroup(['a'], { config: { commandBytesMax: 1024 } });
     group.electLeader();
     expect(errorOf(group.propose('a', 'x'.repeat(1025))).code).toBe('RAFT_COMMAND_TOO_LARGE');
@@ -455,7 +455,7 @@ describe('a replica', () => {
     },
   );
 
-  it('says of an end without a result whether the command may have been applied', () => {
+  it('reports whether a command that ended without a result may have been applied', () => {
     const group = new TestGroup(three);
     const lonely = group.propose('a', 'x', { timeoutMs: 100 });
     group.clock.advance(200);
@@ -486,7 +486,7 @@ describe('a replica', () => {
     expect([errorOf(group.propose(leader.name, 'x')).code]).toEqual(['RAFT_STOPPED']);
   });
 
-  it('counts and refuses bad bytes, strangers and other groups, and changes nothing', () => {
+  it('counts and rejects malformed messages and those from non-members or other groups, and changes nothing', () => {
     const metrics = new MetricsRegistry();
     const clock = new ManualClock();
     const network = new TestNetwork(clock);
@@ -517,7 +517,7 @@ describe('a replica', () => {
     expect(words(replica.core.checkpoint()).replace('"rejections":5', '"rejections":0')).toBe(words(before));
   });
 
-  it('reports its numbers', () => {
+  it('reports its metrics', () => {
     const metrics = new MetricsRegistry();
     const clock = new ManualClock();
     const storage = new WriteAheadLog({ disk: memoryDisk(), metrics });
@@ -567,7 +567,7 @@ describe('a replica', () => {
     expect(metrics.snapshot()['raft_flush_duration_ms_count{group="0"}']).toBe(4);
   });
 
-  it('refuses a configuration that cannot work, naming the key', () => {
+  it('rejects an invalid configuration, naming the key', () => {
     const group = new TestGroup(['a']);
     const bad: readonly [Record<string, unknown>, RegExp][] = [
       [{ voters: ['b'] }, /voters: must contain this node \(a\)/],

@@ -7,7 +7,7 @@ const heartbeat = (term: number) =>
 const grant = (term: number, pre = false) => ({ type: 'voteResponse', term, pre, granted: true }) as const;
 const deny = (term: number, pre = false) => ({ type: 'voteResponse', term, pre, granted: false }) as const;
 
-/** Has asked for pre-votes at term 1. */
+/** Has requested pre-votes at term 1. */
 function preCandidate(): Bench {
   const node = new Bench({}, { entries: log(1) });
   node.passElectionTimeout();
@@ -15,7 +15,7 @@ function preCandidate(): Bench {
   return node;
 }
 
-/** Stands in term 2. */
+/** Campaigns in term 2. */
 function candidate(config: Parameters<typeof makeBench>[0] = {}): Bench {
   const node = makeBench(config);
   node.passElectionTimeout();
@@ -34,7 +34,7 @@ function leader(config: ConstructorParameters<typeof Bench>[0] = {}): Bench {
 }
 
 describe('a follower', () => {
-  it('asks for pre-votes when no leader is heard for its election timeout, and not before', () => {
+  it('requests pre-votes after an election timeout without a leader, and not before', () => {
     const node = new Bench({}, { entries: log(1) });
     node.pass(249);
     expect(node.core.role).toBe('follower');
@@ -51,7 +51,7 @@ describe('a follower', () => {
     });
   });
 
-  it('stays one while heartbeats come, however long, and asks within a timeout of the last one', () => {
+  it('stays a follower while heartbeats arrive, and requests pre-votes within a timeout of the last one', () => {
     const node = new Bench();
     for (let i = 0; i < 40; i++) {
       node.receive('b', heartbeat(1));
@@ -64,7 +64,7 @@ describe('a follower', () => {
     expect(node.core.role).toBe('preCandidate');
   });
 
-  it('waits only for what is left of its timeout after the last heartbeat', () => {
+  it('waits only for the remainder of its timeout after the last heartbeat', () => {
     const node = new Bench();
     const timeoutMs = [...node.timers.values()][0] ?? 0;
     node.pass(timeoutMs - 50);
@@ -83,7 +83,7 @@ describe('a follower', () => {
     { self: 'c', priorities: { c: 1 }, from: 255, to: 275 },
     { self: 'a', priorities: { a: -1, b: 5 }, from: 305, to: 325 },
   ])(
-    'waits for its turn when the leader falls silent: $self, $priorities',
+    'campaigns in candidate order when the leader falls silent: $self, $priorities',
     ({ self, priorities, from, to }) => {
       const node = new Bench({ nodeId: self, priorities });
       // The first timeout was drawn before a leader was known.
@@ -104,7 +104,7 @@ describe('a follower', () => {
     { self: 'a', priorities: { c: 1 }, turnMs: 55 },
     { self: 'c', priorities: { c: 1 }, turnMs: 5 },
   ])(
-    'asks for pre-votes when the connection to its leader breaks, in its turn: $self, $priorities',
+    'requests pre-votes in candidate order when the connection to its leader breaks: $self, $priorities',
     ({ self, priorities, turnMs }) => {
       const node = new Bench({ nodeId: self, priorities });
       node.receive('b', heartbeat(1));
@@ -116,7 +116,7 @@ describe('a follower', () => {
     },
   );
 
-  it('follows on when a leader it took for lost is heard again', () => {
+  it('keeps following when a leader it considered lost is heard again', () => {
     const node = new Bench();
     node.receive('b', heartbeat(1));
     node.lose('b');
@@ -126,7 +126,7 @@ describe('a follower', () => {
     expect(node.core.role).toBe('follower');
   });
 
-  it('grants pre-votes at once when the connection to its leader breaks', () => {
+  it('grants pre-votes immediately when the connection to its leader breaks', () => {
     const node = new Bench();
     node.receive('b', heartbeat(1));
     node.receive('c', { type: 'voteRequest', term: 2, pre: true, lastIndex: 0, lastTerm: 0 });
@@ -138,7 +138,7 @@ describe('a follower', () => {
     ]);
   });
 
-  it('takes no notice when the connection to another breaks, or where pre-votes are off', () => {
+  it('ignores a broken connection to a non-leader, or if pre-vote is disabled', () => {
     const other = new Bench();
     other.receive('b', heartbeat(1));
     other.lose('c');
@@ -159,21 +159,21 @@ describe('a follower', () => {
     expect(node.effects.map(({ type }) => type)).toEqual(['send']);
   });
 
-  it('stands at once where pre-votes are off', () => {
+  it('campaigns immediately if pre-vote is disabled', () => {
     const node = new Bench({ preVote: false }, { entries: log(1) });
     node.passElectionTimeout();
     expect(node.core.role).toBe('candidate');
     expect(node.core.currentTerm).toBe(2);
   });
 
-  it('takes over a higher term and stays a follower', () => {
+  it('adopts a higher term and stays a follower', () => {
     const node = new Bench({}, { entries: log(1) });
     node.receive('b', deny(7));
     expect(node.core.currentTerm).toBe(7);
     expect(node.core.role).toBe('follower');
   });
 
-  it('stops for good when its disk fails', () => {
+  it('stops permanently when its disk fails', () => {
     const node = new Bench();
     node.input({ type: 'FAILED', what: 'storage', reason: 'no space' });
     expect(node.core.hasFailed).toBe(true);
@@ -186,7 +186,7 @@ describe('a follower', () => {
 });
 
 describe('a pre-candidate', () => {
-  it('stands when a majority would vote for it', () => {
+  it('becomes a candidate when a majority grants its pre-vote', () => {
     const node = preCandidate();
     node.receive('b', grant(2, true));
     expect(node.core.role).toBe('candidate');
@@ -194,7 +194,7 @@ describe('a pre-candidate', () => {
     expect(node.core.votedFor).toBe('a');
   });
 
-  it('goes back to waiting when a majority would not', () => {
+  it('returns to follower when a majority rejects its pre-vote', () => {
     const node = preCandidate();
     node.receive('b', deny(1, true));
     expect(node.core.role).toBe('preCandidate');
@@ -205,7 +205,7 @@ describe('a pre-candidate', () => {
     expect(node.core.role).toBe('preCandidate');
   });
 
-  it('asks again when nobody answers, without raising its term', () => {
+  it('retries without raising its term when it gets no response', () => {
     const node = preCandidate();
     node.clear();
     node.passElectionTimeout();
@@ -221,7 +221,7 @@ describe('a pre-candidate', () => {
     expect(node.core.leaderId).toBe('c');
   });
 
-  it('becomes a follower of a higher term', () => {
+  it('becomes a follower on a higher term', () => {
     const node = preCandidate();
     node.receive('b', deny(5, true));
     expect(node.core.role).toBe('follower');
@@ -237,14 +237,14 @@ describe('a pre-candidate', () => {
 });
 
 describe('a candidate', () => {
-  it('leads when a majority votes for it', () => {
+  it('becomes leader when a majority votes for it', () => {
     const node = candidate();
     node.receive('c', grant(2));
     expect(node.core.role).toBe('leader');
     expect(node.core.leaderId).toBe('a');
   });
 
-  it('goes back to waiting when a majority refuses', () => {
+  it('returns to follower when a majority rejects it', () => {
     const node = candidate();
     node.receive('b', deny(2));
     expect(node.core.role).toBe('candidate');
@@ -253,14 +253,14 @@ describe('a candidate', () => {
     expect(node.core.currentTerm).toBe(2);
   });
 
-  it('asks for pre-votes again when its election has no result', () => {
+  it('requests pre-votes again when its election times out', () => {
     const node = candidate();
     node.passElectionTimeout();
     expect(node.core.role).toBe('preCandidate');
     expect(node.core.currentTerm).toBe(2);
   });
 
-  it('stands anew when its election has no result and pre-votes are off', () => {
+  it('starts a new election when its election times out and pre-vote is disabled', () => {
     const node = candidate({ preVote: false });
     node.passElectionTimeout();
     expect(node.core.role).toBe('candidate');
@@ -276,14 +276,14 @@ describe('a candidate', () => {
     expect(node.core.leaderId).toBe('b');
   });
 
-  it('becomes a follower of a higher term', () => {
+  it('becomes a follower on a higher term', () => {
     const node = candidate();
     node.receive('b', deny(3));
     expect(node.core.role).toBe('follower');
     expect(node.core.currentTerm).toBe(3);
   });
 
-  it('does not lead when its disk fails, whatever votes come', () => {
+  it('does not become leader when its disk fails, regardless of votes', () => {
     const node = candidate();
     node.input({ type: 'FAILED', what: 'storage', reason: 'x' });
     node.receive('b', grant(2));
@@ -293,14 +293,14 @@ describe('a candidate', () => {
 });
 
 describe('a leader', () => {
-  it('appends a no-op of its term and sends it to everybody', () => {
+  it('appends a no-op of its term and sends it to all followers', () => {
     const node = leader();
     expect(node.core.log.entryAt(2)).toMatchObject({ term: 2, kind: 'noop' });
     expect(node.sent('append', 'b')[0]).toMatchObject({ term: 2, prevIndex: 1, prevTerm: 1 });
     expect(node.sent('append', 'c')[0]?.entries).toHaveLength(1);
   });
 
-  it('keeps leading while a majority answers, over many checks', () => {
+  it('stays leader over many quorum checks while a majority responds', () => {
     const node = leader();
     for (let i = 0; i < 60; i++) {
       node.pass(50);
@@ -329,14 +329,14 @@ describe('a leader', () => {
     expect(node.core.role).toBe('preCandidate');
   });
 
-  it('keeps leading without contact where the check is off', () => {
+  it('stays leader without contact if the quorum check is disabled', () => {
     const node = leader({ checkQuorum: false });
     node.pass(5000);
     expect(node.core.role).toBe('leader');
     expect(node.sent('append').length).toBeGreaterThan(150);
   });
 
-  it('steps down before a higher term', () => {
+  it('steps down on a higher term', () => {
     const node = leader();
     node.receive('b', { type: 'appendRejected', term: 9, rejected: 1, hintIndex: 0, hintTerm: 0 });
     expect(node.core.role).toBe('follower');
@@ -346,7 +346,7 @@ describe('a leader', () => {
     expect(node.sent('append')).toEqual([]);
   });
 
-  it('lays down its lead when its disk fails', () => {
+  it('steps down when its disk fails', () => {
     const node = leader();
     node.clear();
     node.input({ type: 'FAILED', what: 'storage', reason: 'x' });

@@ -8,7 +8,7 @@ type Answer = Extract<RaftMessage, { type: 'snapshotAnswer' }>;
 
 const id = snapshotOf(3);
 
-/** Leads term 2 with a log behind index 3, and b has nothing. */
+/** Leads term 2 with a log compacted up to index 3, and b has nothing. */
 function leader(
   snapshot: SnapshotId | null = id,
   config: ConstructorParameters<typeof Bench>[0] = {},
@@ -34,7 +34,7 @@ const answer = (node: Bench, more: Partial<Answer>): void =>
   node.receive('b', { type: 'snapshotAnswer', term: 2, index: 3, offset: 0, status: 'more', ...more });
 
 describe('a leader that sends a snapshot', () => {
-  it('reads and sends a piece at a time, each after an answer and a pause that bounds the rate', () => {
+  it('reads and sends one chunk at a time, each after a response and a rate-limiting pause', () => {
     const node = leader();
     expect(reads(node)).toEqual([[0, 100]]);
     read(node, 0);
@@ -49,7 +49,7 @@ describe('a leader that sends a snapshot', () => {
     ]);
   });
 
-  it('pauses as long as a piece has taken, so that it takes turns with what else the machines do', () => {
+  it('pauses as long as a chunk took, to leave capacity for other work', () => {
     const node = leader();
     node.pass(20);
     read(node, 0);
@@ -77,7 +77,7 @@ describe('a leader that sends a snapshot', () => {
     expect(reads(node)).toHaveLength(2);
   });
 
-  it('sends a piece again that is not answered', () => {
+  it('resends an unacknowledged chunk', () => {
     const node = leader(id, { checkQuorum: false });
     read(node, 0);
     node.pass(499);
@@ -89,7 +89,7 @@ describe('a leader that sends a snapshot', () => {
     ]);
   });
 
-  it('sends a piece again that the follower says three times it has not got', () => {
+  it('resends a chunk that the follower reports missing three times', () => {
     const node = leader();
     read(node, 0);
     answer(node, { offset: 0 });
@@ -100,12 +100,12 @@ describe('a leader that sends a snapshot', () => {
       [0, 100],
       [0, 100],
     ]);
-    // It is being read again: what was under way meanwhile asks for no third one.
+    // The chunk is being read again: responses that were in flight meanwhile trigger no third read.
     answer(node, { offset: 0 });
     expect(reads(node)).toHaveLength(2);
   });
 
-  it('goes on from where the follower says its file ends, before or behind', () => {
+  it('resumes from the offset that the follower reports, whether lower or higher', () => {
     const node = leader();
     read(node, 0);
     answer(node, { offset: 200 });
@@ -120,7 +120,7 @@ describe('a leader that sends a snapshot', () => {
     ]);
   });
 
-  it('is not moved by an answer that says what it knows, nor by one that says later', () => {
+  it('ignores a response with a known offset, and a busy response', () => {
     const node = leader();
     read(node, 0);
     answer(node, { offset: 0 });
@@ -129,7 +129,7 @@ describe('a leader that sends a snapshot', () => {
     expect(reads(node)).toHaveLength(1);
   });
 
-  it('asks with every heartbeat how far the follower is, which keeps the contact', () => {
+  it('polls the follower’s progress with every heartbeat, which keeps contact', () => {
     const node = leader();
     read(node, 0);
     node.clear();
@@ -138,7 +138,7 @@ describe('a leader that sends a snapshot', () => {
     expect(node.sent('snapshotPiece', 'b')).toMatchObject([{ offset: 0, bytes: { length: 0 } }]);
   });
 
-  it('reads nothing more when all of it is there, and waits for the follower to have it in place', () => {
+  it('stops reading once all chunks have arrived, and waits for the follower to install the snapshot', () => {
     const node = leader(id, { checkQuorum: false });
     read(node, 0);
     answer(node, { offset: 300 });
@@ -149,7 +149,7 @@ describe('a leader that sends a snapshot', () => {
     expect(node.sent('append', 'b')).toMatchObject([{ prevIndex: 3, prevTerm: 1 }]);
   });
 
-  it('begins anew when a follower that had all of it has lost it', () => {
+  it('restarts the transfer when a follower has lost the complete snapshot', () => {
     const node = leader();
     read(node, 0);
     answer(node, { offset: 300 });
@@ -182,7 +182,7 @@ describe('a leader that sends a snapshot', () => {
     expect(node.sent('snapshotPiece', 'b')).toEqual([]);
   });
 
-  it('takes one when there is none', () => {
+  it('takes a snapshot if none exists', () => {
     const node = leader(null);
     expect(reads(node)).toEqual([]);
     expect(node.of('takeSnapshot')).toMatchObject([{ meta: { index: 6 } }]);
@@ -191,7 +191,7 @@ describe('a leader that sends a snapshot', () => {
     expect(reads(node)).toEqual([[0, 100]]);
   });
 
-  it('keeps in the log what the follower will need after the snapshot', () => {
+  it('retains the log entries that the follower will need after the snapshot', () => {
     const node = leader();
     read(node, 0);
     for (const command of ['x', 'y', 'z']) node.propose(command);
@@ -203,7 +203,7 @@ describe('a leader that sends a snapshot', () => {
     expect(node.of('keepSnapshots').at(-1)).toMatchObject({ ids: [{ index: 9 }, { index: 3 }] });
     answer(node, { status: 'done' });
     expect(node.of('keepSnapshots').at(-1)).toMatchObject({ ids: [{ index: 9 }] });
-    // It has the snapshot, and needs what lies behind that until it has got it.
+    // The follower has the snapshot, and needs the entries after it until it has received them.
     expect(node.core.log.firstIndex).toBe(4);
     expect(node.sent('append', 'b').at(-1)).toMatchObject({ prevIndex: 3 });
     node.accept('b');
@@ -217,7 +217,7 @@ describe('a leader that sends a snapshot', () => {
     expect(node.core.log.firstIndex).toBe(11);
   });
 
-  it('keeps nothing for a follower that has fallen silent behind its snapshot', () => {
+  it('retains no entries for a follower that has fallen silent after its snapshot', () => {
     const node = leader(id, { checkQuorum: false });
     read(node, 0);
     answer(node, { status: 'done' });
@@ -233,7 +233,7 @@ describe('a leader that sends a snapshot', () => {
   it.each([
     ['on the way', false],
     ['at the end', true],
-  ])('sends the next one when the log has outgrown its bound, found out %s', (_, all) => {
+  ])('sends a newer snapshot when the log exceeds its limit, detected %s', (_, all) => {
     const node = leader(id, { logBytesMax: 10 });
     read(node, 0);
     if (all) answer(node, { offset: 300 });
@@ -247,7 +247,7 @@ describe('a leader that sends a snapshot', () => {
     expect(node.of('readSnapshot').at(-1)).toMatchObject({ id: snapshotOf(9, 2), offset: 0 });
   });
 
-  it('keeps nothing for a follower that does not answer, which gets the latest one when it does', () => {
+  it('retains nothing for an unresponsive follower, which gets the latest snapshot when it responds', () => {
     const node = leader(id, { checkQuorum: false });
     for (let tries = 1; tries <= 3; tries++) {
       read(node, 0);
@@ -265,7 +265,7 @@ describe('a leader that sends a snapshot', () => {
     expect(node.of('readSnapshot').at(-1)).toMatchObject({ id: snapshotOf(9, 2), offset: 0 });
   });
 
-  it('stops when it does not lead any more', () => {
+  it('stops the transfer when it loses leadership', () => {
     const node = leader();
     read(node, 0);
     node.receive('c', { type: 'append', term: 5, prevIndex: 0, prevTerm: 0, commit: 0, entries: [] });

@@ -33,7 +33,7 @@ const applied = (node: Bench): string[] =>
   );
 
 describe('a session', () => {
-  it('has the index of its opening as its id, and the state machine is told', () => {
+  it('has the index of its opening entry as its id, and the state machine is notified', () => {
     const node = leader();
     const clientId = open(node);
     expect(clientId).toBe(2);
@@ -43,7 +43,7 @@ describe('a session', () => {
     });
   });
 
-  it('belongs to whom its opening names: here, over a checkpoint, over a restart, and until it is closed', () => {
+  it('keeps the owner it was opened with, across a checkpoint and a restart, until it is closed', () => {
     const node = leader({ sessionsMax: 2 });
     const [mine, nobodys] = [open(node, 'client/me'), open(node)];
     expect(node.applied[0]?.sessions).toEqual([
@@ -68,7 +68,7 @@ describe('a session', () => {
     expect(node.core.sessionOwner(mine)).toBeUndefined();
   });
 
-  it('reads no more of an owner than it keeps, and any bytes alike everywhere', () => {
+  it('truncates an owner to the stored length, and decodes any bytes deterministically', () => {
     const node = leader();
     const ref = node.propose('', { kind: 'openSession', command: new Uint8Array(10_000).fill(0xff) });
     const answer = node.of('respond').find((effect) => effect.ref === ref)?.answer;
@@ -76,7 +76,7 @@ describe('a session', () => {
     expect(node.core.sessionOwner(id)).toBe('\uFFFD'.repeat(256));
   });
 
-  it('applies a sequence once, and answers it again with its first result', () => {
+  it('applies a sequence number once, and returns the first result on retry', () => {
     const node = leader();
     const client = open(node);
     const result = say(node, client, 1);
@@ -86,14 +86,14 @@ describe('a session', () => {
     expect(applied(node)).toEqual([`${client}/1`, `${client}/2`]);
   });
 
-  it('applies sequences in whatever order they come', () => {
+  it('applies sequence numbers in any order', () => {
     const node = leader();
     const client = open(node);
     for (const sequence of [3, 1, 2, 3, 1]) say(node, client, sequence);
     expect(applied(node)).toEqual([`${client}/3`, `${client}/1`, `${client}/2`]);
   });
 
-  it('applies a sequence once that is twice in one batch', () => {
+  it('applies a sequence number once if it occurs twice in one batch', () => {
     const node = leader();
     const client = open(node);
     node.applies = false;
@@ -116,7 +116,7 @@ describe('a session', () => {
     expect(results[2]).not.toMatchObject({ result: (results[0] as { result: Uint8Array }).result });
   });
 
-  it('remembers its highest sequences, and refuses what lies behind them', () => {
+  it('remembers its highest sequence numbers, and rejects older ones', () => {
     const node = leader({ sessionResultsMax: 4 });
     const client = open(node);
     for (const sequence of [1, 2, 3, 4, 5]) say(node, client, sequence);
@@ -128,18 +128,18 @@ describe('a session', () => {
     expect(applied(node)).toHaveLength(7);
   });
 
-  it('that is not open is refused, on every replica alike', () => {
+  it('that is not open is rejected identically on every replica', () => {
     const node = leader();
     expect(say(node, 77, 1)).toBe('sessionExpired');
     expect(applied(node)).toEqual([]);
   });
 
-  it('is closed when too many are open, the least recently used first', () => {
+  it('is evicted when too many are open, the least recently used first', () => {
     const node = leader({ sessionsMax: 2 });
     const one = open(node);
     const two = open(node);
     say(node, one, 1);
-    // A duplicate is no use: the state machine never hears of it.
+    // A duplicate does not count as a use: the state machine never sees it.
     say(node, two, 1);
     say(node, one, 2);
     say(node, two, 1);
@@ -153,7 +153,7 @@ describe('a session', () => {
     expect(node.core.openSessions).toBe(2);
   });
 
-  it('lives on in what the state machine kept', () => {
+  it('is restored from the state machine’s stored state', () => {
     const node = leader({ sessionResultsMax: 4, sessionsMax: 2 });
     const one = open(node);
     const two = open(node);
@@ -162,7 +162,7 @@ describe('a session', () => {
     const entries = Array.from({ length: node.core.lastIndex }, (_, i) =>
       node.core.log.entryAt(i + 1),
     ).filter((found) => found !== undefined);
-    // It kept more than it must.
+    // The state machine stored more results than required.
     const results = [1, 2, 3, 4, 5, 6].map((sequence) => ({
       sequence,
       result: new Uint8Array([sequence + 3]),
@@ -182,7 +182,7 @@ describe('a session', () => {
     expect(say(again, two, 1)).toBe('sessionExpired');
   });
 
-  it('answers alike whether the batch was applied now or replayed after a restart', () => {
+  it('responds identically whether the batch was applied now or replayed after a restart', () => {
     const node = leader({ sessionResultsMax: 3, sessionsMax: 3 });
     const clients = [open(node), open(node), open(node), open(node)];
     for (let i = 0; i < 60; i++) say(node, clients[i % 4] as number, 1 + ((i * 7) % 11));

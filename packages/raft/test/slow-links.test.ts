@@ -47,7 +47,7 @@ describe('the election timeout', () => {
   });
 });
 
-it('of two pre-candidates on a slow link, the first in the candidate order does not give way', () => {
+it('the first of two pre-candidates in candidate order does not yield on a slow link', () => {
   const node = follower({ b: 400 });
   timeoutMsOf(node);
   node.pass(400);
@@ -55,7 +55,7 @@ it('of two pre-candidates on a slow link, the first in the candidate order does 
   expect(node.sent('voteResponse', 'c')).toMatchObject([{ granted: false }]);
 });
 
-describe('a part of a message', () => {
+describe('a partial message', () => {
   const receiveFor = (node: Bench, peer: string, ms: number): void => {
     for (let passedMs = 0; passedMs < ms; passedMs += 100) {
       node.pass(100);
@@ -71,7 +71,7 @@ describe('a part of a message', () => {
     expect(timeoutMsOf(node)).toBeLessThanOrEqual(500);
   });
 
-  it('from another node does not', () => {
+  it('from another node does not count as a heartbeat', () => {
     const node = follower();
     receiveFor(node, 'c', 600);
     expect(node.core.role).toBe('preCandidate');

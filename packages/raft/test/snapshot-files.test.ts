@@ -75,11 +75,15 @@ const implementations: Readonly<Record<string, () => SnapshotHarness>> = {
 for (const [name, make] of Object.entries(implementations)) {
   describe(`SnapshotStorage: ${name}`, () => {
     // oxlint-disable-next-line vitest/expect-expect -- the case expects
-    for (const { name: claim, run } of snapshotConformance) it(`keeps its word: ${claim}`, () => run(make));
+    for (const { name: claim, run } of snapshotConformance)
+      it(`meets the contract: ${claim}`, () => run(make));
   });
 }
 
-/** One that crashes at any step of saving and receiving; what comes back is whole, and not older than what was reported done. */
+/**
+ * Crashes at any step of saving and receiving. The recovered snapshot must be complete, and not older than the last acknowledged
+ * one.
+ */
 function life(seed: number, skip: FlushPurpose | null): string | null {
   const prng = Prng.fromSeed(seed, 'snapshots');
   const disk = new TornDisk();
@@ -128,20 +132,20 @@ function life(seed: number, skip: FlushPurpose | null): string | null {
   return null;
 }
 
-describe('a snapshot’s file', () => {
-  it('is there whole or not at all, over 100 lives of crashes at any step', () => {
+describe('a snapshot file', () => {
+  it('is written atomically, over 100 crash cycles at any step', () => {
     for (let seed = 1; seed <= 100; seed++) expect([seed, life(seed, null)]).toEqual([seed, null]);
   });
 
   for (const purpose of ['snapshotData', 'snapshotName'] as const) {
-    it(`is lost or damaged when the flush for ${purpose} is left out`, () => {
+    it(`is lost or corrupt when the flush for ${purpose} is omitted`, () => {
       let seed = 1;
       while (seed < 100 && life(seed, purpose) === null) seed++;
       expect(seed).toBeLessThan(100);
     });
   }
 
-  it('is written, synced, named, and its name synced, in this order', () => {
+  it('is written, synced and renamed, and then its directory is synced', () => {
     const disk = new TornDisk();
     const files = new SnapshotFiles({ disk: disk.port() });
     files.recover(0, () => undefined);
@@ -159,7 +163,7 @@ describe('a snapshot’s file', () => {
     ]);
   });
 
-  it('is not taken for an old one when it gets its name while old ones are being removed', async () => {
+  it('is not mistaken for an old snapshot when it is renamed during cleanup', async () => {
     const disk = memoryDisk();
     let look: () => void = () => undefined;
     const slow: Disk = { ...disk, list: (path, done) => void (look = () => disk.list(path, done)) };
@@ -179,7 +183,7 @@ describe('a snapshot’s file', () => {
     expect(names.map((name) => Number.parseInt(name.slice(9, 25), 16))).toEqual([5, 9]);
   });
 
-  it('is damaged when it states a length that it has not, and nobody makes room for that', async () => {
+  it('is corrupt if it declares a wrong length, and no memory is allocated for that length', async () => {
     const disk = memoryDisk();
     let longest = 0;
     const watched: Disk = {
@@ -212,7 +216,7 @@ describe('a snapshot’s file', () => {
     expect(longest).toBeLessThanOrEqual(id.bytes);
   });
 
-  it('leaves nothing else in the folder once it is opened again', async () => {
+  it('leaves no other files in the directory after reopening', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'cluster-raft-'));
     folders.push(folder);
     const disk = fileDisk(folder);
@@ -225,7 +229,7 @@ describe('a snapshot’s file', () => {
     expect(readdirSync(join(folder, 'snapshots'))).toEqual([]);
   });
 
-  it('is given up when the files are closed while it is being saved, and nothing is written after that', async () => {
+  it('is cancelled when the storage is closed during a save, and nothing is written afterwards', async () => {
     const disk = memoryDisk();
     const files = new SnapshotFiles({ disk });
     await toPromise((done) => files.recover(0, done));
@@ -244,7 +248,7 @@ describe('a snapshot’s file', () => {
     await expect(late).rejects.toMatchObject({ code: 'RAFT_STORAGE_CLOSED' });
   });
 
-  it('is finished first when the files are closed while the disk is at work on it', async () => {
+  it('is completed first when the storage is closed during its disk I/O', async () => {
     const disk = memoryDisk();
     let rename: (() => void) | undefined;
     const slow = Object.assign(Object.create(disk) as Disk, {

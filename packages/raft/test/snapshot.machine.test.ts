@@ -1,4 +1,4 @@
-/** Every transition of `raft.snapshot`, seen from what a node asks for, says and applies. */
+/** Every transition of `raft.snapshot`, seen from a node's effects, messages and applied entries. */
 import { describe, expect, it } from 'vitest';
 import { Bench, log } from './support/bench.ts';
 import { follower, metaOf, piece, receiveAll, snapshotOf } from './support/snapshots.ts';
@@ -15,7 +15,7 @@ const ask = (node: Bench, ref = 900): void => node.input({ type: 'SNAPSHOT', ref
 const ended = (node: Bench): unknown[] => node.of('snapshotEnded').map(({ outcome }) => outcome);
 
 describe('a node that takes a snapshot', () => {
-  it('asks for an image of what is applied, and applies nothing until that is taken', () => {
+  it('requests an image of the applied state, and pauses applying until it is taken', () => {
     const node = alone();
     ask(node);
     expect(node.of('takeSnapshot')).toMatchObject([{ meta: { index: 4, term: 2 } }]);
@@ -25,7 +25,7 @@ describe('a node that takes a snapshot', () => {
     expect(node.of('apply')).toMatchObject([{ lastIndex: 5 }]);
   });
 
-  it('keeps the whole log until the snapshot is on the disk', () => {
+  it('keeps the whole log until the snapshot is durable', () => {
     const node = alone();
     ask(node);
     node.input({ type: 'IMAGE_TAKEN' });
@@ -38,7 +38,7 @@ describe('a node that takes a snapshot', () => {
     expect(node.of('snapshotTaken')).toHaveLength(1);
   });
 
-  it('can take another one afterwards, and says at once that there is one when nothing is new', () => {
+  it('can take another afterwards, and returns the existing one immediately if nothing has changed', () => {
     const node = alone();
     ask(node);
     node.input({ type: 'IMAGE_TAKEN' });
@@ -51,7 +51,7 @@ describe('a node that takes a snapshot', () => {
     expect(node.of('takeSnapshot')).toMatchObject([{ meta: { index: 5 } }]);
   });
 
-  it('takes one at a time, and whoever asked meanwhile gets that one', () => {
+  it('takes one at a time, and concurrent callers share it', () => {
     const node = alone();
     ask(node);
     ask(node, 901);
@@ -61,7 +61,7 @@ describe('a node that takes a snapshot', () => {
     expect(ended(node)).toHaveLength(2);
   });
 
-  it('goes on when there is no image, says so, and can try again', () => {
+  it('reports a failed image, continues, and can retry', () => {
     const node = alone();
     ask(node);
     node.propose('x');
@@ -73,7 +73,7 @@ describe('a node that takes a snapshot', () => {
     expect(node.of('takeSnapshot')).toHaveLength(2);
   });
 
-  it('goes on when the image cannot be written, with the log as it was, and can try again', () => {
+  it('continues with an unchanged log when the image cannot be written, and can retry', () => {
     const node = alone();
     ask(node);
     node.input({ type: 'IMAGE_TAKEN' });
@@ -101,7 +101,7 @@ describe('a node that takes a snapshot', () => {
     },
   );
 
-  it('does not try again by itself at once when one has failed', () => {
+  it('does not retry immediately after a failure', () => {
     const node = alone({ snapshotEntries: 5 });
     node.propose('x');
     expect(node.of('takeSnapshot')).toHaveLength(1);
@@ -113,7 +113,7 @@ describe('a node that takes a snapshot', () => {
     expect(node.of('takeSnapshot')).toHaveLength(2);
   });
 
-  it('does not take what the leader sends until it is done', () => {
+  it('accepts no snapshot from the leader until it is done', () => {
     const node = follower({ entries: log(1, 1, 1) });
     ask(node);
     node.receive('b', piece(snapshotOf(9), 0));
@@ -127,8 +127,8 @@ describe('a node that takes a snapshot', () => {
   });
 });
 
-describe('a node that is sent a snapshot', () => {
-  it('writes it piece by piece, then checks it', () => {
+describe('a node that receives a snapshot', () => {
+  it('writes it chunk by chunk, then verifies it', () => {
     const node = follower();
     receiveAll(node, snapshotOf(9));
     expect(node.of('writePiece').map(({ offset }) => offset)).toEqual([0, 100, 200]);
@@ -137,7 +137,7 @@ describe('a node that is sent a snapshot', () => {
     expect(node.core.snapshotState).toBe('checking');
   });
 
-  it('puts it in the place of log and state: first on the disk, then in the log there, then in the state machine', () => {
+  it('installs it in order: the snapshot file, the stored log, then the state machine', () => {
     const node = follower({ entries: log(1, 1) });
     node.syncs = false;
     const id = snapshotOf(9);
@@ -155,7 +155,7 @@ describe('a node that is sent a snapshot', () => {
     expect(node.sent('snapshotAnswer').at(-1)).toMatchObject({ status: 'done', index: 9 });
   });
 
-  it('applies entries again afterwards', () => {
+  it('resumes applying entries afterwards', () => {
     const node = follower();
     const id = snapshotOf(9);
     receiveAll(node, id);
@@ -169,7 +169,7 @@ describe('a node that is sent a snapshot', () => {
     expect(node.core.snapshotState).toBe('idle');
   });
 
-  it('lets a batch that is with the state machine finish first', () => {
+  it('lets an in-flight apply batch finish first', () => {
     const node = follower();
     node.applies = false;
     node.receive('b', { type: 'append', term: 2, prevIndex: 0, prevTerm: 0, commit: 2, entries: log(1, 1) });
@@ -181,7 +181,7 @@ describe('a node that is sent a snapshot', () => {
     expect([node.core.snapshotState, node.core.log.firstIndex]).toEqual(['installing', 10]);
   });
 
-  it('does not install what the state machine has caught up with meanwhile, and goes on applying', () => {
+  it('skips the install if the state machine has caught up meanwhile, and continues applying', () => {
     const node = follower();
     const id = snapshotOf(2);
     receiveAll(node, id);
@@ -195,7 +195,7 @@ describe('a node that is sent a snapshot', () => {
     expect(node.core.appliedIndex).toBe(3);
   });
 
-  it('refuses one that is not what it said it was, and takes another', () => {
+  it('rejects a snapshot that fails verification, and accepts another', () => {
     const node = follower();
     const id = snapshotOf(9);
     receiveAll(node, id);
@@ -207,7 +207,7 @@ describe('a node that is sent a snapshot', () => {
     expect(node.of('writePiece')).toHaveLength(1);
   });
 
-  it('says that it failed, not that it was damaged, when it cannot be checked', () => {
+  it('reports a failure, not corruption, when the snapshot cannot be verified', () => {
     const node = follower();
     receiveAll(node, snapshotOf(9));
     node.clear();
@@ -219,7 +219,7 @@ describe('a node that is sent a snapshot', () => {
     expect(node.core.snapshotState).toBe('idle');
   });
 
-  it('says that it failed when a piece cannot be written, and takes it from the beginning', () => {
+  it('reports a failure when a chunk cannot be written, and restarts the transfer', () => {
     const node = follower();
     node.receive('b', piece(snapshotOf(9), 0));
     node.input({ type: 'SNAPSHOT_FAILED', reason: 'disk full' });
@@ -229,7 +229,7 @@ describe('a node that is sent a snapshot', () => {
     expect(node.of('writePiece')).toMatchObject([{ offset: 0 }]);
   });
 
-  it('gives up when nothing more of it comes, so that it can take one of its own', () => {
+  it('abandons a stalled transfer, so that it can take its own snapshot', () => {
     const node = follower({ entries: log(1, 1, 1) });
     node.receive('b', piece(snapshotOf(9), 0));
     node.input({ type: 'PIECE_WRITTEN', id: snapshotOf(9), end: 100 });
@@ -241,7 +241,7 @@ describe('a node that is sent a snapshot', () => {
     expect(node.of('takeSnapshot')).toHaveLength(1);
   });
 
-  it('takes none of its own while a piece is still being written, because that may fail', () => {
+  it('takes no snapshot of its own while a chunk write is in flight, because that may fail', () => {
     const node = follower({ entries: log(1, 1, 1) });
     node.receive('b', piece(snapshotOf(9), 0));
     node.pass(2001);
@@ -251,7 +251,7 @@ describe('a node that is sent a snapshot', () => {
     expect([node.core.snapshotState, node.of('takeSnapshot').length]).toEqual(['taking', 1]);
   });
 
-  it('waits on as long as pieces come, and as long for another one that is sent instead', () => {
+  it('keeps waiting while chunks arrive, also for a replacement snapshot', () => {
     const node = follower();
     node.receive('b', piece(snapshotOf(9), 0));
     node.pass(1500);

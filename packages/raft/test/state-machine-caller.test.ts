@@ -1,4 +1,4 @@
-/** Mistakes of an application in what it supplies: each is told in words that lead to it. */
+/** Bugs in the objects that an application supplies: each gets an error message that points to it. */
 import { describe, expect, it } from 'vitest';
 import { type LogStorage, MemoryLogStorage, type StateMachine } from '../src/index.ts';
 import { StateMachineCaller } from '../src/state-machine-caller.ts';
@@ -38,7 +38,7 @@ describe('a state machine', () => {
       'its result for entry 2 is a string, not a Uint8Array',
     ],
     ['calls done as Node does', (_, done) => done(null as never), 'without { ok, value }'],
-  ])('that %s stops its replica, and is named', async (_name, apply, expected) => {
+  ])('that %s stops its replica, and is named in the error', async (_name, apply, expected) => {
     const group = new TestGroup(['a']);
     group.electLeader();
     const { ledger, events } = group.node('a');
@@ -64,7 +64,7 @@ describe('a state machine', () => {
     });
   });
 
-  it('that answers twice has answered once, and what it throws afterwards is logged', () => {
+  it('that calls back twice counts once, and a later exception is logged', () => {
     const { lines, logger } = logged();
     const group = new TestGroup(['a'], { logger });
     group.electLeader();
@@ -84,7 +84,7 @@ describe('a state machine', () => {
     expect(lines.join()).toContain('no such account');
   });
 
-  it('that does not answer is named in the log once, and a busy one is not', () => {
+  it('that hangs is logged once, and a busy one is not', () => {
     const { lines, logger } = logged();
     const group = new TestGroup(['a'], { logger });
     group.electLeader();
@@ -108,7 +108,7 @@ describe('a state machine', () => {
   it.each<readonly [string, StateMachine['restore']]>([
     ['throws', fail],
     ['says nothing of what it holds', (done) => done({ ok: true, value: undefined as never })],
-  ])('that %s when it is asked what it holds does not start', (_name, restore) => {
+  ])('that %s during recovery does not start', (_name, restore) => {
     const stateMachine = Object.assign(new Ledger(), { restore });
     const caller = new StateMachineCaller({
       stateMachine,
@@ -138,7 +138,7 @@ it('passes on the size of a snapshot, by which its disk space is checked', () =>
 });
 
 describe('a channel that throws', () => {
-  it('loses its messages, says so once, and the group goes on when it works again', () => {
+  it('loses its messages and is logged once, and the group resumes when it recovers', () => {
     const { lines, logger } = logged();
     let isBroken = false;
     const group = new TestGroup(['a', 'b', 'c'], { logger, filter: () => (isBroken ? fail() : true) });
@@ -152,7 +152,7 @@ describe('a channel that throws', () => {
 });
 
 describe('a log storage that throws', () => {
-  it('stops its replica, as one that fails does', () => {
+  it('stops its replica, like one that reports a failure', () => {
     let isBroken = false;
     const storage: LogStorage = new MemoryLogStorage();
     const write = storage.write.bind(storage);

@@ -20,7 +20,10 @@ afterEach(() => {
   for (const cleanUp of cleanUps.splice(0)) cleanUp();
 });
 
-/** @param kill ends the process that has the log; the disk as the next one sees it. Without it the log is closed. */
+/**
+ * @param kill kills the process that has the log open, and returns the disk as the next process sees it. Without it the log is
+ * closed.
+ */
 function logOn(disk: Disk, kill?: () => Disk): DiskHarness {
   let now = disk;
   let storage = openWal(disk);
@@ -66,13 +69,15 @@ const inMemory = (): StorageHarness => {
 for (const [name, make] of Object.entries({ 'the memory storage': inMemory, ...onDisks })) {
   describe(`LogStorage: ${name}`, () => {
     // oxlint-disable-next-line vitest/expect-expect -- the case expects
-    for (const { name: claim, run } of storageConformance) it(`keeps its word: ${claim}`, () => run(make()));
+    for (const { name: claim, run } of storageConformance)
+      it(`meets the contract: ${claim}`, () => run(make()));
   });
 }
 
 for (const [name, make] of Object.entries(onDisks)) {
-  describe(`LogStorage, damaged: ${name}`, () => {
+  describe(`LogStorage, corrupt: ${name}`, () => {
     // oxlint-disable-next-line vitest/expect-expect -- the case expects
-    for (const { name: claim, run } of damageConformance) it(`keeps its word: ${claim}`, () => run(make()));
+    for (const { name: claim, run } of damageConformance)
+      it(`meets the contract: ${claim}`, () => run(make()));
   });
 }

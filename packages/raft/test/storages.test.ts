@@ -1,4 +1,4 @@
-/** A voter is its name and its storage, and a log knows which log it is. */
+/** Storage identity: a voter is identified by its name and its storage, and a log by its log ID. */
 import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../src/core/configuration.ts';
@@ -28,7 +28,7 @@ const three = ['a', 'b', 'c'];
 
 const typesOf = (events: readonly RaftEvent[]): string[] => events.map(({ type }) => type);
 
-/** What is in a storage now, in one of its own. */
+/** A copy of a storage's current contents. */
 function copyOf({ storage }: TestNode): MemoryLogStorage {
   const copy = new MemoryLogStorage();
   new MemoryLogStorage(storage as MemoryLogStorage).recover(0, (outcome) => {
@@ -39,7 +39,7 @@ function copyOf({ storage }: TestNode): MemoryLogStorage {
   return copy;
 }
 
-/** One that keeps a log and says nothing of itself, as people write them. */
+/** A storage that keeps a log but no identity record, like a typical custom implementation. */
 function plain(medium = new MemoryLogStorage()): LogStorage {
   return {
     recover: (groupId, done) =>
@@ -58,7 +58,7 @@ interface Scene {
   readonly behind: string;
   /** Has acknowledged it, and makes the majority. */
   readonly other: string;
-  /** Of the storage of `other`, from before its last start. */
+  /** A copy of the storage of `other`, from before its last start. */
   readonly copy: MemoryLogStorage;
 }
 
@@ -76,11 +76,11 @@ function groupWithWrite(): Scene {
   return { group, leader, behind, other, copy };
 }
 
-describe('a voter that comes back with another storage', () => {
+describe('a voter that restarts with wiped or replaced storage', () => {
   it.each([
     ['an empty one', () => new MemoryLogStorage()],
     ['an older copy of its own', ({ copy }: Scene) => copy],
-  ])('helps nobody to the lead who lacks what it had acknowledged: %s', (_, storageOf) => {
+  ])('does not help elect a leader that lacks entries it had acknowledged: %s', (_, storageOf) => {
     const scene = groupWithWrite();
     const { group, leader, behind, other } = scene;
     group.crash(leader);
@@ -99,7 +99,7 @@ describe('a voter that comes back with another storage', () => {
     expect(group.leader?.replica.status().voters).toEqual(three);
   });
 
-  it('does not elect itself while it replays the time when it was the only voter', () => {
+  it('does not elect itself while it replays its single-voter history', () => {
     const group = new TestGroup(three, { config: { appendBytesMax: 1024, inflightBytesMax: 1024 } });
     for (const name of three) group.replace(name, new MemoryLogStorage(), name === 'a' ? ['a'] : []);
     for (let i = 0; i < 20; i++) valueOf(proposeAndWait(group, 'a', 'x'.repeat(1000)));
@@ -112,7 +112,7 @@ describe('a voter that comes back with another storage', () => {
     expect(status()).toMatchObject({ voters: ['a'], role: 'learner', admission: 'waiting' });
   });
 
-  it('is readmitted, counts from then on, and is told of everywhere', () => {
+  it('is readmitted, counts towards the quorum again, and is reported on every node', () => {
     const group = new TestGroup(three);
     const leader = group.electLeader();
     valueOf(proposeAndWait(group, leader.name, 'one'));
@@ -120,7 +120,7 @@ describe('a voter that comes back with another storage', () => {
     group.replace(lost, new MemoryLogStorage());
     const sent = group.network.sent;
     group.clock.advance(1000);
-    // Heartbeats, their answers, and what it lacks: no storm.
+    // Heartbeats, their responses, and the missing entries: no message storm.
     expect(group.network.sent - sent).toBeLessThan(150);
     expect(typesOf(leader.events)).toEqual(expect.arrayContaining(['StorageReplaced', 'StorageTakenIn']));
     expect(typesOf(group.node(lost).events)).toEqual(
@@ -132,7 +132,7 @@ describe('a voter that comes back with another storage', () => {
     expect(group.node(lost).ledger.lines).toEqual(['one', 'two']);
   });
 
-  it('is noticed though it greets the leader before it hears what it is called', () => {
+  it('is detected even if it greets the leader before it learns its recorded start ID', () => {
     const { group, leader, behind, other, copy } = groupWithWrite();
     group.network.mend(behind);
     group.clock.advance(100);
@@ -143,7 +143,7 @@ describe('a voter that comes back with another storage', () => {
     expect(group.node(other).ledger.lines).toEqual(['kept']);
   });
 
-  it('is not left alone with the leader by a change of members', () => {
+  it('is not left as the leader’s only peer by a membership change', () => {
     const { group, leader, behind, other } = groupWithWrite();
     const remove = (nodeId: string): Pick<Call<void>, 'outcome'> =>
       changeAndWait(group, leader, { nodeId, becomes: 'removed' });
@@ -158,38 +158,35 @@ describe('a voter that comes back with another storage', () => {
   it.each([
     ['its log', false],
     ['a snapshot in place of its log', true],
-  ])(
-    'helps a candidate that has only heard of its new vote, and not of its storage: with %s',
-    (_, isShort) => {
-      const group = new TestGroup(three, { config: { readmit: false, logTailEntries: 0 } });
-      const leader = group.electLeader();
-      const [lost, other] = group.followers.map(({ name }) => name) as [string, string];
-      valueOf(proposeAndWait(group, leader.name, 'one'));
-      group.replace(lost, new MemoryLogStorage());
-      group.clock.advance(500);
-      valueOf(changeAndWait(group, leader.name, { nodeId: lost, becomes: 'learner' }));
-      valueOf(proposeAndWait(group, leader.name, 'two'));
+  ])('supports a candidate that knows of its new vote but not of its storage: with %s', (_, isShort) => {
+    const group = new TestGroup(three, { config: { readmit: false, logTailEntries: 0 } });
+    const leader = group.electLeader();
+    const [lost, other] = group.followers.map(({ name }) => name) as [string, string];
+    valueOf(proposeAndWait(group, leader.name, 'one'));
+    group.replace(lost, new MemoryLogStorage());
+    group.clock.advance(500);
+    valueOf(changeAndWait(group, leader.name, { nodeId: lost, becomes: 'learner' }));
+    valueOf(proposeAndWait(group, leader.name, 'two'));
+    group.clock.advance(100);
+    if (isShort) {
+      group.node(lost).replica.snapshot((outcome) => valueOf({ outcome }));
       group.clock.advance(100);
-      if (isShort) {
-        group.node(lost).replica.snapshot((outcome) => valueOf({ outcome }));
-        group.clock.advance(100);
-        group.restart(lost);
-      }
-      expect(group.node(lost).replica.status().firstIndex > 5).toBe(isShort);
-      valueOf(changeAndWait(group, leader.name, { nodeId: lost, becomes: 'removed' }));
-      group.network.cut(lost);
-      valueOf(changeAndWait(group, leader.name, { nodeId: lost, becomes: 'voter' }));
-      group.crash(leader.name);
-      group.network.mend(lost);
-      group.clock.advance(2000);
-      expect(group.leader?.name).toBe(other);
-      valueOf(proposeAndWait(group, other, 'three'));
-      group.clock.advance(100);
-      expect(group.node(lost).ledger.lines).toEqual(['one', 'two', 'three']);
-    },
-  );
+      group.restart(lost);
+    }
+    expect(group.node(lost).replica.status().firstIndex > 5).toBe(isShort);
+    valueOf(changeAndWait(group, leader.name, { nodeId: lost, becomes: 'removed' }));
+    group.network.cut(lost);
+    valueOf(changeAndWait(group, leader.name, { nodeId: lost, becomes: 'voter' }));
+    group.crash(leader.name);
+    group.network.mend(lost);
+    group.clock.advance(2000);
+    expect(group.leader?.name).toBe(other);
+    valueOf(proposeAndWait(group, other, 'three'));
+    group.clock.advance(100);
+    expect(group.node(lost).ledger.lines).toEqual(['one', 'two', 'three']);
+  });
 
-  it('gets no vote at once that a majority needs, when it was removed before it was readmitted', () => {
+  it('is not made a quorum-critical voter directly if it was removed before readmission', () => {
     const group = new TestGroup(three, { config: { readmit: false } });
     const leader = group.electLeader().name;
     const [lost, other] = group.followers.map(({ name }) => name) as [string, string];
@@ -206,7 +203,7 @@ describe('a voter that comes back with another storage', () => {
     expect(valueOf(proposeAndWait(group, leader, 'one')).index).toBeGreaterThan(0);
   });
 
-  it('is not taken for lost once more when it gives up its vote later, and gets it back', () => {
+  it('is not considered lost again when it is later demoted and promoted', () => {
     const group = new TestGroup(three);
     const leader = group.electLeader();
     const [lost = ''] = group.followers.map(({ name }) => name);
@@ -219,13 +216,13 @@ describe('a voter that comes back with another storage', () => {
     expect(seen).toEqual(['StorageReplaced', 'StorageTakenIn']);
   });
 
-  it('counts as soon as it has its vote back, whatever the log says of its earlier storages', () => {
+  it('counts as soon as it is a voter again, whatever the log records about its earlier storage', () => {
     const group = new TestGroup(three, { config: { readmit: false, appendBytesMax: 1024 } });
     const leader = group.electLeader();
     const [lost = ''] = group.followers.map(({ name }) => name);
-    // The first start on each storage is a random number, which may be lower than those before it.
+    // The first start ID on each storage is random, and may be lower than those before it.
     for (let storage = 0; storage < 4; storage++) {
-      // The node gets the log in several messages, so it reads of an earlier storage before it reads of the next.
+      // The node gets the log in several messages, so it sees the record of an earlier storage before that of the next.
       valueOf(proposeAndWait(group, leader.name, 'long '.repeat(300)));
       valueOf(changeAndWait(group, leader.name, { nodeId: lost, becomes: 'removed' }));
       group.replace(lost, new MemoryLogStorage());
@@ -235,7 +232,7 @@ describe('a voter that comes back with another storage', () => {
     expect(typesOf(leader.events)).not.toContain('StorageReplaced');
   });
 
-  it('waits for somebody to change the members where it is not to be readmitted by itself', () => {
+  it('waits for a manual membership change if automatic readmission is disabled', () => {
     const group = new TestGroup(three, { config: { readmit: false } });
     const leader = group.electLeader();
     const [lost = ''] = group.followers.map(({ name }) => name);
@@ -249,7 +246,7 @@ describe('a voter that comes back with another storage', () => {
     expect([leader.replica.status().returning, leader.replica.status().voters]).toEqual([[], three]);
   });
 
-  it('is known by its log where the storage says nothing of itself', () => {
+  it('is recognised by its log if the storage has no identity record', () => {
     const media = new Map(three.map((name) => [name, new MemoryLogStorage()]));
     const group = new TestGroup(three, { storage: (name) => plain(media.get(name)) });
     const leader = group.electLeader();
@@ -266,7 +263,7 @@ describe('a voter that comes back with another storage', () => {
 });
 
 describe('a restart with the same storage', () => {
-  it('of all voters at once takes no longer than an election', () => {
+  it('takes no longer than an election when all voters restart together', () => {
     const group = new TestGroup(three);
     const leader = group.electLeader();
     valueOf(proposeAndWait(group, leader.name, 'one'));
@@ -276,7 +273,7 @@ describe('a restart with the same storage', () => {
     expect(group.leader).toBeDefined();
   });
 
-  it('leaves two of three at work when the third never comes back', () => {
+  it('leaves two of three voters available when the third never returns', () => {
     const group = new TestGroup(three);
     group.electLeader();
     group.clock.advance(100);
@@ -286,8 +283,8 @@ describe('a restart with the same storage', () => {
   });
 });
 
-describe('a first start', () => {
-  it('waits a moment for a voter that is not there, and then goes on without it', () => {
+describe('bootstrap', () => {
+  it('waits briefly for a missing voter, and then continues without it', () => {
     const group = new TestGroup(three, { filter: (from, to) => from !== 'c' && to !== 'c' });
     group.clock.advance(2900);
     expect(group.leader).toBeUndefined();
@@ -300,7 +297,7 @@ describe('a first start', () => {
     );
   });
 
-  it('helps nobody to begin a log who was given other voters, and tells of him', () => {
+  it('does not support a node configured with different voters, and reports it', () => {
     const group = new TestGroup(three);
     group.replace('c', new MemoryLogStorage(), ['b', 'c', 'd']);
     const { a, b } = { a: group.node('a'), b: group.node('b') };
@@ -313,7 +310,7 @@ describe('a first start', () => {
     expect(statuses.flatMap(({ strangers }) => strangers)).toEqual([]);
   });
 
-  it('begins no second log while a voter is there that has the first', () => {
+  it('creates no second log while a reachable voter has the first', () => {
     const { group, leader, behind, other } = groupWithWrite();
     for (const name of [behind, other]) group.replace(name, new MemoryLogStorage());
     group.network.mend(behind);
@@ -327,18 +324,18 @@ describe('a first start', () => {
   });
 });
 
-describe('a storage that does not belong', () => {
+describe('a mismatched storage', () => {
   const startOf = (group: TestGroup, name: string, storage: LogStorage, voters?: readonly string[]) => () =>
     group.replace(name, storage, voters);
 
-  it('is refused when it is that of another node', () => {
+  it('is rejected if it belongs to another node', () => {
     const group = new TestGroup(three);
     group.electLeader();
     const copy = copyOf(group.node('a'));
     expect(startOf(group, 'b', copy)).toThrow(expect.objectContaining({ code: 'RAFT_STORAGE_FOREIGN' }));
   });
 
-  it('is refused when its log is one of its own, and the voters are to be others', () => {
+  it('is rejected if it bootstrapped its own log and different voters are configured', () => {
     const group = new TestGroup(three);
     group.replace('a', new MemoryLogStorage(), ['a']);
     valueOf(proposeAndWait(group, 'a', 'mine'));
@@ -347,7 +344,7 @@ describe('a storage that does not belong', () => {
     expect(startOf(group, 'a', copyOf(group.node('a')), ['a'])).not.toThrow();
   });
 
-  it('is refused when it has waited to be added, and is to begin a log alone', () => {
+  it('is rejected if it was waiting to join and is now configured to bootstrap alone', () => {
     const group = new TestGroup(three);
     group.replace('c', new MemoryLogStorage(), []);
     group.clock.advance(100);
@@ -358,7 +355,7 @@ describe('a storage that does not belong', () => {
     expect(startOf(group, 'c', waiting(), three)).not.toThrow();
   });
 
-  it('is none when the list of voters is that of the beginning, and members have changed since', () => {
+  it('is not reported if `voters` lists the bootstrap voters and the membership has changed since', () => {
     const entry = { term: 1, session: null } as const;
     const begun = encodeStorages({ log: 2 ** 40, voters: three, starts: new Map() });
     const left = encodeConfiguration(votersOnly(['a']));
@@ -369,7 +366,7 @@ describe('a storage that does not belong', () => {
         { ...entry, index: 1, kind: 'noop', command: begun },
         { ...entry, index: 2, kind: 'configuration', command: left },
       ],
-      // It has waited to be added, so only the log tells who began it.
+      // It was waiting to be added, so only the log names the bootstrap voters.
       storage: { nodeId: 'b', voters: [], log: 2 ** 40, starts: [2 ** 33], missing: 0 },
     };
     const startWith = (voters: readonly string[]) => () =>
@@ -378,7 +375,7 @@ describe('a storage that does not belong', () => {
     expect(startWith(['b', 'd', 'e'])).toThrow(expect.objectContaining({ code: 'RAFT_VOTERS_DIFFER' }));
   });
 
-  it('is not needed to learn who the members are: those in the log count, whatever the configuration names', () => {
+  it('is not reported if `voters` differs: the stored configuration takes precedence', () => {
     const group = new TestGroup(three);
     group.electLeader();
     group.clock.advance(100);
@@ -389,8 +386,8 @@ describe('a storage that does not belong', () => {
   });
 });
 
-describe('a foreign member', () => {
-  it('has a log of its own, and is believed nothing', () => {
+describe('a member from a different cluster', () => {
+  it('has its own log ID, and its messages are ignored', () => {
     const group = new TestGroup(three);
     group.replace('c', new MemoryLogStorage(), ['c']);
     valueOf(proposeAndWait(group, 'c', 'mine'));
@@ -404,7 +401,7 @@ describe('a foreign member', () => {
     expect(typesOf(group.node(leader).events)).toContain('StrangerHeard');
   });
 
-  it('has lost nothing when it comes back with an empty storage and the right voters', () => {
+  it('is not treated as having lost data when it rejoins with empty storage and the right voters', () => {
     const group = new TestGroup(three, { config: { readmit: false } });
     group.replace('c', new MemoryLogStorage(), ['c']);
     valueOf(proposeAndWait(group, 'c', 'mine'));
@@ -417,7 +414,7 @@ describe('a foreign member', () => {
     expect(typesOf(leader.events)).not.toContain('StorageReplaced');
   });
 
-  it('says what it likes of terms, commits and members: nothing changes', () => {
+  it('cannot affect terms, commits or membership', () => {
     const group = new TestGroup(three);
     const leader = group.electLeader();
     group.clock.advance(100);
@@ -440,7 +437,7 @@ describe('a foreign member', () => {
       { type: 'readAnswer', term: 1, boot: 1, request: 1, index: 99 },
     ] as const) {
       group.network.inject(other, victim, encodeMessage({ groupId: 0, message, label }));
-      // An older release names no log. Every member knows that there is one.
+      // An older release sends no log ID. Every member knows that there is one.
       group.network.inject(other, victim, encodeMessage({ groupId: 0, message }));
     }
     expect({ ...group.node(victim).replica.status(), strangers: [] }).toEqual(before);
@@ -449,10 +446,10 @@ describe('a foreign member', () => {
   });
 });
 
-describe('an upgrade, one node after another', () => {
-  it('takes messages that name no log until the last member has been upgraded', () => {
+describe('a rolling upgrade', () => {
+  it('accepts messages without a log ID until the last member has been upgraded', () => {
     const old = new Set(three);
-    // A release that knows no labels drops what has one, and sends none.
+    // A release without labels drops labelled messages, and sends no labels.
     const filter = (from: string, to: string, bytes: Uint8Array): boolean => {
       const decoded = decodeMessage(bytes, bytes.length);
       const isLabelled = 'message' in decoded && decoded.label !== undefined;

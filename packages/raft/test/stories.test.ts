@@ -1,4 +1,7 @@
-/** The stories of `test/stories`, told again: each must go as its record says. `pnpm test --no-check -u stories` writes the records. */
+/**
+ * Reruns the stories in `test/stories`: each must match its recorded output. `pnpm test --no-check -u stories` updates the
+ * recordings.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -23,7 +26,7 @@ describe('a story', () => {
     },
   );
 
-  it('does not hold when a line of its record was edited, is missing, or was put in', () => {
+  it('fails when a line of its recorded output is edited, removed or inserted', () => {
     for (const [i, { text }] of stories.slice(0, 6).entries()) {
       const story = tell(text);
       const line = `${story.split('\n').findLast((one) => one.startsWith('  '))}\n`;
@@ -34,7 +37,7 @@ describe('a story', () => {
     }
   });
 
-  it('says which command it does not know, or cannot carry out', () => {
+  it('reports an unknown or failing command', () => {
     expect(() => tell('> group a\n> a dances')).toThrow('"> a dances"');
     expect(() => tell('> a proposes x')).toThrow('begins with a group');
     expect(() => tell('> group a\n> crash b')).toThrow('there is no b');
@@ -43,12 +46,12 @@ describe('a story', () => {
 });
 
 describe('the stories', () => {
-  it('are at least 25, each with a title of its own', () => {
+  it('are at least 25, each with a unique title', () => {
     expect(stories.length).toBeGreaterThanOrEqual(25);
     expect(new Set(stories.map(({ title }) => title)).size).toBe(stories.length);
   });
 
-  it('are written as their page says: its example is one', () => {
+  it('follow the documented format: the example in the docs is a valid story', () => {
     const example = /```txt\n([^`]*)```/.exec(readFileSync(page, 'utf8'))?.[1] ?? '';
     expect(example).toContain('> group');
     expect(tell(example)).toBe(example);

@@ -1,4 +1,4 @@
-/** One test per claim of Ongaro's thesis on terms, elections and pre-votes; the section leads the name. */
+/** One test per claim of Ongaro's thesis on terms, elections and pre-votes; each title begins with the section. */
 import { describe, expect, it } from 'vitest';
 import type { Configuration, Entry } from '../src/index.ts';
 import { votersOnly } from '../src/core/configuration.ts';
@@ -38,7 +38,7 @@ describe('terms', () => {
     }
   });
 
-  it('3.3: a request of an old term is refused with the current one', () => {
+  it('3.3: a request with a stale term is rejected with the current term', () => {
     const node = new Bench({}, { hardState: { term: 5, vote: null } });
     node.receive('b', request(4, 9, 4));
     node.receive('b', preRequest(4, 9, 4));
@@ -51,7 +51,7 @@ describe('terms', () => {
     expect(node.core.leaderId).toBe(null);
   });
 
-  it('3.3: a node starts as a follower with the term and vote it had', () => {
+  it('3.3: a node starts as a follower with its persisted term and vote', () => {
     const node = new Bench({}, { hardState: { term: 5, vote: 'b' } });
     expect(node.core.role).toBe('follower');
     expect([node.core.currentTerm, node.core.votedFor]).toEqual([5, 'b']);
@@ -59,7 +59,7 @@ describe('terms', () => {
     expect(node.sent('voteResponse')).toMatchObject([{ granted: false }]);
   });
 
-  it('3.3: an answer of an old term changes nothing', () => {
+  it('3.3: a response with a stale term is ignored', () => {
     const node = new Bench();
     node.becomeLeader();
     const { commitIndex } = node.core;
@@ -71,7 +71,7 @@ describe('terms', () => {
 });
 
 describe('votes', () => {
-  it('3.4: one vote per term, first come', () => {
+  it('3.4: one vote per term, first come, first served', () => {
     const node = new Bench();
     node.receive('b', request(3));
     node.receive('c', request(3));
@@ -131,7 +131,7 @@ describe('votes', () => {
     }
   });
 
-  it('3.4: the election timeout is drawn anew each time, within its bounds', () => {
+  it('3.4: the election timeout is randomised each time, within its bounds', () => {
     const node = new Bench();
     const drawn = new Set<number>();
     for (let i = 0; i < 30; i++) {
@@ -164,7 +164,7 @@ describe('votes', () => {
     expect(node.core.commitIndex).toBe(2);
   });
 
-  it('3.4: who knows of no other member waits for no leader when it starts, unless a lease may rest on it', () => {
+  it('3.4: a node that knows no other member campaigns at startup, unless a lease may depend on it', () => {
     const soon = (node: Bench): string => {
       node.pass(20);
       return node.core.role;
@@ -176,12 +176,12 @@ describe('votes', () => {
     expect(soon(new Bench({ voters: ['a'] }, { entries: [learner] }))).toBe('follower');
     expect(soon(new Bench())).toBe('follower');
     expect(soon(new Bench({ voters: [] }))).toBe('learner');
-    // The change that left it alone may come to nothing.
+    // The change that made it the only voter may never be committed.
     const shrunk = [configurationEntry(1, { voters: ['a', 'b'] }), configurationEntry(2, {})];
     expect(soon(new Bench({ voters: ['a'] }, { entries: shrunk }))).toBe('follower');
   });
 
-  it('3.4: votes that come after the election, or from an older one, do not count', () => {
+  it('3.4: late votes and votes from an older election do not count', () => {
     const node = new Bench({ preVote: false });
     node.passElectionTimeout();
     node.receive('b', { type: 'voteResponse', term: 1, pre: false, granted: false });
@@ -195,7 +195,7 @@ describe('votes', () => {
     expect([node.core.role, node.core.currentTerm]).toEqual(['candidate', 2]);
   });
 
-  it('3.4: a pre-vote is no vote', () => {
+  it('3.4: a pre-vote does not count as a vote', () => {
     const node = new Bench();
     node.passElectionTimeout();
     node.receive('b', { type: 'voteResponse', term: 1, pre: true, granted: true });
@@ -225,7 +225,7 @@ describe('votes', () => {
     }
   });
 
-  it('3.8: term and vote are in one write, and the vote is told only after it', () => {
+  it('3.8: term and vote are persisted in one write, before the vote response is sent', () => {
     const node = new Bench();
     node.syncs = false;
     node.receive('b', request(3));
@@ -235,7 +235,7 @@ describe('votes', () => {
     expect(node.sent('voteResponse')).toMatchObject([{ granted: true }]);
   });
 
-  it('3.8: a candidate asks for votes only when its own is on the disk, and wins no election before', () => {
+  it('3.8: a candidate requests votes only once its own vote is durable, and cannot win before', () => {
     const node = new Bench({ preVote: false });
     node.syncs = false;
     node.passElectionTimeout();
@@ -251,7 +251,7 @@ describe('votes', () => {
     expect(alone.core.role).toBe('leader');
   });
 
-  it('3.8: a vote that was not told in its term is not told in the next', () => {
+  it('3.8: a vote response that was not sent in its term is not sent in the next', () => {
     const node = new Bench();
     node.syncs = false;
     node.receive('b', request(3));
@@ -263,7 +263,7 @@ describe('votes', () => {
 });
 
 describe('disruption', () => {
-  it('4.2.3: a node that hears a leader ignores candidates, their terms too', () => {
+  it('4.2.3: a node that hears from a leader ignores candidates and their terms', () => {
     const node = new Bench();
     node.receive('b', heartbeat(1));
     node.pass(200);
@@ -284,7 +284,7 @@ describe('disruption', () => {
     expect([node.core.role, node.core.currentTerm]).toEqual(['leader', 1]);
   });
 
-  it('6.2: a leader without a majority steps down, and the others go on', () => {
+  it('6.2: a leader without a majority steps down, and the other nodes continue', () => {
     const cluster = new BenchCluster(['a', 'b', 'c']);
     cluster.elect('a');
     const apart = ({ from, to }: { from: string; to: string }): boolean => from !== 'a' && to !== 'a';
@@ -293,7 +293,7 @@ describe('disruption', () => {
     expect(cluster.leaders).toHaveLength(1);
   });
 
-  it('9.6: the term of an isolated node stays flat, and its return unseats nobody', () => {
+  it('9.6: an isolated node does not raise its term, and does not depose the leader when it rejoins', () => {
     const cluster = new BenchCluster(['a', 'b', 'c']);
     const leader = cluster.elect('a');
     const term = leader.core.currentTerm;
@@ -330,17 +330,14 @@ describe('disruption', () => {
   it.each([
     [{}, ['leader', 'follower']],
     [{ b: 1 }, ['follower', 'leader']],
-  ])(
-    '9.6: of two that ask for pre-votes at the same time one gives way, so that they do not split the vote: %o',
-    (priorities, roles) => {
-      const cluster = new BenchCluster(['a', 'b', 'c'], { priorities });
-      for (const name of ['b', 'a']) cluster.node(name).passElectionTimeout();
-      cluster.settle(({ from, to }) => from !== 'c' && to !== 'c');
-      expect(['a', 'b'].map((name) => cluster.node(name).core.role)).toEqual(roles);
-    },
-  );
+  ])('9.6: one of two concurrent pre-candidates yields, to avoid a split vote: %o', (priorities, roles) => {
+    const cluster = new BenchCluster(['a', 'b', 'c'], { priorities });
+    for (const name of ['b', 'a']) cluster.node(name).passElectionTimeout();
+    cluster.settle(({ from, to }) => from !== 'c' && to !== 'c');
+    expect(['a', 'b'].map((name) => cluster.node(name).core.role)).toEqual(roles);
+  });
 
-  it('9.6: who has asked gives way to a better log, and to anybody a moment later', () => {
+  it('9.6: a pre-candidate yields to a more up-to-date log, and to any node shortly afterwards', () => {
     const grants = (
       nodeId: string,
       from: string,
@@ -361,7 +358,7 @@ describe('disruption', () => {
     expect(grants('a', 'b', 2, 50)).toBe(true);
   });
 
-  it('9.6: a node at a higher term gets its leader back: the old one steps down by its refusal', () => {
+  it('9.6: a node with a higher term rejoins: its rejection makes the old leader step down', () => {
     const cluster = new BenchCluster(['a', 'b', 'c'], {}, { c: { hardState: { term: 8, vote: null } } });
     cluster.elect('a', ({ from, to }) => from !== 'c' && to !== 'c');
     cluster.pass(3000);
@@ -371,7 +368,7 @@ describe('disruption', () => {
     for (const { core } of cluster.nodes.values()) expect(core.leaderId).toBe(leader?.name);
   });
 
-  it('9.6: nodes with and without pre-vote find a leader together', () => {
+  it('9.6: nodes with and without pre-vote elect a leader together', () => {
     for (const bold of ['a', 'b', 'c']) {
       for (const preVote of [true, false]) {
         const cluster = new BenchCluster(['a', 'b', 'c'], { preVote }, {}, { [bold]: { preVote: !preVote } });
@@ -388,7 +385,7 @@ describe('disruption', () => {
     }
   });
 
-  it('9.6: a node without pre-vote comes back with a higher term, and unseats the leader once', () => {
+  it('9.6: a node without pre-vote rejoins with a higher term, and deposes the leader once', () => {
     const cluster = new BenchCluster(
       ['a', 'b', 'c'],
       {},
@@ -411,7 +408,7 @@ describe('disruption', () => {
     expect(cluster.leaders.map(({ core }) => core.currentTerm)).toEqual([term]);
   });
 
-  it('3.9: a failed leader is replaced within a second and a half, under fifty seeds', () => {
+  it('3.9: a failed leader is replaced within 1.5 s, for fifty seeds', () => {
     const times: number[] = [];
     for (let seed = 0; seed < 50; seed++) {
       const names = ['a', 'b', 'c', 'd', 'e'].map((name) => `${name}${seed}`);
@@ -436,7 +433,7 @@ describe('priorities', () => {
   const names = ['a', 'b', 'c', 'd', 'e'];
   const priorities = { d: 2, e: 1, a: -1 };
 
-  it('are the order in which a leader is replaced, one after the other, by name where they are alike', () => {
+  it('set the failover order, with ties broken by name', () => {
     const cluster = new BenchCluster(names, { priorities });
     cluster.elect('c');
     const down = new Set<string>();
@@ -453,7 +450,7 @@ describe('priorities', () => {
     }
   });
 
-  it('elect nobody who lacks entries: the next in turn leads', () => {
+  it('do not elect a node that lacks entries: the next in order becomes leader', () => {
     const cluster = new BenchCluster(names, { priorities });
     cluster.elect('c');
     cluster.pass(100);
@@ -465,7 +462,7 @@ describe('priorities', () => {
     expect(cluster.leaders.filter(({ name }) => name !== 'c').map(({ name }) => name)).toEqual(['e']);
   });
 
-  it('take the lead from nobody who has it: after a transfer it stays where it was moved to', () => {
+  it('do not depose a leader: leadership stays with the target of a transfer', () => {
     const cluster = new BenchCluster(names, { priorities });
     cluster.elect('d');
     cluster.node('d').input({ type: 'TRANSFER', ref: 900, to: 'a', timeoutMs: 1000 });
@@ -474,7 +471,7 @@ describe('priorities', () => {
     expect(cluster.leaders.map(({ name, core }) => [name, core.currentTerm])).toEqual([['a', 2]]);
   });
 
-  it('may be given to a node whose name every object knows', () => {
+  it('work for a node named like a property of Object.prototype', () => {
     const node = new Bench({ voters: ['a', 'b', 'constructor'], priorities: { constructor: 1 } });
     node.receive('b', heartbeat(1));
     node.lose('b');

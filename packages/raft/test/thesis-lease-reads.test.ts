@@ -1,4 +1,4 @@
-/** Reads from a lease: one test per claim of thesis section 6.4.1, and per doubt that takes the lease away. */
+/** Lease reads: one test per claim of thesis section 6.4.1, and per condition that revokes the lease. */
 import { describe, expect, it } from 'vitest';
 import { ClockWatch } from '@cluster/core';
 import { votersOnly } from '../src/core/configuration.ts';
@@ -11,7 +11,7 @@ const roundOf = (node: Bench): number => node.sent('confirm').at(-1)?.round ?? 0
 const confirm = (node: Bench, from: string, round = roundOf(node)): void =>
   node.receive(from, { type: 'confirmed', term: node.core.currentTerm, round });
 
-/** A leader that a majority has answered just now. */
+/** A leader that has just had responses from a majority. */
 function leased(config: Partial<typeof defaults> = {}): Bench {
   const node = new Bench({ leaseReads: true, ...config });
   node.becomeLeader();
@@ -30,7 +30,7 @@ function read(node: Bench, byLease = true): number {
 }
 const answerTo = (node: Bench, ref: number) =>
   node.of('respond').find((effect) => effect.ref === ref)?.answer;
-/** Whether a lease read is answered at once. */
+/** Whether a lease read is served immediately. */
 const answersByLease = (node: Bench): boolean => answerTo(node, read(node)) !== undefined;
 
 const heartbeat = (term = 1): RaftMessage => ({
@@ -52,7 +52,7 @@ const voteRequest = (term: number, more: { pre?: boolean; invited?: true } = {})
 const votesGiven = (node: Bench): boolean[] => node.sent('voteResponse').map(({ granted }) => granted);
 
 describe('a lease read at the leader', () => {
-  it('6.4.1: is answered at once, with what is committed, while the lease lasts', () => {
+  it('6.4.1: is served immediately at the commit index while the lease lasts', () => {
     const node = leased();
     const ref = read(node);
     expect(answerTo(node, ref)).toMatchObject({ status: 'applied', index: 1, term: 1 });
@@ -60,7 +60,7 @@ describe('a lease read at the leader', () => {
     expect(node.core.leaseReads).toBe(1);
   });
 
-  it('6.4.1: 47, refuses its lease when the bound is uncertain: after a pause, a jump of the clock, or word of either', () => {
+  it('6.4.1: 47, does not use the lease when the clock bound is uncertain: after a pause, a clock jump, or a report of either', () => {
     const doubts: Record<string, (node: Bench) => void> = {
       pause: (node) => (node.nowMs += 101),
       'clock set back': (node) => (node.nowMs -= 1),
@@ -72,14 +72,14 @@ describe('a lease read at the leader', () => {
       doubt(node);
       const ref = read(node);
       expect([name, answerTo(node, ref)]).toEqual([name, undefined]);
-      // It is not lost: a majority is asked, as for any read.
+      // The read is not lost: a majority confirms it, like any other read.
       confirm(node, 'b');
       expect(answerTo(node, ref)).toMatchObject({ status: 'applied' });
       expect(answersByLease(node)).toBe(true);
     }
   });
 
-  it('6.4.1: has a lease from when the majority was asked, not from when it answered', () => {
+  it('6.4.1: counts the lease from the request to the majority, not from its response', () => {
     const node = new Bench({ leaseReads: true });
     node.becomeLeader();
     node.accept('b');
@@ -95,7 +95,7 @@ describe('a lease read at the leader', () => {
     expect(answersByLease(node)).toBe(false);
   });
 
-  it('6.4.1: gets no lease from a round that was out when the clock came into doubt', () => {
+  it('6.4.1: gets no lease from a round that was in flight when the clock became suspect', () => {
     const node = leased();
     node.pass(50);
     const round = roundOf(node);
@@ -104,7 +104,7 @@ describe('a lease read at the leader', () => {
     expect(answersByLease(node)).toBe(false);
   });
 
-  it('needs a majority, and of both configurations while there are two', () => {
+  it('needs a majority, and both majorities in a joint configuration', () => {
     const node = new Bench({ leaseReads: true, voters: ['a', 'b', 'c', 'd', 'e'] });
     node.becomeLeader();
     for (const from of ['b', 'c']) node.accept(from);
@@ -115,7 +115,7 @@ describe('a lease read at the leader', () => {
     expect(answersByLease(node)).toBe(true);
   });
 
-  it('renews its lease with the heartbeats, so that a read waits for nobody', () => {
+  it('renews the lease with heartbeats, so that reads do not wait', () => {
     const node = leased();
     for (let i = 0; i < 20; i++) {
       node.pass(50);
@@ -125,7 +125,7 @@ describe('a lease read at the leader', () => {
     }
   });
 
-  it('has no lease once the members have changed, until a majority of the new ones is heard', () => {
+  it('has no lease after a membership change until a majority of the new voters responds', () => {
     const node = leased();
     node.change({ d: 'learner' });
     expect(answersByLease(node)).toBe(false);
@@ -133,7 +133,7 @@ describe('a lease read at the leader', () => {
     expect(answersByLease(node)).toBe(true);
   });
 
-  it('3.10: has none while it hands the lead over, and none in its term once it has told another to stand', () => {
+  it('3.10: has no lease during a leadership transfer, nor for the rest of the term after sending timeoutNow', () => {
     const node = leased();
     node.accept('b', 0);
     node.propose('x');
@@ -150,7 +150,7 @@ describe('a lease read at the leader', () => {
     expect(answersByLease(node)).toBe(false);
   });
 
-  it('3.10: leads on with its lease when it gave the transfer up before anybody was told to stand', () => {
+  it('3.10: keeps the lease if the transfer is cancelled before timeoutNow is sent', () => {
     const node = leased();
     node.propose('x');
     node.input({ type: 'TRANSFER', ref: 1, to: 'c', timeoutMs: 5000 });
@@ -162,7 +162,7 @@ describe('a lease read at the leader', () => {
     expect(answersByLease(node)).toBe(true);
   });
 
-  it('has none in its next term before a majority has answered in that', () => {
+  it('has no lease in a new term until a majority has responded in that term', () => {
     const node = leased();
     node.receive('b', heartbeat(2));
     node.passElectionTimeout();
@@ -171,7 +171,7 @@ describe('a lease read at the leader', () => {
     expect(answersByLease(node)).toBe(false);
   });
 
-  it('knows nothing of leases unless they are configured, and uses none for a read that does not ask for it', () => {
+  it('uses a lease only if leases are configured and the read requests one', () => {
     expect(answersByLease(leased({ leaseReads: false }))).toBe(false);
     const node = leased();
     expect(answerTo(node, read(node, false))).toBeUndefined();
@@ -180,14 +180,14 @@ describe('a lease read at the leader', () => {
     expect(without.sent('confirm')).toEqual([]);
   });
 
-  it('asks the leader when it is made at a follower', () => {
+  it('goes through the leader when it is made at a follower', () => {
     const node = new Bench({ leaseReads: true });
     node.receive('b', heartbeat());
     read(node);
     expect(node.sent('readRequest', 'b')).toHaveLength(1);
   });
 
-  it('goes on from a checkpoint with its lease, its round and its doubts', () => {
+  it('resumes from a checkpoint with its lease, its round and its clock suspicion', () => {
     const node = leased();
     node.pass(50);
     node.input({ type: 'CLOCK_DOUBTED' });
@@ -199,7 +199,7 @@ describe('a lease read at the leader', () => {
   });
 });
 
-describe('what a lease rests on', () => {
+describe('lease safety', () => {
   /** A follower of `b` in term 1. */
   function follower(leaseReads = true): Bench {
     const node = new Bench({ leaseReads });
@@ -209,7 +209,7 @@ describe('what a lease rests on', () => {
     return node;
   }
 
-  it('6.4.1: whoever has heard a leader votes for no other before an election timeout is over', () => {
+  it('6.4.1: a node that has heard from a leader votes for no other node for an election timeout', () => {
     const node = follower();
     node.pass(240);
     node.receive('c', voteRequest(2, { pre: true }));
@@ -221,7 +221,7 @@ describe('what a lease rests on', () => {
     expect(votesGiven(node)).toEqual([false, true, true]);
   });
 
-  it('6.4.1: nor in a term that it has heard of meanwhile', () => {
+  it('6.4.1: the promise holds in a later term learned meanwhile', () => {
     for (const leaseReads of [true, false]) {
       const node = follower(leaseReads);
       node.receive('c', { type: 'voteResponse', term: 2, pre: true, granted: false });
@@ -233,7 +233,7 @@ describe('what a lease rests on', () => {
     }
   });
 
-  it('6.4.1: nor because the connection to its leader broke', () => {
+  it('6.4.1: the promise holds when the connection to the leader breaks', () => {
     const node = follower();
     node.lose('b');
     node.pass(200);
@@ -242,7 +242,7 @@ describe('what a lease rests on', () => {
     expect(node.core.role).toBe('follower');
   });
 
-  it('6.4.1: nor because it has failed since and was started again', () => {
+  it('6.4.1: the promise holds across a crash and restart', () => {
     for (const leaseReads of [true, false]) {
       const node = new Bench({ leaseReads }, { entries: log(1) });
       node.pass(200);
@@ -251,7 +251,7 @@ describe('what a lease rests on', () => {
     }
   });
 
-  it('3.10: an invitation to stand that came to nothing is not used later', () => {
+  it('3.10: a timeoutNow that led to no election is not used later', () => {
     const members = encodeConfiguration(votersOnly(['a', 'b', 'c']));
     const node = new Bench({ voters: [] });
     node.receive('b', { type: 'timeoutNow', term: 1 });
@@ -267,7 +267,7 @@ describe('what a lease rests on', () => {
   });
 });
 
-describe('a clock that is watched', () => {
+describe('a monitored clock', () => {
   const watched = () => {
     const at = { nowMs: 0, wallMs: 1000 };
     const clock = { nowMs: () => at.nowMs, setTimer: () => ({ cancel: () => undefined }) };
@@ -281,7 +281,7 @@ describe('a clock that is watched', () => {
     };
   };
 
-  it('is trusted while it goes with the time of day, more or less', () => {
+  it('is trusted while it roughly tracks the wall clock', () => {
     const clock = watched();
     expect([10, 100, 1000, 10_000].map((ms) => clock.after(ms, ms + 3))).toEqual([
       false,
@@ -291,7 +291,7 @@ describe('a clock that is watched', () => {
     ]);
   });
 
-  it('is not when it stood still or went ahead, once for each time', () => {
+  it('is distrusted once for each stall or forward jump', () => {
     const clock = watched();
     expect(clock.after(1, 400)).toBe(true);
     expect(clock.after(1)).toBe(false);
@@ -299,12 +299,12 @@ describe('a clock that is watched', () => {
     expect(clock.after(1)).toBe(false);
   });
 
-  it('is not when it lost a little again and again', () => {
+  it('is distrusted when small losses accumulate', () => {
     const clock = watched();
     expect([8, 8, 8].map((lost) => clock.after(10, 10 + lost))).toEqual([false, true, false]);
   });
 
-  it('makes a replica ask a majority, and one without a second clock always asks', () => {
+  it('makes a replica confirm reads with a majority, as one without a wall clock always does', () => {
     for (const hasWallClock of [true, false]) {
       const group = new TestGroup(['a', 'b', 'c'], { config: { leaseReads: true }, hasWallClock });
       const { replica } = group.electLeader();

@@ -1,11 +1,11 @@
-/** Changes of members, by section of the thesis; among them every transition of `raft.configuration` and of a learner's role. */
+/** Membership changes, by section of the thesis, including every transition of `raft.configuration` and of a learner's role. */
 import { describe, expect, it } from 'vitest';
 import { type Configuration, type Entry, RaftCore, type RaftMessage } from '../src/index.ts';
 import { votersOnly } from '../src/core/configuration.ts';
 import { encodeConfiguration } from '../src/core/membership.ts';
 import { Bench, BenchCluster, defaults, log } from './support/bench.ts';
 
-/** A leader in term 1 whose no-op everybody has. */
+/** A leader in term 1 whose no-op is on all nodes. */
 function leader(config: ConstructorParameters<typeof Bench>[0] = {}): Bench {
   const node = new Bench(config);
   node.becomeLeader();
@@ -35,14 +35,14 @@ function trio(config: ConstructorParameters<typeof BenchCluster>[1] = {}): Bench
   return cluster;
 }
 
-describe('a change of one voter', () => {
+describe('a single-voter change', () => {
   it('4.1: takes effect on append, before it is committed', () => {
     const node = leader();
     const ref = node.change({ d: 'voter' });
     expect(node.core.configuration.voters).toEqual(['a', 'b', 'c', 'd']);
     expect(node.sent('append', 'd').length).toBeGreaterThan(0);
     node.accept('b');
-    // Two of four are no majority.
+    // Two of four are not a majority.
     expect(node.core.commitIndex).toBe(1);
     expect(node.outcomeOf(ref)).toBeUndefined();
     node.accept('d');
@@ -61,7 +61,7 @@ describe('a change of one voter', () => {
     expect(node.core.configuration.voters).toEqual(['a', 'b', 'c']);
   });
 
-  it('4.1: a second change is refused while one is uncommitted, and taken afterwards', () => {
+  it('4.1: a second change is rejected while one is uncommitted, and accepted afterwards', () => {
     const node = leader();
     const first = node.change({ d: 'learner' });
     expect(node.outcomeOf(node.change({ e: 'learner' }))).toBe('underWay');
@@ -74,7 +74,7 @@ describe('a change of one voter', () => {
     expect(node.core.configuration.learners).toEqual(['d', 'e']);
   });
 
-  it('4.1: a second change is refused while one is uncommitted, though whoever asked for that waits no longer', () => {
+  it('4.1: a second change is rejected while one is uncommitted, even if its caller has stopped waiting', () => {
     const node = leader();
     const first = node.change({ d: 'voter' });
     node.input({ type: 'ABANDON', ref: first });
@@ -83,7 +83,7 @@ describe('a change of one voter', () => {
     expect(node.core.configuration.voters).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('4.1: a second change is refused when the one before was cut off and the one before that is uncommitted', () => {
+  it('4.1: a second change is rejected when the previous one was truncated and the one before that is uncommitted', () => {
     const node = new Bench();
     const entries = [
       configurationEntry(1, 1, { voters: ['a', 'b'] }),
@@ -100,7 +100,7 @@ describe('a change of one voter', () => {
     expect(node.core.configuration.learners).toEqual(['d']);
   });
 
-  it('4.1: no change is begun before this leader has committed an entry of its term (erratum of 2015)', () => {
+  it('4.1: no change starts before the leader has committed an entry of its term (erratum of 2015)', () => {
     const node = new Bench();
     node.becomeLeader();
     expect(node.outcomeOf(node.change({ d: 'voter' }))).toBe('notReady');
@@ -110,7 +110,7 @@ describe('a change of one voter', () => {
     expect(node.core.configuration.voters).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('is the leader’s to begin, and no two of its own at once with a transfer', () => {
+  it('starts only on the leader, and not during a leadership transfer', () => {
     const follower = new Bench();
     expect(follower.outcomeOf(follower.change({ d: 'voter' }))).toBe('notLeader');
     const node = leader();
@@ -118,7 +118,7 @@ describe('a change of one voter', () => {
     expect(node.outcomeOf(node.change({ d: 'voter' }))).toBe('underWay');
   });
 
-  it('is refused when it leaves nobody to vote, and when the group gets too large to oversee', () => {
+  it('is rejected if it leaves no voters or exceeds the member limit', () => {
     const node = leader({ voters: ['a'] });
     expect(node.outcomeOf(node.change({ a: 'removed' }))).toBe('noVoters');
     expect(node.outcomeOf(node.change({}, 'leave'))).toBe('notJoint');
@@ -126,7 +126,7 @@ describe('a change of one voter', () => {
     expect(node.outcomeOf(node.change(many))).toBe('tooManyMembers');
   });
 
-  it('is unfinished when it takes too long, when the lead is lost, and goes on all the same', () => {
+  it('is reported as unfinished on timeout or lost leadership, and continues regardless', () => {
     const node = leader({ checkQuorum: false });
     const slow = node.change({ d: 'voter' }, 'auto', 100);
     node.pass(99);
@@ -141,7 +141,7 @@ describe('a change of one voter', () => {
     expect(node.outcomeOf(lost)).toBe('unfinished');
   });
 
-  it('4.1: a new node hears the leader before it knows any member, and has its log', () => {
+  it('4.1: a new node accepts the leader before it knows any member, and replicates its log', () => {
     const cluster = trio();
     const d = cluster.join('d');
     expect(d.core.role).toBe('learner');
@@ -154,13 +154,13 @@ describe('a change of one voter', () => {
     expect(d.terms).toEqual(cluster.node('a').terms);
   });
 
-  it('4.1: a vote is given to a candidate that this node’s log does not know', () => {
+  it('4.1: a node votes for a candidate that is not in its configuration', () => {
     const node = new Bench({ checkQuorum: false });
     node.receive('z', { type: 'voteRequest', term: 5, pre: false, lastIndex: 3, lastTerm: 4 });
     expect(node.sent('voteResponse', 'z')).toMatchObject([{ granted: true, term: 5 }]);
   });
 
-  it('answers of strangers are refused, and strangers may not write or read', () => {
+  it('responses from non-members are rejected, and non-members may not write or read', () => {
     const node = leader();
     const term = 9;
     node.receive('z', { type: 'appendAccepted', term, match: 1 });
@@ -171,15 +171,15 @@ describe('a change of one voter', () => {
     expect([node.core.role, node.core.currentTerm]).toEqual(['leader', 1]);
   });
 
-  it('comes back from the log after a restart', () => {
+  it('is recovered from the log after a restart', () => {
     const entries = [...log(1), configurationEntry(2, 1, { voters: ['a', 'b', 'd'], learners: ['c'] })];
     const node = new Bench({}, { entries });
     expect(node.core.configuration).toMatchObject({ voters: ['a', 'b', 'd'], learners: ['c'] });
   });
 });
 
-describe('the removal of a node', () => {
-  it('4.2.2: a removed leader manages, uncounted, until that is committed, then steps down', () => {
+describe('node removal', () => {
+  it('4.2.2: a removed leader leads without counting itself until the removal is committed, then steps down', () => {
     const node = leader();
     const ref = node.change({ a: 'removed' });
     node.clear();
@@ -193,11 +193,11 @@ describe('the removal of a node', () => {
     expect(node.core.commitIndex).toBe(2);
     expect(node.core.role).toBe('learner');
     expect(node.outcomeOf(ref)).toBe('done');
-    // What is left waits for the end of the proposal.
+    // The remaining timer waits for the end of the proposal.
     expect([...node.timers.keys()]).toEqual(['proposals']);
   });
 
-  it('3.10, 4.2.2: a removed leader tells the voter with most of the log to stand at once', () => {
+  it('3.10, 4.2.2: a removed leader sends timeoutNow to the most up-to-date voter', () => {
     const cluster = trio();
     cluster.node('a').change({ a: 'removed' });
     cluster.settle();
@@ -212,7 +212,7 @@ describe('the removal of a node', () => {
     // It lacks the last entry.
     { priorities: { d: 1 }, next: 'b' },
   ])(
-    '3.10, 4.2.2: of those with as much of the log it is the one whose turn it would be: $next with $priorities',
+    '3.10, 4.2.2: the candidate order decides between equally up-to-date voters: $next with $priorities',
     ({ priorities, next }) => {
       const node = leader({ voters: ['a', 'c', 'b', 'd'], priorities });
       node.change({ a: 'removed' });
@@ -224,18 +224,18 @@ describe('the removal of a node', () => {
     },
   );
 
-  it('4.2.2: a removed leader does not count itself when it looks for contact to a majority', () => {
+  it('4.2.2: a removed leader does not count itself in the quorum check', () => {
     const node = leader();
     node.change({ a: 'removed' });
     for (let i = 0; i < 10; i++) {
       node.pass(100);
       node.accept('b', 1);
     }
-    // `b` alone is no majority of `b` and `c`.
+    // `b` alone is not a majority of `b` and `c`.
     expect(node.core.role).not.toBe('leader');
   });
 
-  it('4.2.2: a node that is to be removed still stands while that is not committed', () => {
+  it('4.2.2: a node still campaigns while its removal is uncommitted', () => {
     // Only this node has the entry that removes it, and `b` could not be elected without it.
     const entries = [...log(1), configurationEntry(2, 1, { voters: ['b'] })];
     const node = new Bench({ voters: ['a', 'b'] }, { entries });
@@ -247,7 +247,7 @@ describe('the removal of a node', () => {
     expect([node.core.commitIndex, node.core.role]).toEqual([3, 'learner']);
   });
 
-  it('4.2.2: a removed node is told so, and is silent from then on', () => {
+  it('4.2.2: a removed node is notified, and stays silent afterwards', () => {
     const cluster = trio();
     const c = cluster.node('c');
     cluster.node('a').change({ c: 'removed' });
@@ -262,7 +262,7 @@ describe('the removal of a node', () => {
     expect(cluster.node('a').sent('append', 'c')).toEqual([]);
   });
 
-  it('4.2.3: a removed node that was not told does not disturb the others', () => {
+  it('4.2.3: a removed node that was not notified does not disrupt the group', () => {
     const cluster = trio({ preVote: false });
     const keep = ({ to }: { readonly to: string }): boolean => to !== 'c';
     cluster.node('a').change({ c: 'removed' });
@@ -274,7 +274,7 @@ describe('the removal of a node', () => {
   });
 
   it.each([true, false])(
-    '4.2.3: a removed node that was not told asks once, and hears it (preVote: %s)',
+    '4.2.3: a removed node that was not notified campaigns once, and learns of its removal (preVote: %s)',
     (preVote) => {
       const cluster = trio({ preVote });
       const c = cluster.node('c');
@@ -296,7 +296,7 @@ describe('the removal of a node', () => {
     },
   );
 
-  it('4.2.3: a removed node that has its removal and not the word that it is agreed on hears that', () => {
+  it('4.2.3: a removed node that has the removal entry learns that it is committed', () => {
     const node = new Bench();
     node.receive('b', append([...log(1), configurationEntry(2, 1, { voters: ['b', 'c'] })]));
     expect(node.core.role).toBe('follower');
@@ -308,17 +308,17 @@ describe('the removal of a node', () => {
     expect(node.of('leftOut')).toEqual([]);
   });
 
-  it('4.2.3: one that was added again is not silenced by old news of its removal', () => {
+  it('4.2.3: a re-added node is not silenced by a stale removal notice', () => {
     const node = new Bench();
     node.receive('b', append([...log(1, 1), configurationEntry(3, 1, {})]));
     node.passElectionTimeout();
-    // Of a log that is not the same up to there.
+    // From a log that does not match up to that index.
     node.receive('c', { type: 'leftOut', term: 1, index: 2, indexTerm: 2 });
     expect([node.core.role, node.core.isLeftOut]).toEqual(['preCandidate', false]);
     expect(node.of('leftOut')).toEqual([]);
   });
 
-  it('4.2.3: one that is silent stands again once its log tells that it was added', () => {
+  it('4.2.3: a silenced node campaigns again once its log shows that it was added', () => {
     const node = new Bench();
     node.passElectionTimeout();
     node.receive('b', { type: 'leftOut', term: 1, index: 2, indexTerm: 1 });
@@ -334,7 +334,7 @@ describe('the removal of a node', () => {
     expect(node.core.role).toBe('preCandidate');
   });
 
-  it('4.2.3: nobody is told that it is left out while that is not agreed on, nor in one half of a joint configuration', () => {
+  it('4.2.3: no removal notice is sent while the removal is uncommitted, nor to a node in one half of a joint configuration', () => {
     const asks = { type: 'voteRequest', term: 2, pre: true, lastIndex: 1, lastTerm: 1 } as const;
     const told = (more: Partial<Configuration>, commit: number): number => {
       const node = new Bench();
@@ -348,14 +348,14 @@ describe('the removal of a node', () => {
     expect(told({ voters: ['a', 'b'], learners: ['c'] }, 2)).toBe(0);
   });
 
-  it('4.2.3: who was to be added by an entry that came to nothing is told so by those of the first configuration', () => {
+  it('4.2.3: a node whose addition was never committed gets a removal notice from the bootstrap voters', () => {
     const node = new Bench();
     node.receive('b', append(log(1, 1), { commit: 2 }));
     node.receive('x', { type: 'voteRequest', term: 2, pre: true, lastIndex: 3, lastTerm: 1 });
     expect(node.sent('leftOut', 'x')).toMatchObject([{ index: 2, indexTerm: 1 }]);
   });
 
-  it('4.2.3: who belongs to no group yet leaves nobody out, and a stranger’s word that it is left out counts for nothing', () => {
+  it('4.2.3: a node without a group sends no removal notice, and a notice from a non-member is ignored', () => {
     const newcomer = new Bench({ voters: [] });
     newcomer.receive('c', { type: 'voteRequest', term: 2, pre: false, lastIndex: 1, lastTerm: 1 });
     expect(newcomer.sent('leftOut')).toEqual([]);
@@ -389,7 +389,7 @@ describe('a learner', () => {
     node.accept('d');
     expect(node.core.commitIndex).toBe(2);
     node.clear();
-    // Nor for votes, nor for a read.
+    // It does not count for votes or reads either.
     node.input({ type: 'READ', reads: [{ ref: 5, timeoutMs: 1000 }] });
     expect(node.sent('confirm', 'd')).toEqual([]);
     node.receive('d', { type: 'confirmed', term: 1, round: 1 });
@@ -400,7 +400,7 @@ describe('a learner', () => {
     expect(node.sent('voteRequest', 'd')).toEqual([]);
   });
 
-  it('4.2.1: never stands, not even when it is told to, but votes when it is asked', () => {
+  it('4.2.1: never campaigns, even on timeoutNow, but votes on request', () => {
     const node = new Bench({ checkQuorum: false });
     node.receive(
       'b',
@@ -416,13 +416,13 @@ describe('a learner', () => {
     expect(node.core.role).toBe('learner');
   });
 
-  it('4.2.1: is promoted by itself when it is staged, healthy and nearly caught up', () => {
+  it('4.2.1: is promoted automatically when it is staged, healthy and nearly caught up', () => {
     const node = leader();
     const ref = node.change({ d: 'staged' });
     node.accept('b');
     expect(node.outcomeOf(ref)).toBe('done');
     expect(node.core.configuration).toMatchObject({ learners: ['d'], staging: ['d'] });
-    // A silent one is not, however long.
+    // An unresponsive learner is never promoted.
     for (let i = 0; i < 20; i++) {
       node.pass(50);
       node.accept('b');
@@ -442,7 +442,7 @@ describe('a learner', () => {
     });
   });
 
-  it('4.2.1: is promoted by the next leader when the first is gone, and waits while another change is under way', () => {
+  it('4.2.1: is promoted by the next leader after a failover, and waits while another change is in progress', () => {
     const cluster = trio();
     cluster.join('d');
     const toD = ({ to }: { readonly to: string }): boolean => to !== 'd';
@@ -455,7 +455,7 @@ describe('a learner', () => {
     expect(cluster.node('d').core.role).toBe('follower');
   });
 
-  it('4.2.1: is one from the moment it is demoted for good, and a voter again as soon as it is promoted', () => {
+  it('4.2.1: is a learner as soon as its demotion is final, and a voter again as soon as it is promoted', () => {
     const cluster = trio();
     cluster.node('a').change({ c: 'learner' });
     cluster.settle();
@@ -517,7 +517,7 @@ describe('joint consensus', () => {
     expect(node.core.role).toBe('leader');
   });
 
-  it('4.3: is left by itself once it is committed, by a second entry that the new voters commit', () => {
+  it('4.3: is left automatically once committed, by a second entry that the new voters commit', () => {
     const node = leader();
     const ref = node.change(swap);
     node.accept('d');
@@ -537,13 +537,13 @@ describe('joint consensus', () => {
     expect(node.outcomeOf(ref)).toBe('done');
   });
 
-  it('4.3: auto-leave survives a crash of the leader in the joint state', () => {
+  it('4.3: auto-leave survives a leader crash in the joint configuration', () => {
     const cluster = trio();
     cluster.join('d');
     cluster.join('e');
     const { core } = cluster.node('a');
     cluster.node('a').change({ d: 'voter', e: 'voter', c: 'removed' });
-    // The joint entry gets to everybody; what the leader does next, to nobody.
+    // The joint entry reaches all nodes; the leader's next entry reaches none.
     cluster.settle(({ from, message }) =>
       from === 'a' ? !(message.type === 'append' && message.entries.some(({ index }) => index > 2)) : true,
     );
@@ -578,7 +578,7 @@ describe('joint consensus', () => {
     expect(node.sent('append', 'c').at(-1)?.entries.at(-1)?.index).toBe(3);
   });
 
-  it('4.3: is restored from a snapshot, and what the log says behind it counts from then on', () => {
+  it('4.3: is restored from a snapshot, and later log entries then take effect', () => {
     const joint = { ...votersOnly(['a', 'd', 'e']), outgoing: ['a', 'b', 'c'], learnersNext: ['c'] };
     const past = {
       hardState: { term: 1, vote: null },
@@ -598,7 +598,7 @@ describe('joint consensus', () => {
     expect(further.core.configuration).toEqual(joint);
   });
 
-  it('4.3: an explicit one stays until it is left, and takes no change meanwhile', () => {
+  it('4.3: an explicit joint configuration stays until it is left, and rejects changes meanwhile', () => {
     const node = leader();
     const ref = node.change({ d: 'voter' }, 'explicit');
     expect(node.outcomeOf(node.change({}, 'leave'))).toBe('underWay');
@@ -616,13 +616,13 @@ describe('joint consensus', () => {
     expect(node.core.configuration).toEqual(votersOnly(['a', 'b', 'c', 'd']));
   });
 
-  it('4.3: one voter can be changed over a joint configuration as well', () => {
+  it('4.3: a single voter can also be changed through a joint configuration', () => {
     const node = leader();
     node.change({ d: 'voter' }, 'joint');
     expect(node.core.configuration).toMatchObject({ outgoing: ['a', 'b', 'c'], autoLeave: true });
   });
 
-  it('4.3: is given up with its entry, and another one in its place counts from its own append', () => {
+  it('4.3: is reverted when its entry is truncated, and a replacement takes effect on its own append', () => {
     const joint = (voters: readonly string[]): Entry =>
       configurationEntry(1, voters.includes('d') ? 1 : 2, { voters, outgoing: ['a', 'b', 'c'] });
     const node = new Bench();
@@ -633,7 +633,7 @@ describe('joint consensus', () => {
     expect(node.core.configuration).toEqual(votersOnly(['a', 'b', 'c']));
   });
 
-  it('is not left while the lead is being handed over', () => {
+  it('is not left during a leadership transfer', () => {
     const node = leader();
     node.change({ d: 'voter' }, 'joint');
     node.input({ type: 'TRANSFER', ref: 77, to: 'b', timeoutMs: 5000 });
@@ -648,7 +648,7 @@ describe('joint consensus', () => {
   });
 });
 
-describe('a transfer of the lead', () => {
+describe('a leadership transfer', () => {
   it('3.10: refuses a target that is removed, demoted or a learner', () => {
     const node = leader({ voters: ['a', 'b', 'c', 'd'] });
     const outcomeTo = (to: string): string | undefined => {
@@ -666,8 +666,8 @@ describe('a transfer of the lead', () => {
   });
 });
 
-describe('a change of members', () => {
-  it('goes on from a checkpoint wherever it was', () => {
+describe('a membership change', () => {
+  it('resumes from a checkpoint at any stage', () => {
     const node = leader();
     node.change({ d: 'voter', e: 'staged', c: 'learner' });
     const twin = new RaftCore({ ...defaults, nodeId: 'a' }, 1);

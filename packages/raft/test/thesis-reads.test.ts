@@ -59,7 +59,7 @@ describe('a linearizable read at the leader', () => {
     expect(answerTo(node, ref)).toMatchObject({ status: 'applied', index: 3, term: 2 });
   });
 
-  it('6.4: is answered with what was committed when its round began, and by a majority only', () => {
+  it('6.4: returns the commit index from the start of its round, and only after a majority confirms', () => {
     const node = leader({}, { voters: ['a', 'b', 'c', 'd', 'e'] });
     for (const from of ['b', 'c']) node.accept(from);
     const ref = read(node);
@@ -73,7 +73,7 @@ describe('a linearizable read at the leader', () => {
     expect(answerTo(node, ref)).toMatchObject({ index: 1 });
   });
 
-  it('6.4: is not answered by a confirmation of a round before it', () => {
+  it('6.4: is not served by a confirmation of an earlier round', () => {
     const node = steady();
     read(node);
     const first = roundOf(node);
@@ -98,7 +98,7 @@ describe('a linearizable read at the leader', () => {
     expect(node.sent('readRequest', 'c')).toHaveLength(1);
   });
 
-  it('is answered by a leader that has become the only voter meanwhile', () => {
+  it('is served by a leader that has become the only voter meanwhile', () => {
     const node = leader({}, { voters: ['a', 'b'] });
     node.accept('b');
     const reads = [read(node)];
@@ -108,7 +108,7 @@ describe('a linearizable read at the leader', () => {
     expect(reads.map((ref) => answerTo(node, ref)?.status)).toEqual(['applied', 'applied']);
   });
 
-  it('shares one round with all reads that came before it began, and the next with those that came after', () => {
+  it('shares one round with all reads that arrived before it began, and later reads share the next', () => {
     const node = steady();
     const first = read(node);
     const others = [read(node), read(node), read(node)];
@@ -123,7 +123,7 @@ describe('a linearizable read at the leader', () => {
     expect(node.core.pendingReads).toBe(0);
   });
 
-  it('asks those again with each heartbeat who have not confirmed, and not those who have', () => {
+  it('resends the request with each heartbeat only to followers that have not confirmed', () => {
     const node = new Bench({ voters: ['a', 'b', 'c', 'd', 'e'] });
     node.becomeLeader();
     for (const from of ['b', 'c']) node.accept(from);
@@ -139,7 +139,7 @@ describe('a linearizable read at the leader', () => {
     expect(node.sent('confirm')).toEqual([]);
   });
 
-  describe('asks few', () => {
+  describe('contacts only a minimal quorum', () => {
     const askedBy = (node: Bench): string[] => {
       node.clear();
       read(node);
@@ -148,7 +148,7 @@ describe('a linearizable read at the leader', () => {
         .filter(({ message }) => message.type === 'confirm')
         .map(({ to }) => to);
     };
-    /** Who was asked first has confirmed, and `c` was the first to. */
+    /** The first round has been confirmed, and `c` confirmed first. */
     const prompt = (): Bench => {
       const node = steady();
       read(node);
@@ -156,7 +156,7 @@ describe('a linearizable read at the leader', () => {
       return node;
     };
 
-    it('until the next heartbeat: those that were the first to confirm after the last', () => {
+    it('until the next heartbeat: the followers that confirmed first after the last one', () => {
       const node = new Bench({ voters: ['a', 'b', 'c', 'd', 'e'] });
       node.becomeLeader();
       for (const from of ['b', 'c']) node.accept(from);
@@ -173,7 +173,7 @@ describe('a linearizable read at the leader', () => {
       expect(askedBy(node)).toEqual(['b', 'c', 'd', 'e']);
     });
 
-    it('and everybody when one of them is late by a tenth of a heartbeat, and then until the next', () => {
+    it('but all followers until the next heartbeat when one is late by a tenth of a heartbeat', () => {
       const node = prompt();
       expect(askedBy(node)).toEqual(['c']);
       node.pass(4);
@@ -190,7 +190,7 @@ describe('a linearizable read at the leader', () => {
       expect(askedBy(node)).toEqual(['b']);
     });
 
-    it('and waits for them no longer than two tenths, however many rounds there were before', () => {
+    it('and waits for it at most two tenths of a heartbeat, however many rounds came before', () => {
       const node = prompt();
       expect(askedBy(node)).toEqual(['c']);
       confirm(node, 'c');
@@ -202,14 +202,14 @@ describe('a linearizable read at the leader', () => {
       expect(node.sent('confirm', 'b')).toHaveLength(1);
     });
 
-    it('unless they are no majority of the members any more', () => {
+    it('unless those followers are no longer a majority', () => {
       const node = prompt();
       const changes = [{ nodeId: 'c', becomes: 'removed' }] as const;
       node.input({ type: 'CHANGE', ref: 1, changes, transition: 'auto', timeoutMs: 1000 });
       expect(askedBy(node)).toEqual(['b']);
     });
 
-    it('of whom it knew in its own lead', () => {
+    it('chosen during the current leadership', () => {
       const node = prompt();
       node.receive('b', heartbeat(5));
       node.becomeLeader();
@@ -218,7 +218,7 @@ describe('a linearizable read at the leader', () => {
     });
   });
 
-  it('waits until what it was told is applied here', () => {
+  it('waits until the read index is applied locally', () => {
     const node = steady();
     node.applies = false;
     node.propose('x');
@@ -230,7 +230,7 @@ describe('a linearizable read at the leader', () => {
     expect(answerTo(node, ref)).toMatchObject({ status: 'applied', index: 2 });
   });
 
-  it('needs nobody where there is one voter', () => {
+  it('needs no confirmation with a single voter', () => {
     const node = new Bench({ voters: ['a'] });
     const early = read(node);
     node.becomeLeader();
@@ -241,7 +241,7 @@ describe('a linearizable read at the leader', () => {
 });
 
 describe('a linearizable read at a follower', () => {
-  it('asks the leader once for all reads that wait, and waits until the index is applied here', () => {
+  it('sends one request to the leader for all waiting reads, and waits until the index is applied locally', () => {
     const node = follower();
     const refs = [read(node), read(node), read(node)];
     const [request, ...more] = node.sent('readRequest', 'b');
@@ -259,7 +259,7 @@ describe('a linearizable read at a follower', () => {
     expect(node.of('respond')).toHaveLength(3);
   });
 
-  it('takes no answer to a request of another incarnation or to an earlier one', () => {
+  it('ignores a response to an earlier request or to another incarnation', () => {
     const node = follower();
     read(node);
     const [request] = node.sent('readRequest');
@@ -271,7 +271,7 @@ describe('a linearizable read at a follower', () => {
     expect(node.of('respond')).toHaveLength(1);
   });
 
-  it('gives incarnations with one seed different names', () => {
+  it('gives different IDs to incarnations with the same seed', () => {
     const boots = [0, 1000].map((nowMs) => {
       const sent: RaftMessage[] = [];
       const core = new RaftCore(defaults, 1);
@@ -293,7 +293,7 @@ describe('a linearizable read at a follower', () => {
     expect(boots[1]).not.toEqual(boots[0]);
   });
 
-  it('asks again when the answer stays out, and the next leader when there is one', () => {
+  it('retries when no response arrives, and when there is a new leader', () => {
     const node = follower();
     read(node);
     const again = (ms: number): number => {
@@ -311,7 +311,7 @@ describe('a linearizable read at a follower', () => {
     expect(node.sent('readRequest', 'c')).toHaveLength(1);
   });
 
-  it('asks once there is a leader', () => {
+  it('sends its request once there is a leader', () => {
     const node = new Bench();
     const ref = read(node);
     expect(node.of('send')).toEqual([]);
@@ -323,8 +323,8 @@ describe('a linearizable read at a follower', () => {
   });
 });
 
-describe('a node that is asked', () => {
-  it('confirms the leader of its term, which counts as hearing it', () => {
+describe('a node that receives read messages', () => {
+  it('confirms the leader of its term, which counts as leader contact', () => {
     const node = follower();
     node.pass(200);
     node.receive('b', { type: 'confirm', term: 1, round: 7 });
@@ -333,7 +333,7 @@ describe('a node that is asked', () => {
     expect(node.core.role).toBe('follower');
   });
 
-  it('follows who asks in its term or a later one, once that term is on its disk', () => {
+  it('follows a sender of its own or a later term, once that term is durable', () => {
     const node = follower();
     node.syncs = false;
     node.receive('c', { type: 'confirm', term: 2, round: 1 });
@@ -343,7 +343,7 @@ describe('a node that is asked', () => {
     expect(node.sent('confirmed', 'c')).toEqual([{ type: 'confirmed', term: 2, round: 1 }]);
   });
 
-  it('tells who asks in an earlier term that it is over, and confirms nothing', () => {
+  it('responds to a sender of an earlier term with the current term, and confirms nothing', () => {
     const node = follower();
     node.receive('c', heartbeat(3));
     node.clear();
@@ -352,7 +352,7 @@ describe('a node that is asked', () => {
     expect(node.core.leaderId).toBe('c');
   });
 
-  it('tells a follower how far the log is after a round, and the latest request of an incarnation only', () => {
+  it('sends a follower the read index after a round, only for the latest request of an incarnation', () => {
     const node = steady();
     const ask = (request: number, boot = 9, term = 1): void =>
       node.receive('c', { type: 'readRequest', term, boot, request });
@@ -377,7 +377,7 @@ describe('a node that is asked', () => {
     expect(node.sent('confirm')).toEqual([]);
   });
 
-  it('forgets who asked when its lead ends', () => {
+  it('drops pending requests when it loses leadership', () => {
     const node = steady();
     node.receive('c', { type: 'readRequest', term: 1, boot: 9, request: 1 });
     node.receive('c', { type: 'readRequest', term: 1, boot: 9, request: 2 });
@@ -391,15 +391,15 @@ describe('a node that is asked', () => {
     expect(node.sent('readAnswer')).toEqual([]);
   });
 
-  it('asks nobody when it follows', () => {
+  it('starts no round as a follower', () => {
     const node = follower();
     node.receive('c', { type: 'readRequest', term: 1, boot: 9, request: 1 });
     expect(node.of('send')).toEqual([]);
   });
 });
 
-describe('a read without an answer', () => {
-  it('ends at its deadline, each at its own', () => {
+describe('a read without a response', () => {
+  it('times out at its own deadline', () => {
     const node = new Bench();
     const [short, long] = [read(node, 100), read(node, 300)];
     node.pass(150);
@@ -410,7 +410,7 @@ describe('a read without an answer', () => {
     expect(node.timers.has('reads')).toBe(false);
   });
 
-  it('asks nothing any more once all that waited have ended', () => {
+  it('sends no more requests once all waiting reads have ended', () => {
     const node = follower();
     const early = read(node, 50);
     node.clear();
@@ -420,7 +420,7 @@ describe('a read without an answer', () => {
     expect(node.sent('readRequest')).toHaveLength(1);
   });
 
-  it('ends when nobody wants it any more, without a word about it later', () => {
+  it('ends when it is abandoned, and gets no late response', () => {
     const node = steady();
     const ref = read(node);
     node.input({ type: 'ABANDON', ref });
@@ -429,7 +429,7 @@ describe('a read without an answer', () => {
     expect(node.of('respond')).toHaveLength(1);
   });
 
-  it('is refused when too many wait', () => {
+  it('is rejected when too many reads are pending', () => {
     const node = new Bench({ pendingProposalsMax: 2 });
     const refs = [read(node), read(node), read(node)];
     expect(refs.map((ref) => answerTo(node, ref))).toEqual([
@@ -439,7 +439,7 @@ describe('a read without an answer', () => {
     ]);
   });
 
-  it('goes on from a checkpoint wherever it was', () => {
+  it('resumes from a checkpoint at any stage', () => {
     const confirmed = steady();
     read(confirmed);
     confirm(confirmed, 'c');
@@ -460,14 +460,14 @@ describe('a read without an answer', () => {
   });
 });
 
-describe('a read that may be stale', () => {
+describe('a bounded-staleness read', () => {
   const staleRead = (node: Bench, staleMsMax: number): number => {
     const ref = ++refs;
     node.input({ type: 'READ', reads: [{ ref, timeoutMs: 5000, staleMsMax }] });
     return ref;
   };
   const requests = (node: Bench) => node.sent('readRequest', 'b');
-  /** A follower that asked at 0 ms, and was answered 30 ms later. */
+  /** A follower that sent its request at 0 ms, and got the response 30 ms later. */
   const informed = (index = 0): Bench => {
     const node = follower();
     read(node);
@@ -477,21 +477,21 @@ describe('a read that may be stale', () => {
     return node;
   };
 
-  it('is answered at once, without a message, while the last question is no older than its bound', () => {
+  it('is served immediately, without a message, while the last request is within its bound', () => {
     const node = informed();
     node.pass(69);
     expect(answerTo(node, staleRead(node, 100))).toMatchObject({ status: 'applied', index: 0 });
     expect(requests(node)).toHaveLength(1);
   });
 
-  it('asks the leader as any other when that was longer ago, counted from the question and not from the answer', () => {
+  it('contacts the leader once the bound has passed, measured from the request and not the response', () => {
     const node = informed();
     node.pass(70);
     const ref = staleRead(node, 100);
     expect([answerTo(node, ref), requests(node).length]).toEqual([undefined, 2]);
   });
 
-  it('needs no leader for it', () => {
+  it('needs no leader within its bound', () => {
     const node = informed();
     node.pass(470);
     expect(node.core.leaderId).toBeNull();
@@ -499,7 +499,7 @@ describe('a read that may be stale', () => {
     expect(answerTo(node, read(node))).toBeUndefined();
   });
 
-  it('waits until what the leader told of is applied here', () => {
+  it('waits until the leader’s read index is applied locally', () => {
     const node = informed(1);
     const ref = staleRead(node, 100);
     expect(answerTo(node, ref)).toBeUndefined();
@@ -507,7 +507,7 @@ describe('a read that may be stale', () => {
     expect(answerTo(node, ref)).toMatchObject({ index: 1 });
   });
 
-  it('rests on nothing from before a doubt about the clock, nor on what was asked before it', () => {
+  it('relies on no response or request from before the clock became suspect', () => {
     const node = informed();
     node.input({ type: 'CLOCK_DOUBTED' });
     const first = staleRead(node, 100);

@@ -1,4 +1,4 @@
-/** One test per claim of Ongaro's thesis on log replication, commitment and durability; the section leads the name. */
+/** One test per claim of Ongaro's thesis on log replication, commitment and durability; each title begins with the section. */
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../src/index.ts';
 import { Bench, BenchCluster, log } from './support/bench.ts';
@@ -25,7 +25,7 @@ describe('a leader', () => {
     expect(node.of('persist').every(({ truncateAfter }) => truncateAfter === null)).toBe(true);
   });
 
-  it('3.5: finds where the logs agree a term at a time', () => {
+  it('3.5: backtracks a term at a time to find where the logs match', () => {
     const leaderLog = log(1, 1, 1, ...Array.from({ length: 50 }, () => 5));
     const followerLog = log(1, 1, 1, ...Array.from({ length: 60 }, (_, i) => (i < 30 ? 2 : 3)));
     const cluster = new BenchCluster(
@@ -42,7 +42,7 @@ describe('a leader', () => {
     expect(probes).toBeLessThanOrEqual(4);
   });
 
-  it('3.5: finds it as quickly when the follower merely lacks entries', () => {
+  it('3.5: finds the match as quickly when the follower only lacks entries', () => {
     const long = log(...Array.from({ length: 100 }, (_, i) => 1 + Math.floor(i / 10)));
     const cluster = new BenchCluster(
       ['a', 'b', 'c'],
@@ -59,7 +59,7 @@ describe('a leader', () => {
     expect(probes).toBeLessThanOrEqual(3);
   });
 
-  it('3.5: commits nothing at a follower beyond where their logs are known to agree', () => {
+  it('3.5: commits nothing at a follower beyond the known match index', () => {
     const node = new Bench({}, { entries: log(1, 1, 1) });
     node.receive('b', append(2, 1, 1, [], 9));
     expect(node.core.commitIndex).toBe(1);
@@ -82,7 +82,7 @@ describe('a leader', () => {
     expect(node.core.commitIndex).toBe(3);
   });
 
-  it('3.6.2, 6.4: commits a no-op of its term first, and with it what was left', () => {
+  it('3.6.2, 6.4: commits a no-op of its term first, which commits earlier entries', () => {
     const node = new Bench({}, { entries: log(1, 1) });
     node.becomeLeader();
     expect(node.core.log.entryAt(3)).toMatchObject({ kind: 'noop', term: 2 });
@@ -92,7 +92,7 @@ describe('a leader', () => {
     expect(node.applied.flatMap(({ entries: batch }) => batch.map(({ index }) => index))).toEqual([1, 2]);
   });
 
-  it('10.2.1: sends entries to its followers before they are on its own disk', () => {
+  it('10.2.1: sends entries to its followers before they are durable locally', () => {
     const node = new Bench();
     node.becomeLeader();
     node.accept('b');
@@ -102,7 +102,7 @@ describe('a leader', () => {
     expect(node.effects.map(({ type }) => type)).toEqual(['send', 'persist']);
   });
 
-  it('10.2.1: counts its own entry only when it is on its disk', () => {
+  it('10.2.1: counts its own entry only once it is durable', () => {
     const node = new Bench();
     node.becomeLeader();
     node.accept('b');
@@ -115,7 +115,7 @@ describe('a leader', () => {
     expect(node.core.commitIndex).toBe(2);
   });
 
-  it('10.2.1: does not count the disk’s word for an entry that was cut off, though it leads again', () => {
+  it('10.2.1: ignores a stale flush completion for a truncated entry after it is re-elected', () => {
     const node = new Bench();
     node.becomeLeader();
     node.accept('b');
@@ -125,19 +125,20 @@ describe('a leader', () => {
     const own = node.of('persist').at(-1)?.sequence ?? 0;
     node.receive('c', append(2, 1, 1, entries(2, 2)));
     node.receive('c', { type: 'timeoutNow', term: 2 });
-    // Votes are asked for when one's own is on the disk, and what was written earlier with it: these come unasked. The rule stands alone.
+    // Votes are requested only once the node's own vote and all earlier writes are durable. These votes arrive unrequested, to test
+    // the rule in isolation.
     for (const from of ['b', 'c'])
       node.receive(from, { type: 'voteResponse', term: 3, pre: false, granted: true });
     expect([node.core.role, node.terms]).toEqual(['leader', [1, 2, 3]]);
     node.accept('b');
-    // It says that index 3 is on the disk, and means the `y` of term 1.
+    // The completion reports index 3 as durable, but refers to the `y` of term 1.
     node.input({ type: 'PERSISTED', sequence: own });
     expect([node.core.durableIndex, node.core.commitIndex]).toEqual([1, 1]);
     node.sync();
     expect([node.core.durableIndex, node.core.commitIndex]).toEqual([3, 3]);
   });
 
-  it('10.2.1: commits without its own disk when a majority of the others has the entry, but applies after it', () => {
+  it('10.2.1: commits before its own flush when a majority of other nodes has the entry, but applies after it', () => {
     const node = new Bench();
     node.becomeLeader();
     node.accept('b');
@@ -151,7 +152,7 @@ describe('a leader', () => {
     expect(node.core.appliedIndex).toBe(2);
   });
 
-  it('10.2.1: tells an idle follower within a heartbeat how far the log is committed, once', () => {
+  it('10.2.1: sends an idle follower the commit index once, within a heartbeat', () => {
     const node = new Bench();
     node.becomeLeader();
     node.accept('b');
@@ -166,7 +167,7 @@ describe('a leader', () => {
     expect(node.sent('commit', 'b')).toHaveLength(1);
   });
 
-  it('10.2.1: the next entries bring the news of a commit along, and it is no message of its own', () => {
+  it('10.2.1: piggybacks the commit index on the next entries', () => {
     const node = new Bench();
     node.becomeLeader();
     node.accept('b');
@@ -180,7 +181,7 @@ describe('a leader', () => {
     expect(node.sent('commit', 'b')).toEqual([]);
   });
 
-  it('10.2.1: as long as entries follow one another no news of a commit goes alone; the last one does, a little later', () => {
+  it('10.2.1: sends no separate commit message while entries keep coming, and one shortly after the last', () => {
     const node = new Bench();
     node.becomeLeader();
     for (let i = 0; i < 10; i++) {
@@ -194,7 +195,7 @@ describe('a leader', () => {
     expect(node.sent('commit', 'b')).toEqual([{ type: 'commit', term: 1, commit: 11 }]);
   });
 
-  it('gives a follower that is far behind what is committed without it and a share of the rest, all when nothing is committed', () => {
+  it('limits a lagging follower to the commit rate plus a share of its backlog, unless nothing is being committed', () => {
     const node = new Bench({ inflightBytesMax: 1024, appendBytesMax: 256, catchUpMs: 1000 });
     node.becomeLeader();
     node.accept('b');
@@ -204,7 +205,7 @@ describe('a leader', () => {
       node.accept('b');
     };
     let seen = 0;
-    /** Acknowledges what has come to c until nothing more comes. @returns how many entries did. */
+    /** Acknowledges the entries sent to c until no more arrive. @returns their number. */
     const follow = (): number => {
       const appends = node.sent('append', 'c').slice(seen);
       seen += appends.length;
@@ -219,7 +220,7 @@ describe('a leader', () => {
     node.pass(50);
     follow();
     commit(5);
-    // 5 entries of 33 bytes are committed from heartbeat to heartbeat; 170 are missing, of which a twentieth goes with each.
+    // 5 entries of 33 bytes are committed per heartbeat; 170 are missing, and a twentieth of those is sent with each.
     node.pass(40);
     const paced = follow();
     expect(paced).toBeGreaterThan(10);
@@ -241,7 +242,7 @@ describe('a leader', () => {
 });
 
 describe('a follower', () => {
-  it('3.5: refuses entries whose predecessor it lacks, or has from another term, with a hint', () => {
+  it('3.5: rejects entries with a hint if the preceding entry is missing or has another term', () => {
     const node = new Bench({}, { entries: log(1, 1, 2, 2, 4) });
     node.receive('b', append(5, 9, 5));
     node.receive('b', append(5, 5, 3));
@@ -254,7 +255,7 @@ describe('a follower', () => {
     expect(node.terms).toEqual([1, 1, 2, 2, 4]);
   });
 
-  it('3.5: replaces a conflicting end and keeps what agrees', () => {
+  it('3.5: replaces a conflicting suffix and keeps the matching prefix', () => {
     const node = new Bench({}, { entries: log(1, 1, 2, 2, 2) });
     node.clear();
     node.receive('b', append(5, 1, 1, entries(2, 1, 2, 5)));
@@ -263,7 +264,7 @@ describe('a follower', () => {
     expect(node.sent('appendAccepted')).toMatchObject([{ match: 4 }]);
   });
 
-  it('3.5: an old, short append cuts nothing off', () => {
+  it('3.5: a stale, short append truncates nothing', () => {
     const node = new Bench({}, { entries: log(1) });
     node.receive('b', append(2, 1, 1, entries(2, 2, 2, 2)));
     node.clear();
@@ -274,7 +275,7 @@ describe('a follower', () => {
     expect(node.sent('appendAccepted').map(({ match }) => match)).toEqual([4, 4]);
   });
 
-  it('3.5: duplicated and reordered appends leave one log', () => {
+  it('3.5: duplicated and reordered appends produce the same log', () => {
     const node = new Bench();
     const parts = [
       append(1, 0, 0, entries(1, 1, 1)),
@@ -298,14 +299,14 @@ describe('a follower', () => {
     expect(node.core.commitIndex).toBe(3);
   });
 
-  it('3.6.3: refuses to replace what is committed', () => {
+  it('3.6.3: refuses to overwrite committed entries', () => {
     const node = new Bench({}, { entries: log(1, 1), appliedIndex: 2 });
     node.receive('b', append(3, 1, 1, entries(2, 3)));
     expect(node.terms).toEqual([1, 1]);
     expect(node.of('rejected')).toMatchObject([{ reason: 'conflictsWithCommitted' }]);
   });
 
-  it('3.8: acknowledges entries only when they are on its disk, as far as they are', () => {
+  it('3.8: acknowledges entries only up to its durable index', () => {
     const node = new Bench();
     node.receive('b', append(1, 0, 0));
     node.syncs = false;
@@ -320,7 +321,7 @@ describe('a follower', () => {
     expect(node.sent('appendAccepted').map(({ match }) => match)).toEqual([2, 3]);
   });
 
-  it('3.8: answers nothing in a term that is not on its disk', () => {
+  it('3.8: sends no response in a term that is not durable', () => {
     const node = new Bench({}, { entries: log(1) });
     node.syncs = false;
     node.receive('b', append(4, 1, 1));
@@ -332,7 +333,7 @@ describe('a follower', () => {
     expect(node.sent('appendRejected')).toMatchObject([{ rejected: 7 }]);
   });
 
-  it('3.8: the disk’s word for an entry that has been cut off is not taken for its successor', () => {
+  it('3.8: ignores a stale flush completion after truncation', () => {
     const node = new Bench();
     node.receive('b', append(1, 0, 0));
     node.syncs = false;
@@ -349,7 +350,7 @@ describe('a follower', () => {
     expect(node.sent('appendAccepted')).toMatchObject([{ term: 4, match: 1 }]);
   });
 
-  it('3.8: applies only what is on its own disk, though a majority has committed it', () => {
+  it('3.8: applies only locally durable entries, even if a majority has committed more', () => {
     const node = new Bench();
     node.receive('b', append(1, 0, 0));
     node.syncs = false;
@@ -361,7 +362,7 @@ describe('a follower', () => {
 });
 
 describe('committed entries', () => {
-  it('3.6.3: are never lost or reordered at apply, over changes of leader', () => {
+  it('3.6.3: are never lost or applied out of order across leader changes', () => {
     const names = ['a', 'b', 'c'];
     const cluster = new BenchCluster(names);
     const terms = new Set<number>();
@@ -388,7 +389,7 @@ describe('committed entries', () => {
     expect(applied[2]).toEqual(applied[0]);
   });
 
-  it('3.6.3: a majority of crashed disks brings them all back', () => {
+  it('3.6.3: are all recovered from a majority of disks after a crash', () => {
     const cluster = new BenchCluster(['a', 'b', 'c']);
     const leader = cluster.elect('a');
     for (let i = 0; i < 20; i++) leader.propose(String(i));
@@ -408,8 +409,8 @@ describe('committed entries', () => {
   });
 });
 
-describe('bounds', () => {
-  it('10.2: uncommitted entries are capped: beyond it a proposal is refused, and taken again later', () => {
+describe('limits', () => {
+  it('10.2: uncommitted entries are capped: a proposal above the cap is rejected, and accepted later', () => {
     const node = new Bench({ uncommittedBytesMax: 5000 });
     node.becomeLeader();
     node.accept('b');

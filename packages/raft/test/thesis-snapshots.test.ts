@@ -1,4 +1,4 @@
-/** Snapshots and sessions as the thesis has them (5.1, 6.3), between whole replicas. */
+/** Snapshots and sessions according to the thesis (5.1, 6.3), between complete replicas. */
 import { type Disk, memoryDisk } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { MemoryLogStorage } from '../src/index.ts';
@@ -10,7 +10,7 @@ import { follower, metaOf, piece, receiveAll, snapshotOf } from './support/snaps
 const three = ['a', 'b', 'c'];
 const config = { logTailEntries: 0, snapshotPieceBytes: 1024, snapshotEntries: 1_000_000 };
 
-/** Writes through the leader until all that run have applied it. */
+/** Writes through the leader until all running nodes have applied it. */
 function write(group: TestGroup, count: number, prefix = 'line'): void {
   const leader = group.leader?.name ?? '';
   for (let i = 1; i <= count; i++) proposeAndWait(group, leader, `${prefix} ${i} ${'x'.repeat(40)}`);
@@ -42,7 +42,7 @@ describe('a snapshot (thesis 5.1)', () => {
     });
   });
 
-  it('5.1: takes the place of the log before it, in memory and on the disk, but for a tail', () => {
+  it('5.1: replaces the preceding log in memory and on disk, except for a tail', () => {
     const group = new TestGroup(['a'], { config: { ...config, logTailEntries: 5 } });
     group.electLeader();
     write(group, 20);
@@ -55,7 +55,7 @@ describe('a snapshot (thesis 5.1)', () => {
     });
   });
 
-  it('5.1.1: is taken by each replica on its own when its log has grown by so many entries, or bytes', () => {
+  it('5.1.1: is taken independently by each replica when its log has grown by the configured entries or bytes', () => {
     for (const policy of [{ snapshotEntries: 10 }, { snapshotBytes: 1024 }]) {
       const group = new TestGroup(three, { config: { ...config, ...policy } });
       group.electLeader();
@@ -68,7 +68,7 @@ describe('a snapshot (thesis 5.1)', () => {
     }
   });
 
-  it('5.1: 39 and 43, gives a state machine that has lost everything its state back, sessions included', () => {
+  it('5.1: 39 and 43, restores a wiped state machine, including its sessions', () => {
     const group = new TestGroup(['a'], { config });
     group.electLeader();
     const session = { clientId: 0, sequence: 1 };
@@ -92,15 +92,15 @@ describe('a snapshot (thesis 5.1)', () => {
   });
 });
 
-describe('a follower that is sent a snapshot (thesis 5.1, figure 5.3)', () => {
-  it('5.1: 40, keeps what follows the snapshot in its log when that matches', () => {
+describe('a follower that receives a snapshot (thesis 5.1, figure 5.3)', () => {
+  it('5.1: 40, keeps the entries after the snapshot if its log matches', () => {
     const node = follower({ entries: log(1, 1, 1, 1, 1), appliedIndex: 1 });
     node.receive('b', piece(snapshotOf(3), 0));
     expect([node.of('writePiece'), node.core.lastIndex]).toEqual([[], 5]);
     expect(node.sent('snapshotAnswer')).toMatchObject([{ status: 'done', index: 3 }]);
   });
 
-  it('5.1: 40, drops all of a log that does not go through the snapshot', () => {
+  it('5.1: 40, discards a log that does not contain the snapshot’s last entry', () => {
     const node = follower({ entries: log(1, 1, 1, 1, 1) });
     const other = snapshotOf(7, 2);
     receiveAll(node, other);
@@ -108,7 +108,7 @@ describe('a follower that is sent a snapshot (thesis 5.1, figure 5.3)', () => {
     expect([node.core.log.firstIndex, node.core.lastIndex, node.core.log.lastTerm]).toEqual([8, 7, 2]);
   });
 
-  it('5.1: 40, keeps entries that came behind the snapshot while it was on its way', () => {
+  it('5.1: 40, keeps later entries that arrived while the snapshot was in flight', () => {
     const node = follower();
     receiveAll(node, snapshotOf(2));
     node.receive('b', {
@@ -123,14 +123,14 @@ describe('a follower that is sent a snapshot (thesis 5.1, figure 5.3)', () => {
     expect([node.core.log.firstIndex, node.core.lastIndex]).toEqual([3, 4]);
   });
 
-  it('5.1: 40, ignores one that is older than what it has committed', () => {
+  it('5.1: 40, ignores a snapshot older than its commit index', () => {
     const node = follower({ entries: log(1, 1, 1, 1), appliedIndex: 4 });
     node.receive('b', piece(snapshotOf(2, 9), 0));
     expect([node.of('writePiece'), node.of('persist'), node.core.lastIndex]).toEqual([[], [], 4]);
     expect(node.sent('snapshotAnswer')).toMatchObject([{ status: 'done', index: 2 }]);
   });
 
-  it('3.8: says that it holds a snapshot only when its log on the disk begins behind it', () => {
+  it('3.8: acknowledges a snapshot only once its stored log starts after it', () => {
     const node = follower();
     node.syncs = false;
     receiveAll(node, snapshotOf(9));
@@ -143,7 +143,7 @@ describe('a follower that is sent a snapshot (thesis 5.1, figure 5.3)', () => {
     expect(node.sent('snapshotAnswer')).toMatchObject([{ status: 'done' }]);
   });
 
-  it('5.1: 41, writes a piece once, and each where the one before ended', () => {
+  it('5.1: 41, writes each chunk once, contiguously', () => {
     const node = follower();
     const id = snapshotOf(9);
     node.receive('b', piece(id, 100));
@@ -156,7 +156,7 @@ describe('a follower that is sent a snapshot (thesis 5.1, figure 5.3)', () => {
     expect(node.sent('snapshotAnswer').at(-1)).toMatchObject({ status: 'more', offset: 100 });
   });
 
-  it('5.1: 41, goes on from where it was when the leader comes back after a silence', () => {
+  it('5.1: 41, resumes the transfer when the leader returns after a silence', () => {
     const node = follower();
     const id = snapshotOf(9);
     node.receive('b', piece(id, 0));
@@ -168,13 +168,13 @@ describe('a follower that is sent a snapshot (thesis 5.1, figure 5.3)', () => {
     expect(node.of('writePiece').map(({ offset }) => offset)).toEqual([0, 100]);
   });
 
-  it('5.1: counts a piece beyond the end of its snapshot as impossible', () => {
+  it('5.1: counts a chunk beyond the end of its snapshot as impossible', () => {
     const node = follower();
     node.receive('b', piece(snapshotOf(9), 250));
     expect(node.of('rejected')).toMatchObject([{ reason: 'pieceBeyondEnd' }]);
   });
 
-  it('5.1: takes an append that begins before its snapshot as far as it goes beyond', () => {
+  it('5.1: accepts the part of an append that extends beyond its snapshot', () => {
     const node = new Bench({}, { base: { index: 3, term: 1 }, appliedIndex: 3, snapshot: snapshotOf(3) });
     node.receive('b', {
       type: 'append',
@@ -190,8 +190,8 @@ describe('a follower that is sent a snapshot (thesis 5.1, figure 5.3)', () => {
   });
 });
 
-describe('a node that starts between two steps (thesis 3.8, 5.1)', () => {
-  it('5.1: makes its log begin behind a snapshot that arrived before the crash, and says nothing before', () => {
+describe('a node that restarts between two snapshot steps (thesis 3.8, 5.1)', () => {
+  it('5.1: rebases its log on a snapshot received before the crash, and sends nothing until then', () => {
     const past = { entries: log(1, 1), appliedIndex: 9, snapshot: snapshotOf(9) };
     const node = new Bench({}, past);
     expect(node.of('persist')).toMatchObject([{ base: { index: 9, term: 1 } }]);
@@ -199,12 +199,12 @@ describe('a node that starts between two steps (thesis 3.8, 5.1)', () => {
     expect(node.core.durableIndex).toBe(9);
   });
 
-  it('5.1: leaves a log alone that goes through its snapshot', () => {
+  it('5.1: keeps a log that contains the snapshot’s last entry', () => {
     const node = new Bench({}, { entries: log(1, 1, 1), appliedIndex: 2, snapshot: snapshotOf(2) });
     expect([node.of('persist'), node.core.log.firstIndex]).toEqual([[], 1]);
   });
 
-  /** One whose log begins behind a snapshot that somebody has deleted. */
+  /** A node whose log begins after a snapshot that has been deleted. */
   function bereft(): TestGroup {
     const group = new TestGroup(['a'], { config });
     group.electLeader();
@@ -218,19 +218,19 @@ describe('a node that starts between two steps (thesis 3.8, 5.1)', () => {
     return group;
   }
 
-  it('5.1: refuses to start with a log whose beginning nobody has', () => {
+  it('5.1: refuses to start if nothing covers the compacted prefix of its log', () => {
     const group = bereft();
     group.node('a').ledger.forget();
     expect(() => group.restart('a')).toThrow(expect.objectContaining({ code: 'RAFT_SNAPSHOT_MISSING' }));
   });
 
-  it('4.1, 5.1: refuses as well when its state machine has it all: who the members were is in the snapshot alone', () => {
+  it('4.1, 5.1: refuses to start even if its state machine covers the prefix: only the snapshot has the membership', () => {
     expect(() => bereft().restart('a')).toThrow(expect.objectContaining({ code: 'RAFT_SNAPSHOT_MISSING' }));
   });
 });
 
-describe('a follower that is behind the log (thesis 5.1)', () => {
-  /** One was away while the others went on and forgot. */
+describe('a follower that needs compacted entries (thesis 5.1)', () => {
+  /** One node was down while the rest continued and compacted their logs. */
   function away(options: ConstructorParameters<typeof TestGroup>[1] = {}): {
     group: TestGroup;
     late: string;
@@ -259,7 +259,7 @@ describe('a follower that is behind the log (thesis 5.1)', () => {
     expect(group.node(late).events.filter(({ type }) => type === 'SnapshotInstalled')).toHaveLength(1);
   });
 
-  it('5.1: 41, gets all of it though pieces are lost, doubled and late', () => {
+  it('5.1: 41, receives the whole snapshot despite lost, duplicated and delayed chunks', () => {
     const { group, late } = away();
     let count = 0;
     group.network.tamper((_from, _to, message) => {
@@ -272,7 +272,7 @@ describe('a follower that is behind the log (thesis 5.1)', () => {
     expect(group.node(late).ledger.lines).toEqual(group.leader?.ledger.lines);
   });
 
-  it('5.1: 41, refuses a snapshot that was damaged on the way, and gets another', () => {
+  it('5.1: 41, rejects a snapshot that was corrupted in transit, and gets another', () => {
     const { group, late } = away();
     let damaged = 0;
     group.network.tamper((_from, _to, message) => {
@@ -288,7 +288,7 @@ describe('a follower that is behind the log (thesis 5.1)', () => {
     expect(group.leader?.events.filter(({ type }) => type === 'SnapshotTaken')).toHaveLength(2);
   });
 
-  it('5.1: 41, refuses a snapshot that went bad on the leader’s disk; the leader takes another', () => {
+  it('5.1: 41, rejects a snapshot that was corrupted on the leader’s disk; the leader takes another', () => {
     const disks = new Map<string, Disk>();
     const { group, late } = away({
       disk: (name) => {
@@ -303,7 +303,7 @@ describe('a follower that is behind the log (thesis 5.1)', () => {
     expect(group.node(late).ledger.lines).toEqual(group.leader?.ledger.lines);
   });
 
-  it('6.3: 43, applies a retried command once, over a snapshot and a change of leader', () => {
+  it('6.3: 43, applies a retried command once across a snapshot and a leader change', () => {
     const group = new TestGroup(three, { config });
     const leader = group.electLeader();
     const session = { clientId: 0, sequence: 1 };
@@ -328,7 +328,7 @@ describe('a follower that is behind the log (thesis 5.1)', () => {
     expect(group.node(late).ledger.lines.filter((line) => line === 'once')).toHaveLength(1);
   });
 
-  it('6.3: 44, refuses an expired session, on a replica that knows of it from a snapshot only, too', () => {
+  it('6.3: 44, rejects an expired session, also on a replica restored from a snapshot', () => {
     const group = new TestGroup(three, { config: { ...config, sessionsMax: 2 } });
     const leader = group.electLeader();
     const late = group.followers[0]?.name ?? '';
@@ -352,7 +352,7 @@ describe('a follower that is behind the log (thesis 5.1)', () => {
     expect(errorOf(call).code).toBe('RAFT_SESSION_EXPIRED');
   });
 
-  it('6.3: says of a proposal that a snapshot has passed over that its outcome is not known', () => {
+  it('6.3: reports an unknown outcome for a proposal whose entry a snapshot has skipped', () => {
     const group = new TestGroup(three, { config });
     const leader = group.electLeader();
     write(group, 3);

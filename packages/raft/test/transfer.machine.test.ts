@@ -1,4 +1,4 @@
-/** Handing the lead over (thesis 3.10): the transitions of `raft.role` that belong to it, and what the core does around them. */
+/** Leadership transfer (thesis 3.10): its transitions in `raft.role`, and what the core does around them. */
 import { describe, expect, it } from 'vitest';
 import { RaftCore, type RaftInput, type RaftMessage } from '../src/index.ts';
 import { Bench, BenchCluster, log } from './support/bench.ts';
@@ -12,7 +12,7 @@ const heartbeat = (term: number, entries = log()): RaftMessage => ({
   entries,
 });
 
-/** A leader in term 1 whose no-op everybody has. */
+/** A leader in term 1 whose no-op is on all nodes. */
 function leader(config: ConstructorParameters<typeof Bench>[0] = {}): Bench {
   const node = new Bench(config);
   node.becomeLeader();
@@ -41,8 +41,8 @@ const forward = (node: Bench, from: string, ref: number, command = 'forwarded'):
   return message;
 };
 
-describe('a leader that hands its lead over', () => {
-  it('3.10: waits until the other has the whole log, and then tells it to stand', () => {
+describe('a leader that transfers leadership', () => {
+  it('3.10: waits until the target has caught up, and then sends timeoutNow', () => {
     const node = leader();
     node.propose('x');
     transfer(node, 'c');
@@ -54,14 +54,14 @@ describe('a leader that hands its lead over', () => {
     expect(node.core.role).toBe('leader');
   });
 
-  it('says so again with every heartbeat, lest it was lost', () => {
+  it('resends timeoutNow with every heartbeat, in case it was lost', () => {
     const node = leader();
     transfer(node, 'b');
     node.pass(100);
     expect(node.sent('timeoutNow', 'b')).toHaveLength(3);
   });
 
-  it('3.10: stops taking proposals, its own and those of others, and gives up after an election timeout', () => {
+  it('3.10: stops accepting local and forwarded proposals, and cancels the transfer after an election timeout', () => {
     const node = leader();
     const ref = transfer(node, 'b');
     const own = node.propose('own');
@@ -85,14 +85,14 @@ describe('a leader that hands its lead over', () => {
     expect(node.core.lastIndex).toBe(4);
   });
 
-  it('counts contacts again when it leads on: without a majority it steps down', () => {
+  it('resumes the quorum check when it stays leader, and steps down without a majority', () => {
     const node = leader();
     transfer(node, 'b');
     node.pass(1100);
     expect(node.core.role).not.toBe('leader');
   });
 
-  it('is followed by the other: whoever asked is told, what was held goes on there', () => {
+  it('is succeeded by the target: the caller is notified, and held proposals are forwarded there', () => {
     const node = leader();
     const ref = transfer(node, 'b');
     const own = node.propose('own');
@@ -110,7 +110,7 @@ describe('a leader that hands its lead over', () => {
     expect(node.timers.has('transfer')).toBe(false);
   });
 
-  it('says that it failed when another comes to lead, or nobody in time', () => {
+  it('reports a failure when another node is elected, or none in time', () => {
     const node = leader();
     const ref = transfer(node, 'b');
     node.receive('c', heartbeat(2));
@@ -129,7 +129,7 @@ describe('a leader that hands its lead over', () => {
     expect(outcomes(alone, late)).toEqual(['failed']);
   });
 
-  it('3.10: handles a target that is itself, is no voter, or comes second', () => {
+  it('3.10: handles a transfer to itself, a transfer to a non-voter, and a second transfer', () => {
     const node = leader();
     const other = new Bench();
     expect(outcomes(node, transfer(node, 'a'))).toEqual(['done']);
@@ -144,7 +144,7 @@ describe('a leader that hands its lead over', () => {
     expect(outcomes(node, again)).toEqual([]);
   });
 
-  it('goes on when whoever asked no longer waits', () => {
+  it('continues the transfer when the caller stops waiting', () => {
     const node = leader();
     const ref = transfer(node, 'b');
     node.clear();
@@ -154,7 +154,7 @@ describe('a leader that hands its lead over', () => {
     expect(node.sent('timeoutNow', 'b')).toHaveLength(1);
   });
 
-  it('holds no more of what others forward than its bound', () => {
+  it('holds forwarded proposals only up to its limit', () => {
     const node = leader({ pendingProposalsMax: 2 });
     transfer(node, 'b');
     for (const ref of [1, 2, 3]) forward(node, 'c', ref);
@@ -162,7 +162,7 @@ describe('a leader that hands its lead over', () => {
     expect(node.core.lastIndex).toBe(3);
   });
 
-  it('goes on from a checkpoint', () => {
+  it('resumes from a checkpoint', () => {
     const node = leader();
     transfer(node, 'b');
     node.propose('own');
@@ -178,7 +178,7 @@ describe('a leader that hands its lead over', () => {
   });
 });
 
-describe('a node that is told to stand', () => {
+describe('a node that receives timeoutNow', () => {
   const timeoutNow = (term: number): RaftMessage => ({ type: 'timeoutNow', term });
   function follower(): Bench {
     const node = new Bench();
@@ -187,7 +187,7 @@ describe('a node that is told to stand', () => {
     return node;
   }
 
-  it('3.10: stands at once, in the next term, without asking before', () => {
+  it('3.10: campaigns immediately in the next term, without a pre-vote', () => {
     const node = follower();
     node.receive('b', timeoutNow(1));
     expect([node.core.role, node.core.currentTerm]).toEqual(['candidate', 2]);
@@ -196,7 +196,7 @@ describe('a node that is told to stand', () => {
     ]);
   });
 
-  it('stands as any other when it has to stand again', () => {
+  it('campaigns normally in later elections', () => {
     const node = follower();
     node.receive('b', timeoutNow(1));
     node.clear();
@@ -212,7 +212,7 @@ describe('a node that is told to stand', () => {
     });
   });
 
-  it('does so even while it asks for pre-votes, and never for a leader of an earlier term', () => {
+  it('campaigns even as a pre-candidate, but never for a leader of an earlier term', () => {
     const node = follower();
     node.passElectionTimeout();
     expect(node.core.role).toBe('preCandidate');
@@ -224,7 +224,7 @@ describe('a node that is told to stand', () => {
     expect([ahead.core.role, ahead.core.currentTerm, ahead.core.leaderId]).toEqual(['follower', 5, 'c']);
   });
 
-  it('gets votes from those who hear the leader, which a candidate by itself does not', () => {
+  it('gets votes from nodes that still hear from the leader, unlike an ordinary candidate', () => {
     const ask = (more: { invited?: true }): RaftMessage => ({
       type: 'voteRequest',
       term: 2,
@@ -242,7 +242,7 @@ describe('a node that is told to stand', () => {
 });
 
 describe('a group', () => {
-  it('3.10: goes from one leader to the other within a round of messages, and loses no proposal', () => {
+  it('3.10: transfers leadership within one round of messages, and loses no proposal', () => {
     const cluster = new BenchCluster(['a', 'b', 'c']);
     const a = cluster.elect('a');
     cluster.pass(60);

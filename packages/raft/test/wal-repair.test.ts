@@ -25,8 +25,8 @@ async function flip(disk: Disk, path: string, at: number): Promise<void> {
   await toPromise<void>((done) => file.write(at, Uint8Array.of(byte ^ 1), done));
 }
 
-describe('a log that is looked into', () => {
-  it('shows its segments, and no damage where there is none', async () => {
+describe('log inspection', () => {
+  it('lists the segments of an intact log, and reports no corruption', async () => {
     const disk = await filled();
     const report = await run(inspectWal(disk, 'wal'));
     expect(report).toMatchObject({ behindDamage: [], problem: null });
@@ -36,7 +36,7 @@ describe('a log that is looked into', () => {
     expect(recovered(openWal(disk)).entries).toHaveLength(30);
   });
 
-  it('shows where the damage is, and changes nothing', async () => {
+  it('locates corruption, and changes nothing', async () => {
     const disk = await filled();
     await flip(disk, nameOf(2), 2000);
     const before = await run(inspectWal(disk, 'wal'));
@@ -47,7 +47,7 @@ describe('a log that is looked into', () => {
     expect(recoveryError(openWal(disk)).code).toBe('RAFT_LOG_DAMAGED');
   });
 
-  it('shows records that this release does not know, which a node refuses as well', async () => {
+  it('reports unknown record types, which a node also rejects', async () => {
     const disk = memoryDisk();
     const writer = new ByteWriter();
     const chain = { crc: 0, sequence: 0 };
@@ -63,19 +63,19 @@ describe('a log that is looked into', () => {
     expect(recoveryError(openWal(disk)).message).toContain('records of an unknown kind');
   });
 
-  it('shows that its beginning is missing', async () => {
+  it('reports that the start of the log is missing', async () => {
     const disk = await filled();
     await toPromise<void>((done) => disk.remove(nameOf(1), done));
     expect((await run(inspectWal(disk, 'wal'))).problem).toContain('the first stored entry of group 0 is 11');
   });
 });
 
-describe('a damaged log that is cut off', () => {
+describe('a corrupt log that is truncated', () => {
   it.each([
     ['in the middle of a segment', nameOf(2), 2000],
     ['at the beginning of a segment', nameOf(2), 10],
     ['in its last segment', nameOf(3), 500],
-  ])('%s, opens again with what was before, and the rest is kept beside it', async (_, path, at) => {
+  ])('%s, reopens with the intact prefix, and the rest is set aside', async (_, path, at) => {
     const disk = await filled();
     await flip(disk, path, at);
     const error = recoveryError(openWal(disk));

@@ -1,4 +1,4 @@
-/** Segments that snapshots have covered become the next ones. */
+/** Segments that snapshots have covered are recycled. */
 import { type Disk, Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { WriteAheadLog } from '../src/index.ts';
@@ -18,7 +18,7 @@ const sparesOn = ({ names }: TornDisk): string[] =>
 const indexesOn = (disk: TornDisk): number[] =>
   recovered(openWal(disk.port())).entries.map(({ index }) => index);
 
-/** A log of seven segments. Spare segments open only when the test says so, and folders are synced only then, too. */
+/** A log of seven segments. The test controls when spare segments open and when directories are synced. */
 function slowLog(): {
   disk: TornDisk;
   wal: WriteAheadLog;
@@ -45,7 +45,7 @@ function slowLog(): {
 }
 
 describe('spare segments', () => {
-  it('are four at most, and take the next entries before any new file is made', () => {
+  it('are limited to four, and are reused before any new file is created', () => {
     const disk = new TornDisk();
     const wal = openWal(disk.port());
     recovered(wal);
@@ -94,7 +94,7 @@ describe('spare segments', () => {
     expect(opening).toHaveLength(1);
   });
 
-  it('hold up the closing of the log only for the one that is being overwritten', () => {
+  it('delay closing the log only for the one that is being overwritten', () => {
     const { wal, opening } = slowLog();
     cover(wal, 3);
     let closed = 0;
@@ -104,7 +104,7 @@ describe('spare segments', () => {
     expect([closed, opening.length]).toEqual([1, 0]);
   });
 
-  it('are cut to a size that has become smaller since the log was written', () => {
+  it('are truncated if the segment size has been reduced since the log was written', () => {
     const disk = new TornDisk();
     const before = new WriteAheadLog({ disk: disk.port(), ...small, segmentBytes: 4 * small.segmentBytes });
     recovered(before);

@@ -1,4 +1,4 @@
-/** The write-ahead log on disks that tear, lose and rot (thesis 3.8). */
+/** The write-ahead log on disks with torn writes, lost writes and bit rot (thesis 3.8). */
 import { diskError, memoryDisk, Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../src/core/configuration.ts';
@@ -38,8 +38,8 @@ const endOf = (bytes: Uint8Array): number => {
 const commandsOf = ({ entries }: RecoveredLog): string[] =>
   entries.map(({ command }) => new TextDecoder().decode(command));
 
-describe('a log that was closed well', () => {
-  it('gives every group what it wrote', () => {
+describe('a cleanly closed log', () => {
+  it('recovers the writes of every group', () => {
     const disk = new TornDisk();
     const wal = openWal(disk.port());
     for (const group of [0, 7]) recovered(wal, group);
@@ -69,7 +69,7 @@ describe('a log that was closed well', () => {
     });
   });
 
-  it('goes on over many segments, and a frame larger than one gets its own', () => {
+  it('spans many segments, and an oversized frame gets its own segment', () => {
     const disk = memoryDisk();
     const wal = openWal(disk);
     recovered(wal);
@@ -83,12 +83,12 @@ describe('a log that was closed well', () => {
     expect(recovered(openWal(disk)).entries).toHaveLength(41);
   });
 
-  it('begins every frame at a multiple of eight bytes', () => {
+  it('aligns every frame to eight bytes', () => {
     const { offsets } = diskWithFrames(['', 'a', 'ab', 'abcdefg', 'abcdefgh']);
     expect(offsets.slice(0, -1).map((offset) => offset % 8)).toEqual([0, 0, 0, 0, 0]);
   });
 
-  it('hands a group’s log out once', () => {
+  it('returns a group’s recovered log only once', () => {
     const wal = openWal(memoryDisk());
     recovered(wal);
     expect(recoveryError(wal).code).toBe('RAFT_GROUP_IN_USE');
@@ -96,7 +96,7 @@ describe('a log that was closed well', () => {
 });
 
 describe('a torn tail', () => {
-  it('is dropped wherever it was cut, and what comes after takes its place', () => {
+  it('is dropped at any cut point, and overwritten by later writes', () => {
     const { disk, offsets } = diskWithFrames(['one', 'two', 'three']);
     const whole = disk.file(first).current.slice();
     const [, , start = 0, end = 0] = offsets;
@@ -115,7 +115,7 @@ describe('a torn tail', () => {
     }
   });
 
-  it('is dropped when any sector of the last frame did not get to the medium', () => {
+  it('is dropped when any sector of the last frame did not reach the disk', () => {
     const { disk, offsets } = diskWithFrames(['one', 'y'.repeat(2500)]);
     const whole = disk.file(first).current.slice();
     const [, start = 0, end = 0] = offsets;
@@ -128,10 +128,10 @@ describe('a torn tail', () => {
     }
   });
 
-  it('leaves nothing behind that could be read later', () => {
+  it('leaves no stale data that could be read later', () => {
     const { disk, offsets } = diskWithFrames(['one', 'z'.repeat(1500)]);
     const file = disk.file(first);
-    // The last frame without its first sector's share: what follows is old data.
+    // The last frame without its part in the first sector: what follows is stale data.
     file.current.fill(0, offsets[1], 512);
     const wal = openWal(disk.port());
     expect(commandsOf(recovered(wal))).toEqual(['one']);
@@ -139,7 +139,7 @@ describe('a torn tail', () => {
     expect(disk.file(first).current.includes('z'.charCodeAt(0))).toBe(false);
   });
 
-  it('never lets a frame of another history continue this one', () => {
+  it('never lets a stale frame from another history extend the log', () => {
     const old = diskWithFrames(['one', 'two', 'three']);
     const now = diskWithFrames(['one', 'TWO']);
     expect(now.offsets[2]).toBe(old.offsets[2]);
@@ -148,7 +148,7 @@ describe('a torn tail', () => {
     expect(recoveryError(openWal(now.disk.port())).code).toBe('RAFT_LOG_DAMAGED');
   });
 
-  it('of a segment that was never finished goes with the segment', () => {
+  it('in an unfinished segment is dropped with the segment', () => {
     for (const bytes of [new Uint8Array(0), new Uint8Array(4096), new Uint8Array(20).fill(7)]) {
       const { disk } = diskWithFrames(['one', 'two']);
       const file = disk.port();
@@ -162,8 +162,8 @@ describe('a torn tail', () => {
   });
 });
 
-describe('damage', () => {
-  it('in the middle refuses to serve, and names the file and the offset, whatever bit it is', () => {
+describe('corruption', () => {
+  it('of any bit in the middle fails the open, naming the file and the offset', () => {
     const { disk, offsets } = diskWithFrames(['one', 'two', 'three']);
     const whole = disk.file(first).current.slice();
     const [, start = 0, end = 0] = offsets;
@@ -178,11 +178,11 @@ describe('damage', () => {
     }
   });
 
-  it('of the last frame’s contents refuses to serve as well: it was written whole', () => {
+  it('of the last frame’s contents also fails the open: the frame was completely written', () => {
     const { disk, offsets } = diskWithFrames(['one', 'two']);
     const [, start = 0, end = 0] = offsets;
     const whole = disk.file(first).current.slice();
-    // Its magic, length and end are what tells it from a torn one: damage there goes unnoticed.
+    // Its magic, length and end mark distinguish it from a torn frame: corruption there goes unnoticed.
     for (let at = start + 8; at < end - 4; at++) {
       const bytes = whole.slice();
       bytes[at] = (bytes[at] ?? 0) ^ 0x10;
@@ -191,7 +191,7 @@ describe('damage', () => {
     }
   });
 
-  it('of a segment’s header refuses to serve while frames follow', () => {
+  it('of a segment header fails the open if frames follow', () => {
     const { disk } = diskWithFrames(['one', 'two']);
     for (let at = 0; at < 36; at++) {
       const bytes = disk.file(first).current.slice();
@@ -201,7 +201,7 @@ describe('damage', () => {
     }
   });
 
-  it('is what a missing segment is, and a segment without its end', () => {
+  it('includes a missing segment and a segment without its end', () => {
     const make = (): TornDisk => {
       const disk = new TornDisk();
       const wal = openWal(disk.port());
@@ -233,7 +233,7 @@ describe('damage', () => {
 });
 
 describe('a flush', () => {
-  it('is shared by all writes that queued during the one before', () => {
+  it('is shared by all writes queued during the previous flush', () => {
     const disk = memoryDisk();
     const held: (() => void)[] = [];
     let syncs = 0;
@@ -277,7 +277,7 @@ describe('a flush', () => {
     expect(recovered(new WriteAheadLog({ disk })).entries).toHaveLength(100);
   });
 
-  it('of a new segment comes before that of its name, and both before the write is done', () => {
+  it('of a new segment precedes the directory sync, and both precede the write’s completion', () => {
     const disk = new TornDisk();
     const purposes: string[] = [];
     const wal = openWal(disk.port(), (purpose, path) => void purposes.push(`${purpose} ${path}`));
@@ -297,7 +297,7 @@ describe('a flush', () => {
     expect(purposes).toEqual([`commit ${first}`]);
   });
 
-  it('that fails ends the log: nothing more is written, and every write is told', () => {
+  it('that fails stops the log: nothing more is written, and every write gets the error', () => {
     const disk = new TornDisk();
     const wal = openWal(disk.port());
     recovered(wal);
@@ -319,7 +319,7 @@ describe('a flush', () => {
 const keyOf = ({ hardState, base, entries }: RecoveredLog): string =>
   `${hardState.term} ${hardState.vote} ${base.index}:${base.term} ${entries.map(({ index, term, command }) => `${index}:${term}:${command.length}`).join(' ')}`;
 
-/** A snapshot covers the log up to somewhere in it, or to behind its end. */
+/** A snapshot covers the log up to some index in it, or beyond its end. */
 function covered({ hardState, base, entries }: RecoveredLog, prng: Prng): RecoveredLog {
   const upTo = prng.between(1, entries.length + 1);
   const index = base.index + upTo;
@@ -330,8 +330,8 @@ function covered({ hardState, base, entries }: RecoveredLog, prng: Prng): Recove
 }
 
 /**
- * A log through crashes at every kind of moment. The model: states after each write; what is recovered must be the state after a
- * write that was made, not before the last one that was reported done, and never go back behind what was recovered once.
+ * Runs a log through crashes at every kind of moment. The model is the list of states after each write. The recovered state must be
+ * one of them, not older than the last acknowledged write, and never older than a state that was recovered before.
  */
 function life(seed: number, skip: FlushPurpose | null): string | null {
   const prng = Prng.fromSeed(seed, 'wal');
@@ -393,7 +393,7 @@ function life(seed: number, skip: FlushPurpose | null): string | null {
 }
 
 describe('recovery', () => {
-  it('finds everything that was reported done, and nothing that never was, over 150 lives of crashes', () => {
+  it('finds every acknowledged write and nothing that was never written, over 150 crash cycles', () => {
     for (let seed = 1; seed <= 150; seed++) expect([seed, life(seed, null)]).toEqual([seed, null]);
   });
 
@@ -408,7 +408,7 @@ describe('recovery', () => {
     'allocation',
   ];
   for (const purpose of purposes) {
-    it(`loses something, or suspects a loss, when the flush for ${purpose} is left out`, () => {
+    it(`loses data, or suspects a loss, when the flush for ${purpose} is omitted`, () => {
       let seed = 1;
       while (seed < 400 && life(seed, purpose) === null) seed++;
       expect(seed).toBeLessThan(400);
@@ -460,8 +460,8 @@ describe('the high-water mark', () => {
   });
 });
 
-describe('a folder that cannot be used', () => {
-  it('is told at the start, with the disk’s reason', () => {
+describe('an unusable directory', () => {
+  it('is reported at startup, with the disk’s error', () => {
     const disk = memoryDisk();
     disk.open('wal', { create: true }, () => undefined);
     const error = recoveryError(new WriteAheadLog({ disk, ...small }));
@@ -469,7 +469,7 @@ describe('a folder that cannot be used', () => {
     expect(error.message).toContain('wal');
   });
 
-  it('is told at the start when nothing may be written to it', () => {
+  it('is reported at startup if it is not writable', () => {
     const disk = memoryDisk();
     const locked: typeof disk = {
       ...disk,
@@ -482,13 +482,13 @@ describe('a folder that cannot be used', () => {
     expect([error.code, error.cause]).toMatchObject(['RAFT_STORAGE_FAILED', { code: 'DISK_PERMISSION' }]);
   });
 
-  it('refuses impossible settings', () => {
+  it('rejects invalid settings', () => {
     expect(() => new WriteAheadLog({ disk: memoryDisk(), segmentBytes: 1 })).toThrow(/segmentBytes/);
   });
 });
 
-describe('a log that waits for the end of a turn', () => {
-  it('makes one flush for what all groups have written in it, and closes behind that', () => {
+describe('a log that waits for the end of the event loop turn', () => {
+  it('flushes the writes of all groups once, and closes afterwards', () => {
     const turn: (() => void)[] = [];
     const purposes: FlushPurpose[] = [];
     const wal = new WriteAheadLog({
@@ -510,8 +510,8 @@ describe('a log that waits for the end of a turn', () => {
   });
 });
 
-describe('a log that is closed', () => {
-  it('tells everybody who closes it only when its last write is done', () => {
+describe('closing a log', () => {
+  it('completes for every caller only after the last write', () => {
     const turn: (() => void)[] = [];
     const wal = new WriteAheadLog({ disk: memoryDisk(), afterTurn: (run) => void turn.push(run) });
     recovered(wal);
@@ -525,7 +525,7 @@ describe('a log that is closed', () => {
     expect(told).toEqual(['written', 'first', 'second', 'third']);
   });
 
-  it('does not open any more, even if nobody had read it', () => {
+  it('prevents opening it later, even if it was never read', () => {
     const wal = openWal(memoryDisk());
     wal.close(() => undefined);
     expect(recoveryError(wal).code).toBe('RAFT_STORAGE_CLOSED');

@@ -98,7 +98,7 @@ const label = { log: big, isAgreed: true, start: 2 ** 51, knownAs: 1, calledAs: 
 const storages = { log: big, voters: ['a', 'b'], starts: new Map([['a', 2 ** 33]]) };
 const saying = { index: 1, term: 1, kind: 'noop', session: null, command: encodeStorages(storages) } as const;
 
-/** What only a peer gets that knows labels. */
+/** Messages that are sent only to peers that support labels. */
 const labelled: readonly Envelope[] = [
   ...samples.map((message) => ({ groupId: 0xffff_fffe, message, label })),
   { groupId: 1, message: { type: 'hello', term: 0, asks: true }, label: { ...label, isWhole: true } },
@@ -109,7 +109,7 @@ const labelled: readonly Envelope[] = [
   },
 ];
 
-/** What releases before it ignore. */
+/** Messages that older releases ignore. */
 const resting: readonly Envelope[] = (
   [
     { type: 'rest', term: 3, round: big, commit: big, forMs: 1050 },
@@ -118,7 +118,7 @@ const resting: readonly Envelope[] = (
   ] as const
 ).map((message) => ({ groupId: 1, message, label }));
 
-/** What only those get who have asked for it. */
+/** A message that is sent only to peers that have requested it. */
 const allResults: RaftMessage = {
   type: 'proposedAll',
   term: 4,
@@ -133,7 +133,7 @@ const everyKind = [...samples, allResults, { type: 'snapshotRequest', term: 3, i
 const decode = (wire: Uint8Array) => decodeMessage(wire, 1 << 20);
 
 describe('a message', () => {
-  it('comes back as it was sent, with its group', () => {
+  it('round-trips with its group', () => {
     for (const message of everyKind)
       expect(decode(encodeMessage({ groupId: 0xfffffffe, message }))).toEqual({
         groupId: 0xfffffffe,
@@ -141,19 +141,19 @@ describe('a message', () => {
       });
   });
 
-  it('comes back with its label', () => {
+  it('round-trips with its label', () => {
     for (const envelope of [...labelled, ...resting])
       expect(decode(encodeMessage(envelope))).toEqual(envelope);
   });
 
-  it('says what a log knows of its members only in one way', () => {
+  it('is rejected if its member records are not canonical', () => {
     const wire = encodeMessage(labelled.at(-1) as Envelope);
     // The name of a voter twice.
     const at = wire.lastIndexOf('b'.charCodeAt(0));
     expect(decode(wire.with(at, 'a'.charCodeAt(0)))).toEqual({ problem: 'malformed' });
   });
 
-  it('is refused when anything is missing from it', () => {
+  it('is rejected if it is truncated', () => {
     for (const envelope of [
       ...samples.map((message) => ({ groupId: 1, message })),
       ...labelled,
@@ -171,24 +171,24 @@ describe('a message', () => {
     }
   });
 
-  it('is refused when anything follows it', () => {
+  it('is rejected if it has trailing bytes', () => {
     for (const message of everyKind) {
       const wire = encodeMessage({ groupId: 1, message });
       expect(decode(bytes(...wire, 0))).toEqual({ problem: 'trailingBytes' });
     }
   });
 
-  it('is refused unread when it is too large', () => {
+  it('is rejected without decoding if it is too large', () => {
     expect(decodeMessage(new Uint8Array(100), 99)).toEqual({ problem: 'tooLarge' });
   });
 
-  it('is refused when it claims more entries than it can hold', () => {
+  it('is rejected if it declares more entries than it can hold', () => {
     const wire = encodeMessage({ groupId: 1, message: samples[2] as RaftMessage });
     wire.fill(255, wire.length - 4);
     expect(decode(wire)).toEqual({ problem: 'malformed' });
   });
 
-  it('is refused when its entries cannot stand in one log', () => {
+  it('is rejected if its entries cannot belong to one log', () => {
     const append = (prevTerm: number, ...terms: number[]) =>
       decode(
         encodeMessage({
@@ -203,7 +203,7 @@ describe('a message', () => {
     expect(append(0, 0)).toEqual({ problem: 'malformed' });
   });
 
-  it('is refused when a peer forwards what only a leader may log', () => {
+  it('is rejected if a peer forwards an entry that only a leader may append', () => {
     const noop = encodeMessage({
       groupId: 1,
       message: {
@@ -219,7 +219,7 @@ describe('a message', () => {
     expect(decode(noop)).toEqual({ problem: 'malformed' });
   });
 
-  it('never makes the decoder throw, whatever its bytes are', () => {
+  it('never makes the decoder throw, for any bytes', () => {
     const prng = Prng.fromSeed(1, 'wire');
     let refused = 0;
     for (let i = 0; i < 20_000; i++) {
@@ -233,7 +233,7 @@ describe('a message', () => {
 });
 
 describe('the codec’s hash', () => {
-  it('stands for these bytes: whoever changes one changes the other', () => {
+  it('pins the encoding: both must change together', () => {
     const all = samples.reduce((crc, message) => crc32c(encodeMessage({ groupId: 5, message }), crc), 0);
     expect([raftCodecHash, all.toString(16)]).toEqual(['bffee6a0', '6221822f']);
     const more = labelled.reduce((crc, envelope) => crc32c(encodeMessage(envelope), crc), 0);
@@ -262,7 +262,7 @@ describe('entries', () => {
       command: new Uint8Array(100).fill(value),
     }));
 
-  it('are right in each message, whichever was encoded before', () => {
+  it('are encoded correctly in each message, regardless of the previous one', () => {
     const label = { log: 1, isAgreed: true, start: 2, knownAs: 3, calledAs: 4, isWhole: true };
     const [some, others] = [withCommands(1, 2), withCommands(3, 4)];
     const envelopes: readonly Envelope[] = [
@@ -282,7 +282,7 @@ describe('entries', () => {
       }
   });
 
-  it.each([[[1]], [[1, 2]]])('keep their commands when the channel uses its Buffer again: %j', (values) => {
+  it.each([[[1]], [[1, 2]]])('keep their commands when the channel reuses its Buffer: %j', (values) => {
     const envelope = { groupId: 0, message: append(withCommands(...values)) };
     const received = Buffer.from(encodeMessage(envelope));
     const decoded = decodeMessage(received, Infinity);
@@ -302,7 +302,7 @@ describe('CRC-32C', () => {
     expect(crc32c(new Uint8Array(0))).toBe(0);
   });
 
-  it('gives the same of any length, from any address, as byte after byte does', () => {
+  it('matches a bytewise implementation for any length and alignment', () => {
     const memory = Uint8Array.from({ length: 200 }, (_, i) => i * 37 + (i >> 3));
     for (let from = 0; from < 9; from++) {
       for (let to = from; to <= memory.length; to++) {
@@ -314,7 +314,7 @@ describe('CRC-32C', () => {
     }
   });
 
-  it('goes on from a checksum, at any split', () => {
+  it('can be computed incrementally, at any split', () => {
     const data = Uint8Array.from({ length: 161 }, (_, i) => i * 37);
     for (let at = 0; at <= data.length; at++) {
       expect(crc32c(data.subarray(at), crc32c(data.subarray(0, at)))).toBe(crc32c(data));

@@ -18,7 +18,7 @@ export interface HeldState {
   readonly eachEntry?: () => Iterable<Entry>;
 }
 
-/** A log that is never shortened. Its applied entries do not change, so they are read only when they are needed. */
+/** A log that is never compacted. Its applied entries do not change, so they are read lazily. */
 export function heldLog(head: HeldState['head'], log: LogView): HeldState {
   function* eachEntry(): Generator<Entry> {
     for (let index = 1; index <= head.index; index++) yield log.entryAt(index) as Entry;
@@ -46,7 +46,7 @@ export interface BackupContents extends BackupLabel {
   readonly closingCommands?: readonly Uint8Array[] | undefined;
 }
 
-/** @param folder where the log lies within the node's folder. */
+/** @param folder the log's directory within the node's data directory. */
 export function backupOf(held: HeldState, folder: string, label: BackupContents = {}): Backup {
   return { index: held.head.index, [Symbol.asyncIterator]: () => bytesOf(held, folder, label) };
 }
@@ -69,9 +69,9 @@ async function* bytesOf(
       closing,
       snapshot: snapshot?.stored.id ?? null,
     });
-    if (snapshot === null) yield* entryPieces(writer, held.eachEntry?.() ?? held.entries);
+    if (snapshot === null) yield* entryChunks(writer, held.eachEntry?.() ?? held.entries);
     else
-      yield* snapshotPieces(
+      yield* snapshotChunks(
         writer,
         head.groupId,
         snapshot.stored.meta,
@@ -84,12 +84,12 @@ async function* bytesOf(
   }
 }
 
-function* entryPieces(writer: BackupWriter, entries: Iterable<Entry>): Generator<Uint8Array> {
+function* entryChunks(writer: BackupWriter, entries: Iterable<Entry>): Generator<Uint8Array> {
   for (const batch of batchesOf(entries)) yield writer.piece(encodeEntries(batch));
 }
 
-/** The bytes of the snapshot's file. The image ends without an error only if its checksum is right. */
-async function* snapshotPieces(
+/** The bytes of the snapshot file. The image ends without an error only if its checksum matches. */
+async function* snapshotChunks(
   writer: BackupWriter,
   groupId: number,
   meta: SnapshotMeta,

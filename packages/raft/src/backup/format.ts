@@ -35,15 +35,15 @@ export interface BackupHead extends BackupLabel {
   readonly term: number;
   /** The backup holds everything up to this index. */
   readonly index: number;
-  /** The snapshot that the pieces make up; null if the pieces are entries, from the first one on. */
+  /** The snapshot that the chunks make up; null if the chunks are entries, from the first one on. */
   readonly snapshot: SnapshotId | null;
-  /** The log's folder within the node's folder, as its owner named it; `.` for the node's folder itself. */
+  /** The log's directory within the node's data directory, as its owner named it; `.` for the data directory itself. */
   readonly folder: string;
   /** Commands, in hexadecimal, that a restore appends to the log. Releases before 0.4 ignore them. */
   readonly closing?: readonly string[] | undefined;
 }
 
-/** A piece can hold the largest possible command. A larger length is invalid. */
+/** A chunk can hold the largest possible command. A larger length is invalid. */
 export const pieceBytesMax = 257 * 1024 * 1024;
 export const preambleBytes = magic.length + 8;
 
@@ -81,7 +81,7 @@ export class BackupWriter {
   }
 }
 
-/** Length of the head, as the preamble says; null if the bytes do not begin a backup of this version. */
+/** Length of the header, according to the preamble; null if the bytes do not begin a backup of this version. */
 export function headLength(preamble: Uint8Array): number | null {
   const reader = new ByteReader(preamble.subarray(magic.length));
   const isBackup = magic.every((byte, at) => preamble[at] === byte) && reader.u32() === version;
@@ -115,7 +115,7 @@ export const isTime = (value: unknown): boolean => typeof value === 'number' && 
 
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 
-/** Whether a folder that a backup names stays inside the folder that it is restored to. */
+/** Whether a directory named in a backup stays inside the restore target. */
 export const isInside = (folder: unknown): boolean =>
   typeof folder === 'string' && (folder === '.' || /^[A-Za-z0-9_-]{1,64}$/.test(folder));
 

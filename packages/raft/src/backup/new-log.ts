@@ -1,9 +1,9 @@
 /**
- * Turns the contents of one log into the beginning of another.
+ * Bootstraps a new Raft log from the contents of another.
  *
- * The new log has the same commands at the same indexes. It keeps nothing about the nodes of the old log: no members,
- * no number, no storages and no votes. So members of the old log refuse its messages, and its first leader gives it a
- * number of its own, which records the origin (see `core/origin.ts`).
+ * The new log has the same commands at the same indexes. It keeps nothing about the nodes of the old log: no members, log ID,
+ * storage identities or votes. So members of the old log reject its messages, and its first leader gives it a new log ID, which
+ * records the origin (see `core/origin.ts`).
  */
 import { votersOnly } from '../core/configuration.ts';
 import type { StorageRecord } from '../core/storages.ts';
@@ -12,7 +12,7 @@ import { decodeStorages } from '../storages-codec.ts';
 
 const nothing = new Uint8Array(0);
 
-/** Keeps commands, barriers and sessions. An entry about members or storages becomes an empty `noop`. */
+/** Keeps commands, barriers and sessions. An entry about members or storage identities becomes an empty `noop`. */
 export const entryOfNewLog = (entry: Entry): Entry =>
   entry.kind === 'configuration' || entry.kind === 'noop'
     ? { ...entry, kind: 'noop', command: nothing }
@@ -27,7 +27,7 @@ export const metaOfNewLog = (
   voters: readonly string[],
 ): SnapshotMeta => ({ index, term, sessions, configuration: votersOnly(voters) });
 
-/** The storage record of a first voter, before its first start. */
+/** The storage record of a bootstrap voter, before its first start. */
 export const storageOfNewLog = (
   nodeId: string,
   voters: readonly string[],

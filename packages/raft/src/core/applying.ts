@@ -10,7 +10,7 @@ import type { Shared } from './state.ts';
 import type { RaftEffect, RaftOut } from './inputs-and-effects.ts';
 import type { AppliedEntry, Entry, SessionChange, SessionRecord, Verdict } from './types.ts';
 
-/** How an entry of the batch will be answered. A number is the position of its result in the batch, which is the usual case. */
+/** How an entry of the batch gets its result. A number, the usual case, is the position of its result in the batch. */
 type Planned =
   | number
   | { readonly type: 'empty' }
@@ -65,10 +65,9 @@ export class Applying {
   }
 
   /**
-   * Begins the next batch if there are entries to apply and no batch is under way.
+   * Starts the next batch if there are entries to apply and no batch is in flight.
    *
-   * @returns true if the batch has nothing for the state machine. It is complete then, and the caller has to call
-   * `complete`.
+   * @returns true if the batch has nothing for the state machine. It is complete then, and the caller has to call `complete`.
    */
   begin(out: RaftOut): boolean {
     const { commitIndex, durability, log, config, holdsApplying, corruption } = this.#shared;
@@ -81,7 +80,7 @@ export class Applying {
     return false;
   }
 
-  /** The open sessions after the last batch. Only valid while no batch is under way. */
+  /** The open sessions after the last batch. Only valid while no batch is in flight. */
   sessionRecords(): readonly SessionRecord[] {
     return this.#sessions.records();
   }

@@ -1,11 +1,11 @@
 /**
- * Limits how much a follower that is far behind gets between two heartbeats.
+ * Rate-limits the catch-up of a lagging follower, per heartbeat interval.
  *
- * Without a limit it would get everything at once. Entries that are already in the log cost the follower as much work
- * as new ones, and no client has to be answered before the next can be sent. On busy machines this would slow down all
- * writes. So while the other nodes commit entries without this follower, it gets as much as they have committed, plus a
- * share of what it lacks. This share brings it up to date within a few periods of `catchUpMs`. If nothing is being
- * committed, because nobody writes or because the group needs this follower for a majority, there is no limit.
+ * Without a limit it would get its whole backlog immediately. Old entries cost the follower as much work as new ones, and no client
+ * round trip paces them. On busy machines this would slow down all writes. So while the other nodes commit entries without this
+ * follower, it gets as much as they have committed, plus a share of its backlog. With this share it catches up within a few periods
+ * of `catchUpMs`. If nothing is being committed, because there are no writes or because the group needs this follower for a
+ * majority, there is no limit.
  */
 import type { Shared } from './state.ts';
 

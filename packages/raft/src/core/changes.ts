@@ -1,10 +1,9 @@
 /**
- * Membership changes (thesis 4): who may ask for one, and what it appends to the log. The leader begins the steps that
- * follow by itself: it ends a joint configuration, and makes a learner that has caught up a voter.
+ * Membership changes (thesis 4): when one may be requested, and what it appends to the log. The leader starts the follow-up steps
+ * automatically: it leaves a joint configuration, and promotes a learner that has caught up.
  *
- * The machine `raft.configuration` decides when a change may begin. A leader that has committed nothing in its own term
- * begins none: it cannot know whether the last change of its predecessor was committed or lost (the erratum of 2015 to
- * thesis 4.1).
+ * The machine `raft.configuration` decides when a change may begin. A leader that has committed nothing in its own term begins none:
+ * it cannot know whether its predecessor's last change was committed or lost (the erratum of 2015 to thesis 4.1).
  */
 import { type InstanceCheckpoint, MachineInstance, type Sink, Stepper } from '@cluster/core';
 import { type Configuration, isJoint, membersOf } from './configuration.ts';
@@ -52,7 +51,7 @@ export class Changes {
   readonly #registration: StorageRegistration;
   readonly #machine: MachineInstance<typeof configurationMachine, RaftEffect>;
   readonly #promotions: Promotions;
-  // Version of the configuration that the machine was last told of.
+  // The last configuration version that was sent to the machine.
   #version = -1;
   #waiting: Waiting | null = null;
   // The configuration to append if the machine allows it; null between inputs.
@@ -92,8 +91,8 @@ export class Changes {
     })();
     if ('problem' in changed) return refuse(changed.problem);
     if (membersOf(changed.configuration).length > membersMax) return refuse('tooManyMembers');
-    // The new configuration takes effect at once. If this leader could not reach a majority of it, the leader could not
-    // undo the change either.
+    // The new configuration takes effect immediately. If this leader could not reach a majority of it, the leader could not undo the
+    // change either.
     if (!this.#replication.canDecide(changed.configuration, nowMs)) return refuse('votersSilent');
     const event = isJoint(configuration) ? 'LEAVE_ASKED' : 'CHANGE_ASKED';
     if (!this.#begin(changed.configuration, event, nowMs, out)) return refuse('underWay');
@@ -115,7 +114,7 @@ export class Changes {
     return true;
   }
 
-  /** The caller waits no longer. The change goes on. */
+  /** The caller has stopped waiting. The change continues. */
   abandon(ref: number, out: Out): void {
     if (this.#waiting?.ref === ref) this.#answerCaller('abandoned', out);
   }
@@ -134,7 +133,7 @@ export class Changes {
     if (isLeader) this.#replication.reconfigure(nowMs, out);
   }
 
-  /** Begins the steps that a leader takes by itself. */
+  /** Starts the steps that a leader takes automatically. */
   #beginNextStep(nowMs: number, out: Out): void {
     const { membership, holdsProposals, log } = this.#shared;
     const { configuration } = membership;

@@ -17,7 +17,7 @@ export interface MemberChange {
   readonly becomes: MemberKind;
 }
 
-/** Why the members cannot be changed as asked. */
+/** Why the requested membership change is not possible. */
 export type ChangeProblem =
   /** The present joint configuration has to end first. */
   | 'alreadyJoint'
@@ -30,7 +30,7 @@ export type ChangeProblem =
 /** The members after a change, or why the change is not possible. */
 export type Changed = { readonly configuration: Configuration } | { readonly problem: ChangeProblem };
 
-/** Has a voter catch up without a vote: it has lost its storage. */
+/** Demotes a voter that has lost its storage, so that it catches up as a learner. */
 export const readmission = (nodeId: string): readonly MemberChange[] => [
   { nodeId, becomes: 'removed' },
   { nodeId, becomes: 'staged' },
@@ -74,7 +74,7 @@ function apply(from: Configuration, changes: readonly MemberChange[]): Configura
   const learnersNext = new Set(from.learnersNext);
   const staging = new Set(from.staging);
   for (const { nodeId, becomes } of changes) {
-    // It has what it is staged for. Without its vote, the others might be no majority.
+    // It is already a voter. Without its vote, the remaining voters might not form a majority.
     if (becomes === 'staged' && voters.has(nodeId)) continue;
     for (const names of [voters, learners, learnersNext, staging]) names.delete(nodeId);
     if (becomes === 'voter') voters.add(nodeId);

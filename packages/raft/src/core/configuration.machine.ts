@@ -7,13 +7,13 @@ import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type ConfigurationEvent =
-  /** A configuration with one set of voters took effect, because it was appended or because later entries were cut off. */
+  /** A configuration with one set of voters took effect, because it was appended or because later entries were truncated. */
   | { readonly type: 'SIMPLE_IN_EFFECT' }
   /** A joint configuration took effect, in which two majorities have to agree. */
   | { readonly type: 'JOINT_IN_EFFECT' }
   /** The configuration in effect is committed. */
   | { readonly type: 'COMMITTED' }
-  /** Somebody asked for a membership change at this leader. */
+  /** A membership change was requested at this leader. */
   | { readonly type: 'CHANGE_ASKED' }
   /** The joint configuration is to end, and this node leads. */
   | { readonly type: 'LEAVE_ASKED' };

@@ -33,7 +33,7 @@ export const votersOnly = (voters: readonly string[]): Configuration => ({
   autoLeave: false,
 });
 
-/** Whether two majorities are needed, because a membership change is under way. */
+/** Whether two majorities are needed, because a membership change is in progress. */
 export const isJoint = ({ outgoing }: Configuration): boolean => outgoing.length > 0;
 
 /** Both sets of voters, for the quorum functions. */

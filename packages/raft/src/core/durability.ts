@@ -1,9 +1,9 @@
 /**
- * Tracks which writes are on the disk, and holds back messages that have to wait for them.
+ * Tracks which writes are durable, and defers messages that have to wait for them.
  *
- * Writes complete in order, by sequence. A truncation invalidates what earlier writes say about the entries that it
- * cuts off. This holds even if the same index is written again before the first write completes. Otherwise this node
- * would acknowledge an entry that the next write is about to replace (the ABA case of asynchronous log writes).
+ * Writes complete in order, by sequence. A truncation invalidates the completions of earlier writes for the truncated entries. This
+ * holds even if the same index is written again before the first write completes. Otherwise this node would acknowledge an entry
+ * that the next write is about to replace (the ABA case of asynchronous log writes).
  */
 import type { RaftMessage } from './messages.ts';
 

@@ -1,4 +1,4 @@
-/** Votes: asking for them, granting them and counting them (thesis 3.4, 3.6.1, 9.6). */
+/** Requesting, granting and counting votes (thesis 3.4, 3.6.1, 9.6). */
 import { jointVoteResult } from './quorum.ts';
 import type { Label } from './label.ts';
 import type { Shared } from './state.ts';
@@ -19,13 +19,13 @@ export class Election {
   #votes = new Map<string, boolean>();
   // The write that makes this node's vote for itself durable; null when it is not waiting for one.
   #ownVoteSequence: number | null = null;
-  // When this node last asked for pre-votes.
-  #askedMs = 0;
+  // When this node last requested pre-votes.
+  #preVoteRequestedMs = 0;
   // Kept only while this node's log may be truncated.
   #reports = new Map<string, VoterReport>();
-  /** The leader has asked this node to stand. The next election that this node calls says so, and no later one. */
+  /** The leader has asked this node to campaign. Only the next election that this node starts carries the flag. */
   invited = false;
-  /** Number of elections in which this node has stood. */
+  /** Number of elections that this node has started. */
   started = 0;
 
   constructor(shared: Shared) {
@@ -34,7 +34,7 @@ export class Election {
 
   /** @returns whether this node's own vote is a majority. */
   askForPreVotes(nowMs: number, out: RaftOut): boolean {
-    this.#askedMs = nowMs;
+    this.#preVoteRequestedMs = nowMs;
     const { config, membership, term, log } = this.#shared;
     this.#votes = new Map([[config.nodeId, true]]);
     this.#ownVoteSequence = null;
@@ -45,7 +45,7 @@ export class Election {
     return this.#result() === 'won';
   }
 
-  /** Begins a new term with a vote for this node. Both are on the disk before any other node is told (thesis 3.8). */
+  /** Begins a new term with a vote for this node. Both are durable before any message is sent (thesis 3.8). */
   callElection(out: RaftOut): void {
     const shared = this.#shared;
     shared.setHardState(shared.term + 1, shared.config.nodeId);
@@ -129,16 +129,17 @@ export class Election {
   }
 
   /**
-   * Whether this node stands before the other one, and so refuses its pre-vote.
+   * Whether this node precedes the other in the candidate order, and so rejects its pre-vote.
    *
-   * If two nodes asked each other at once and both agreed, both would stand, split the vote and wait for another
-   * election timeout. So if their logs are equal, the one that comes later in the candidate order gives way. It does so
-   * for one heartbeat and one round trip, in which the other can be expected to stand.
+   * If two nodes requested pre-votes from each other concurrently and both granted them, both would campaign, split the vote and
+   * wait for another election timeout. So if their logs are equal, the later one in the candidate order yields. It does so for one
+   * heartbeat and one round trip, in which the other can be expected to campaign.
    */
   #comesBefore(from: string, { lastIndex, lastTerm }: VoteRequest, nowMs: number): boolean {
     const { role, config, log, candidateOrder, links } = this.#shared;
     const hasJustAsked =
-      role === 'preCandidate' && nowMs - this.#askedMs < config.heartbeatMs + links.roundTripMs(from);
+      role === 'preCandidate' &&
+      nowMs - this.#preVoteRequestedMs < config.heartbeatMs + links.roundTripMs(from);
     const isEqual = lastIndex === log.lastIndex && lastTerm === log.lastTerm;
     return hasJustAsked && isEqual && candidateOrder.compare(config.nodeId, from) < 0;
   }
@@ -166,7 +167,7 @@ export class Election {
   count(from: string, response: VoteResponse): 'won' | 'lost' | 'pending' {
     const { role, term } = this.#shared;
     const asked = response.pre ? role === 'preCandidate' : role === 'candidate';
-    // A pre-vote is for the term in which this node would stand, a vote for the term in which it stands.
+    // A pre-vote is for the term in which this node would campaign, a vote for the term in which it campaigns.
     const meant = response.pre ? !response.granted || response.term === term + 1 : response.term === term;
     if (!asked || !meant) return 'pending';
     this.#votes.set(from, response.granted);
@@ -190,7 +191,7 @@ export class Election {
     return {
       votes: [...this.#votes],
       ownVoteSequence: this.#ownVoteSequence,
-      askedMs: this.#askedMs,
+      askedMs: this.#preVoteRequestedMs,
       started: this.started,
       ...(this.#reports.size > 0 && { reports: [...this.#reports] }),
     };
@@ -198,7 +199,7 @@ export class Election {
 
   restore({ votes, ownVoteSequence, askedMs, started, reports }: ElectionCheckpoint): void {
     this.#reports = new Map(reports);
-    this.#askedMs = askedMs;
+    this.#preVoteRequestedMs = askedMs;
     this.#votes = new Map(votes);
     this.#ownVoteSequence = ownVoteSequence;
     this.started = started;

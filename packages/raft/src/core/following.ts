@@ -1,4 +1,4 @@
-/** How a follower takes entries from the leader (thesis 3.5). */
+/** How a follower appends entries from the leader (thesis 3.5). */
 import type { Shared } from './state.ts';
 import type { Append } from './messages.ts';
 import type { RaftOut } from './inputs-and-effects.ts';
@@ -11,7 +11,7 @@ export interface FollowingCheckpoint {
 
 export class Following {
   readonly #shared: Shared;
-  // The log is known to agree with the log of this term's leader up to this index.
+  // The log is known to match the log of this term's leader up to this index.
   #verified = 0;
   // The follower has to send an acknowledgement once its writes are on the disk.
   #owesAck = false;
@@ -58,8 +58,8 @@ export class Following {
   }
 
   /**
-   * Answers the leader of an earlier term. The answer carries this node's term, which makes that leader step down
-   * (thesis 3.3).
+   * Responds to the leader of an earlier term. The response carries this node's term, which makes that leader step down (thesis
+   * 3.3).
    *
    * @returns null
    */
@@ -114,8 +114,8 @@ export class Following {
   }
 
   /**
-   * Returns the entries from the first one that is missing or conflicts. An old, short append must not cut off entries
-   * that follow it.
+   * Returns the entries from the first one that is missing or conflicts. A stale, short append must not truncate the entries that
+   * follow it.
    */
   #newEntries(entries: readonly Entry[]): readonly Entry[] {
     const { log } = this.#shared;

@@ -14,13 +14,13 @@ interface Sender {
   /** Verdicts by ref, oldest first; null while the proposal has none. */
   readonly verdicts: Map<number, Verdict | null>;
   /**
-   * Goes on to the oldest ref, while `verdicts` is full. A new iterator would first walk over the places of all that
-   * were dropped. One that is not used would hold the Map's former tables in memory.
+   * Iterates to the oldest ref while `verdicts` is full. A new iterator would first walk over the slots of all deleted entries. An
+   * unused one would keep the Map's former tables in memory.
    */
   oldest: Iterator<number, undefined> | null;
   /** Size of all results in `verdicts`. */
   resultBytes: number;
-  /** It understands `proposedAll`. */
+  /** The sender supports `proposedAll`. */
   takesAll: boolean;
 }
 
@@ -99,7 +99,7 @@ export class ForwardedProposals {
     return 'fresh';
   }
 
-  /** The sender has said that it understands `proposedAll`. */
+  /** The sender has announced that it supports `proposedAll`. */
   askedForAll(node: string, boot: number): void {
     const sender = this.#senders.get(node);
     if (sender?.boot === boot) sender.takesAll = true;

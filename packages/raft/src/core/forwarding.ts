@@ -1,7 +1,7 @@
 /** Splits forwarded proposals, and their results, into messages. */
 import type { AppliedProposal } from './messages.ts';
 
-/** What a result takes in a message besides its bytes: its ref, index, term and length. */
+/** The overhead of a result in a message: its ref, index, term and length. */
 export const appliedBytesMin = 28;
 
 export const appliedBytes = ({ verdict }: AppliedProposal): number => appliedBytesMin + verdict.result.length;

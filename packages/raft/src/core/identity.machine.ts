@@ -16,7 +16,7 @@ export interface StorageEvidence {
   readonly isAlone: boolean;
   /** Peers or the Raft log name a start ID that this storage lacks, and the node has not been readmitted since. */
   readonly lacksStart: boolean;
-  /** The log was found cut short at a start, and the node has not caught up with a leader since. */
+  /** The log was found truncated at startup, and the node has not caught up with a leader since. */
   readonly isTruncated: boolean;
   /** With an empty log: another voter has not been heard from, and the grace period has not passed. */
   readonly awaitsVoters: boolean;

@@ -56,7 +56,7 @@ export type RaftInput =
       readonly corruption?: string | null;
       /** The members at `covered`; null without it. */
       readonly configuration: Configuration | null;
-      /** The log's number and its members' storages at `covered`. */
+      /** The log ID and the members' storage identities at `covered`. */
       readonly storages?: Storages | null;
       /** The record of this node's own storage. Without it, nodes are identified by their names alone. */
       readonly own?: StorageRecord | null;
@@ -75,18 +75,18 @@ export type RaftInput =
   | { readonly type: 'LINK_RECEIVING'; readonly peer: string }
   /** The data that is queued for a peer will take about `forMs` to arrive. */
   | { readonly type: 'LINK_BACKLOGGED'; readonly peer: string; readonly forMs: number }
-  /** A peer sent bytes that are no valid message. */
+  /** A peer sent bytes that are not a valid message. */
   | { readonly type: 'MALFORMED'; readonly from: string; readonly reason: string }
   | { readonly type: 'PROPOSE'; readonly proposals: readonly Proposal[] }
   /** Linearizable reads that share one round of messages. Their `ref`s differ from those of proposals. */
   | { readonly type: 'READ'; readonly reads: readonly ReadCall[] }
   /** More time may have passed than the clock shows, for example because the machine was suspended. */
   | { readonly type: 'CLOCK_DOUBTED' }
-  /** The group must not rest any more while this replica runs. */
+  /** The group must not quiesce any more while this replica runs. */
   | { readonly type: 'STAY_AWAKE' }
-  /** Hand over the leadership. Its `ref` differs from those of proposals. */
+  /** Transfer leadership. Its `ref` differs from those of proposals. */
   | { readonly type: 'TRANSFER'; readonly ref: number; readonly to: string; readonly timeoutMs: number }
-  /** Change the members. Its `ref` differs from those of proposals. */
+  /** Change the membership. Its `ref` differs from those of proposals. */
   | {
       readonly type: 'CHANGE';
       readonly ref: number;
@@ -98,7 +98,7 @@ export type RaftInput =
   | { readonly type: 'ABANDON'; readonly ref: number }
   /** All `persist` effects up to this sequence are on the disk. */
   | { readonly type: 'PERSISTED'; readonly sequence: number }
-  /** The results of the `apply` effect under way, one for each entry. */
+  /** The results of the `apply` effect in flight, one for each entry. */
   | { readonly type: 'APPLIED'; readonly results: readonly Uint8Array[] }
   /** Take a snapshot now. Its `ref` differs from those of proposals. A temporary one may be removed after the answer. */
   | { readonly type: 'SNAPSHOT'; readonly ref: number; readonly isTemporary?: true }
@@ -113,7 +113,7 @@ export type RaftInput =
   | { readonly type: 'SNAPSHOT_SAVED'; readonly id: SnapshotId }
   /** A step of a snapshot or of a compaction has failed. */
   | { readonly type: 'SNAPSHOT_FAILED'; readonly reason: string }
-  /** A piece of a snapshot has been read from the disk. `bytes` is null if it could not be read. */
+  /** A snapshot chunk has been read from the disk. `bytes` is null if it could not be read. */
   | {
       readonly type: 'SNAPSHOT_READ';
       readonly to: string;
@@ -122,7 +122,7 @@ export type RaftInput =
       readonly bytes: Uint8Array | null;
     }
   | { readonly type: 'PIECE_WRITTEN'; readonly id: SnapshotId; readonly end: number }
-  /** A received snapshot was checked. It is durable and equals the sender's; `meta` is null if it is damaged. */
+  /** A received snapshot was verified. It is durable and equals the sender's; `meta` is null if it is corrupt. */
   | { readonly type: 'SNAPSHOT_CHECKED'; readonly id: SnapshotId; readonly meta: SnapshotMeta | null }
   | { readonly type: 'SNAPSHOT_INSTALLED' }
   | { readonly type: 'FAILED'; readonly what: FailureCause; readonly reason: string };
@@ -189,21 +189,21 @@ export type RaftEffect =
   /** The configuration in effect has been committed. `index` is the index of its entry. */
   | { readonly type: 'membersChanged'; readonly configuration: Configuration; readonly index: number }
   /**
-   * Another node reports that the members committed up to `index` do not include this node. This node's own log does
-   * not show it yet.
+   * Another node reports that the configuration committed up to `index` does not include this node. This node's own log does not
+   * show it yet.
    */
   | { readonly type: 'leftOut'; readonly index: number }
-  /** A member has another log. `log` is 0 if the member names no log, as older releases do. */
+  /** A member has a different log ID. `log` is 0 if the member sends none, like older releases. */
   | { readonly type: 'strangerHeard'; readonly from: string; readonly log: number }
-  /** A member's storage is not the one that the others rely on: it has lost data. */
+  /** A member's storage is not the one that its peers rely on: it has lost data. */
   | { readonly type: 'storageReplaced'; readonly nodeId: string }
-  /** A member that had lost its storage has its vote again. */
+  /** A member that had lost its storage has been readmitted as a voter. */
   | { readonly type: 'storageTakenIn'; readonly nodeId: string }
   | { readonly type: 'roleChanged'; readonly role: Role; readonly term: number }
   | { readonly type: 'leaderChanged'; readonly leaderId: string | null; readonly term: number }
   /** A message was refused, and nothing has changed. */
   | { readonly type: 'rejected'; readonly from: string; readonly reason: string }
-  /** The replica has stopped for good. It must not acknowledge anything any more. */
+  /** The replica has stopped permanently. It must not acknowledge anything any more. */
   | { readonly type: 'stopped'; readonly what: FailureCause; readonly reason: string };
 
 export type RaftOut = { emit(effect: RaftEffect | TimerEffect): void };

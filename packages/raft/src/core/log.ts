@@ -31,16 +31,16 @@ export interface LogCheckpoint {
 }
 
 const fromTheStart: LogBase = { index: 0, term: 0 };
-/** So many applied entries stay objects, because the last ones are looked at often. */
+/** This many applied entries stay objects, because the last ones are read often. */
 const recentEntries = 8;
-/** A log that gets no entry for so long gives back its spare memory. */
+/** A log that gets no entry for this long releases its spare memory. */
 const idleMs = 10_000;
 
 export class RaftLog implements LogView {
   #base = fromTheStart;
-  // The two arrays may be longer. They keep their size, because to grow again after each snapshot would leave much garbage.
+  // The two arrays may be longer. They keep their size, because regrowing after each snapshot would create much garbage.
   #count = 0;
-  // A number is the place of an entry in `#packed`.
+  // A number is the position of an entry in `#packed`.
   #entries: (Entry | number)[] = [];
   // For each entry, the total bytes of all entries up to and including it.
   #bytes: number[] = [];
@@ -115,7 +115,7 @@ export class RaftLog implements LogView {
     }
   }
 
-  /** To be called now and then. */
+  /** Call it periodically. */
   releaseUnused(nowMs: number): void {
     if (this.#seen.index !== this.lastIndex) this.#seen = { index: this.lastIndex, sinceMs: nowMs };
     if (nowMs - this.#seen.sinceMs < idleMs) return;
@@ -163,8 +163,8 @@ export class RaftLog implements LogView {
   }
 
   /**
-   * Finds how far another log that has (index, term) can agree with this log: the last index not above `index` whose
-   * term is not above `term`. This skips a whole term at once, instead of going back entry by entry.
+   * Finds how far another log that has (index, term) can match this log: the last index not above `index` whose term is not above
+   * `term`. This skips a whole term at a time, instead of backtracking entry by entry.
    *
    * @returns null if that index would be before the base, where the terms are not known any more.
    */
@@ -195,7 +195,7 @@ export class RaftLog implements LogView {
     this.#bytes = [];
     this.#packed = new PackedEntries();
     this.append(entries);
-    // These objects are old already, and to pack them all would hold up a start.
+    // These objects are already in the old generation, and packing them all would delay startup.
     this.#packedIndex = this.lastIndex;
   }
 

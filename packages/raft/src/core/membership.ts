@@ -1,10 +1,9 @@
 /**
- * The configurations in this node's log (thesis 4.1). The latest one takes effect as soon as it is in the log,
- * committed or not. It loses its effect if it is cut off again.
+ * The configurations in this node's log (thesis 4.1). The latest one takes effect as soon as it is in the log, committed or not. It
+ * is reverted if it is truncated.
  *
- * While the latest configuration is not known to be committed, the members of the one before it still count as peers,
- * and its voters may still stand for election. The latest one may be lost again, and its entry may be only on disks of
- * nodes that it removes (thesis 4.2.2).
+ * While the latest configuration is not known to be committed, the members of the one before it still count as peers, and its voters
+ * may still campaign. The latest one may be lost again, and its entry may be only on disks of nodes that it removes (thesis 4.2.2).
  */
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import { readConfiguration, writeConfiguration } from '../configuration-codec.ts';
@@ -40,7 +39,7 @@ export class Membership {
   #inForce: Placed;
   #commitIndex = 0;
   #isCommitted = false;
-  // Other nodes have committed members without this node up to this index.
+  // Other nodes have committed a configuration without this node up to this index.
   #leftOutUpTo = -1;
   /** Increases whenever another configuration takes effect, or an earlier one does again. */
   version = 0;
@@ -50,7 +49,7 @@ export class Membership {
   electorate: readonly string[] = [];
   quorum: JointVoters = { incoming: [], outgoing: [] };
   isVoter = false;
-  /** Whether this node may stand for election. */
+  /** Whether this node may campaign. */
   mayStand = false;
 
   /** @param voters the voters of a log that holds no configuration. */
@@ -77,7 +76,7 @@ export class Membership {
     return this.#isCommitted;
   }
 
-  /** Other nodes have committed members without this node, and this node's log holds no later configuration. */
+  /** Other nodes have committed a configuration without this node, and this node's log holds no later configuration. */
   get isLeftOut(): boolean {
     return this.#leftOutUpTo >= this.index;
   }
@@ -89,13 +88,13 @@ export class Membership {
   }
 
   /**
-   * Another node reports that the log is committed up to `index`, and that its members there do not include this node.
+   * Another node reports that the log is committed up to `index`, and that the configuration there does not include this node.
    *
-   * This node then stands in no election until its log holds a later configuration. It loses nothing by that, however
-   * old the report is. If this node was added again, the entry that did so is later in the log, and this node has to
-   * receive it before it could be elected (leader completeness, thesis 3.6.3).
+   * This node then does not campaign until its log holds a later configuration. It loses nothing by that, however old the report is.
+   * If this node was added again, the entry that did so is later in the log, and this node has to receive it before it could be
+   * elected (leader completeness, thesis 3.6.3).
    *
-   * @returns whether this is news.
+   * @returns whether this is new information.
    */
   leftOutUpTo(index: number): boolean {
     const wasLeftOut = this.isLeftOut;
@@ -110,8 +109,8 @@ export class Membership {
   }
 
   /**
-   * The index from which on a node has had a vote without a break, up to `index`. Null if it has no vote there. 0 if
-   * the log does not show when the node got its vote.
+   * The index since which a node has been a voter continuously, up to `index`. Null if it is not a voter there. 0 if the log does
+   * not show when the node became a voter.
    */
   voteSince(id: string, index = Infinity): number | null {
     let since: number | null = null;
@@ -122,7 +121,7 @@ export class Membership {
     return since === this.#first().index ? 0 : since;
   }
 
-  /** The log names the voters that it began with. They are the members until a configuration changes them. */
+  /** The log names its bootstrap voters. They are the members until a configuration changes them. */
   begin(voters: readonly string[]): void {
     const { index, configuration } = this.#first();
     const isSame = membersOf(configuration).toSorted().join() === voters.toSorted().join();

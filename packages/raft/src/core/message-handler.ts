@@ -82,7 +82,7 @@ export class MessageHandler {
   roleStarted(nowMs: number, out: Out): void {
     const { membership, config } = this.#parts.shared;
     const isAlone = membership.mayStand && membership.peers.length === 0;
-    if (isAlone && config.preVote && !config.leaseReads) this.#standInTurn(0, nowMs, out);
+    if (isAlone && config.preVote && !config.leaseReads) this.#campaignByRank(0, nowMs, out);
   }
 
   silenceMs(nowMs: number): number {
@@ -90,18 +90,18 @@ export class MessageHandler {
   }
 
   /**
-   * The connection to a peer broke. If the peer was the leader, this node treats it as timed out: it refuses no vote
-   * because of that leader, and stands as soon as its turn comes.
+   * The connection to a peer broke. If the peer was the leader, this node treats it as timed out: it refuses no vote because of that
+   * leader, and campaigns according to the candidate order.
    *
-   * With lease reads this is not allowed: a leader whose connection broke may still be running, and rely on its lease
-   * (thesis 6.4.1).
+   * With lease reads this is not allowed: a leader whose connection broke may still be running, and rely on its lease (thesis
+   * 6.4.1).
    */
   peerLost(peer: string, nowMs: number, out: Out): void {
     const { shared } = this.#parts;
     const { leaderId, rank, config } = shared;
     if (peer !== leaderId || rank === null || !config.preVote || config.leaseReads) return;
     shared.leaderContactMs = null;
-    this.#standInTurn(rank, nowMs, out);
+    this.#campaignByRank(rank, nowMs, out);
   }
 
   /**
@@ -116,7 +116,7 @@ export class MessageHandler {
     this.#confirm(peer, heartbeatRound, out);
   }
 
-  #standInTurn(rank: number, nowMs: number, out: Out): void {
+  #campaignByRank(rank: number, nowMs: number, out: Out): void {
     this.#parts.quiescence.interrupt('LEADER_LOST', nowMs, out);
     this.#timerBaseMs = nowMs - this.#parts.shared.timeouts.electionTimeoutMaxMs;
     this.#raise({ type: 'LEADER_LOST', rank }, nowMs, out);
@@ -125,22 +125,22 @@ export class MessageHandler {
   receive(from: string, message: RaftMessage, label: Label | undefined, nowMs: number, out: Out): void {
     const { shared, following, replication, quiescence } = this.#parts;
     const { identity } = shared;
-    const isKnown = shared.peers.includes(from) || (isForAnybody(message) && from !== shared.config.nodeId);
+    const isKnown =
+      shared.peers.includes(from) || (isAcceptedFromNonMember(message) && from !== shared.config.nodeId);
     if (!isKnown) return this.reject(from, 'notAMember', out);
     const refusal = identity.checkSender(from, label, out);
     if (refusal !== null) return this.#refuseForeign(from, message, refusal, out);
     if (quiescence.isFollowing && message.type !== 'rest') quiescence.interrupt('PEER_ACTIVE', nowMs, out);
     if (message.type === 'hello') return this.#handleHello(from, message, out);
-    // A correct leader has every committed entry, so it also knows the log's number (leader completeness, thesis
-    // 3.6.3).
-    const isImpossible = isOfLeader(message) && message.term >= shared.term && !identity.isOfThisLog(label);
+    // A correct leader has every committed entry, so it also knows the log ID (leader completeness, thesis 3.6.3).
+    const isImpossible = isFromLeader(message) && message.term >= shared.term && !identity.isOfThisLog(label);
     if (isImpossible) return this.#refuseForeign(from, message, 'otherLog', out);
     if (shared.isLeader) replication.noteStorage(from, label);
-    // The candidate is answered all the same, because it may know of members that this node has not heard of.
-    if (message.type === 'voteRequest') this.#tellIfLeftOut(from, out);
+    // The candidate still gets a response, because it may know of members that this node has not heard of.
+    if (message.type === 'voteRequest') this.#notifyIfLeftOut(from, out);
     const standing = message.type === 'voteRequest' && !message.pre && message.invited !== true;
-    // While a leader is at work, a candidate is ignored, and so is its term (thesis 4.2.3). The exception is a
-    // candidate that the leader has asked to stand (thesis 3.10).
+    // While a leader is active, a candidate and its term are ignored (thesis 4.2.3). The exception is the target of a leadership
+    // transfer (thesis 3.10).
     if (standing && message.term > shared.term && shared.hearsLeader(nowMs)) return;
     if (message.term > shared.term && !isProspective(message)) {
       shared.setHardState(message.term, null);
@@ -153,10 +153,7 @@ export class MessageHandler {
     shared.persistHardState(out);
   }
 
-  /**
-   * Refuses a message from another log. Nothing in it counts, not even its term. The sender is told which log this node
-   * has.
-   */
+  /** Rejects a message with a different log ID. All of it is ignored, even its term. The sender is told this node's log ID. */
   #refuseForeign(from: string, { type }: RaftMessage, reason: string, out: Out): void {
     this.reject(from, reason, out);
     if (type !== 'hello') this.#parts.shared.sendHello(out, from, false);
@@ -217,10 +214,10 @@ export class MessageHandler {
         proposals.proposedAll(message, applying.appliedIndex, out);
         return null;
       case 'confirm':
-        // The leader of an earlier term asks. The answer carries this node's term, which ends that leadership.
+        // The request is from the leader of an earlier term. The response carries this node's term, which deposes it.
         return isOld ? this.#confirm(from, 0, out) : this.#handleFromLeader(from, message, nowMs, out);
       case 'rest':
-        return isOld ? this.#refuseRest(from, out) : this.#handleFromLeader(from, message, nowMs, out);
+        return isOld ? this.#refuseQuiescence(from, out) : this.#handleFromLeader(from, message, nowMs, out);
       case 'rested':
         if (!isOld && shared.isLeader) {
           replication.heard(from, nowMs);
@@ -242,7 +239,7 @@ export class MessageHandler {
           readRounds.confirmed(from, message.round, out);
         return null;
       case 'readRequest':
-        // If this node does not lead any more, it does not answer. The sender asks again when it hears of a new leader.
+        // If this node is no longer the leader, it does not respond. The sender retries when it hears of a new leader.
         if (!isOld && shared.isLeader) readRounds.request(from, message);
         return null;
       case 'readAnswer':
@@ -250,7 +247,7 @@ export class MessageHandler {
         reads.answered(message, message.index);
         return null;
       case 'leftOut':
-        // A message from another log says nothing about the members of this one.
+        // A message with a different log ID says nothing about the members of this log.
         return shared.identity.knowsThisLog(label) ? this.#handleLeftOut(message, out) : null;
     }
   }
@@ -269,7 +266,7 @@ export class MessageHandler {
     this.#hearLeader(nowMs);
     if (message.type === 'append') return following.append(from, message, out);
     if (message.type === 'confirm') return this.#confirm(from, message.round, out);
-    if (message.type === 'timeoutNow') return this.#standAtOnce(nowMs, out);
+    if (message.type === 'timeoutNow') return this.#campaignImmediately(nowMs, out);
     if (message.type === 'snapshotPiece') return snapshots.offered(from, message, nowMs, out);
     following.commit(message.commit);
     if (message.type === 'rest') this.#parts.quiescence.requested(from, message, nowMs, out);
@@ -277,7 +274,7 @@ export class MessageHandler {
   }
 
   /** The leader of an earlier term asks to quiesce. The response carries this node's term, which deposes it. */
-  #refuseRest(to: string, out: Out): null {
+  #refuseQuiescence(to: string, out: Out): null {
     const { shared } = this.#parts;
     shared.sendWhenTermIsDurable(out, to, { type: 'rested', term: shared.term, round: 0 });
     return null;
@@ -306,11 +303,11 @@ export class MessageHandler {
     this.#timerBaseMs = atMs;
   }
 
-  #standAtOnce(nowMs: number, out: Out): null {
+  #campaignImmediately(nowMs: number, out: Out): null {
     const { election } = this.#parts;
     election.invited = true;
     this.#raise({ type: 'TIMEOUT_NOW' }, nowMs, out);
-    // If the node does not stand now, the invitation does not apply to a later election.
+    // If the node does not campaign now, the invitation does not apply to a later election.
     election.invited = false;
     return null;
   }
@@ -329,7 +326,7 @@ export class MessageHandler {
     return null;
   }
 
-  #tellIfLeftOut(to: string, out: Out): void {
+  #notifyIfLeftOut(to: string, out: Out): void {
     const { shared } = this.#parts;
     const { membership, commitIndex: index, log, term } = shared;
     const indexTerm = membership.leavesOut(to) ? log.termAt(index) : undefined;
@@ -340,8 +337,7 @@ export class MessageHandler {
   // What the message says stays true however old it is, because committed entries are never lost.
   #handleLeftOut({ index, indexTerm }: LeftOut, out: Out): null {
     const { shared } = this.#parts;
-    // This log has the same entry, and so the same entries before it (log matching, thesis 3.5). They show the change
-    // of members.
+    // This log has the same entry, and so the same entries before it (log matching, thesis 3.5). They include the membership change.
     if (shared.log.has(index, indexTerm)) shared.commitIndex = Math.max(shared.commitIndex, index);
     else if (shared.membership.leftOutUpTo(index)) out.emit({ type: 'leftOut', index });
     return null;
@@ -362,14 +358,14 @@ export class MessageHandler {
 }
 
 /**
- * Whether a node accepts this message from a sender that is not a member as far as it knows. Its own configuration may
- * be old (thesis 4.1), and the leader and the candidates may have been added since. Answers are accepted only from
- * peers, which are the nodes that were asked.
+ * Whether a node accepts this message from a sender that is not a member as far as it knows. Its own configuration may be stale
+ * (thesis 4.1), and the leader and the candidates may have been added since. Responses are accepted only from peers, which are the
+ * nodes that get requests.
  */
-const isForAnybody = (message: RaftMessage): boolean =>
-  message.type === 'voteRequest' || message.type === 'hello' || isOfLeader(message);
+const isAcceptedFromNonMember = (message: RaftMessage): boolean =>
+  message.type === 'voteRequest' || message.type === 'hello' || isFromLeader(message);
 
-const isOfLeader = ({ type }: RaftMessage): boolean =>
+const isFromLeader = ({ type }: RaftMessage): boolean =>
   type === 'append' ||
   type === 'commit' ||
   type === 'confirm' ||

@@ -1,14 +1,14 @@
 /** The messages between the nodes of a group (thesis figures 3.1, 3.8, 5.3). All of them are plain data. */
 import type { Draft, Entry, SnapshotId, Verdict } from './types.ts';
 
-/** Asks for a vote. With `pre`, `term` is the term in which the sender would stand, and the receiver does not adopt it. */
+/** Requests a vote. With `pre`, `term` is the term in which the sender would campaign, and the receiver does not adopt it. */
 export interface VoteRequest {
   readonly type: 'voteRequest';
   readonly term: number;
   readonly pre: boolean;
   /**
-   * The current leader asked the sender to stand. Nodes that still hear from this leader may vote for the sender all
-   * the same (thesis 3.10).
+   * The current leader asked the sender to campaign. Nodes that still hear from this leader may vote for the sender anyway (thesis
+   * 3.10).
    */
   readonly invited?: true;
   readonly lastIndex: number;
@@ -30,7 +30,7 @@ export interface Append {
   readonly commit: number;
   readonly entries: readonly Entry[];
 }
-/** The sender's log agrees with the leader's log up to `match`, and the sender has these entries on its disk. */
+/** The sender's log matches the leader's log up to `match`, and these entries are durable at the sender. */
 export interface AppendAccepted {
   readonly type: 'appendAccepted';
   readonly term: number;
@@ -94,7 +94,7 @@ export interface Confirm {
   readonly term: number;
   readonly round: number;
 }
-/** Answers `confirm`. A later term than the one asked about means that the leader has been replaced. */
+/** The response to `confirm`. A later term than the request's means that the leader has been replaced. */
 export interface Confirmed {
   readonly type: 'confirmed';
   readonly term: number;
@@ -116,7 +116,7 @@ export interface ReadAnswer {
   readonly index: number;
 }
 
-/** The leader hands over its leadership: the receiver has the whole log, and stands for election at once (thesis 3.10). */
+/** Leadership transfer: the receiver has the whole log, and campaigns immediately (thesis 3.10). */
 export interface TimeoutNow {
   readonly type: 'timeoutNow';
   readonly term: number;
@@ -136,7 +136,7 @@ export interface LeftOut {
   readonly indexTerm: number;
 }
 
-/** A piece of a snapshot (thesis 5.1). Without bytes it is a heartbeat, and asks how much the follower has received. */
+/** A snapshot chunk (thesis 5.1). Without bytes it is a heartbeat, and polls how much the follower has received. */
 export interface SnapshotPiece {
   readonly type: 'snapshotPiece';
   readonly term: number;
@@ -144,7 +144,7 @@ export interface SnapshotPiece {
   readonly offset: number;
   readonly bytes: Uint8Array;
 }
-/** How a follower answers a piece of a snapshot. */
+/** How a follower responds to a snapshot chunk. */
 export const snapshotStatuses = ['more', 'done', 'refused', 'busy'] as const;
 /**
  * Answers `snapshotPiece`.
@@ -169,7 +169,7 @@ export interface SnapshotRequest {
   readonly index: number;
 }
 
-/** Carries only its label (see `Label`), and belongs to no term. With `asks` the receiver answers with a `hello` of its own. */
+/** Carries only its label (see `Label`), and belongs to no term. With `asks` the receiver responds with its own `hello`. */
 export interface Hello {
   readonly type: 'hello';
   readonly term: 0;
@@ -177,8 +177,8 @@ export interface Hello {
 }
 
 /**
- * Tells the members that nothing happens, and that the leader's next message may take `forMs`. It is answered by a node
- * that knows the log to be committed up to `commit`. Releases that do not know this message ignore it.
+ * Tells the members that the group is idle, and that the leader's next message may take `forMs`. A node responds if it knows the log
+ * to be committed up to `commit`. Releases that do not know this message ignore it.
  */
 export interface Rest {
   readonly type: 'rest';
@@ -187,13 +187,13 @@ export interface Rest {
   readonly commit: number;
   readonly forMs: number;
 }
-/** Answers `rest`. */
+/** The response to `rest`. */
 export interface Rested {
   readonly type: 'rested';
   readonly term: number;
   readonly round: number;
 }
-/** Ends the rest: the sender needs the leader, so all members expect heartbeats from now on. */
+/** Ends quiescence: the sender needs the leader, so all members expect heartbeats from now on. */
 export interface Wake {
   readonly type: 'wake';
   readonly term: number;

@@ -1,15 +1,15 @@
 /**
- * Applied entries as bytes, in pages that are used again. As objects they would grow old, and so would the buffers that their
- * commands came in. Only full collections free those, and a busy log would cause several a second.
+ * Applied entries as bytes, in reusable pages. As objects they would be promoted to the old generation, and so would the buffers
+ * that their commands came in. Only a major GC frees those, and a busy log would cause several a second.
  */
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import { readEntry, writeEntryBody } from '../entry-codec.ts';
 import type { Entry } from './types.ts';
 
 const pageBytes = 256 * 1024;
-/** A page begins so small unless the one before it is full, because a process may have many logs with few entries. */
+/** The initial size of a page unless the one before it is full, because a process may have many logs with few entries. */
 const firstBytes = 1024;
-/** To copy larger commands gains nothing. */
+/** Copying larger commands gains nothing. */
 const commandBytesMax = 16 * 1024;
 // kind, session and length
 const headBytesMax = 21;
@@ -27,15 +27,15 @@ export const isPackable = ({ kind, command }: Entry): boolean =>
   kind === 'command' && command.length > 0 && command.length <= commandBytesMax;
 
 export class PackedEntries {
-  /** Slots are used again, so that places stay small numbers, which V8 keeps without an object. */
+  /** Slots are reused, so that positions stay small integers, which V8 stores unboxed. */
   readonly #slots: (Page | undefined)[] = [];
   /** The pages with entries, the oldest first. */
   readonly #used: Page[] = [];
   #spare: Page[] = [];
-  /** The page that was read last. Commands are views of a copy, because whoever gets one may keep it for longer than the page. */
+  /** The page that was read last. Commands are views of a copy, because a caller may keep one for longer than the page. */
   #read: { readonly page: Page; readonly copy: Uint8Array } | null = null;
 
-  /** @param entry comes after all that are here. @returns its place. */
+  /** @param entry comes after all stored entries. @returns its position. */
   add(entry: Entry): number {
     let page = this.#used[this.#used.length - 1];
     const isFull = page !== undefined && page.bytes.length + headBytesMax + entry.command.length > pageBytes;
@@ -59,7 +59,7 @@ export class PackedEntries {
     return readEntry(new ByteReader(this.#read.copy, true, at), index, page.term);
   }
 
-  /** Pages without a later entry become spare. Those that nobody has needed since the last call are let go. */
+  /** Pages without a later entry become spare. Spare pages that have not been needed since the last call are released. */
   dropUpTo(index: number): void {
     this.dropSpare();
     const kept = this.#used.findIndex(({ lastIndex }) => lastIndex > index);

@@ -1,12 +1,12 @@
 /**
- * How a leader sends its log to one follower (Raft thesis 3.5, 5.1, 10.2.1). The machine of a follower has no context:
- * the follower's indexes are in the leader's table, and only changes of mode reach the machine.
+ * How a leader replicates its log to one follower (Raft thesis 3.5, 5.1, 10.2.1). A follower's machine has no context: the
+ * follower's indexes are in the leader's table, and only mode changes reach the machine.
  */
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type ProgressEvent =
-  /** The follower's log agrees with the leader's up to the entry that the leader asked about. */
+  /** The follower's log matches the leader's up to the probed entry. */
   | { readonly type: 'ACKED' }
   /** The follower lacks the entry that precedes those it was sent. */
   | { readonly type: 'REJECTED' }

@@ -1,8 +1,7 @@
 /**
- * Decides when a staged learner becomes a voter (thesis 4.2.1). The learner catches up in rounds. A round ends when the
- * learner has everything that was in the leader's log when the round began. If a round took less than an election
- * timeout, the learner lacks so little that the group does not have to wait for it for long. A learner that does not
- * answer ends no round.
+ * Decides when a staged learner is promoted (thesis 4.2.1). The learner catches up in rounds. A round ends when the learner has
+ * everything that was in the leader's log when the round began. If a round took less than an election timeout, the learner lags so
+ * little that the group does not have to wait for it for long. An unresponsive learner completes no round.
  */
 interface Round {
   readonly goal: number;

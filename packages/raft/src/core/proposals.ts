@@ -29,7 +29,7 @@ interface Pending extends Draft {
   term: number;
   index: number;
   sentMs: number;
-  /** The start of the leader to which the proposal was first forwarded in this term; 0 if that leader names none. */
+  /** The start ID of the leader to which the proposal was first forwarded in this term; 0 if that leader sends none. */
   leaderStart?: number;
   /** The leader that it was forwarded to; null if the connection to that leader has been lost. */
   leaderId?: string | null;
@@ -76,7 +76,7 @@ export class Proposals {
   // By peer: results that it gets in one message; empty between inputs.
   readonly #results = new Map<string, { readonly boot: number; readonly applied: AppliedProposal[] }>();
   // The leader of this term sends `proposedAll`, and need not be asked for it again.
-  #allCameInTerm = 0;
+  #batchedResultsTerm = 0;
 
   /** @param append appends entries to the leader's log. */
   constructor(shared: Shared, append: (entries: readonly Entry[], out: Out) => void) {
@@ -141,7 +141,7 @@ export class Proposals {
     for (const pending of this.#pending.values()) {
       if (pending.at === 'waiting') again.push(pending);
       else if (pending.at === 'forwarded' && pending.term !== term) {
-        if (isHarmlessTwice(pending)) again.push(pending);
+        if (isSafeToRetry(pending)) again.push(pending);
         else this.#orphan(pending, nowMs, out);
       }
     }
@@ -212,7 +212,7 @@ export class Proposals {
     );
   }
 
-  /** Holds the message back. Above the limit it is dropped, and its sender asks again. */
+  /** Holds the message back. Above the limit it is dropped, and its sender retries. */
   #holdBack(from: string, message: Propose): void {
     this.#wasHolding = true;
     this.#heldDrafts += message.drafts.length;
@@ -220,9 +220,9 @@ export class Proposals {
   }
 
   /**
-   * Takes the leader's verdict on a proposal of this node.
+   * Handles the leader's verdict on a proposal of this node.
    *
-   * @param start the start of the leader that answers; 0 if it names none.
+   * @param start the start ID of the responding leader; 0 if it sends none.
    */
   proposed(
     { boot, ref, asked, verdict }: Proposed,
@@ -246,14 +246,14 @@ export class Proposals {
   /** Takes the leader's results of many proposals of this node. */
   proposedAll({ term, boot, applied }: ProposedAll, appliedIndex: number, out: Out): void {
     if (boot !== this.#boot) return;
-    this.#allCameInTerm = term;
+    this.#batchedResultsTerm = term;
     for (const { ref, verdict } of applied) {
       const pending = this.#pending.get(ref);
       if (awaitsVerdict(pending)) this.#takeVerdict(pending, verdict, appliedIndex, out);
     }
   }
 
-  /** Whether `settle` has anything to do. When the log is replayed after a start, nobody waits for the entries. */
+  /** Whether `settle` has anything to do. When the log is replayed at startup, no proposal waits for the entries. */
   isAwaited({ index, term }: Entry): boolean {
     return term > this.#appliedTerm || this.#waiters.has(index, term);
   }
@@ -317,7 +317,7 @@ export class Proposals {
     this.#shared.send(out, leaderId, { type: 'propose', term, boot: this.#boot, drafts });
   }
 
-  /** Whether to submit a proposal again: it has been waiting for a leader, or the message or its answer may be lost. */
+  /** Whether to resubmit a proposal: it has been waiting for a leader, or the request or its response may be lost. */
   #isStale({ at, sentMs }: Pending, nowMs: number): boolean {
     const { config, links, leaderId } = this.#shared;
     if (at !== 'waiting' && at !== 'forwarded') return false;
@@ -367,7 +367,7 @@ export class Proposals {
       this.#shared.send(out, to, { type: 'propose', term, boot: this.#boot, drafts });
     const all = proposals.map(({ ref, kind, session, command }) => ({ ref, kind, session, command }));
     for (const drafts of batches(all, entryBytes, config.appendBytesMax)) send(drafts);
-    if (all.length > 1 && config.asksForAll === true && this.#allCameInTerm !== term) send([]);
+    if (all.length > 1 && config.asksForAll === true && this.#batchedResultsTerm !== term) send([]);
   }
 
   /** Appends drafts to the leader's log, as far as the limit on uncommitted bytes allows. */
@@ -476,7 +476,7 @@ export class Proposals {
       held: [...this.#held],
       wasHolding: this.#wasHolding,
       sweeping: this.#isSweepSet,
-      ...(this.#allCameInTerm > 0 && { allCameInTerm: this.#allCameInTerm }),
+      ...(this.#batchedResultsTerm > 0 && { allCameInTerm: this.#batchedResultsTerm }),
     };
   }
 
@@ -484,7 +484,7 @@ export class Proposals {
     this.#boot = from.boot;
     this.#appliedTerm = from.appliedTerm;
     this.#isSweepSet = from.sweeping;
-    this.#allCameInTerm = from.allCameInTerm ?? 0;
+    this.#batchedResultsTerm = from.allCameInTerm ?? 0;
     this.#pending.clear();
     this.#agreed.clear();
     for (const saved of from.pending) {
@@ -506,4 +506,4 @@ const corrupt: Answer = { status: 'corrupt', submitted: false };
 const awaitsVerdict = (pending: Pending | undefined): pending is Pending =>
   pending?.at === 'forwarded' || pending?.at === 'orphaned';
 
-const isHarmlessTwice = ({ kind, session }: Pending): boolean => kind !== 'command' || session !== null;
+const isSafeToRetry = ({ kind, session }: Pending): boolean => kind !== 'command' || session !== null;

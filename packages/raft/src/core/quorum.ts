@@ -15,7 +15,7 @@ export function committedIndex(voters: readonly string[], acknowledged: (voter: 
   return indexes[majorityOf(voters.length) - 1] ?? 0;
 }
 
-/** @param vote the vote of a voter; undefined while it has not answered. */
+/** @param vote the vote of a voter; undefined while it has not responded. */
 export function voteResult(
   voters: readonly string[],
   vote: (voter: string) => boolean | undefined,
@@ -33,8 +33,8 @@ export function voteResult(
 }
 
 /**
- * The two sets of voters that have to agree during a change of voters: those before it (`outgoing`) and those after it
- * (`incoming`) (thesis 4.3). `outgoing` is empty while no change is under way.
+ * The two sets of voters that have to agree during a membership change: those before it (`outgoing`) and those after it (`incoming`)
+ * (thesis 4.3). `outgoing` is empty while no change is in progress.
  */
 export interface JointVoters {
   readonly incoming: readonly string[];

@@ -37,13 +37,13 @@ export interface CoreCheckpoint {
 
 const stepper = new Stepper(roleMachine);
 
-/** The pure core of a replica: elections, replication, changes of members, sessions. */
+/** The pure core of a replica: elections, replication, membership changes, sessions. */
 export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   readonly #seed: number;
   readonly #parts: Parts;
   readonly #role: MachineInstance<typeof roleMachine, RaftEffect>;
   #started = false;
-  // A copy of what the role machine says, because every input asks for it several times.
+  // Cached from the role machine, because every input reads it several times.
   #hasFailed = false;
   #failure: { readonly what: FailureCause; readonly reason: string } = { what: 'storage', reason: '' };
 
@@ -110,18 +110,15 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get configurationIndex(): number {
     return this.#parts.shared.membership.index;
   }
-  /** Other nodes have committed members without this node, and its own log does not show it yet. */
+  /** Other nodes have committed a configuration without this node, and its own log does not show it yet. */
   get isLeftOut(): boolean {
     return this.#parts.shared.membership.isLeftOut;
   }
-  /** The log's number and its members' storages, as this node's log has them; null while the log has no number. */
+  /** The log ID and the members' storage identities in this node's log; null while the log has no ID. */
   get storages(): Storages | null {
     return this.#parts.shared.identity.storages;
   }
-  /**
-   * The start by which this node's log identifies a voter's storage; undefined while the log accepts any storage under
-   * that name.
-   */
+  /** The start ID by which this node's log identifies a voter's storage; undefined while the log accepts any storage under that name. */
   knownStart(id: string): number | undefined {
     return this.#parts.shared.identity.knownStart(id);
   }
@@ -129,19 +126,19 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get storagesIndex(): number {
     return this.#parts.shared.identity.index;
   }
-  /** The number of this node's latest start. */
+  /** This node's latest start ID. */
   get ownStart(): number {
     return this.#parts.shared.identity.start;
   }
-  /** The log's number once it is committed; 0 before. */
+  /** The log ID once it is committed; 0 before. */
   get logNumber(): number {
     return this.#parts.shared.identity.log;
   }
-  /** Members that have another log, or name none. */
+  /** Members that have a different log ID, or send none. */
   get strangers(): readonly ForeignMember[] {
     return this.#parts.shared.identity.foreignMembers;
   }
-  /** The other nodes have to add this node, or give it back its vote, because its storage is not the one that they know. */
+  /** The other nodes have to add or readmit this node, because its storage is not the one that they know. */
   get isWaiting(): boolean {
     return this.#parts.shared.identity.isWaiting;
   }
@@ -161,11 +158,11 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get hasFailed(): boolean {
     return this.#hasFailed;
   }
-  /** How much later this node may notice that it is cut off, because its group rests; 0 if it never rests. */
+  /** How much later this node may notice a partition because its group quiesces; 0 if it never quiesces. */
   get restMs(): number {
     return this.#parts.shared.mayQuiesce ? quiescentMsMax(this.config.heartbeatMs) : 0;
   }
-  /** Number of elections in which this node has stood since it started. */
+  /** Number of elections that this node has started since startup. */
   get electionsStarted(): number {
     return this.#parts.election.started;
   }
@@ -173,11 +170,11 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get rejections(): number {
     return this.#parts.messageHandler.rejections;
   }
-  /** Number of rounds in which this node asked the others whether it still leads, for its own reads and theirs. */
+  /** Number of rounds in which this node confirmed its leadership, for its own reads and those of its followers. */
   get readRounds(): number {
     return this.#parts.readRounds.count;
   }
-  /** Number of reads that a lease has answered since this node started. */
+  /** Number of reads served from a lease since this node started. */
   get leaseReads(): number {
     return this.#parts.reads.leased;
   }
@@ -460,10 +457,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     this.#raise({ type: 'ELECTION_DUE', silentMs, rank: shared.rank }, nowMs, out);
   }
 
-  /**
-   * A log may exist that this node does not know of. The node asks the other voters, and waits for another election
-   * timeout.
-   */
+  /** A log may exist that this node does not know of. The node polls the other voters, and waits for another election timeout. */
   #waitForOthers(out: Out): number {
     const { shared } = this.#parts;
     for (const peer of shared.membership.electorate) shared.sendHello(out, peer, true);
@@ -476,7 +470,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       this.#raise({ type: 'TIMEOUTS_CHANGED', timeouts }, nowMs, out);
   }
 
-  /** The members may have changed: only a node with a vote may stand for election. */
+  /** The membership may have changed: only a voter may campaign. */
   #adjustRole(nowMs: number, out: Out): void {
     const { role, membership, identity } = this.#parts.shared;
     const { isVoter, isCommitted } = membership;
@@ -532,7 +526,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     while (this.#parts.applying.begin(out)) this.#completeBatch([], nowMs, out);
   }
 
-  /** A round that needs only this node's own vote ends at once. Reads that waited for it get the next round. */
+  /** A round that needs only this node's own vote ends immediately. Reads that waited for it get the next round. */
   #serveReads(nowMs: number, out: Out): void {
     do this.#parts.reads.advance(nowMs, out);
     while (this.#parts.readRounds.advance(nowMs, out));
@@ -548,7 +542,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     if (this.#parts.announcements.tell(out)) this.#parts.proposals.leaderFound(nowMs, out);
   }
 
-  /** Most of it is the log, which a node has from its first step on when it starts again. */
+  /** Most of it is the log, which a restarted node has from its first step on. */
   get checkpointBytes(): number {
     return this.log.bytes;
   }
@@ -578,7 +572,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
 }
 
-/** Whether an input is more than time that passes, a link measurement, the answer to a heartbeat, or the broken connection of an outsider. */
+/** Whether an input is anything other than a timer, a link measurement, a heartbeat response, or a broken connection to a non-member. */
 function isWork(input: RaftInput | TimerInput, peers: readonly string[]): boolean {
   if (input.type === 'PEER_LOST') return peers.includes(input.peer);
   if (input.type !== 'MESSAGE') return input.type !== 'TIMER' && !input.type.startsWith('LINK_');

@@ -1,14 +1,13 @@
 /**
- * The leader's side of linearizable reads (ReadIndex, thesis 6.4). The leader notes its commit index when a read
- * arrives. It answers with this index only after a majority has confirmed, in a round that began later, that it still
- * leads.
+ * The leader's side of linearizable reads (ReadIndex, thesis 6.4). The leader records its commit index when a read arrives. It
+ * responds with this index only after a majority has confirmed its leadership, in a round that began later.
  *
- * Only one round is under way at a time. Requests that arrive meanwhile share the next round. Every node, this one
- * included, has at most one request here, which stands for all reads that wait at that node.
+ * Only one round is in flight at a time. Requests that arrive meanwhile share the next round. Every node, this one included, has at
+ * most one request here, which represents all reads that wait at that node.
  *
- * The first round after a heartbeat asks all voters. Later rounds until the next heartbeat ask only those whose
- * confirmations came first and made up the majority, because nobody waits for the others' answers. If one of these
- * voters is late, all voters are asked until the next heartbeat.
+ * The first round after a heartbeat goes to all voters. Later rounds until the next heartbeat go only to those whose confirmations
+ * came first and made up the majority, because the remaining responses are not awaited. If one of these voters is late, rounds go to
+ * all voters until the next heartbeat.
  */
 import { Lease, type LeaseCheckpoint } from './lease.ts';
 import { jointVoteResult } from './quorum.ts';
@@ -30,7 +29,7 @@ interface Round {
   readonly index: number;
   readonly askers: readonly Asker[];
   readonly confirmed: Set<string>;
-  /** When the round began; null if the clock has been doubted since. */
+  /** When the round began; null if the clock has become suspect since. */
   sentMs: number | null;
 }
 
@@ -48,14 +47,14 @@ export interface ReadRoundsCheckpoint {
 /** A leader gets an input at least at every heartbeat. If none came for this many heartbeats, the process was suspended. */
 const pauseHeartbeats = 2;
 const lateTimer = 'lateConfirmation';
-/** The voters that are asked first have this share of a heartbeat to answer, and at most twice that. */
+/** The voters that are contacted first have this fraction of a heartbeat to respond, and at most twice that. */
 const lateShare = 0.1;
 
 export class ReadRounds {
   readonly lease: Lease;
   readonly #shared: Shared;
-  readonly #answerHere: (key: ReadKey, index: number) => void;
-  readonly #askers = new Map<string, Asker>();
+  readonly #respondLocally: (key: ReadKey, index: number) => void;
+  readonly #requesters = new Map<string, Asker>();
   #round: Round | null = null;
   #rounds = 0;
   // Time of the latest input.
@@ -65,14 +64,14 @@ export class ReadRounds {
   #fastVoters: readonly string[] | null = null;
   // One of them has been late since the last heartbeat.
   #isOneLate = false;
-  // Number of the round that was under way when the timer was set; null if the timer is not set.
+  // Number of the round that was in flight when the timer was set; null if the timer is not set.
   #watchedRound: number | null = null;
 
-  /** @param answerHere gets the answers to this node's own requests. */
+  /** @param answerHere gets the responses to this node's own requests. */
   constructor(shared: Shared, answerHere: (key: ReadKey, index: number) => void) {
     this.#shared = shared;
     this.lease = new Lease(shared);
-    this.#answerHere = answerHere;
+    this.#respondLocally = answerHere;
   }
 
   /** Number of rounds since the start. */
@@ -81,10 +80,10 @@ export class ReadRounds {
   }
 
   request(node: string, { boot, request }: ReadKey): void {
-    const known = this.#askers.get(node);
+    const known = this.#requesters.get(node);
     // The request is older than the one that is already known.
     if (known?.boot === boot && known.request > request) return;
-    this.#askers.set(node, { node, boot, request });
+    this.#requesters.set(node, { node, boot, request });
   }
 
   /** Called before every input. A leader that was suspended must not rely on a lease from before. */
@@ -95,8 +94,8 @@ export class ReadRounds {
   }
 
   /**
-   * More time may have passed than the clock shows. So neither the lease nor the round under way proves that this node
-   * still leads.
+   * More time may have passed than the clock shows. So neither the lease nor the round in flight proves that this node is still the
+   * leader.
    */
   doubtClock(): void {
     this.lease.drop();
@@ -110,8 +109,8 @@ export class ReadRounds {
   heartbeat(nowMs: number, out: RaftOut): void {
     this.#fastVoters = null;
     this.#isOneLate = false;
-    // The voters may have changed: those that have confirmed are a majority now, and perhaps nobody else is left to ask.
-    if (!this.#finish(out)) this.#askAgain(out);
+    // The voters may have changed: those that have confirmed are a majority now, and there may be no other voter left to ask.
+    if (!this.#finish(out)) this.#resendRequests(out);
     if (this.#shared.config.leaseReads && this.#round === null) this.#begin(nowMs, out);
   }
 
@@ -124,7 +123,7 @@ export class ReadRounds {
     if (this.#round.number === watched) {
       this.#fastVoters = null;
       this.#isOneLate = true;
-      this.#askAgain(out);
+      this.#resendRequests(out);
     } else this.#watch(this.#round, out);
     return true;
   }
@@ -136,9 +135,9 @@ export class ReadRounds {
     out.emit({ type: 'setTimer', timer: lateTimer, delayMs });
   }
 
-  /** Begins a round if there are requests and no round is under way. @returns whether a round was answered within this call. */
+  /** Starts a round if there are requests and no round is in flight. @returns whether a round completed within this call. */
   advance(nowMs: number, out: RaftOut): boolean {
-    if (this.#askers.size === 0 || this.#round !== null || !this.#shared.isLeader) return false;
+    if (this.#requesters.size === 0 || this.#round !== null || !this.#shared.isLeader) return false;
     return this.#begin(nowMs, out);
   }
 
@@ -150,31 +149,31 @@ export class ReadRounds {
     const round: Round = {
       number: ++this.#rounds,
       index: commitIndex,
-      askers: [...this.#askers.values()],
+      askers: [...this.#requesters.values()],
       confirmed,
       sentMs: nowMs,
     };
     this.#round = round;
-    this.#askers.clear();
+    this.#requesters.clear();
     const few = this.#fastVoters;
     if (few !== null && this.#isMajority((voter) => confirmed.has(voter) || few.includes(voter))) {
-      this.#ask(few, round, out);
+      this.#requestConfirmation(few, round, out);
       this.#watch(round, out);
-    } else this.#ask(this.#shared.membership.electorate, round, out);
+    } else this.#requestConfirmation(this.#shared.membership.electorate, round, out);
     return this.#finish(out);
   }
 
-  #ask(peers: readonly string[], { number: round }: Round, out: RaftOut): void {
+  #requestConfirmation(peers: readonly string[], { number: round }: Round, out: RaftOut): void {
     const { term } = this.#shared;
     for (const peer of peers) this.#shared.send(out, peer, { type: 'confirm', term, round });
   }
 
-  /** Asks all voters that have not confirmed the round under way. */
-  #askAgain(out: RaftOut): void {
+  /** Resends the request to all voters that have not confirmed the round in flight. */
+  #resendRequests(out: RaftOut): void {
     const round = this.#round;
     if (round === null) return;
     const { electorate } = this.#shared.membership;
-    this.#ask(
+    this.#requestConfirmation(
       electorate.filter((peer) => !round.confirmed.has(peer)),
       round,
       out,
@@ -192,10 +191,10 @@ export class ReadRounds {
     this.#finish(out);
   }
 
-  /** The leadership is over. The nodes that asked will ask the next leader. */
+  /** The leadership is over. The requesting nodes will retry at the next leader. */
   end(): void {
     this.lease.reset();
-    this.#askers.clear();
+    this.#requesters.clear();
     this.#round = null;
     this.#fastVoters = null;
     this.#isOneLate = false;
@@ -211,7 +210,7 @@ export class ReadRounds {
     if (round.sentMs !== null) this.lease.renew(round.sentMs);
     const { index } = round;
     for (const { node, boot, request } of round.askers) {
-      if (node === config.nodeId) this.#answerHere({ boot, request }, index);
+      if (node === config.nodeId) this.#respondLocally({ boot, request }, index);
       else this.#shared.send(out, node, { type: 'readAnswer', term, boot, request, index });
     }
     return true;
@@ -221,7 +220,7 @@ export class ReadRounds {
     const round = this.#round && { ...this.#round, confirmed: [...this.#round.confirmed] };
     return {
       rounds: this.#rounds,
-      askers: [...this.#askers.values()],
+      askers: [...this.#requesters.values()],
       round,
       lease: this.lease.checkpoint(),
       lastMs: this.#lastMs,
@@ -240,7 +239,7 @@ export class ReadRounds {
     this.#watchedRound = watched;
     this.#rounds = rounds;
     this.#round = round && { ...round, confirmed: new Set(round.confirmed) };
-    this.#askers.clear();
-    for (const asker of askers) this.#askers.set(asker.node, asker);
+    this.#requesters.clear();
+    for (const asker of askers) this.#requesters.set(asker.node, asker);
   }
 }

@@ -1,13 +1,12 @@
 /**
- * Linearizable reads on the node where they are made (thesis 6.4). The node asks the leader for its commit index, and
- * answers the read when that index is applied here.
+ * Linearizable reads on the node where they are made (thesis 6.4). The node requests the leader's commit index, and serves the read
+ * when that index is applied locally.
  *
- * All reads that wait share one request to the leader. Reads that arrive while a request is under way share the next
- * one. A read changes nothing, so the request can be repeated at any time when the leader is lost or does not answer.
+ * All waiting reads share one request to the leader. Reads that arrive while a request is in flight share the next one. A read
+ * changes nothing, so the request can be retried at any time when the leader is lost or does not respond.
  *
- * A read with `staleMsMax` can use the leader's last answer, if that answer was requested recently enough: it covers
- * everything that was acknowledged before the request. So only this node's clock matters, not the clocks of others or
- * the time that messages take.
+ * A read with `staleMsMax` can use the leader's last response, if it was requested recently enough: it covers everything that was
+ * acknowledged before the request. So only this node's clock matters, not the clocks of other nodes or message delays.
  */
 import { NumberedTable, Prng } from '@cluster/core';
 import type { ReadKey } from './read-rounds.ts';
@@ -19,12 +18,12 @@ interface SentRequest {
   readonly request: number;
   readonly term: number;
   readonly refs: readonly number[];
-  /** When the request was first sent; null if the clock has been doubted since. */
+  /** When the request was first sent; null if the clock has become suspect since. */
   sinceMs: number | null;
   sentMs: number;
 }
 
-/** The leader's last answer. Every write acknowledged before `sinceMs` is at `index` or before it. */
+/** The leader's last response. Every write acknowledged before `sinceMs` is at `index` or before it. */
 interface LastAnswer {
   readonly sinceMs: number;
   readonly index: number;
@@ -54,16 +53,15 @@ const corrupt: Answer = { status: 'corrupt', submitted: false };
 
 export class Reads {
   readonly #shared: Shared;
-  readonly #askHere: (node: string, key: ReadKey) => void;
+  readonly #requestLocally: (node: string, key: ReadKey) => void;
   readonly #leaseHolds: (nowMs: number) => boolean;
-  // Deadlines by ref of all reads that are not answered yet. The lists below may still contain refs of answered reads,
-  // which are ignored.
+  // Deadlines by ref of all pending reads. The lists below may still contain refs of completed reads, which are ignored.
   readonly #deadlines = new NumberedTable<number>();
   #waiting: number[] = [];
-  #asked: SentRequest | null = null;
+  #inFlight: SentRequest | null = null;
   // Reads whose index is known, but not applied here yet.
   #answered: Answered[] = [];
-  #lastAnswer: LastAnswer | null = null;
+  #lastResponse: LastAnswer | null = null;
   #boot = 0;
   #requests = 0;
   #isSweepSet = false;
@@ -79,7 +77,7 @@ export class Reads {
     leaseHolds: (nowMs: number) => boolean,
   ) {
     this.#shared = shared;
-    this.#askHere = askHere;
+    this.#requestLocally = askHere;
     this.#leaseHolds = leaseHolds;
   }
 
@@ -87,20 +85,17 @@ export class Reads {
     return this.#deadlines.size;
   }
 
-  /** Whether a read waits for the leader's answer. */
+  /** Whether a read waits for the leader's response. */
   get isAsking(): boolean {
-    return this.#asked !== null;
+    return this.#inFlight !== null;
   }
 
-  /** Number of reads that a lease has answered since the start. */
+  /** Number of reads served from a lease since startup. */
   get leased(): number {
     return this.#leaseReads;
   }
 
-  /**
-   * @param seed differs after each restart: an answer to a request from before the restart must not be used for later
-   * reads.
-   */
+  /** @param seed differs after each restart: a response to a request from before the restart must not be used for later reads. */
   start(seed: number): void {
     this.#boot = Prng.fromSeed(seed, 'reads').below(bootIds);
   }
@@ -114,16 +109,16 @@ export class Reads {
     if (byLease === true && this.#leaseHolds(nowMs)) {
       this.#answered.push({ index: this.#shared.commitIndex, refs: [ref] });
       this.#leaseReads++;
-    } else if (this.#lastAnswer !== null && nowMs - this.#lastAnswer.sinceMs < staleMsMax) {
-      this.#answered.push({ index: this.#lastAnswer.index, refs: [ref] });
+    } else if (this.#lastResponse !== null && nowMs - this.#lastResponse.sinceMs < staleMsMax) {
+      this.#answered.push({ index: this.#lastResponse.index, refs: [ref] });
     } else this.#waiting.push(ref);
     this.#setSweepTimer(out);
   }
 
   /** More time may have passed than the clock shows. */
   doubtClock(): void {
-    this.#lastAnswer = null;
-    if (this.#asked !== null) this.#asked.sinceMs = null;
+    this.#lastResponse = null;
+    if (this.#inFlight !== null) this.#inFlight.sinceMs = null;
   }
 
   /** The state machine is corrupt. */
@@ -139,28 +134,27 @@ export class Reads {
   advance(nowMs: number, out: RaftOut): void {
     if (this.#deadlines.size === 0) return;
     const { term, leaderId } = this.#shared;
-    if (this.#asked !== null && (this.#asked.term !== term || leaderId === null)) {
-      // That leader does not lead any more. Its answer would still be correct, but the reads now wait for the next
-      // leader's.
-      this.#waiting.unshift(...this.#asked.refs);
-      this.#asked = null;
+    if (this.#inFlight !== null && (this.#inFlight.term !== term || leaderId === null)) {
+      // That node is no longer the leader. Its response would still be correct, but the reads now wait for the next leader's.
+      this.#waiting.unshift(...this.#inFlight.refs);
+      this.#inFlight = null;
     }
-    if (this.#asked !== null || this.#waiting.length === 0 || leaderId === null) return;
-    this.#asked = { request: ++this.#requests, term, refs: this.#waiting, sinceMs: nowMs, sentMs: nowMs };
+    if (this.#inFlight !== null || this.#waiting.length === 0 || leaderId === null) return;
+    this.#inFlight = { request: ++this.#requests, term, refs: this.#waiting, sinceMs: nowMs, sentMs: nowMs };
     this.#waiting = [];
-    this.#send(this.#asked, leaderId, out);
+    this.#send(this.#inFlight, leaderId, out);
   }
 
-  /** The leader has answered. `index` was its commit index when the request arrived, or later. */
+  /** The leader has responded. `index` was its commit index when the request arrived, or later. */
   answered({ boot, request }: ReadKey, index: number): void {
-    if (boot !== this.#boot || this.#asked?.request !== request) return;
-    const { refs, sinceMs } = this.#asked;
+    if (boot !== this.#boot || this.#inFlight?.request !== request) return;
+    const { refs, sinceMs } = this.#inFlight;
     this.#answered.push({ index, refs });
-    if (sinceMs !== null) this.#lastAnswer = { sinceMs, index };
-    this.#asked = null;
+    if (sinceMs !== null) this.#lastResponse = { sinceMs, index };
+    this.#inFlight = null;
   }
 
-  /** Called after every input. Answers the reads whose index is applied here. */
+  /** Called after every input. Serves the reads whose index is applied locally. */
   serve(appliedIndex: number, out: RaftOut): void {
     if (this.#answered.length === 0) return;
     const { term } = this.#shared;
@@ -182,16 +176,16 @@ export class Reads {
     const isOpen = (ref: number): boolean => this.#deadlines.get(ref) !== undefined;
     this.#waiting = this.#waiting.filter(isOpen);
     this.#answered = this.#answered.filter(({ refs }) => refs.some(isOpen));
-    if (this.#asked !== null && !this.#asked.refs.some(isOpen)) this.#asked = null;
-    this.#repeat(nowMs, out);
+    if (this.#inFlight !== null && !this.#inFlight.refs.some(isOpen)) this.#inFlight = null;
+    this.#retry(nowMs, out);
     this.#setSweepTimer(out);
     return true;
   }
 
-  /** Sends the request again if it or its answer may be lost. */
-  #repeat(nowMs: number, out: RaftOut): void {
+  /** Resends the request if it or its response may be lost. */
+  #retry(nowMs: number, out: RaftOut): void {
     const { leaderId, config } = this.#shared;
-    const asked = this.#asked;
+    const asked = this.#inFlight;
     if (asked === null || leaderId === null || nowMs - asked.sentMs < config.electionTimeoutMinMs) return;
     asked.sentMs = nowMs;
     this.#send(asked, leaderId, out);
@@ -200,7 +194,7 @@ export class Reads {
   #send({ request }: SentRequest, leaderId: string, out: RaftOut): void {
     const { isLeader, config, term } = this.#shared;
     const key = { boot: this.#boot, request };
-    if (isLeader) this.#askHere(config.nodeId, key);
+    if (isLeader) this.#requestLocally(config.nodeId, key);
     else this.#shared.send(out, leaderId, { type: 'readRequest', term, ...key });
   }
 
@@ -220,9 +214,9 @@ export class Reads {
       requests: this.#requests,
       deadlines: this.#deadlines.entries(),
       waiting: [...this.#waiting],
-      asked: this.#asked && { ...this.#asked },
+      asked: this.#inFlight && { ...this.#inFlight },
       agreed: [...this.#answered],
-      known: this.#lastAnswer,
+      known: this.#lastResponse,
       sweeping: this.#isSweepSet,
       leased: this.#leaseReads,
     };
@@ -234,9 +228,9 @@ export class Reads {
     this.#deadlines.clear();
     for (const [ref, deadlineMs] of from.deadlines) this.#deadlines.set(ref, deadlineMs);
     this.#waiting = [...from.waiting];
-    this.#asked = from.asked && { ...from.asked };
+    this.#inFlight = from.asked && { ...from.asked };
     this.#answered = [...from.agreed];
-    this.#lastAnswer = from.known;
+    this.#lastResponse = from.known;
     this.#isSweepSet = from.sweeping;
     this.#leaseReads = from.leased;
   }

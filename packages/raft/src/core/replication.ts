@@ -20,31 +20,28 @@ type Out = Sink<RaftEffect>;
 
 interface Peer {
   readonly id: string;
-  /**
-   * The follower's log is known to agree with the leader's up to this index, and the follower has these entries on its
-   * disk.
-   */
+  /** The follower's log is known to match the leader's up to this index, and these entries are durable at the follower. */
   match: number;
   next: number;
-  /** Whether entries are sent without waiting for answers. Set by the progress machine. */
+  /** Whether entries are sent without waiting for responses. Set by the progress machine. */
   pipelining: boolean;
   /** Whether the follower is being sent a snapshot. */
   snapshotting: boolean;
   /** The follower has received a snapshot, and has not caught up with the commit index since. */
   returns: boolean;
-  /** A probe is under way. The next heartbeat repeats it without entries. */
+  /** A probe is in flight. The next heartbeat repeats it without entries. */
   probing: boolean;
   contactMs: number;
-  /** The latest start of the follower's storage; 0 while it is not known. */
+  /** The latest start ID of the follower's storage; 0 while it is not known. */
   start: number;
   /**
-   * The follower's storage has lost nothing since the start that the log holds, so its votes and acknowledgements
-   * count. Null while this is not known.
+   * The follower's storage has lost nothing since the start ID in the log, so its votes and acknowledgements count. Null while this
+   * is not known.
    */
   isWhole: boolean | null;
   /** Whether the follower had been heard from within an election timeout at the last heartbeat. */
   answers: boolean;
-  /** The commit index that the follower was last told. */
+  /** The commit index that was last sent to the follower. */
   toldCommit: number;
   /** Bytes that the follower may get until the next heartbeat; null if only its window limits them. */
   allowance: number | null;
@@ -71,7 +68,7 @@ export interface Contacts {
 
 const stepper = new Stepper(progressMachine);
 const commitTimer = 'commitNews';
-// The commit index is not sent by itself if an append carries it within this share of a heartbeat.
+// The commit index is not sent separately if an append carries it within this fraction of a heartbeat.
 const commitDelayShare = 0.1;
 
 export class Replication {
@@ -82,9 +79,9 @@ export class Replication {
   readonly #catchUpLimit: CatchUpLimit;
   // The commit index that all followers have to know when the timer fires; null while the timer is not set.
   #announcedCommit: number | null = null;
-  /** While the group rests, followers have no reason to send anything before this time. */
+  /** While the group is quiescent, followers have no reason to send anything before this time. */
   silentUntilMs = 0;
-  /** A follower has reported another storage than before, or its storage counts again. */
+  /** A follower has reported a different storage than before, or its storage counts again. */
   storagesChanged = false;
 
   /** @param sending sends a snapshot to a peer between its calls `begin` and `joined`. */
@@ -104,7 +101,7 @@ export class Replication {
     });
   }
 
-  /** A new leader knows nothing of the others' logs (thesis 3.5), and has just been in contact with a majority. */
+  /** A new leader knows nothing of its followers' logs (thesis 3.5), and has just been in contact with a majority. */
   begin(nowMs: number, out: Out): void {
     this.#catchUpLimit.begin();
     this.silentUntilMs = nowMs;
@@ -125,7 +122,7 @@ export class Replication {
       this.#peers.delete(id);
     }
     for (const id of peers) if (!this.#peers.has(id)) this.#add(id, nowMs, out);
-    this.#feedAll(out);
+    this.#replicateToAll(out);
   }
 
   #add(id: string, nowMs: number, out: Out): void {
@@ -179,7 +176,7 @@ export class Replication {
    */
   append(entries: readonly Entry[], out: Out): void {
     this.#shared.append(entries);
-    this.#feedAll(out);
+    this.#replicateToAll(out);
     this.#shared.persist(out, null, entries);
   }
 
@@ -192,11 +189,11 @@ export class Replication {
       this.#shared.offerLabels(peer.id, out);
       peer.answers = this.#isHeard(peer, nowMs);
       peer.allowance = this.#catchUpLimit.allowance(peer.next);
-      this.#feed(peer, out);
+      this.#replicateTo(peer, out);
     }
   }
 
-  /** A follower has reported its storage. If it is another one than before, nothing is known of its log. */
+  /** A follower has reported its storage. If the storage has changed, nothing is known of its log. */
   noteStorage(from: string, label: Label | undefined): void {
     const { identity } = this.#shared;
     if (label !== undefined && identity.isElsewhere(label)) return;
@@ -220,7 +217,7 @@ export class Replication {
     return this.#peers.get(id)?.isWhole === true;
   }
 
-  /** The latest start of a follower's storage; 0 while it is not known. */
+  /** The latest start ID of a follower's storage; 0 while it is not known. */
   startOf(id: string): number {
     return this.#peers.get(id)?.start ?? 0;
   }
@@ -249,7 +246,7 @@ export class Replication {
     return null;
   }
 
-  /** The follower holds everything up to `match`. It can go on with entries if they are still in the log. */
+  /** The follower holds everything up to `match`. It can continue with entries if they are still in the log. */
   #snapshotDone(peer: Peer, match: number, nowMs: number, out: Out): void {
     if (!peer.snapshotting) return;
     peer.match = Math.max(peer.match, match);
@@ -257,10 +254,10 @@ export class Replication {
     peer.next = peer.match + 1;
     peer.returns = true;
     this.#table.send(peer.id, { type: 'JOINED_LOG' }, nowMs, out);
-    if (!this.advanceCommit(out)) this.#feed(peer, out);
+    if (!this.advanceCommit(out)) this.#replicateTo(peer, out);
   }
 
-  /** Whether only a snapshot holds what the follower needs next. While a probe is under way, this is not certain yet. */
+  /** Whether only a snapshot holds what the follower needs next. While a probe is in flight, this is not certain yet. */
   #lacksEntries({ next }: Peer): boolean {
     return next <= this.#shared.log.base.index;
   }
@@ -282,7 +279,7 @@ export class Replication {
       if (match >= this.#shared.commitIndex) peer.returns = false;
     }
     if (agrees && !peer.pipelining) this.#table.send(from, { type: 'ACKED' }, nowMs, out);
-    if (!this.advanceCommit(out)) this.#feed(peer, out);
+    if (!this.advanceCommit(out)) this.#replicateTo(peer, out);
     return null;
   }
 
@@ -292,7 +289,7 @@ export class Replication {
     peer.contactMs = nowMs;
     if (peer.snapshotting) return;
     const { rejected, hintIndex, hintTerm } = message;
-    // The answer is outdated: the entry has been acknowledged since, or the answer is to an earlier probe.
+    // The response is stale: the entry has been acknowledged since, or the response is to an earlier probe.
     const isOfLatest = rejected === peer.next - 1;
     if (!isOfLatest && (!peer.pipelining || rejected <= peer.match)) return;
     const { log } = this.#shared;
@@ -305,13 +302,10 @@ export class Replication {
     peer.probing = false;
     if (this.#lacksEntries(peer)) this.#table.send(from, { type: 'BEHIND_LOG' }, nowMs, out);
     else if (peer.pipelining) this.#table.send(from, { type: 'REJECTED' }, nowMs, out);
-    this.#feed(peer, out);
+    this.#replicateTo(peer, out);
   }
 
-  /**
-   * How far the followers are that have received a snapshot and have not caught up since. Followers that do not answer
-   * are left out.
-   */
+  /** The progress of followers that have received a snapshot and have not caught up since. Unresponsive followers are omitted. */
   get returning(): readonly number[] {
     return [...this.#peers.values()].flatMap(({ returns, answers, match }) =>
       returns && answers ? match : [],
@@ -326,14 +320,14 @@ export class Replication {
     return commitIndex === log.lastIndex && [...this.#peers.values()].every(hasAll);
   }
 
-  /** A follower's log is known to agree with the leader's up to this index; -1 if the node is no follower. */
+  /** A follower's log is known to match the leader's up to this index; -1 if the node is not a follower. */
   matchOf(id: string): number {
     return this.#peers.get(id)?.match ?? -1;
   }
 
   contacts(nowMs: number): Contacts {
     const { config, membership } = this.#shared;
-    // While the group rests, their silence does not mean that this leader is cut off.
+    // While the group is quiescent, their silence does not mean that this leader is partitioned.
     const excusedMs = Math.min(this.silentUntilMs, nowMs);
     const heardMs = (voter: string): number =>
       voter === config.nodeId ? nowMs : Math.max(this.#peers.get(voter)?.contactMs ?? 0, excusedMs);
@@ -366,7 +360,7 @@ export class Replication {
       storages === null || membership.electorate.includes(id) || (storages.starts.get(id) ?? 0) === start;
     const mayAgree = (voter: string): boolean => {
       const peer = this.#peers.get(voter);
-      // A node that is not a member yet does not answer the leader, so its last report counts.
+      // A node that is not a member yet does not respond to the leader, so its last report counts.
       if (peer === undefined) return !identity.reportsLoss(voter);
       return peer.isWhole !== false && isKnown(peer) && this.#isHeard(peer, nowMs);
     };
@@ -387,7 +381,7 @@ export class Replication {
     );
     if (index <= shared.commitIndex || !rules.mayCommit(log.termAt(index), term)) return false;
     shared.commitIndex = index;
-    this.#feedAll(out);
+    this.#replicateToAll(out);
     return true;
   }
 
@@ -397,8 +391,8 @@ export class Replication {
   }
 
   /**
-   * Asks another voter to stand at once, because this leader is no longer a voter and steps down (thesis 3.10). It
-   * chooses the voter with the longest matching log. Among equals it takes the first one in the candidate order.
+   * Asks another voter to campaign immediately, because this leader is no longer a voter and steps down (thesis 3.10). It chooses
+   * the voter with the longest matching log. Ties are broken by the candidate order.
    */
   inviteSuccessor(out: Out): void {
     const { term, membership, candidateOrder } = this.#shared;
@@ -413,12 +407,12 @@ export class Replication {
     return nowMs - Math.max(contactMs, this.silentUntilMs) < config.electionTimeoutMaxMs * links.scale(id);
   }
 
-  #feedAll(out: Out): void {
-    for (const peer of this.#peers.values()) this.#feed(peer, out);
+  #replicateToAll(out: Out): void {
+    for (const peer of this.#peers.values()) this.#replicateTo(peer, out);
   }
 
   /** Sends entries that the peer lacks, as far as its mode and window allow. */
-  #feed(peer: Peer, out: Out): void {
+  #replicateTo(peer: Peer, out: Out): void {
     const { log, config } = this.#shared;
     // At the next heartbeat the follower starts to get a snapshot.
     if (peer.snapshotting || this.#lacksEntries(peer)) return;
@@ -445,9 +439,8 @@ export class Replication {
   }
 
   /**
-   * Sends the commit index a little later, unless an append carries it before. With a single writer, separate messages
-   * for it would be half of all messages. A follower where a read or a barrier waits gets the commit index with the
-   * answer to it.
+   * Sends the commit index a little later, unless an append carries it before. With a single writer, separate commit messages would
+   * be half of all messages. A follower with a waiting read or barrier gets the commit index with the response to it.
    */
   #scheduleCommit(out: Out): void {
     if (this.#announcedCommit !== null) return;

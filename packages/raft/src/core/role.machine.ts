@@ -10,7 +10,7 @@ import { assign, setup } from 'xstate';
 export interface RoleTimeouts {
   readonly electionTimeoutMinMs: number;
   readonly electionTimeoutMaxMs: number;
-  /** Time between two voters in the order in which they stand after a leader fell silent. */
+  /** The delay between two voters in the candidate order, after a leader has fallen silent. */
   readonly turnMs: number;
 }
 
@@ -33,7 +33,7 @@ export type RoleEvent =
    * LEADER_LOST; null if no leader was known.
    */
   | { readonly type: 'ELECTION_DUE'; readonly silentMs: number; readonly rank: number | null }
-  /** The connection to the leader broke, or no other node can lead. `rank` voters stand before this one. */
+  /** The connection to the leader broke, or no other node can lead. `rank` voters campaign before this one. */
   | { readonly type: 'LEADER_LOST'; readonly rank: number }
   | { readonly type: 'PRE_VOTE_WON' }
   | { readonly type: 'PRE_VOTE_LOST' }
@@ -43,21 +43,21 @@ export type RoleEvent =
   | { readonly type: 'HIGHER_TERM' }
   /** The leader of this term has sent a message. */
   | { readonly type: 'LEADER_HEARD' }
-  /** This node has to hand its leadership over to another. */
+  /** This node has to transfer its leadership. */
   | { readonly type: 'TRANSFER_ASKED' }
-  /** The leader asks this node to stand at once. */
+  /** The leader asks this node to campaign immediately. */
   | { readonly type: 'TIMEOUT_NOW' }
   /** Whether a majority of the voters was heard from within an election timeout. */
   | { readonly type: 'QUORUM_COUNTED'; readonly isInContact: boolean }
   /** All members have agreed to expect no heartbeats. */
   | { readonly type: 'REST_BEGAN' }
-  /** There is work, or a member has not agreed again. */
+  /** There is work, or a member has not acknowledged the renewal. */
   | { readonly type: 'REST_ENDED' }
-  /** The members changed, and this node has a vote now. */
+  /** The membership changed, and this node is a voter now. */
   | { readonly type: 'BECAME_VOTER' }
   /**
-   * This node has no vote any more, because the members changed or other nodes report that they have. For a leader the
-   * change is committed.
+   * This node is no longer a voter, because the membership changed or other nodes report that it has. For a leader the change is
+   * committed.
    */
   | { readonly type: 'BECAME_LEARNER' }
   /** The round-trip time between the voters has changed. A running timer keeps its delay. */
@@ -71,20 +71,19 @@ const draw = (limits: RoleInput): Pick<RoleContext, 'prng' | 'electionTimeoutMs'
   return { prng: prng.state, electionTimeoutMs, waitMs: electionTimeoutMs };
 };
 
-/** Share of a turn that the first voter waits, so that the other voters notice the loss as well. */
+/** The fraction of `turnMs` that the first voter waits, so that the other voters notice the loss as well. */
 const headStart = 0.1;
-/** Share of a turn that is random. */
+/** The fraction of `turnMs` that is random. */
 const jitter = 0.4;
 
 /**
- * How long a leader may be silent before this voter stands.
+ * How long a leader may be silent before this voter campaigns.
  *
- * Two voters that stand at once split the vote, which costs another timeout. So voters that lose the same leader stand
- * one after another, by rank. If there was no leader, or after a failed election, only the random timeout keeps them
- * apart (thesis 3.4). Deviation: the thesis draws from the whole range each time. Nothing relies on the order: any
- * voter may stand at any time.
+ * Two voters that campaign concurrently split the vote, which costs another timeout. So voters that lose the same leader campaign
+ * one after another, by rank. If there was no leader, or after a failed election, only the random timeout keeps them apart (thesis
+ * 3.4). Deviation: the thesis draws from the whole range each time. Nothing relies on the order: any voter may campaign at any time.
  */
-const patienceMs = (context: RoleContext, rank: number | null): number => {
+const campaignDelayMs = (context: RoleContext, rank: number | null): number => {
   const { electionTimeoutMs, electionTimeoutMinMs: min, electionTimeoutMaxMs: max, turnMs } = context;
   if (rank === null) return electionTimeoutMs;
   const chance = max === min ? 0 : (electionTimeoutMs - min) / (max - min);
@@ -105,7 +104,7 @@ export const roleMachine = setup({
     ),
     waitForTheRest: assign(({ context, event }) =>
       event.type === 'ELECTION_DUE'
-        ? { waitMs: Math.ceil(patienceMs(context, event.rank) - event.silentMs) }
+        ? { waitMs: Math.ceil(campaignDelayMs(context, event.rank) - event.silentMs) }
         : {},
     ),
     waitForItsTurn: assign(({ context, event }) =>
@@ -128,7 +127,7 @@ export const roleMachine = setup({
   },
   guards: {
     heardFromLeaderRecently: ({ context, event }) =>
-      event.type === 'ELECTION_DUE' && event.silentMs < patienceMs(context, event.rank),
+      event.type === 'ELECTION_DUE' && event.silentMs < campaignDelayMs(context, event.rank),
     asksBeforeStanding: ({ context }) => context.preVote,
     quorumIsInContact: ({ context, event }) =>
       !context.checkQuorum || (event.type === 'QUORUM_COUNTED' && event.isInContact),

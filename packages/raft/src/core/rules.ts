@@ -1,8 +1,8 @@
 /**
- * The rules that safety depends on and that take one line each, in one place.
+ * The one-line rules that safety depends on, in one place.
  *
- * They are passed to the core, so that tests can run a core that breaks one of them. A simulation that does not find
- * the fault in such a core would prove nothing about the correct one. Only {@link thesisRules} is meant for use.
+ * They are passed to the core, so that tests can run a core that breaks one of them. A simulation that does not find the bug in such
+ * a core would prove nothing about the correct one. Only {@link thesisRules} is meant for use.
  */
 import { Stepper } from '@cluster/core';
 import { identityMachine } from './identity.machine.ts';

@@ -1,16 +1,15 @@
 /**
- * How a leader sends a snapshot to one follower that needs entries from before the leader's log (Raft thesis 5.1). It
- * sends one piece at a time, each after the follower has answered the one before and the rate limit allows it. Each
- * answer says how much the follower has. So the next piece begins where the follower's file ends, whatever messages
- * were lost or duplicated.
+ * How a leader sends a snapshot to one follower that needs compacted entries (Raft thesis 5.1). It sends one chunk at a time, each
+ * after the follower has responded to the one before and the rate limit allows it. Each response says how much the follower has. So
+ * the next chunk begins where the follower's file ends, whatever messages were lost or duplicated.
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
 
 export interface SendingInput {
-  /** A piece that is not answered is sent again after this time. */
+  /** An unacknowledged chunk is resent after this time. */
   readonly answerMs: number;
-  /** Minimum time between an answer and the next piece. It keeps the rate within its limit. */
+  /** Minimum time between a response and the next chunk. It enforces the rate limit. */
   readonly paceMs: number;
 }
 
@@ -21,15 +20,15 @@ export interface SendingContext extends SendingInput {
 export type SendingEvent =
   /** A snapshot is available that the leader's log continues. */
   | { readonly type: 'SNAPSHOT_THERE' }
-  /** The piece has been read from the disk and sent. */
+  /** The chunk has been read from the disk and sent. */
   | { readonly type: 'SENT' }
-  /** The piece cannot be read from the disk. */
+  /** The chunk cannot be read from the disk. */
   | { readonly type: 'UNREADABLE' }
-  /** The follower has answered since, and has not received the piece. */
+  /** The follower has responded since, and has not received the chunk. */
   | { readonly type: 'MISSED' }
   /**
-   * The follower's file has another length than before. `tookMs` is the time since the piece was requested
-   * from the disk, and `scale` the size of that piece in multiples of the smallest one.
+   * The length of the follower's file has changed. `tookMs` is the time since the chunk was requested from the disk, and `scale` the
+   * size of that chunk in multiples of the smallest one.
    */
   | { readonly type: 'MOVED'; readonly tookMs: number; readonly scale: number }
   /** The follower has received the whole snapshot. */
@@ -48,8 +47,8 @@ export const sendingMachine = setup({
     /** The leader must not use this snapshot any more. */
     giveUpSnapshot: effect(),
     /**
-     * The next pause is as long as the last piece took. This is short on idle machines. On busy machines it leaves time
-     * for other work.
+     * The next pause is as long as the last chunk took. This is short on idle machines. On busy machines it leaves time for other
+     * work.
      */
     noteHowLongItTook: assign(({ context: { paceMs, answerMs }, event }) => {
       if (event.type !== 'MOVED') return {};

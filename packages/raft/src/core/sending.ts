@@ -27,15 +27,15 @@ interface TransferState {
   id: SnapshotId | null;
   /** Number of bytes that the follower has received. */
   offset: number;
-  /** When the last piece was requested from the disk. */
+  /** When the last chunk was requested from the disk. */
   readMs: number;
   /** The size of a chunk, in multiples of `snapshotPieceBytes`. */
   scale: number;
   /** How often the current chunk has been sent. */
   sends: number;
-  /** Pieces sent since the follower's last answer. */
+  /** Chunks sent since the follower's last response. */
   unanswered: number;
-  /** Answers since the last piece that show that the piece has not arrived. */
+  /** Responses since the last chunk which show that it has not arrived. */
   unmoved: number;
 }
 
@@ -45,7 +45,7 @@ interface SnapshotTransfer extends TransferState {
 
 /** What the sender needs from the node's own snapshots. */
 export interface SnapshotSource {
-  /** A snapshot that the log continues and that no follower has found damaged; null if there is none. */
+  /** A snapshot that the log continues and that no follower has found corrupt; null if there is none. */
   readonly usable: SnapshotId | null;
   /** Asks for a snapshot that covers at least this index to be taken as soon as possible. */
   want(index: number): void;
@@ -61,10 +61,10 @@ export type SendingCheckpoint = readonly (TransferState & {
 
 const stepper = new Stepper(sendingMachine);
 const noBytes = new Uint8Array(0);
-// After this many pieces in a row without an answer, the follower counts as silent, and nothing is kept for it.
+// After this many consecutive chunks without a response, the follower counts as silent, and nothing is retained for it.
 const unansweredMax = 2;
-// With every heartbeat the follower reports how much it has. After this many reports without the piece, the piece was
-// lost, or will not be written for a long time.
+// With every heartbeat the follower reports how much it has. After this many reports without the chunk, the chunk was lost, or will
+// not be written for a long time.
 const unmovedMax = 3;
 // After this many election timeouts a chunk is resent even on a busy link, which other traffic may never leave idle.
 const inFlightTimeoutsMax = 20;
@@ -169,7 +169,7 @@ export class Sending {
     const { usable } = this.#source();
     if (usable === null) return;
     for (const transfer of this.#transfers.values()) {
-      // A silent follower gets the latest snapshot once it answers again.
+      // A silent follower gets the latest snapshot once it responds again.
       if (isSilent(transfer) && transfer.id !== usable)
         transfer.machine.send({ type: 'OUTGROWN' }, nowMs, out);
       if (!this.#isWaiting(transfer) || usable.index < (transfer.repair?.index ?? 0)) continue;

@@ -9,10 +9,10 @@
 import { NumberedTable } from '@cluster/core';
 import type { SessionKey, SessionRecord } from './types.ts';
 
-/** An opening may name an owner. Bytes after this limit are ignored. */
+/** An `openSession` entry may name an owner. Bytes after this limit are ignored. */
 export const ownerBytesMax = 256;
 
-/** The owner that the entry of an opening names. Any bytes give the same text on every replica. */
+/** The owner that an `openSession` entry names. Any bytes decode to the same string on every replica. */
 export const readOwner = (command: Uint8Array): string =>
   command.length === 0 ? '' : new TextDecoder().decode(command.subarray(0, ownerBytesMax));
 
@@ -92,7 +92,7 @@ export class Sessions {
   judge({ clientId, sequence }: SessionKey): Judgement {
     const session = this.#sessions.get(clientId);
     if (session === undefined) return { type: 'expired' };
-    // This is checked first, so that the answer is the same on all replicas even if one of them still has the result.
+    // This is checked first, so that the response is the same on all replicas even if one of them still has the result.
     if (sequence <= session.highest - this.#resultsMax) return { type: 'tooOld' };
     const slot = session.slots.get(sequence);
     return slot === undefined ? fresh : { type: 'duplicate', slot };

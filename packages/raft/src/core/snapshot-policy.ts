@@ -27,9 +27,8 @@ export function hasGrown(
 /**
  * Where the log can begin once a snapshot, or a flushed state machine, covers it up to `coveredIndex`.
  *
- * The log keeps some entries that the snapshot covers, so that slow followers can go on without a snapshot. While the
- * log is within its size limit, it also keeps the entries that followers will need after the snapshot that they are
- * being sent.
+ * The log retains some entries that the snapshot covers, so that slow followers can catch up without a snapshot. While the log is
+ * within its size limit, it also retains the entries that followers will need after the snapshot that they are being sent.
  *
  * @param needed indexes after which followers will need the log.
  * @returns null if the log begins there already.

@@ -31,9 +31,9 @@ export type SnapshotEvent =
   | { readonly type: 'FAILED' }
   /** The leader sends a snapshot that this node needs. */
   | { readonly type: 'OFFERED' }
-  /** Another piece of the snapshot is on the disk. */
+  /** Another snapshot chunk is on the disk. */
   | { readonly type: 'PIECE_WRITTEN' }
-  /** All pieces are on the disk. */
+  /** All chunks are on the disk. */
   | { readonly type: 'COMPLETE' }
   /** The snapshot's checksum is right, and its file has its final name. */
   | { readonly type: 'ACCEPTED' }

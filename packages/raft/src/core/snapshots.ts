@@ -68,7 +68,7 @@ export interface SnapshotsCheckpoint {
 export interface SnapshotHooks {
   /** The snapshots that are being sent to followers. */
   readonly inUse: () => readonly SnapshotId[];
-  /** Indexes after which followers will need the log. These followers answer, and are catching up by a snapshot. */
+  /** Indexes after which followers will need the log. These followers are responsive, and are catching up by a snapshot. */
   readonly needed: () => readonly number[];
   /** Called when a snapshot may be available to be sent. */
   readonly available: (nowMs: number, out: Out) => void;
@@ -85,7 +85,7 @@ export class Snapshots implements SnapshotSource {
   readonly #hooks: SnapshotHooks;
   readonly #machine: MachineInstance<typeof snapshotMachine, RaftEffect>;
   #latest: SnapshotId | null = null;
-  // False after a follower has found the latest snapshot damaged, until there is another one.
+  // False after a follower has found the latest snapshot corrupt, until there is another one.
   #isTrusted = true;
   // A follower needs a snapshot.
   #isWanted = false;
@@ -97,7 +97,7 @@ export class Snapshots implements SnapshotSource {
   // The write after which the log on the disk begins after the snapshot.
   #beginSequence = 0;
   // The refs of calls that wait for a snapshot.
-  #asked: number[] = [];
+  #waitingRefs: number[] = [];
   // Why the last snapshot failed.
   #failure = '';
   #compaction = { ...noCompaction };
@@ -165,7 +165,7 @@ export class Snapshots implements SnapshotSource {
     const machine = this.#machine;
     const { isBusy, appliedIndex } = this.#applying;
     if (machine.in('idle')) {
-      // A failure does not say what it is about, so no snapshot is taken while a received piece is still being written.
+      // A failure does not identify its operation, so no snapshot is taken while a received chunk is still being written.
       const isWriting = this.#incoming?.writing === true;
       const type = isBusy || isWriting ? null : this.#nextStep(nowMs);
       if (type !== null) machine.send({ type }, nowMs, out);
@@ -185,7 +185,7 @@ export class Snapshots implements SnapshotSource {
     if (!config.takesSnapshots || corruption !== null) return null;
     if (appliedIndex === 0 || appliedIndex < compaction.knownFromIndex) return null;
     if (flushes && this.#areFilesUnneeded()) return 'UNNEEDED';
-    if (this.#asked.length > 0) return 'WANTED';
+    if (this.#waitingRefs.length > 0) return 'WANTED';
     if (nowMs < this.#notBeforeMs) return null;
     if (this.#isWanted && appliedIndex >= compaction.wantedIndex) return 'WANTED';
     const costBytes = flushes ? 0 : (this.#latest?.bytes ?? 0);
@@ -218,20 +218,21 @@ export class Snapshots implements SnapshotSource {
     if (isTemporary !== true) this.#compaction.isPinned = true;
     const isThere = appliedIndex === 0 || this.usable?.index === appliedIndex;
     if (isThere) this.#answerCaller(ref, { status: 'taken', index: appliedIndex }, out);
-    else this.#asked.push(ref);
+    else this.#waitingRefs.push(ref);
   }
 
   /** The state machine is corrupt, and may have been when the latest snapshot was taken. */
   quarantine(out: Out): void {
     this.#isTrusted = false;
-    this.#answerAsked(refusal(this.#shared.corruption?.reason ?? ''), out);
+    this.#answerWaiting(refusal(this.#shared.corruption?.reason ?? ''), out);
   }
 
-  /** The caller waits no longer. A snapshot may be taken all the same. */
+  /** The caller has stopped waiting. A snapshot may still be taken. */
   abandon(ref: number, out: Out): void {
-    const before = this.#asked.length;
-    this.#asked = this.#asked.filter((asked) => asked !== ref);
-    if (this.#asked.length < before) this.#answerCaller(ref, { status: 'failed', reason: 'abandoned' }, out);
+    const before = this.#waitingRefs.length;
+    this.#waitingRefs = this.#waitingRefs.filter((asked) => asked !== ref);
+    if (this.#waitingRefs.length < before)
+      this.#answerCaller(ref, { status: 'failed', reason: 'abandoned' }, out);
   }
 
   want(index: number): void {
@@ -246,7 +247,7 @@ export class Snapshots implements SnapshotSource {
   }
 
   released(out: Out): void {
-    this.#shorten(out);
+    this.#compactLog(out);
   }
 
   /** A step that reports no result has completed. */
@@ -270,7 +271,7 @@ export class Snapshots implements SnapshotSource {
     this.#machine.send({ type: 'FAILED' }, nowMs, out);
   }
 
-  /** Takes a piece of a snapshot from the leader. @returns why a correct leader cannot have sent it; null if it is valid. */
+  /** Handles a snapshot chunk from the leader. @returns why a correct leader cannot have sent it; null if it is valid. */
   offered(from: string, piece: SnapshotPiece, nowMs: number, out: Out): string | null {
     const { snapshot: id, offset, bytes } = piece;
     const { log, commitIndex, durability, corruption } = this.#shared;
@@ -291,11 +292,11 @@ export class Snapshots implements SnapshotSource {
       this.#answer(from, id, 0, 'busy', out);
       return null;
     }
-    this.#takePiece(from, piece, nowMs, out);
+    this.#receiveChunk(from, piece, nowMs, out);
     return null;
   }
 
-  #takePiece(from: string, { snapshot: id, offset, bytes }: SnapshotPiece, nowMs: number, out: Out): void {
+  #receiveChunk(from: string, { snapshot: id, offset, bytes }: SnapshotPiece, nowMs: number, out: Out): void {
     const incoming = this.#incoming;
     if (incoming === null) return;
     incoming.from = from;
@@ -345,7 +346,7 @@ export class Snapshots implements SnapshotSource {
         this.#adopt(this.#saved, nowMs, out);
         if (shared.corruption !== null) return this.quarantine(out);
         out.emit({ type: 'snapshotTaken', id: this.#saved });
-        return this.#answerAsked({ status: 'taken', index: this.#saved.index }, out);
+        return this.#answerWaiting({ status: 'taken', index: this.#saved.index }, out);
       case 'flushState':
         this.#compaction.pending = this.#meta();
         return out.emit({ type: 'flushState' });
@@ -355,20 +356,20 @@ export class Snapshots implements SnapshotSource {
       case 'compact':
         this.#compaction.flushedIndex = this.#compaction.pending?.index ?? 0;
         this.#compaction.pending = null;
-        return this.#shorten(out);
+        return this.#compactLog(out);
       case 'postpone':
         this.#compaction.pending = null;
         this.#notBeforeMs = nowMs + retryMs;
         return out.emit({ type: 'snapshotFailed', reason: this.#failure });
       case 'removeSnapshots':
         this.#latest = this.#incoming = null;
-        this.#shorten(out);
+        this.#compactLog(out);
         return out.emit({ type: 'removeSnapshots' });
       case 'reportFailure':
         this.#incoming = null;
         this.#notBeforeMs = nowMs + retryMs;
         out.emit({ type: 'snapshotFailed', reason: this.#failure });
-        return this.#answerAsked({ status: 'failed', reason: this.#failure }, out);
+        return this.#answerWaiting({ status: 'failed', reason: this.#failure }, out);
       case 'check':
         if (incoming !== null) out.emit({ type: 'checkSnapshot', id: incoming.id });
         return;
@@ -442,14 +443,14 @@ export class Snapshots implements SnapshotSource {
     // A follower that still waits asks again with the next heartbeat.
     this.#isWanted = false;
     this.#hooks.available(nowMs, out);
-    this.#shorten(out);
+    this.#compactLog(out);
   }
 
   /**
    * Drops log entries that a snapshot or a flush covers, except those that are still useful, and removes older
    * snapshots that are no longer needed.
    */
-  #shorten(out: Out): void {
+  #compactLog(out: Out): void {
     if (this.#shared.corruption !== null) return;
     const base = shortenedTo(this.#shared, this.#coveredIndex, this.#hooks.needed());
     if (base !== null) this.#shared.rebase(base, null, out);
@@ -464,8 +465,8 @@ export class Snapshots implements SnapshotSource {
     this.#shared.sendWhenTermIsDurable(out, to, { type: 'snapshotAnswer', term, index, offset, status });
   }
 
-  #answerAsked(outcome: SnapshotOutcome, out: Out): void {
-    for (const ref of this.#asked.splice(0)) this.#answerCaller(ref, outcome, out);
+  #answerWaiting(outcome: SnapshotOutcome, out: Out): void {
+    for (const ref of this.#waitingRefs.splice(0)) this.#answerCaller(ref, outcome, out);
   }
 
   #answerCaller(ref: number, outcome: SnapshotOutcome, out: Out): void {
@@ -482,7 +483,7 @@ export class Snapshots implements SnapshotSource {
       saved: this.#saved,
       incoming: this.#incoming && { ...this.#incoming },
       beginSequence: this.#beginSequence,
-      asked: [...this.#asked],
+      asked: [...this.#waitingRefs],
       failure: this.#failure,
       compaction: { ...this.#compaction },
     };
@@ -497,7 +498,7 @@ export class Snapshots implements SnapshotSource {
     this.#saved = from.saved;
     this.#incoming = from.incoming && { ...from.incoming };
     this.#beginSequence = from.beginSequence;
-    this.#asked = [...from.asked];
+    this.#waitingRefs = [...from.asked];
     this.#failure = from.failure;
     this.#compaction = { ...(from.compaction ?? noCompaction) };
   }

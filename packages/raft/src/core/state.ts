@@ -19,7 +19,7 @@ export interface CoreConfig {
   readonly nodeId: string;
   /** Voters of a log that holds no configuration yet. Empty on a node that waits to be added. */
   readonly voters: readonly string[];
-  /** Priority by node, for nodes whose priority is not 0. Nodes with a higher priority stand for election earlier. */
+  /** Priority by node, for nodes whose priority is not 0. Nodes with a higher priority campaign earlier. */
   readonly priorities: Readonly<Record<string, number>>;
   readonly heartbeatMs: number;
   readonly electionTimeoutMinMs: number;
@@ -42,7 +42,7 @@ export interface CoreConfig {
   /** The state machine can make images, and there is a storage for snapshots. */
   readonly takesSnapshots: boolean;
   readonly snapshotEntries: number;
-  /** A large state waits for up to so many entries. Absent: it does not wait. */
+  /** The snapshot of a large state is postponed by up to this many entries. Absent: it is not postponed. */
   readonly snapshotEntriesMax?: number;
   readonly snapshotBytes: number;
   readonly logTailEntries: number;
@@ -52,9 +52,9 @@ export interface CoreConfig {
   /** Chunks grow to this size while the link and both nodes keep up. Absent: they do not grow. */
   readonly snapshotPieceBytesMax?: number;
   readonly snapshotBytesPerSecondMax: number;
-  /** False: a voter that returns with another storage has no vote until somebody changes the members. */
+  /** False: a voter that returns with wiped or replaced storage has no vote until the membership is changed manually. */
   readonly readmit?: boolean | undefined;
-  /** A group without work may rest: the channel reports broken connections, and nothing relies on leases. */
+  /** An idle group may quiesce: the channel reports broken connections, and nothing relies on leases. */
   readonly rests?: boolean;
   /** A follower asks for `proposedAll`. Not in traces of older releases, which are replayed as they ran. */
   readonly asksForAll?: boolean;
@@ -62,7 +62,7 @@ export interface CoreConfig {
   readonly awaitsFormerLeader?: boolean;
 }
 
-/** What the log says at its base. The entries that said it are no longer in the log. */
+/** The configuration and storage identities at the log's base. Their entries have been compacted. */
 type Covered = Pick<SnapshotMeta, 'configuration' | 'storages'>;
 
 export interface SharedCheckpoint {
@@ -111,7 +111,7 @@ export class Shared {
   corruption: Corruption | null = null;
   /** A snapshot is being taken or installed, so no entry is applied. */
   holdsApplying = false;
-  /** Somebody at this node acts by who leads, and must learn of a change as early as possible. */
+  /** Code on this node depends on who the leader is, and must learn of a change as early as possible. */
   staysAwake = false;
   // Term or vote have changed and are not written yet. Never true between two inputs.
   #hardStateIsNew = false;
@@ -155,7 +155,7 @@ export class Shared {
     return this.membership.peers;
   }
 
-  /** Appends entries to the log. Configurations among them take effect at once. */
+  /** Appends entries to the log. Configurations among them take effect immediately. */
   append(entries: readonly Entry[]): void {
     this.log.append(entries);
     this.membership.appended(entries);
@@ -168,7 +168,7 @@ export class Shared {
     this.identity.truncatedAfter(index);
   }
 
-  /** Whether a leader is at work, as far as this node can tell. Votes are refused then (thesis 4.2.3). */
+  /** Whether a leader is active, as far as this node can tell. Votes are refused then (thesis 4.2.3). */
   hearsLeader(nowMs: number): boolean {
     const { checkQuorum, electionTimeoutMinMs, leaseReads } = this.config;
     if (!checkQuorum) return false;
@@ -179,8 +179,8 @@ export class Shared {
   }
 
   /**
-   * How many voters stand before this one when the leader is lost; null without a leader. All nodes that follow this
-   * leader compute the same order.
+   * How many voters campaign before this one when the leader is lost; null without a leader. All followers of this leader compute
+   * the same order.
    */
   get rank(): number | null {
     const { config, leaderId, membership, candidateOrder } = this;
@@ -207,7 +207,7 @@ export class Shared {
     this.#write(out, null, truncateAfter, truncateAfter, entries);
   }
 
-  /** @param vouchedUpTo the last index for which earlier writes, still under way, remain valid; null if all of it does. */
+  /** @param vouchedUpTo the last index for which earlier writes, still in flight, remain valid; null if all remain valid. */
   #write(
     out: RaftOut,
     base: LogBase | null,
@@ -249,13 +249,13 @@ export class Shared {
     out.emit(label === undefined ? { type: 'send', to, message } : { type: 'send', to, message, label });
   }
 
-  /** While the log has no number, tells a peer that this node understands labels. A peer that understands them too answers. */
+  /** While the log has no ID, tells a peer that this node supports labels. A peer that supports them too responds. */
   offerLabels(to: string, out: RaftOut): void {
     const { identity } = this;
     if (identity.isOn && identity.log === 0 && identity.labelOf(to) === null) this.sendHello(out, to, true);
   }
 
-  /** Sends this node's log and storage to a peer that may not understand labels. */
+  /** Sends this node's log ID and storage identity to a peer that may not support labels. */
   sendHello(out: RaftOut, to: string, asks: boolean): void {
     const label = this.identity.labelFor(to, true);
     if (label !== undefined) out.emit({ type: 'send', to, message: { type: 'hello', term: 0, asks }, label });
@@ -268,7 +268,7 @@ export class Shared {
     else this.durability.defer(to, message);
   }
 
-  /** Sends the message once the current term is on the disk. Entries may still be on their way there. */
+  /** Sends the message once the current term is durable. Entry writes may still be in flight. */
   sendWhenTermIsDurable(out: RaftOut, to: string, message: RaftMessage): void {
     this.persistHardState(out);
     if (this.durability.term === this.term) this.send(out, to, message);

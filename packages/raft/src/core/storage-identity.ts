@@ -37,7 +37,7 @@ import type { Entry } from './types.ts';
 
 interface Placed {
   readonly index: number;
-  /** Null while the log has no number. */
+  /** Null while the log has no ID. */
   readonly storages: Storages | null;
 }
 
@@ -47,7 +47,7 @@ interface BindingStarts {
   readonly starts: ReadonlyMap<string, number>;
 }
 
-/** Whether a storage is complete, and the values that this was found from. */
+/** Whether a storage is complete, and the values that this was derived from. */
 interface Completeness {
   readonly own: StorageRecord | null;
   readonly placed: readonly Placed[] | null;
@@ -80,7 +80,7 @@ export interface StorageIdentityConfig {
   readonly electionTimeoutMaxMs: number;
 }
 
-/** A member that has another log. `log` is 0 if the member names none, as older releases do. */
+/** A member that has a different log ID. `log` is 0 if the member sends none, like older releases. */
 export interface ForeignMember {
   readonly nodeId: string;
   readonly log: number;
@@ -106,8 +106,8 @@ export interface StorageIdentityCheckpoint {
 
 /** A voter without a log waits for the other voters for this many maximum election timeouts. */
 const waitTimeouts = 6;
-/** When all nodes have been upgraded, one last message without a label may still be on its way. */
-const namelessMax = 2;
+/** When all nodes have been upgraded, one last message without a label may still be in flight. */
+const unlabelledMax = 2;
 // The limit leaves room for members and for nodes that are not members in this node's log yet.
 const heardMax = 256;
 
@@ -131,17 +131,17 @@ export class StorageIdentity {
   #own: StorageRecord | null = null;
   #seed = 0;
   #placed: readonly Placed[] = [{ index: 0, storages: null }];
-  // The log's number once it is committed; 0 before.
-  #agreedLog = 0;
-  // Stands for the voters that are to begin a log with this node; 0 if this node waits to be added to a log.
+  // The log ID once it is committed; 0 before.
+  #committedLogId = 0;
+  // Identifies the voters that are to bootstrap a log with this node; 0 if this node waits to be added to a log.
   #founders = 0;
   #startedMs = 0;
   #nowMs = 0;
-  // The binding starts of the voters, for one configuration.
+  // The binding start IDs of the voters, for one configuration.
   #binding: BindingStarts = { of: null, version: -1, starts: new Map() };
   // Every input asks whether this node's storage is complete, and the answer hardly ever changes.
   #completeness: Completeness = { own: null, placed: null, version: -1, isComplete: false };
-  // When another node last named a start that this node's storage does not hold.
+  // When another node last named a start ID that this node's storage does not hold.
   #missedMs: number | null = null;
   // When this node, which has no log, last heard from a member of a log that counts it as a member.
   #expectedMs: number | null = null;
@@ -177,7 +177,7 @@ export class StorageIdentity {
     return this.#own !== null;
   }
 
-  /** The log's number and its members' storages, as the log has them; null while the log has no number. */
+  /** The log ID and the members' storage identities, as recorded in the log; null while the log has no ID. */
   get storages(): Storages | null {
     return this.#latest().storages;
   }
@@ -187,17 +187,17 @@ export class StorageIdentity {
     return this.#latest().index;
   }
 
-  /** The log's number once it is committed; 0 before. */
+  /** The log ID once it is committed; 0 before. */
   get log(): number {
-    return this.#agreedLog;
+    return this.#committedLogId;
   }
 
   /** The origin of a restored log until its ID is committed; otherwise 0. */
   get origin(): number {
-    return this.#agreedLog === 0 ? (this.#own?.origin ?? 0) : 0;
+    return this.#committedLogId === 0 ? (this.#own?.origin ?? 0) : 0;
   }
 
-  /** The latest start of this node's storage. */
+  /** The latest start ID of this node's storage. */
   get start(): number {
     return this.#own === null ? 0 : lastStart(this.#own);
   }
@@ -226,10 +226,10 @@ export class StorageIdentity {
     this.#nowMs = nowMs;
     if (own === null) return;
     this.#founders = foundersNumber(own.voters);
-    this.#agreedLog = own.log;
-    // A storage that keeps no record of its own is identified by the start that the log holds for it.
-    if (own.starts.length === 0) this.#own = withStart(own, this.#boundStart() ?? this.#drawStart(0));
-    this.#checkOwnStart();
+    this.#committedLogId = own.log;
+    // A storage that keeps no identity record is identified by the start ID that the log holds for it.
+    if (own.starts.length === 0) this.#own = withStart(own, this.#boundStart() ?? this.#drawStartId(0));
+    this.#checkOwnStartId();
     this.#startMachine(out);
   }
 
@@ -279,12 +279,12 @@ export class StorageIdentity {
   /** The log is committed up to this index. */
   committed(commitIndex: number): void {
     if (this.#own?.loss !== undefined) this.#clearLoss(this.#own, commitIndex);
-    if (this.#agreedLog !== 0 || this.#own === null) return;
+    if (this.#committedLogId !== 0 || this.#own === null) return;
     const known = this.#placed.find(({ index, storages }) => storages !== null && index <= commitIndex);
-    if (known?.storages) this.#setAgreedLog(known.storages.log);
+    if (known?.storages) this.#setCommittedLogId(known.storages.log);
   }
 
-  /** A leader recorded this start after the log was cut. So with that entry, the log has all that was committed before. */
+  /** A leader recorded this start ID after the log was truncated. So with that entry, the log has all that was committed before. */
   #clearLoss({ loss: _, ...own }: StorageRecord, commitIndex: number): void {
     const recorded = this.#placed.findLast(({ index }) => index <= commitIndex)?.storages;
     if (recorded?.starts.get(this.#config.nodeId) !== this.start) return;
@@ -298,14 +298,14 @@ export class StorageIdentity {
       if (storages === null) continue;
       this.#placed = [...this.#placed, { index, storages }];
       this.#membership.begin(storages.voters);
-      this.#checkOwnStart();
+      this.#checkOwnStartId();
     }
   }
 
   truncatedAfter(index: number): void {
     if (this.#latest().index <= index) return;
     this.#placed = this.#placed.filter((placed) => placed.index <= index);
-    this.#checkOwnStart();
+    this.#checkOwnStartId();
   }
 
   /**
@@ -316,7 +316,7 @@ export class StorageIdentity {
   rebase(index: number, storages: Storages | null, keepsLater: boolean): void {
     const kept = keepsLater ? this.#placed.filter((placed) => placed.index > index) : [];
     this.#placed = [{ index, storages }, ...kept];
-    this.#checkOwnStart();
+    this.#checkOwnStartId();
   }
 
   /** The storages for a snapshot at an index that is in the log or at its base. */
@@ -324,8 +324,8 @@ export class StorageIdentity {
     const placed = this.#placed.findLast((each) => each.index <= index);
     if (!placed?.storages) return null;
     const { storages } = placed;
-    // For the voters, only binding starts are kept: after the snapshot they count as binding. For nodes without a vote
-    // every start is kept, because such a node may need its own again (see `#lastRecordedStart`).
+    // For the voters, only binding start IDs are kept: after the snapshot they count as binding. For non-voters every start ID is
+    // kept, because such a node may need its own again (see `#lastRecordedStart`).
     const isStill = (id: string): boolean =>
       this.#membership.voteSince(id, index) === null || this.#binds(id, placed.index, index);
     const starts = [...storages.starts].filter(([id]) => isStill(id));
@@ -333,10 +333,10 @@ export class StorageIdentity {
   }
 
   /**
-   * The start by which the log identifies a voter's storage.
+   * The start ID by which the log identifies a voter's storage.
    *
-   * A start that was recorded before the voter got its vote does not bind it. The voter may have had another storage
-   * then, and nothing relied on that one.
+   * A start ID that was recorded before the node became a voter does not bind it. The node may have had a different storage then,
+   * and nothing relied on that one.
    */
   knownStart(id: string): number | undefined {
     const { storages, index } = this.#latest();
@@ -356,22 +356,22 @@ export class StorageIdentity {
   checkSender(from: string, label: Label | undefined, out: RaftOut): 'otherLog' | 'namesNoLog' | null {
     if (this.#own === null) return null;
     if (label === undefined) return this.#checkUnlabelled(from, out);
-    const agreed = this.#agreedLog;
+    const agreed = this.#committedLogId;
     const isOther = agreed !== 0 && label.isAgreed && label.log !== agreed;
     if (isOther || this.#hasOtherOrigin(label)) {
       this.#reportForeignMember(from, label, out);
       return 'otherLog';
     }
-    if (this.#wouldBeginAnother(label)) this.#reportForeignMember(from, label, out);
+    if (this.#wouldBootstrapAnother(label)) this.#reportForeignMember(from, label, out);
     else if (this.#foreignMembers.size > 0) this.#foreignMembers.delete(from);
     this.#record(from, this.#nowMs, label, 0);
     this.#noteKnownAs(label);
     return null;
   }
 
-  /** Whether the sender of this label can lead this node or be elected by it: it has the log whose number is committed here. */
+  /** Whether the sender of this label can lead this node or be elected by it: it has the log ID that is committed here. */
   isOfThisLog(label: Label | undefined): boolean {
-    if (this.#agreedLog !== 0) return label?.log === this.#agreedLog;
+    if (this.#committedLogId !== 0) return label?.log === this.#committedLogId;
     return this.origin === 0 || originOf(label?.log ?? 0) === this.origin;
   }
 
@@ -379,18 +379,23 @@ export class StorageIdentity {
   #hasOtherOrigin({ log, isAgreed }: Label): boolean {
     if (log === 0 || isOfFounders(log)) return false;
     if (this.origin !== 0) return originOf(log) !== this.origin;
-    return this.#agreedLog !== 0 && !isAgreed && log === originOf(log) && log !== originOf(this.#agreedLog);
+    return (
+      this.#committedLogId !== 0 &&
+      !isAgreed &&
+      log === originOf(log) &&
+      log !== originOf(this.#committedLogId)
+    );
   }
 
   /**
-   * Whether this node may vote for the sender when both have no log. The nodes that are to begin a log must have been
-   * given the same voters.
+   * Whether this node may vote for the sender when both have no log. The nodes that bootstrap a log must have been configured with
+   * the same voters.
    */
   mayBeginWith(label: Label | undefined): boolean {
-    return this.#own === null || label === undefined || !this.#wouldBeginAnother(label);
+    return this.#own === null || label === undefined || !this.#wouldBootstrapAnother(label);
   }
 
-  #wouldBeginAnother({ log }: Label): boolean {
+  #wouldBootstrapAnother({ log }: Label): boolean {
     return this.#founders !== 0 && this.#isFresh() && isOfFounders(log) && log !== this.#founders;
   }
 
@@ -399,7 +404,7 @@ export class StorageIdentity {
    * apply here.
    */
   knowsThisLog(label: Label | undefined): boolean {
-    if (this.#own === null || label === undefined) return this.#agreedLog === 0;
+    if (this.#own === null || label === undefined) return this.#committedLogId === 0;
     return label.log === (this.storages?.log ?? this.origin);
   }
 
@@ -412,7 +417,7 @@ export class StorageIdentity {
     const own = this.#own;
     if (own === null) return undefined;
     const heard = this.#heard.get(to)?.label ?? null;
-    if (this.#agreedLog === 0 && this.origin === 0 && heard === null && !isCertain) return undefined;
+    if (this.#committedLogId === 0 && this.origin === 0 && heard === null && !isCertain) return undefined;
     const calledAs = heard?.knownAs ?? noMember;
     // While this node has no log, its label also depends on the time, so it cannot be reused.
     if (this.#isFresh()) return this.#makeLabel(to, calledAs);
@@ -433,8 +438,8 @@ export class StorageIdentity {
 
   #makeLabel(to: string, calledAs: number): Label {
     return {
-      log: this.storages?.log ?? (this.#isFresh() ? this.#founders : this.#agreedLog || this.origin),
-      isAgreed: this.#agreedLog !== 0,
+      log: this.storages?.log ?? (this.#isFresh() ? this.#founders : this.#committedLogId || this.origin),
+      isAgreed: this.#committedLogId !== 0,
       start: this.start,
       knownAs: this.#knownAsOf(to),
       calledAs,
@@ -443,8 +448,8 @@ export class StorageIdentity {
   }
 
   /**
-   * Whether the sender's storage has lost nothing since the start by which this node's log identifies it. Null while
-   * the sender does not know yet which start that is.
+   * Whether the sender's storage has lost nothing since the start ID by which this node's log identifies it. Null while the sender
+   * does not know that start ID yet.
    */
   isStorageWhole(from: string, { start, calledAs, isWhole }: Label): boolean | null {
     const call = this.labelFor(from, true)?.knownAs ?? noMember;
@@ -453,8 +458,8 @@ export class StorageIdentity {
   }
 
   /**
-   * Whether this node's vote or acknowledgement may count for a peer: its storage has lost nothing since the start that
-   * the peer last named.
+   * Whether this node's vote or acknowledgement may count for a peer: its storage has lost nothing since the start ID that the peer
+   * last named.
    */
   isWholeTo(peer: string): boolean {
     if (this.#own === null) return true;
@@ -462,8 +467,8 @@ export class StorageIdentity {
   }
 
   /**
-   * Whether this node may stand for election. False for a storage that has lost data which others rely on, until they
-   * have added the node again. A node without a log waits by itself (see `mustWait`).
+   * Whether this node may campaign. False for a storage that has lost data which peers rely on, until they have readmitted the node.
+   * A node without a log waits on its own (see `mustWait`).
    */
   get mayStand(): boolean {
     return this.#campaign !== 'forbidCampaign';
@@ -475,8 +480,8 @@ export class StorageIdentity {
   }
 
   /**
-   * Whether a majority of the voters has another log that does not include this node. This node has no log, so its
-   * requests for votes would be in vain forever.
+   * Whether a majority of the voters has a different log that does not include this node. This node has no log, so its vote requests
+   * could never succeed.
    */
   #isOutvotedByOtherLog(): boolean {
     const { electorate } = this.#membership;
@@ -487,7 +492,7 @@ export class StorageIdentity {
     return electorate.length + 1 - elsewhere.length < majorityOf(electorate.length + 1);
   }
 
-  /** Whether others rely on data that this node's storage has lost, and have not added the node again since. */
+  /** Whether peers rely on data that this node's storage has lost, and have not readmitted the node since. */
   get hasLostStorage(): boolean {
     return this.#trust === 'distrustStorage';
   }
@@ -497,17 +502,17 @@ export class StorageIdentity {
     return this.#trust !== 'trustStorage' && this.#evidence.isTruncated;
   }
 
-  /** Whether this node waits for the others to add it, either as a new member or again. */
+  /** Whether this node waits for the group to add or readmit it. */
   get isWaiting(): boolean {
     return !this.mayStand || (this.#evidence.isEmpty && (this.hasLostStorage || this.#evidence.isExpected));
   }
 
   /**
-   * Whether the sender takes part in another log, so that its storage is none of this log's. While this log is being
-   * begun, its messages are not refused, because it may be this node that is in the wrong one.
+   * Whether the sender belongs to a different log, so that its storage is not one of this log's. While this log is being
+   * bootstrapped, the sender's messages are not rejected, because this node may be the one in the wrong log.
    */
   isElsewhere(label: Label): boolean {
-    return (label.isAgreed && label.log !== (this.storages?.log ?? 0)) || this.#wouldBeginAnother(label);
+    return (label.isAgreed && label.log !== (this.storages?.log ?? 0)) || this.#wouldBootstrapAnother(label);
   }
 
   /** The last label from a node; null if the node has not been heard from or sends no labels. */
@@ -545,13 +550,12 @@ export class StorageIdentity {
   }
 
   /**
-   * The start that the log last recorded for this node's storage, even if it binds nobody, because the node has lost
-   * its vote or got it anew since.
+   * The start ID that the log last recorded for this node's storage, even if it is no longer binding because the node has been
+   * demoted or promoted since.
    *
-   * It is still needed in two cases: to stand for election when only this node's log shows that it may (thesis 4.2.2),
-   * and to vote before a leader has recorded its start again. It is safe to use. A new storage is recorded only after
-   * it was committed that the previous one has no vote. So a storage that holds this start holds everything that others
-   * relied on.
+   * It is still needed in two cases: to campaign when only this node's log shows that it may (thesis 4.2.2), and to vote before a
+   * leader has recorded its start ID again. It is safe to use. A new storage is recorded only after the demotion of the previous one
+   * was committed. So a storage that holds this start ID holds everything that peers relied on.
    */
   #lastRecordedStart(): number | undefined {
     const { nodeId } = this.#config;
@@ -561,8 +565,8 @@ export class StorageIdentity {
   }
 
   /**
-   * Whether a start that is recorded at `place` binds the node: the node has had its vote since before that entry.
-   * @param place index of the entry that records the start.
+   * Whether a start ID that is recorded at `place` binds the node: the node has been a voter since before that entry.
+   * @param place index of the entry that records the start ID.
    */
   #binds(id: string, place: number, index = Infinity): boolean {
     const since = this.#membership.voteSince(id, index);
@@ -586,15 +590,12 @@ export class StorageIdentity {
     return !this.#isRecent(this.#startedMs) || this.#membership.electorate.every((id) => this.#heard.has(id));
   }
 
-  /**
-   * Whether this node's storage holds everything that others rely on, because it lost nothing or the node has been
-   * added again since.
-   */
+  /** Whether this node's storage holds everything that peers rely on, because it lost nothing or the node has been readmitted since. */
   #isComplete(): boolean {
     const own = this.#own;
     if (own === null) return true;
-    // The voters that relied on this storage may be gone for good, together with their log. So the node waits for a
-    // limited time only.
+    // The voters that relied on this storage may be gone permanently, together with their log. So the node waits for a limited time
+    // only.
     if (this.#isFresh()) return own.missing === 0 || !this.#isRecent(this.#missedMs);
     const last = this.#completeness;
     const placed = this.#placed;
@@ -615,9 +616,9 @@ export class StorageIdentity {
   }
 
   /**
-   * The latest start that others have named and this storage does not hold. 0 if there is none, or if the log shows
-   * that the others have agreed on this storage since. The numbers alone do not show it: the first start on an empty
-   * storage may have a lower number than the starts before it.
+   * The latest start ID that peers have named and this storage does not hold. 0 if there is none, or if the log shows that the group
+   * has accepted this storage since. The IDs alone do not show that: the first start ID on an empty storage may be lower than the
+   * ones before it.
    */
   #missing(): number {
     const missing = this.#own?.missing ?? 0;
@@ -648,8 +649,8 @@ export class StorageIdentity {
     // If the sender has used a label recently, it sent this message before it knew that this node understands labels.
     const label = this.#nowMs - (before?.atMs ?? -Infinity) < this.#waitMs() ? (before?.label ?? null) : null;
     this.#record(from, label === null ? this.#nowMs : (before?.atMs ?? 0), label, nameless);
-    if (this.#agreedLog === 0) return null;
-    if (nameless > namelessMax) this.#reportForeignMember(from, { log: 0, knownAs: noMember }, out);
+    if (this.#committedLogId === 0) return null;
+    if (nameless > unlabelledMax) this.#reportForeignMember(from, { log: 0, knownAs: noMember }, out);
     return 'namesNoLog';
   }
 
@@ -669,8 +670,8 @@ export class StorageIdentity {
   }
 
   /**
-   * Reports a node that has another log, if it is a member here or counts this node as a member. One of the two was
-   * started on the wrong data.
+   * Reports a node with a different log ID, if it is a member here or counts this node as a member. One of the two was started on
+   * the wrong data.
    */
   #reportForeignMember(from: string, { log, knownAs }: Pick<Label, 'log' | 'knownAs'>, out: RaftOut): void {
     const isMember = this.#membership.peers.includes(from) || knownAs !== noMember;
@@ -679,7 +680,7 @@ export class StorageIdentity {
     out.emit({ type: 'strangerHeard', from, log });
   }
 
-  /** Another node has named the start by which it identifies this node's storage. */
+  /** Another node has named the start ID by which it identifies this node's storage. */
   #noteKnownAs({ log, isAgreed, knownAs }: Label): void {
     if (knownAs === noMember) return;
     // If the other node has another log, its claim that this node is a member matters only to a node without a log.
@@ -689,8 +690,8 @@ export class StorageIdentity {
   }
 
   /**
-   * Other nodes rely on everything that the storage held at this start. Notes the start as missing if the storage does
-   * not hold it.
+   * Other nodes rely on everything that the storage held at this start ID. Records the ID as missing if the storage does not hold
+   * it.
    */
   #noteMissing(start: number): void {
     const own = this.#own;
@@ -702,42 +703,38 @@ export class StorageIdentity {
     this.#outnumber(start);
   }
 
-  /**
-   * From now on this is another storage than the one that others knew by `start`. It needs a later start that
-   * distinguishes it.
-   */
+  /** From now on this storage differs from the one that peers knew by `start`. It needs a higher start ID to distinguish it. */
   #outnumber(start: number): void {
     if (this.#own === null || start < lastStart(this.#own)) return;
-    this.#own = withStart(this.#own, this.#drawStart(start));
+    this.#own = withStart(this.#own, this.#drawStartId(start));
     this.#storageUpdate = 'urgent';
   }
 
   /**
-   * Called when the starts in the log may have changed: checks whether this node's storage holds the one that the log
-   * has for it.
+   * Called when the start IDs in the log may have changed: checks whether this node's storage holds the one that the log has for it.
    *
-   * If it does not, the start is not noted as missing. A node that is catching up reads of its earlier storages, and
-   * later entries may say that the others have agreed on the present one. `#isComplete` looks at the log itself.
+   * If it does not, the ID is not recorded as missing. A node that is catching up replays entries about its earlier storages, and
+   * later entries may show that the group has accepted the current one. `#isComplete` checks the log itself.
    */
-  #checkOwnStart(): void {
+  #checkOwnStartId(): void {
     const registered = this.#boundStart();
     if (this.#own !== null && registered !== undefined && !holdsStart(this.#own, registered))
       this.#outnumber(registered);
     const { log } = this.storages ?? { log: 0 };
     if (this.#latest().index <= this.#log.base.index && log !== 0 && this.#own !== null)
-      this.#setAgreedLog(log);
+      this.#setCommittedLogId(log);
   }
 
-  #setAgreedLog(log: number): void {
-    if (this.#own === null || this.#agreedLog === log) return;
-    this.#agreedLog = log;
+  #setCommittedLogId(log: number): void {
+    if (this.#own === null || this.#committedLogId === log) return;
+    this.#committedLogId = log;
     this.#own = { ...this.#own, log };
-    // Nodes that were to begin another log have this log now, or will report that they do not.
+    // Nodes that were to bootstrap a different log have this log now, or will report that they do not.
     for (const [id, other] of this.#foreignMembers) if (isOfFounders(other)) this.#foreignMembers.delete(id);
     if (this.#storageUpdate === 'none') this.#storageUpdate = 'later';
   }
 
-  #drawStart(before: number): number {
+  #drawStartId(before: number): number {
     return drawStart(before, Prng.fromSeed(this.#seed + Math.floor(this.#nowMs), this.#config.nodeId));
   }
 
@@ -746,7 +743,7 @@ export class StorageIdentity {
       own: this.#own,
       seed: this.#seed,
       placed: this.#placed,
-      agreedLog: this.#agreedLog,
+      agreedLog: this.#committedLogId,
       startedMs: this.#startedMs,
       nowMs: this.#nowMs,
       missedMs: this.#missedMs,
@@ -764,7 +761,7 @@ export class StorageIdentity {
     this.#binding = { of: null, version: -1, starts: new Map() };
     this.#completeness = { own: null, placed: null, version: -1, isComplete: false };
     this.#placed = from.placed;
-    this.#agreedLog = from.agreedLog;
+    this.#committedLogId = from.agreedLog;
     this.#startedMs = from.startedMs;
     this.#nowMs = from.nowMs;
     this.#missedMs = from.missedMs;

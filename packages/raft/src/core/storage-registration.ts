@@ -32,7 +32,7 @@ export class StorageRegistration {
   readonly #replication: Replication;
   #seed = 0;
   // Whether there may be something to write.
-  #mayHaveNews = false;
+  #mayHaveUpdates = false;
   // The configuration at the last check, and whether it was committed.
   #version = -1;
   #wasCommitted = false;
@@ -68,16 +68,15 @@ export class StorageRegistration {
   /** The contents of a leader's first entry; empty if there is nothing new to record. */
   firstEntry(nowMs: number): Uint8Array {
     const { identity, log } = this.#shared;
-    this.#mayHaveNews = identity.isOn;
+    this.#mayHaveUpdates = identity.isOn;
     if (!identity.isOn) return nothing;
-    // If this entry begins the log, the log gets its number at once, unless a node that was heard from does not
-    // understand labels.
+    // If this entry bootstraps the log, the log gets its ID immediately, unless a node that was heard from does not support labels.
     const begins = (log.lastIndex === 0 || identity.origin !== 0) && identity.allNameLogs(this.#shared.peers);
     return identity.storages !== null || begins ? this.#storagesEntry(nowMs, false) : nothing;
   }
 
   end(out: Out): void {
-    this.#mayHaveNews = false;
+    this.#mayHaveUpdates = false;
     for (const id of this.#returning) this.#readmissions.remove(id, out);
     this.#toDemote.clear();
     this.#returning = [];
@@ -95,12 +94,12 @@ export class StorageRegistration {
       this.#replication.storagesChanged = false;
       this.#version = version;
       this.#wasCommitted = isCommitted;
-      this.#mayHaveNews = identity.isOn;
+      this.#mayHaveUpdates = identity.isOn;
       this.#updateReadmissions(nowMs, out);
     }
-    if (!this.#mayHaveNews || holdsProposals) return;
-    this.#mayHaveNews = false;
-    if (identity.storages === null && !this.#isUnderstood()) return;
+    if (!this.#mayHaveUpdates || holdsProposals) return;
+    this.#mayHaveUpdates = false;
+    if (identity.storages === null && !this.#allSupportLabels()) return;
     const command = this.#storagesEntry(nowMs, true);
     if (command.length === 0) return;
     const entry = { index: log.lastIndex + 1, term, kind: 'noop', session: null, command } as const;
@@ -120,8 +119,8 @@ export class StorageRegistration {
     return identity.storages.starts.get(id) === this.#replication.startOf(id);
   }
 
-  /** Whether every member has shown in this leadership that it understands labels. The log can then be given its number. */
-  #isUnderstood(): boolean {
+  /** Whether every member has shown during this leadership that it supports labels. The log can then be given its ID. */
+  #allSupportLabels(): boolean {
     return this.#shared.peers.every((id) => this.#replication.startOf(id) > 0);
   }
 
@@ -148,24 +147,24 @@ export class StorageRegistration {
       isNews ||= start !== before;
     }
     if (!isNews) return nothing;
-    const log = known?.log ?? this.#drawLog(nowMs);
+    const log = known?.log ?? this.#drawLogId(nowMs);
     return encodeStorages({ log, voters: known?.voters ?? configuration.voters, starts });
   }
 
-  #drawLog(nowMs: number): number {
+  #drawLogId(nowMs: number): number {
     const { identity, config } = this.#shared;
     const prng = Prng.fromSeed(this.#seed + Math.floor(nowMs), `log ${config.nodeId}`);
     return identity.origin === 0 ? drawLog(prng) : drawLogFrom(identity.origin, prng);
   }
 
-  /** The start to record for a voter in the first entry of a log. */
+  /** The start ID to record for a voter in the first entry of a log. */
   #firstStart(id: string): number | undefined {
     const { identity } = this.#shared;
     const label = identity.labelOf(id);
     return label === null || identity.isElsewhere(label) ? undefined : label.start;
   }
 
-  /** The start to record for a member's storage, when the log holds `before`. */
+  /** The start ID to record for a member's storage, when the log holds `before`. */
   #heardStart(id: string, before: number | undefined): number | undefined {
     const { membership } = this.#shared;
     const start = this.#replication.startOf(id);
@@ -210,7 +209,7 @@ export class StorageRegistration {
   checkpoint(): StorageRegistrationCheckpoint {
     return {
       seed: this.#seed,
-      isOpen: this.#mayHaveNews,
+      isOpen: this.#mayHaveUpdates,
       version: this.#version,
       wasCommitted: this.#wasCommitted,
       returning: this.#returning,
@@ -219,7 +218,7 @@ export class StorageRegistration {
 
   restore({ seed, isOpen, version, wasCommitted, returning }: StorageRegistrationCheckpoint): void {
     this.#seed = seed;
-    this.#mayHaveNews = isOpen;
+    this.#mayHaveUpdates = isOpen;
     this.#version = version;
     this.#wasCommitted = wasCommitted;
     this.#returning = returning;

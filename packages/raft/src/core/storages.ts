@@ -1,39 +1,38 @@
 /**
  * A voter is identified by its name and its storage.
  *
- * Each start of a replica gets a random number, which is written to the storage before the replica sends anything. The
- * log holds the latest start of each member. A storage that does not hold the start by which others identify it has
- * lost data: it is empty, an older copy, or another node's storage. Its node may have voted or acknowledged entries
- * without remembering it.
+ * Each start of a replica gets a random start ID, which is written to the storage before the replica sends anything. The log holds
+ * the latest start ID of each member. A storage that does not hold the start ID by which peers identify it has lost data: it is
+ * empty, an older copy, or another node's storage. Its node may have voted or acknowledged entries without remembering it.
  *
- * A node that has not heard of another's latest start cannot notice this. To it, an older copy looks like a node that
- * was away for a while. Nothing on either disk could tell the difference, and a node that has restarted must be able to
- * vote at once when a third node is away.
+ * A node that has not heard of another's latest start ID cannot notice this. To it, an older copy looks like a node that was down
+ * for a while. Nothing on either disk could tell the difference, and a node that has restarted must be able to vote immediately when
+ * a third node is down.
  */
 import type { Prng } from '@cluster/core';
 import { crc32c } from '../crc32c.ts';
 
-/** What a log says about itself and its members' storages. */
+/** What a log records about its own identity and its members' storages. */
 export interface Storages {
-  /** The log's own number, which its first leader drew at random; never 0. */
+  /** The log ID, which its first leader drew at random; never 0. */
   readonly log: number;
-  /** The voters when the log began. */
+  /** The bootstrap voters. */
   readonly voters: readonly string[];
-  /** The latest known start of each member. */
+  /** The latest known start ID of each member. */
   readonly starts: ReadonlyMap<string, number>;
 }
 
-/** What a replica's storage says about itself, besides the log. */
+/** The identity record of a replica's storage, stored beside the log. */
 export interface StorageRecord {
   /** The node that the storage belongs to. */
   readonly nodeId: string;
   /** The voters that were configured when the replica was started for the first time. */
   readonly voters: readonly string[];
-  /** The number of the log in this storage; 0 while none is committed. */
+  /** The ID of the log in this storage; 0 while none is committed. */
   readonly log: number;
-  /** The starts of the replica on this storage, oldest first. */
+  /** The start IDs of the replica on this storage, oldest first. */
   readonly starts: readonly number[];
-  /** The latest start that others have named and this storage does not hold; 0 if there is none. */
+  /** The latest start ID that peers have named and this storage does not hold; 0 if there is none. */
   readonly missing: number;
   /** What the log was found to have lost. The replica clears it when it has caught up with a leader. */
   readonly loss?: LogLoss;
@@ -55,7 +54,7 @@ const logLosses = ['entries', 'state', 'members'] as const;
 export const worstLoss = (...losses: readonly (LogLoss | null | undefined)[]): LogLoss | undefined =>
   logLosses.findLast((loss) => losses.includes(loss));
 
-/** The record of a storage after a loss. Without its starts, its peers recognize it as a replaced storage. */
+/** The record of a storage after a loss. Without its start IDs, its peers recognize it as a replaced storage. */
 export function withLoss(record: StorageRecord, loss: LogLoss): StorageRecord {
   const marked = { ...record, loss: worstLoss(record.loss, loss) ?? loss };
   if (loss === 'entries') return marked;
@@ -64,23 +63,23 @@ export function withLoss(record: StorageRecord, loss: LogLoss): StorageRecord {
 
 const randomRange = 0x1_0000_0000;
 const orderMax = 2 ** 20 - 1;
-// Far more starts than a node makes while no other node hears of any of them.
+// Far more than the number of times a node restarts without any other node hearing of it.
 const startsMax = 32;
 
-/** Draws the number of a start that follows `before`. Later starts of a node have greater numbers. */
+/** Draws a start ID that follows `before`. Later starts of a node have greater IDs. */
 export const drawStart = (before: number, prng: Prng): number =>
   Math.min(Math.floor(before / randomRange) + 1, orderMax) * randomRange + prng.u32();
 
-/** Draws the number of a log. It is greater than any result of {@link foundersNumber}. */
+/** Draws a log ID. It is greater than any result of {@link foundersNumber}. */
 export const drawLog = (prng: Prng): number => (prng.below(orderMax) + 1) * randomRange + prng.u32();
 
-/** A number for the list of voters that are to begin a log; 0 for an empty list. */
+/** A number that identifies a list of bootstrap voters; 0 for an empty list. */
 export function foundersNumber(voters: readonly string[]): number {
   if (voters.length === 0) return 0;
   return Math.max(crc32c(new TextEncoder().encode(voters.toSorted().join('\n'))), 1);
 }
 
-/** Whether a number stands for a list of voters, and not for a log. */
+/** Whether a number identifies a list of bootstrap voters, and is not a log ID. */
 export const isOfFounders = (log: number): boolean => log > 0 && log < randomRange;
 
 /** The record of the same storage after one more start. */
@@ -89,13 +88,10 @@ export const withStart = (record: StorageRecord, start: number): StorageRecord =
   starts: [...record.starts, start].slice(-startsMax),
 });
 
-/** The latest start of a storage; 0 before the first. */
+/** The latest start ID of a storage; 0 before the first start. */
 export const lastStart = ({ starts }: Pick<StorageRecord, 'starts'>): number => starts.at(-1) ?? 0;
 
-/**
- * Whether a storage holds everything that was in it at this start. Starts that are older than the record reaches back
- * count as held.
- */
+/** Whether a storage holds everything that was in it at this start ID. IDs that are older than the record count as held. */
 export function holdsStart({ starts }: Pick<StorageRecord, 'starts'>, start: number): boolean {
   if (starts.includes(start)) return true;
   return starts.length === startsMax && start < (starts[0] ?? 0);

@@ -1,9 +1,8 @@
 /**
- * Leadership transfers (thesis 3.10): the leader waits until the other voter has the whole log, then asks it to stand
- * for election at once.
+ * Leadership transfers (thesis 3.10): the leader waits until the target has the whole log, then asks it to campaign immediately.
  *
- * The role machine limits how long this may take, and holds proposals back meanwhile. The caller gets the outcome,
- * possibly after this node's own leadership has ended.
+ * The role machine limits how long this may take, and holds proposals back meanwhile. The caller gets the outcome, possibly after
+ * this node's own leadership has ended.
  */
 import type { Shared } from './state.ts';
 import type { RaftOut } from './inputs-and-effects.ts';
@@ -14,7 +13,7 @@ interface Transfer {
   readonly to: string;
   /** The term in which the transfer began. */
   readonly term: number;
-  /** Whether the other voter has been asked to stand. */
+  /** Whether the target has been asked to campaign. */
   told: boolean;
 }
 
@@ -23,17 +22,17 @@ const timer = 'transfer';
 export class Transfers {
   readonly #shared: Shared;
   readonly #matchOf: (peer: string) => number;
-  readonly #giveUpLease: () => void;
+  readonly #relinquishLease: () => void;
   #transfer: Transfer | null = null;
 
   /**
-   * @param matchOf how far a follower's log agrees with this leader's.
-   * @param giveUpLease called before another voter is asked to stand.
+   * @param matchOf how far a follower's log matches this leader's.
+   * @param giveUpLease called before the target is asked to campaign.
    */
   constructor(shared: Shared, matchOf: (peer: string) => number, giveUpLease: () => void) {
     this.#shared = shared;
     this.#matchOf = matchOf;
-    this.#giveUpLease = giveUpLease;
+    this.#relinquishLease = giveUpLease;
   }
 
   /** @returns whether a transfer begins. */
@@ -65,20 +64,20 @@ export class Transfers {
     }
   }
 
-  /** Asks the other voter to stand. Repeated with every heartbeat, because the message may be lost. */
+  /** Asks the target to campaign. Repeated with every heartbeat, because the message may be lost. */
   repeat(out: RaftOut): void {
     const { term } = this.#shared;
     if (!this.#transfer?.told) return;
-    this.#giveUpLease();
+    this.#relinquishLease();
     this.#shared.send(out, this.#transfer.to, { type: 'timeoutNow', term });
   }
 
-  /** The transfer took too long. This node goes on leading. */
+  /** The transfer timed out. This node stays the leader. */
   giveUp(out: RaftOut): void {
     this.#end('failed', out);
   }
 
-  /** The caller waits no longer. The transfer goes on. */
+  /** The caller has stopped waiting. The transfer continues. */
   abandon(ref: number, out: RaftOut): void {
     if (this.#transfer?.ref === ref) out.emit({ type: 'transferred', ref, outcome: 'abandoned' });
   }

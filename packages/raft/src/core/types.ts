@@ -184,9 +184,9 @@ export type SnapshotOutcome =
 /**
  * How a membership change ended.
  *
- * `unfinished`: the change was begun, and this node does not know (yet) whether it will be committed. `notReady`: this
- * leader has not committed an entry of its own term. `votersSilent`: the new configuration would need voters that do
- * not answer or have lost their storage, so the group could not commit anything any more.
+ * `unfinished`: the change was begun, and this node does not know (yet) whether it will be committed. `notReady`: this leader has
+ * not committed an entry of its own term. `votersSilent`: the new configuration would need voters that do not respond or have lost
+ * their storage, so the group could not commit anything any more.
  */
 export type ChangeOutcome =
   | 'done'

@@ -1,18 +1,15 @@
-/**
- * The appends that a follower has not answered yet. Their number and bytes are limited, and an acknowledgement covers
- * all appends before it.
- */
+/** The in-flight appends to a follower. Their number and bytes are limited, and an acknowledgement covers all appends before it. */
 interface Flight {
   readonly lastIndex: number;
   readonly bytes: number;
 }
 
 export class Window {
-  #flights: Flight[] = [];
+  #inFlight: Flight[] = [];
   #bytes = 0;
 
   get messages(): number {
-    return this.#flights.length;
+    return this.#inFlight.length;
   }
 
   get bytes(): number {
@@ -20,28 +17,28 @@ export class Window {
   }
 
   add(lastIndex: number, bytes: number): void {
-    this.#flights.push({ lastIndex, bytes });
+    this.#inFlight.push({ lastIndex, bytes });
     this.#bytes += bytes;
   }
 
   /** The follower has acknowledged all entries up to `match`. */
   release(match: number): void {
     let count = 0;
-    for (const flight of this.#flights) {
+    for (const flight of this.#inFlight) {
       if (flight.lastIndex > match) break;
       this.#bytes -= flight.bytes;
       count++;
     }
-    if (count > 0) this.#flights.splice(0, count);
+    if (count > 0) this.#inFlight.splice(0, count);
   }
 
   clear(): void {
-    this.#flights = [];
+    this.#inFlight = [];
     this.#bytes = 0;
   }
 
   checkpoint(): readonly Flight[] {
-    return [...this.#flights];
+    return [...this.#inFlight];
   }
 
   restore(flights: readonly Flight[]): void {

@@ -65,7 +65,7 @@ export async function* snapshotInBackup(file: BackupInput, groupId = 0): AsyncGe
   const reader = new BackupReader(file);
   for await (const head of reader.logs()) {
     const isWanted = head.groupId === groupId && head.snapshot !== null;
-    // The first piece is Raft's snapshot header, and the last one its trailer.
+    // The first chunk is Raft's snapshot header, and the last one its trailer.
     let [count, previous]: [number, Uint8Array] = [0, new Uint8Array(0)];
     for await (const piece of reader.pieces()) {
       if (isWanted && ++count > 2) yield previous;
@@ -111,7 +111,7 @@ export class BackupReader {
     }
   }
 
-  /** The pieces of the current log. Its checksum is checked after the last one. */
+  /** The chunks of the current log. Its checksum is verified after the last one. */
   async *pieces(): AsyncGenerator<Uint8Array> {
     for (;;) {
       const length = new ByteReader(await this.#take(4)).u32();

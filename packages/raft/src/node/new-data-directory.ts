@@ -62,7 +62,7 @@ async function moveInto(target: string, staging: string): Promise<void> {
   await rmdir(staging);
 }
 
-/** Writes one log into a new folder. */
+/** Writes one log into a new directory. */
 export class NewLog {
   readonly #groupId: number;
   readonly #owner: NewLogOwner;

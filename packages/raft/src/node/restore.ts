@@ -82,7 +82,7 @@ async function copyEntries(source: BackupReader, { index }: BackupHead, log: New
   if (last !== index) throw source.damaged(`it ends with entry ${last} instead of ${index}`);
 }
 
-/** Writes the snapshot with the new log's metadata, in one pass. Its first piece is the header, and its last one the trailer. */
+/** Writes the snapshot with the new log's metadata, in one pass. Its first chunk is the header, and its last one the trailer. */
 async function copySnapshot(
   source: BackupReader,
   { groupId, snapshot: id }: BackupHead,

@@ -56,7 +56,7 @@ export function headBytes(preamble: Uint8Array): number | null {
   return isSnapshot ? preambleBytes + length + 4 : null;
 }
 
-/** @returns null if the bytes are damaged or belong to another group. */
+/** @returns null if the bytes are corrupt or belong to another group. */
 export function decodeHead(groupId: number, head: Uint8Array): SnapshotMeta | null {
   const crcAt = head.length - 4;
   if (crcAt < preambleBytes || new ByteReader(head.subarray(crcAt)).u32() !== crc32c(head.subarray(0, crcAt)))

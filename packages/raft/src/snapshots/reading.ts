@@ -1,4 +1,4 @@
-/** Reads a snapshot's file: its meta data, its image, and whether it is complete. */
+/** Reads a snapshot file: its metadata, its image, and whether it is complete. */
 import { type DiskFile, type Done, runTask, type Task, wait } from '@cluster/core';
 import type { SnapshotId, SnapshotMeta } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
@@ -6,14 +6,14 @@ import { snapshotDamaged } from '../errors.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
 import { decodeHead, decodeTrailer, headBytes, preambleBytes, trailerBytes } from './format.ts';
 
-const pieceBytes = 1024 * 1024;
+const chunkBytes = 1024 * 1024;
 
 interface Head {
   readonly meta: SnapshotMeta;
   readonly bytes: Uint8Array;
 }
 
-/** Reads what a complete file is about, without reading the image. @throws ClusterError `RAFT_SNAPSHOT_DAMAGED` */
+/** Reads the metadata of a complete file, without reading the image. @throws ClusterError `RAFT_SNAPSHOT_DAMAGED` */
 export function* inspect(file: DiskFile, groupId: number): Task<StoredSnapshot> {
   const { meta, bytes: head } = yield* readHead(file, groupId);
   const bytes = yield* wait<number>((done) => file.size(done));
@@ -37,7 +37,7 @@ export function* checkWhole(file: DiskFile, groupId: number, id: SnapshotId): Ta
 function* readHead(file: DiskFile, groupId: number): Task<Head> {
   const length = headBytes(yield* wait<Uint8Array>((done) => file.read(0, preambleBytes, done)));
   const size = yield* wait<number>((done) => file.size(done));
-  // A damaged length may be up to a gigabyte. It is checked against the file's size before memory is allocated.
+  // A corrupt length may be up to a gigabyte. It is checked against the file's size before memory is allocated.
   const isThere = length !== null && length <= size;
   const bytes = isThere ? yield* wait<Uint8Array>((done) => file.read(0, length, done)) : null;
   const meta = bytes === null ? null : decodeHead(groupId, bytes);
@@ -66,7 +66,7 @@ export function imageOf(
     }
     if (at < imageEnd) {
       const from = at;
-      const length = Math.min(pieceBytes, imageEnd - from);
+      const length = Math.min(chunkBytes, imageEnd - from);
       const piece = yield* wait<Uint8Array>((done) => file.read(from, length, done));
       if (piece.length < length) throw snapshotDamaged(file.path, 'it is truncated');
       crc = crc32c(piece, crc);

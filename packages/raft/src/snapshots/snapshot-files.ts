@@ -1,7 +1,7 @@
 /**
- * Stores snapshots as files in a folder (thesis 5.1). A file is written under a temporary name, synced and renamed, and
- * then the folder is synced. So a file with its final name is complete, whenever the power failed. Files with other
- * names are unfinished and are removed.
+ * Stores snapshots as files in a directory (thesis 5.1). A file is written under a temporary name, synced and renamed, and then the
+ * directory is synced. So a file with its final name is complete, whenever the power failed. Files with other names are unfinished
+ * and are removed.
  */
 import { type Disk, type DiskFile, type Done, runTask, type Task, wait } from '@cluster/core';
 import { calls } from '../arguments.ts';
@@ -127,8 +127,8 @@ export class SnapshotFiles implements SnapshotStorage {
   }
 
   /**
-   * Completes when nothing uses the folder any more, so that another process may use it. A snapshot that is being saved
-   * is given up. Later calls fail.
+   * Completes when nothing uses the directory any more, so that another process may use it. A snapshot that is being saved is
+   * cancelled. Later calls fail.
    */
   close(done: Done<void>): void {
     this.#isClosing = true;
@@ -137,7 +137,7 @@ export class SnapshotFiles implements SnapshotStorage {
     this.#endWhenIdle();
   }
 
-  /** Tells the watch how an attempt has ended. Raft makes the next one. */
+  /** Reports the outcome of an attempt to the watch. Raft makes the next attempt. */
   #reporting<T>(done: Done<T>): Done<T> {
     return (outcome) => {
       this.#watch?.onProblem('snapshot', !outcome.ok && isShortage(outcome.error) ? outcome.error : null);
@@ -171,7 +171,7 @@ export class SnapshotFiles implements SnapshotStorage {
       if (name.endsWith('.snap')) newest = name;
       else yield* wait<void>((done) => disk.remove(`${this.#directory}/${name}`, done));
     }
-    // A process that was killed may have renamed a file without syncing the folder.
+    // A process that was killed may have renamed a file without syncing the directory.
     yield* this.#syncNames();
     for (let folder = this.#directory; folder !== ''; folder = parentOf(folder)) {
       this.#flush('folderName', parentOf(folder));
@@ -257,7 +257,7 @@ export class SnapshotFiles implements SnapshotStorage {
     return { index: meta.index, term: meta.term, bytes: bytes + trailerBytes, crc };
   }
 
-  /** The next piece of an image. The disk is not used meanwhile, so `close` does not wait for it. */
+  /** The next chunk of an image. The disk is not used meanwhile, so `close` does not wait for it. */
   *#nextOf(image: ByteSource): Task<Uint8Array | null> {
     this.#running--;
     this.#endWhenIdle();

@@ -1,4 +1,4 @@
-/** Flushes of files and folders. Each names its purpose. */
+/** Flushes of files and directories. Each names its purpose. */
 import { type DiskFile, type NextWrite, type Task, wait } from '@cluster/core';
 
 /** Why a flush is made. Each of them is needed: the simulator proves it by leaving one out. */
@@ -15,7 +15,7 @@ export type FlushPurpose =
   | 'recoveredFrame'
   /** The names of an earlier process's segments may not have been synced, or an unfinished segment was removed. */
   | 'recoveredNames'
-  /** The log's folder gets its name. */
+  /** The directory entry of the log's directory is made durable. */
   | 'folderName'
   /** A segment that is not needed any more was removed or renamed. This comes before the next one is removed. */
   | 'removedName'

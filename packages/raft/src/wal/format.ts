@@ -120,7 +120,7 @@ export function readFrameHeader(bytes: Uint8Array): FrameHeader | undefined {
   return isPlausible ? { length, sequence, previousCrc: u32At(bytes, 16), crc: u32At(bytes, 20) } : undefined;
 }
 
-/** Whether a complete frame is undamaged. This does not say whether it continues the chain. */
+/** Whether a complete frame is intact. This does not say whether it continues the chain. */
 export function isSoundFrame(frame: Uint8Array, { crc }: FrameHeader): boolean {
   const end = frame.length - frameTrailerBytes;
   return u32At(frame, end) === crc && hasEnd(frame) && frameCrc(frame, end) === crc;
@@ -174,7 +174,7 @@ export function writeRecords(writer: ByteWriter, groupId: number, write: LogWrit
 /** Gets each record of a frame, in order. */
 export interface RecordVisitor {
   hardState(groupId: number, hardState: HardState): void;
-  /** A piece of the storage's record of itself. */
+  /** A chunk of the storage's identity record. */
   storage(groupId: number, piece: string): void;
   base(groupId: number, base: LogBase): void;
   truncate(groupId: number, after: number): void;

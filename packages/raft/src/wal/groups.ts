@@ -33,7 +33,7 @@ export class Groups implements RecordVisitor {
   // The group of the previous record, if that was a term and vote.
   #votedGroup: number | null = null;
   #hasCheckpoint = false;
-  /** The first record that makes no sense although its checksum is right; null if there is none. */
+  /** The first record that is invalid although its checksum matches; null if there is none. */
   problem: string | null = null;
 
   hardState(groupId: number, hardState: HardState): void {

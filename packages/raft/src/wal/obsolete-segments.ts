@@ -7,7 +7,7 @@
 import type { LogWrite } from '../ports.ts';
 import type { GroupState } from './groups.ts';
 
-/** The highest index of each group that a segment has held, even if that entry was cut off later. */
+/** The highest index of each group that a segment has held, even if that entry was truncated later. */
 export type HighestIndexes = Map<number, number>;
 
 export interface GroupWrite {

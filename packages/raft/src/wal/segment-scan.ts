@@ -62,7 +62,7 @@ export function* scanSegment(options: ScanOptions): Task<ScannedSegment | null> 
   const reader = new WindowReader(file, yield* wait<number>((done) => file.size(done)));
   const header = readSegmentHeader(yield* reader.read(0, segmentHeaderBytes));
   if (header === undefined) {
-    const sound = yield* findSoundFrame(reader, 0, options.chain?.sequence ?? 0);
+    const sound = yield* findValidFrame(reader, 0, options.chain?.sequence ?? 0);
     if (!isLast || sound !== null) throw logDamaged(file.path, 0, 'the segment header is invalid');
     if (reader.size > 0 && reader.size < segmentHeaderBytes) options.onTruncated?.();
     return null;
@@ -140,7 +140,7 @@ function* checkTorn(
   const written = found !== null && hasEnd(found.frame) ? found.frame : isWholeFrame(data) ? data : null;
   if (written !== null && !lacksSector(written, offset))
     throw logDamaged(path, offset, 'the last frame was written completely, but its checksum is wrong');
-  const valid = yield* findSoundFrame(reader, offset + 8, chain.sequence + 1);
+  const valid = yield* findValidFrame(reader, offset + 8, chain.sequence + 1);
   if (valid !== null)
     throw logDamaged(path, offset, `a frame is invalid, but the one at offset ${valid} is valid`);
 }
@@ -155,8 +155,8 @@ function lacksSector(frame: Uint8Array, offset: number): boolean {
   return false;
 }
 
-/** Offset of the first sound frame at or after `from` whose sequence is higher than `sequence`. */
-function* findSoundFrame(reader: WindowReader, from: number, sequence: number): Task<number | null> {
+/** Offset of the first valid frame at or after `from` whose sequence is higher than `sequence`. */
+function* findValidFrame(reader: WindowReader, from: number, sequence: number): Task<number | null> {
   for (let start = from - (from % 8); start < reader.size; start += windowBytes) {
     const window = yield* reader.read(start, windowBytes);
     const view = new DataView(window.buffer, window.byteOffset, window.byteLength);

@@ -1,10 +1,10 @@
 /**
- * Segments that are not needed any more become the next ones. Their blocks are allocated already, and they are
- * overwritten with zeros while commits go on. So a commit waits for neither.
+ * Recycles obsolete segments as the next ones. Their blocks are allocated already, and they are zeroed while commits continue. So a
+ * commit waits for neither.
  *
- * A spare segment belongs to no log until it gets a segment's name, and is removed when the log is opened. Its old
- * data has to be overwritten on the disk before that. Otherwise old bytes would follow a torn frame where zeros are
- * expected, and the frame would look damaged.
+ * A spare segment belongs to no log until it gets a segment's name, and is removed when the log is opened. Its old data has to be
+ * overwritten on the disk before that. Otherwise old bytes would follow a torn frame where zeros are expected, and the frame would
+ * look corrupt.
  */
 import { type Disk, type DiskFile, type Done, runTask, type Task, wait } from '@cluster/core';
 import { type Flush, writeDurably } from './flushing.ts';
@@ -12,8 +12,8 @@ import { type Flush, writeDurably } from './flushing.ts';
 /** As many as a snapshot frees at most by default: `snapshotBytes` are four times `segmentBytes`. */
 export const spareNames: readonly string[] = ['spare', 'spare-2', 'spare-3', 'spare-4'];
 
-const pieceBytes = 256 * 1024;
-const zeros = new Uint8Array(pieceBytes);
+const chunkBytes = 256 * 1024;
+const zeros = new Uint8Array(chunkBytes);
 
 interface Spare {
   readonly path: string;
@@ -38,10 +38,7 @@ export class SpareSegments {
     this.#flush = flush;
   }
 
-  /**
-   * Makes the segment at `path` a spare one, or removes it if there are enough already. The caller then has to sync
-   * the folder.
-   */
+  /** Turns the segment at `path` into a spare, or removes it if there are enough already. The caller then has to sync the directory. */
   *keep(path: string): Task<void> {
     const spare = this.#find('none');
     if (spare === undefined || this.#isClosing)
@@ -57,7 +54,7 @@ export class SpareSegments {
   }
 
   /**
-   * Gives a spare segment this name, if one is ready. The caller then has to sync the folder.
+   * Gives a spare segment this name, if one is ready. The caller then has to sync the directory.
    *
    * @returns its size; null if none is ready.
    */
@@ -69,7 +66,7 @@ export class SpareSegments {
     return spare.bytes;
   }
 
-  /** Completes when no disk operation is under way any more. */
+  /** Completes when no disk operation is in flight any more. */
   close(done: Done<void>): void {
     this.#isClosing = true;
     if (this.#find('preparing') === undefined) done({ ok: true, value: undefined });
@@ -103,8 +100,8 @@ export class SpareSegments {
     try {
       spare.bytes = Math.min(yield* wait<number>((done) => file.size(done)), this.#bytesMax);
       yield* wait<void>((done) => file.truncate(spare.bytes, done));
-      for (let at = 0; at < spare.bytes && !this.#isClosing; at += pieceBytes) {
-        const piece = zeros.subarray(0, Math.min(pieceBytes, spare.bytes - at));
+      for (let at = 0; at < spare.bytes && !this.#isClosing; at += chunkBytes) {
+        const piece = zeros.subarray(0, Math.min(chunkBytes, spare.bytes - at));
         yield* writeDurably(file, at, piece, () => this.#flush('spareZeros', file.path));
       }
     } finally {

@@ -1,36 +1,36 @@
 /**
- * Stores a storage's record of itself in records that every release can read.
+ * Stores the storage's identity record in WAL records that every release can read.
  *
- * During an upgrade, an older release has to be able to open a log that a newer one has written. So there is no new
- * type of record. The text is split into pieces, and each piece is written as a vote for a name that no node can have.
- * The true vote follows in the same frame, and replaces them.
+ * During an upgrade, an older release has to be able to open a log that a newer one has written. So there is no new record type. The
+ * text is split into chunks, and each chunk is written as a vote for a name that no node can have. The real vote follows in the same
+ * frame, and replaces them.
  */
 import type { StorageRecord } from '../core/storages.ts';
 
 const more = '\u0001';
 const last = '\u0002';
-// A piece and its mark fit into a name.
-const pieceLength = 200;
+// A chunk and its marker fit into a name.
+const chunkLength = 200;
 
 /** The record as votes for names that no node has. They have to be written just before the true vote. */
 export function votesOf(record: StorageRecord): readonly string[] {
   const text = JSON.stringify(record);
   const votes: string[] = [];
-  for (let at = 0; at < text.length; at += pieceLength) {
-    const isLast = at + pieceLength >= text.length;
-    votes.push((isLast ? last : more) + text.slice(at, at + pieceLength));
+  for (let at = 0; at < text.length; at += chunkLength) {
+    const isLast = at + chunkLength >= text.length;
+    votes.push((isLast ? last : more) + text.slice(at, at + chunkLength));
   }
   return votes;
 }
 
-/** Whether a vote is a piece of a storage record. */
+/** Whether a vote is a chunk of a storage record. */
 export const isPiece = (vote: string): boolean => vote.startsWith(more) || vote.startsWith(last);
 
-/** Joins the pieces of one group's record. */
+/** Joins the chunks of one group's record. */
 export class PieceReader {
   #text = '';
 
-  /** @returns the record after its last piece; null before that, or if the record is invalid. */
+  /** @returns the record after its last chunk; null before that, or if the record is invalid. */
   take(vote: string): StorageRecord | null {
     this.#text += vote.slice(1);
     if (!vote.startsWith(last)) return null;

@@ -55,9 +55,9 @@ export interface WriteAheadLogOptions extends WalConfigInput {
   /** Called just before each flush, for tests and tools. */
   readonly onFlush?: Flush | undefined;
   /**
-   * Runs a function after the present turn of the event loop, e.g. `queueMicrotask`. Pass it if several groups share
-   * the log. The first write of a turn then waits for those that the other groups make in the same turn, and all of
-   * them need one flush. Without it the first write begins at once, and the others of its turn share the next flush.
+   * Runs a function after the current event loop turn, e.g. `queueMicrotask`. Pass it if several groups share the log. The first
+   * write of a turn then waits for those that the other groups make in the same turn, and all of them share one flush. Without it
+   * the first write starts immediately, and the remaining writes of its turn share the next flush.
    */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
 }
@@ -85,7 +85,8 @@ export class WriteAheadLog implements LogStorage {
   // What the log was found to have lost when it was opened.
   #loss: LogLoss | null = null;
   // The corruption that `recover` reports, and the groups before it. Null if the log is intact.
-  #damage: { readonly error: ClusterError; readonly intact: Groups; readonly loss: LogLoss } | null = null;
+  #corruption: { readonly error: ClusterError; readonly intact: Groups; readonly loss: LogLoss } | null =
+    null;
   #obsolete = new ObsoleteSegments(new Map());
   readonly #recovered = new Set<number>();
   #opening: Done<void>[] | null = null;
@@ -130,14 +131,14 @@ export class WriteAheadLog implements LogStorage {
   recover(groupId: number, done: Done<RecoveredLog>): void {
     this.#whenOpen((opened) => {
       if (!opened.ok) done(opened);
-      else if (this.#damage === null) this.#take(groupId, done);
-      else done({ ok: false, error: this.#damage.error });
+      else if (this.#corruption === null) this.#take(groupId, done);
+      else done({ ok: false, error: this.#corruption.error });
     });
   }
 
   repair(groupId: number, mayDiscard: (intact: RecoveredLog) => boolean, done: Done<RecoveredLog>): void {
     this.#whenOpen((opened) => {
-      const damage = this.#damage;
+      const damage = this.#corruption;
       if (!opened.ok || damage === null) return this.recover(groupId, done);
       if (!mayDiscard({ ...damage.intact.peek(groupId), loss: damage.loss }))
         return done({ ok: false, error: damage.error });
@@ -181,7 +182,7 @@ export class WriteAheadLog implements LogStorage {
     if (this.#isClosing) return done({ ok: false, error: storageClosed() });
     if (this.#failure !== null) return done({ ok: false, error: this.#failure });
     if (this.#opening !== null) return void this.#opening.push(done);
-    if (this.#groups !== null || this.#damage !== null) return done({ ok: true, value: undefined });
+    if (this.#groups !== null || this.#corruption !== null) return done({ ok: true, value: undefined });
     this.#whileOpening(this.#open(), done);
   }
 
@@ -207,7 +208,7 @@ export class WriteAheadLog implements LogStorage {
       if (!ClusterError.is(error) || error.code !== 'RAFT_LOG_DAMAGED') throw error;
       const intact = yield* intactPart(this.#disk, directory, mark.value);
       if (intact === null) throw error;
-      this.#damage = { error, intact: intact.groups, loss: intact.loss };
+      this.#corruption = { error, intact: intact.groups, loss: intact.loss };
     }
   }
 
@@ -223,7 +224,7 @@ export class WriteAheadLog implements LogStorage {
     this.#segments = [...recovered.segments];
     this.#current = recovered.current;
     this.#loss = recovered.loss;
-    // The first segment's file is created now, so that a folder that cannot be written to is noticed at the start.
+    // The first segment's file is created now, so that an unwritable directory is noticed at startup.
     if (this.#current === null) this.#current = yield* this.#makeSegment(1);
     const isMarked = recovered.loss !== null && recovered.groups.markLoss(recovered.loss);
     this.#obsolete = new ObsoleteSegments(recovered.groups.states());
@@ -256,8 +257,8 @@ export class WriteAheadLog implements LogStorage {
   }
 
   /**
-   * Removes the segments that are not needed any more. Each removal is synced before the next one: otherwise a crash
-   * could leave a gap between the remaining segments, which would look like damage.
+   * Removes obsolete segments. Each removal is synced before the next one: otherwise a crash could leave a gap between the remaining
+   * segments, which would look like corruption.
    */
   *#dropCovered(): Task<void> {
     const count = Math.min(this.#obsolete.count(this.#segments), this.#segments.length - 1);
@@ -409,6 +410,6 @@ export class WriteAheadLog implements LogStorage {
   }
 }
 
-/** An error of this package, such as damage, keeps its code. Any other error comes from the disk. */
+/** An error of this package, such as corruption, keeps its code. Any other error comes from the disk. */
 const asStorageError = (what: string, error: ClusterError): ClusterError =>
   error.code.startsWith('RAFT_') ? error : storageFailed(what, error);

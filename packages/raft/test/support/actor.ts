@@ -22,7 +22,7 @@ export class Actor {
   readonly name: string;
   readonly #config: Partial<CoreConfig>;
   readonly #seed: number;
-  /** What its proposals, reads and the like are called, by reference. */
+  /** The names of its proposals, reads and other calls, by reference. */
   readonly labels = new Map<number, string>();
   bench: Bench;
   isUp = true;
@@ -47,14 +47,14 @@ export class Actor {
     return this.#ref;
   }
 
-  /** What was not on the disk is lost, and so is all that it knew. */
+  /** Unsynced writes are lost, and so is all in-memory state. */
   crash(): void {
     this.isUp = false;
     this.#unwritten = [];
     this.labels.clear();
   }
 
-  /** Its state machine is what its snapshot holds. */
+  /** Its state machine is restored from its snapshot. */
   restart(): void {
     this.isUp = true;
     this.bench = this.#start();
@@ -68,9 +68,9 @@ export class Actor {
   }
 
   /**
-   * Does what an effect asks of disk and state machine.
-   * @param snapshots those of all nodes, by their checksum: it stands for the bytes.
-   * @returns the inputs that answer it.
+   * Performs an effect on the disk and the state machine.
+   * @param snapshots the snapshots of all nodes, by their checksum, which stands in for the bytes.
+   * @returns the resulting inputs.
    */
   serve(effect: RaftEffect, snapshots: Map<number, Snapshot>): readonly RaftInput[] {
     switch (effect.type) {

@@ -58,7 +58,7 @@ export interface Past {
   readonly sessions?: readonly SessionRecord[];
   readonly snapshot?: SnapshotId | null;
   readonly configuration?: Configuration | null;
-  /** What the storage says of itself; without it the node knows of no storages, and names none. */
+  /** The storage's identity record; without it the node tracks and sends no storage identities. */
   readonly own?: StorageRecord;
 }
 
@@ -72,14 +72,14 @@ export const log = (...terms: number[]): Entry[] =>
     command: new Uint8Array([i]),
   }));
 
-/** One core, its effects and its timers, with time and disk in the test's hand. */
+/** One core, its effects and its timers, with time and disk controlled by the test. */
 export class Bench {
   readonly core: RaftCore;
   readonly config: CoreConfig;
   nowMs = 0;
-  /** Whether a write is done at once. */
+  /** Whether a write completes immediately. */
   syncs = true;
-  /** Whether a batch is applied at once; results are the indexes. */
+  /** Whether a batch is applied immediately; results are the indexes. */
   applies = true;
   effects: RaftEffect[] = [];
   readonly timers = new Map<string, number>();
@@ -122,7 +122,7 @@ export class Bench {
     this.input({ type: 'MESSAGE', from, message });
   }
 
-  /** Asks for a change of members. @returns its reference. */
+  /** Requests a membership change. @returns its reference. */
   change(
     changes: Readonly<Record<string, MemberKind>>,
     transition: Transition = 'auto',
@@ -144,7 +144,7 @@ export class Bench {
     this.input({ type: 'PERSISTED', sequence: this.#sequence });
   }
 
-  /** The batch under way is applied. */
+  /** Completes the batch in flight. */
   apply(): void {
     const batch = this.applied.at(-1);
     this.input({
@@ -219,7 +219,7 @@ export class Bench {
     this.effects = [];
   }
 
-  /** Elects this node: the others agree to everything. */
+  /** Elects this node: its peers grant every request. */
   becomeLeader(): void {
     const { peers } = this;
     this.passElectionTimeout();
@@ -295,7 +295,7 @@ export class BenchCluster {
     );
   }
 
-  /** All that lead as far as they know. */
+  /** All nodes that consider themselves leader. */
   get leaders(): Bench[] {
     return [...this.nodes.values()].filter(({ core }) => core.role === 'leader');
   }
@@ -314,7 +314,7 @@ export class BenchCluster {
     return node;
   }
 
-  /** Takes up what the nodes have sent. */
+  /** Collects the messages that the nodes have sent. */
   collect(): Flying[] {
     for (const [from, node] of this.nodes) {
       this.flying.push(...node.of('send').map(({ to, message }) => ({ from, to, message })));
@@ -323,7 +323,7 @@ export class BenchCluster {
     return this.flying;
   }
 
-  /** Delivers until nothing is under way; what `keep` refuses is lost. */
+  /** Delivers messages until none is in flight; those that `keep` rejects are dropped. */
   settle(keep: (flight: Flying) => boolean = () => true): void {
     for (let left = 10_000; this.collect().length > 0; left--) {
       if (left === 0) throw new Error('it never settles');
@@ -333,7 +333,7 @@ export class BenchCluster {
     }
   }
 
-  /** Time passes for all, in steps of a millisecond, with messages delivered at once. */
+  /** Advances time for all nodes in steps of a millisecond, and delivers messages immediately. */
   pass(ms: number, keep: (flight: Flying) => boolean = () => true): void {
     for (let i = 0; i < ms; i++) {
       for (const node of this.nodes.values()) node.pass(1);
@@ -341,7 +341,7 @@ export class BenchCluster {
     }
   }
 
-  /** Makes this node stand until it leads. */
+  /** Makes this node campaign until it is the leader. */
   elect(name: string, keep: (flight: Flying) => boolean = () => true): Bench {
     const node = this.node(name);
     for (const other of this.nodes.values()) if (other !== node) other.nowMs += 1000;
@@ -354,5 +354,5 @@ export class BenchCluster {
   }
 }
 
-/** For tests that want chance. */
+/** For randomised tests. */
 export const chance = (seed: number): Prng => Prng.fromSeed(seed, 'test');

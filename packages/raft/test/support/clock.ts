@@ -6,7 +6,7 @@ interface Timer {
   readonly fire: () => void;
 }
 
-/** Time that passes only when it is told to. */
+/** A clock that advances only on request. */
 export class ManualClock implements Clock {
   #nowMs = 0;
   #order = 0;
@@ -37,7 +37,7 @@ export class ManualClock implements Clock {
     this.#nowMs = endMs;
   }
 
-  /** Advances until the claim holds; fails after `limitMs`. */
+  /** Advances until the condition holds; fails after `limitMs`. */
   advanceUntil(claim: () => boolean, limitMs = 10_000): void {
     for (let spent = 0; !claim(); spent++) {
       if (spent > limitMs) throw new Error(`nothing came of it within ${limitMs} ms: ${claim.toString()}`);

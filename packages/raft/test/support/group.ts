@@ -31,7 +31,7 @@ export interface TestNode {
   readonly events: RaftEvent[];
 }
 
-/** What became of a call: undefined while it is open. */
+/** The outcome of a call; undefined while it is pending. */
 export interface Call<T> {
   outcome: Outcome<T> | undefined;
   readonly abandon: () => void;
@@ -119,7 +119,7 @@ export class TestGroup {
     this.#boot(name, ledger, again, events, disk);
   }
 
-  /** Starts a node on another storage, with a state machine that holds nothing; `voters` as its configuration has them. */
+  /** Starts a node on a different storage, with an empty state machine and the configured `voters`. */
   replace(name: string, storage: LogStorage, voters: readonly string[] = this.#names): void {
     this.crash(name);
     this.#boot(name, new Ledger(), storage, [], memoryDisk(), voters);
@@ -181,14 +181,14 @@ export const errorOf = <T>(call: { readonly outcome: Outcome<T> | undefined }): 
   return call.outcome.error;
 };
 
-/** Proposes, and lets time pass until there is an answer. */
+/** Proposes, and advances time until there is a response. */
 export function proposeAndWait(group: TestGroup, name: string, command: string): Call<ProposalResult> {
   const call = group.propose(name, command);
   group.clock.advanceUntil(() => call.outcome !== undefined);
   return call;
 }
 
-/** Asks for a change of the members, and gives it half a second. */
+/** Requests a membership change, and waits half a second. */
 export function changeAndWait(
   group: TestGroup,
   leader: string,

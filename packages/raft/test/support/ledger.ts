@@ -20,7 +20,7 @@ interface Kept {
   readonly results: { readonly sequence: number; readonly result: Uint8Array }[];
 }
 
-/** A state machine that writes down every command; the result is the number of the line. It outlives its replica. */
+/** A state machine that records every command; the result is the line number. It outlives its replica. */
 export class Ledger implements StateMachine {
   readonly lines: string[] = [];
   readonly batches: ApplyBatch[] = [];
@@ -74,7 +74,7 @@ export class Ledger implements StateMachine {
     this.imageIndexes.push(index);
   }
 
-  /** As a process that kept nothing but its disk. */
+  /** Discards the in-memory state, like a process that kept only its disk. */
   forget(): void {
     this.lines.length = 0;
     this.sessions.clear();
@@ -109,7 +109,7 @@ export class Ledger implements StateMachine {
   }
 }
 
-/** Bytes in pieces of at most `length`. */
+/** Bytes in chunks of at most `length`. */
 export function piecesOf(bytes: Uint8Array, length: number): ByteSource {
   let at = 0;
   return {

@@ -3,7 +3,7 @@ import { decodeMessage, encodeMessage, type RaftChannel, type RaftMessage } from
 
 type Tamper = (from: string, to: string, message: RaftMessage) => readonly RaftMessage[];
 
-/** Channels between named nodes, with a delay and cuts. */
+/** Channels between named nodes, with a delay and partitions. */
 export class TestNetwork {
   readonly #clock: Clock;
   readonly #receivers = new Map<string, (from: string, bytes: Uint8Array) => void>();
@@ -39,7 +39,7 @@ export class TestNetwork {
     this.#receivers.get(to)?.(from, bytes);
   }
 
-  /** Puts other messages in the place of one, or none. */
+  /** Replaces a message with other messages, or drops it. */
   tamper(change: Tamper): void {
     this.#tamper = change;
   }

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import { vi } from 'vitest';
 
-/** As the kernel tells, of a descriptor of this process (Linux). */
+/** What the kernel reports about a file descriptor of this process (Linux). */
 function described(fd: number): { readonly path: string; readonly flags: number } {
   const flags = /^flags:\s*(\d+)$/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8'))?.[1] ?? '';
   return { path: fs.readlinkSync(`/proc/self/fd/${fd}`), flags: Number.parseInt(flags, 8) };
@@ -14,8 +14,8 @@ export interface ObservedFiles extends Disposable {
 }
 
 /**
- * Notes every write and sync of a file in a folder, as the process asks the system for it, below all ports: `pwrite`, `pwrite O_DSYNC`
- * (the system waits for the medium) or `fdatasync`, and the same with `done` at its end.
+ * Records every write and sync of a file in a directory at the system call level, below all ports: `pwrite`, `pwrite O_DSYNC` (the
+ * system waits for the device) or `fdatasync`, and the same with `done` on completion.
  */
 export function observeFiles(folder: string): ObservedFiles {
   const steps: string[] = [];

@@ -1,4 +1,4 @@
-/** What nodes say and do, in the words of the stories: `3@2` is the entry at index 3 that a leader of term 2 made. */
+/** Formats the nodes' messages and actions for the stories: `3@2` is the entry at index 3 that a leader of term 2 made. */
 import { ByteReader } from '../../src/bytes.ts';
 import { readConfiguration } from '../../src/configuration-codec.ts';
 import type { Configuration, Entry, EntryKind, RaftEffect, RaftMessage } from '../../src/index.ts';
@@ -48,14 +48,14 @@ export const entryInWords = (entry: Entry): string =>
 const verdictInWords = (verdict: Verdict): string =>
   verdict.status === 'applied' ? `applied at ${place(verdict.index, verdict.term)}` : verdict.status;
 
-/** What the caller of a proposal or a read is told. */
+/** The response that the caller of a proposal or a read gets. */
 export function answerInWords(answer: Answer): string {
   if (answer.status === 'applied')
     return `applied at ${place(answer.index, answer.term)}${answer.result.length === 0 ? '' : `, result ${answer.result.join(' ')}`}`;
   return `${answer.status}, ${answer.submitted ? 'and it may be in the log' : 'and no leader ever had it'}`;
 }
 
-/** Heartbeats and their answers: of interest only when they differ from those before. */
+/** Heartbeats and their responses: of interest only when they differ from the previous ones. */
 export const isRoutine = ({ message }: { readonly message: RaftMessage }): boolean =>
   message.type === 'appendAccepted' ||
   message.type === 'rest' ||

@@ -4,11 +4,11 @@ import { votersOnly } from '../../src/core/configuration.ts';
 import type { ByteSource, SnapshotMeta, SnapshotStorage, StoredSnapshot } from '../../src/index.ts';
 import { piecesOf } from './ledger.ts';
 
-/** A place for snapshots, the way to open it again on the same medium, and the way to spoil a file in it. */
+/** A snapshot storage, with functions to reopen it on the same medium and to corrupt a file in it. */
 export interface SnapshotHarness {
   readonly storage: SnapshotStorage;
   readonly reopen: () => SnapshotStorage;
-  /** Flips a bit of the newest snapshot, so many bytes from its beginning, or from its end if negative. */
+  /** Flips a bit of the newest snapshot at this byte offset, counted from the end if negative. */
   readonly spoil: (at: number) => Promise<void>;
 }
 
@@ -54,7 +54,7 @@ export async function contentOf(
   }
 }
 
-/** Sends a snapshot from one place to another, in pieces. */
+/** Sends a snapshot from one storage to another, in chunks. */
 export async function transfer(
   from: SnapshotStorage,
   to: SnapshotStorage,
@@ -69,7 +69,7 @@ export async function transfer(
   return toPromise((done) => to.accept(0, id, done));
 }
 
-/** What every place for snapshots must do, damage included. */
+/** The contract of every snapshot storage, including corruption handling. */
 export const snapshotConformance: readonly {
   readonly name: string;
   readonly run: (make: () => SnapshotHarness) => Promise<void>;

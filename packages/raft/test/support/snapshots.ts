@@ -24,7 +24,7 @@ export const piece = (snapshot: SnapshotId, offset: number, length = 100, term =
   bytes: new Uint8Array(length).fill(7),
 });
 
-/** Follows b, the leader of term 2, which has nothing to say for now. */
+/** Follows b, the leader of term 2, which is idle for now. */
 export function follower(past: Past = {}, config: ConstructorParameters<typeof Bench>[0] = {}): Bench {
   const node = new Bench(config, past);
   const [prevIndex, prevTerm] = [node.core.lastIndex, node.core.log.lastTerm];
@@ -33,7 +33,7 @@ export function follower(past: Past = {}, config: ConstructorParameters<typeof B
   return node;
 }
 
-/** Sends all pieces of a snapshot, each written at once. */
+/** Sends all chunks of a snapshot, each written immediately. */
 export function receiveAll(node: Bench, id: SnapshotId): void {
   for (let offset = 0; offset < id.bytes; offset += 100) {
     node.receive('b', piece(id, offset));

@@ -1,6 +1,6 @@
 /**
- * Where the stories play: several cores, a network that loses and holds back what a story says, and a record of who said what to
- * whom. Messages arrive at once and in order unless a story says otherwise; time passes only where it says so.
+ * The harness for the stories: several cores, a network that drops and delays messages as a story specifies, and a record of all
+ * messages. Messages arrive immediately and in order unless a story says otherwise; time passes only where it says so.
  */
 import type { CoreConfig, MemberKind, RaftEffect, RaftMessage, Transition } from '../../src/index.ts';
 import { Actor } from './actor.ts';
@@ -70,12 +70,12 @@ export class Stage {
     return actor;
   }
 
-  /** A node that nobody has asked in yet. */
+  /** A node that has not been added yet. */
   join(name: string): void {
     this.#enter(name, []);
   }
 
-  /** The group's first leader, of which all have heard; how it came to that is no part of the story. */
+  /** Elects the group's first leader, known to all nodes. The election is not recorded in the story. */
   begin(leader: string): void {
     this.timeOut(leader);
     this.pass(60);
@@ -95,7 +95,7 @@ export class Stage {
     return isEnough();
   }
 
-  /** The node's election timeout passes, and before it nobody else's timer. */
+  /** Fires the node's election timeout before any other node's timer. */
   timeOut(name: string): void {
     const { bench } = this.up(name);
     for (let tries = 0; bench.effects.length === 0; tries++) {
@@ -170,7 +170,7 @@ export class Stage {
     this.up(name).bench.syncs = false;
   }
 
-  /** What was written is on the disk, and the disk is prompt again. */
+  /** Completes the pending writes, and makes the disk fast again. */
   freeDisk(name: string): void {
     const actor = this.up(name);
     actor.sync();
@@ -184,12 +184,12 @@ export class Stage {
     this.#settle(actor);
   }
 
-  /** Only within one side does anything arrive. */
+  /** Partitions the network: messages arrive only within one side. */
   cut(sides: readonly (readonly string[])[]): void {
     this.#cuts.push(({ from, to }) => !sides.some((side) => side.includes(from) && side.includes(to)));
   }
 
-  /** Everything arrives again, but for what is still held back: that is lost. */
+  /** Heals the network. Messages that are still held back are lost. */
   heal(): void {
     this.#cuts = [];
     this.#holds.clear();
@@ -200,13 +200,13 @@ export class Stage {
     this.#holds.add(`${from} ${to}`);
   }
 
-  /** What was held back arrives; what is said from now on is held back as well. */
+  /** Delivers the held messages; later messages are held back as well. */
   release(from: string, to: string, { isOnlyFirst = false, times = 1 } = {}): void {
     const mine = this.#held.filter((flight) => flight.from === from && flight.to === to);
     const released = isOnlyFirst ? mine.slice(0, 1) : mine;
     this.#held = this.#held.filter((flight) => !released.includes(flight));
     for (const { message } of Array.from({ length: times }, () => released).flat()) {
-      // What it says to this is told, though it may have said it before.
+      // The node's response is recorded, even if it has sent the same message before.
       this.#said.clear();
       this.#say(from, `(late) ${messageInWords(message)}`, to);
       const receiver = this.up(to);
@@ -215,7 +215,7 @@ export class Stage {
     }
   }
 
-  /** Who is what, and what is in whose log: `|` stands behind what is committed as far as the node knows. */
+  /** Shows each node's role and log: `|` follows the node's commit index. */
   show(): void {
     for (const { name, isUp, bench, entries, base, hardState, snapshot } of this.#actors.values()) {
       const known = isUp ? Math.min(bench.core.commitIndex, base.index + entries.length) : -1;
@@ -232,7 +232,7 @@ export class Stage {
     }
   }
 
-  /** Whether anybody leads. */
+  /** Whether there is a leader. */
   leads(): boolean {
     return this.#running.some(({ bench }) => bench.core.role === 'leader');
   }
@@ -247,13 +247,13 @@ export class Stage {
     this.#begin(actor);
   }
 
-  /** That a node knows the members it has begun with is no event. */
+  /** A node's initial configuration is not recorded as an event. */
   #begin(actor: Actor): void {
     actor.bench.effects = actor.bench.effects.filter(({ type }) => type !== 'membersChanged');
     this.#settle(actor);
   }
 
-  /** Until nothing is under way. */
+  /** Runs until nothing is in flight. */
   #settle(actor: Actor): void {
     this.#hear(actor);
     for (let next = this.#flying.shift(); next !== undefined; next = this.#flying.shift()) {
@@ -265,7 +265,7 @@ export class Stage {
     }
   }
 
-  /** Records what a node has done, sends what it has said, and answers what it has asked its disk for. */
+  /** Records a node's actions, sends its messages, and completes its disk requests. */
   #hear(actor: Actor): void {
     while (actor.bench.effects.length > 0) {
       const { effects } = actor.bench;
@@ -341,7 +341,7 @@ export class Stage {
         return this.#say(name, `does not count ${effect.nodeId}, which has another storage than before`);
       case 'storageTakenIn':
         return this.#say(name, `counts ${effect.nodeId} again, with the storage it has now`);
-      // Told by #tellRole, for both at once.
+      // Recorded by #tellRole, for both together.
       case 'roleChanged':
       case 'leaderChanged':
       // Between the node and its disk.
@@ -373,7 +373,7 @@ export class Stage {
     else if (!isLost) this.#flying.push(flight);
   }
 
-  /** What one says to several at once is one line. */
+  /** The same message to several nodes is one line. */
   #say(who: string, words: string, to?: string): void {
     const last = this.#lines.at(-1);
     const isSame = last?.who === who && last.words === words && last.atMs === this.nowMs;

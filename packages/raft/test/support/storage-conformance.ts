@@ -9,9 +9,9 @@ export interface StorageHarness {
   readonly reopen: () => Promise<LogStorage>;
 }
 
-/** One whose log is in the folder `wal` of a disk. */
+/** A storage whose log is in the directory `wal` of a disk. */
 export interface DiskHarness extends StorageHarness {
-  /** As it is now, for whoever damages what is on it. */
+  /** The current disk, for tests that corrupt its contents. */
   readonly disk: () => Disk;
 }
 
@@ -212,11 +212,11 @@ export const storageConformance: readonly StorageCase<StorageHarness>[] = [
   },
 ];
 
-/** A file of the log, to be damaged. */
+/** A log segment file to corrupt. */
 interface Segment {
   readonly path: string;
   readonly file: DiskFile;
-  /** Where the last frame ends, about: what follows are zeros. */
+  /** Approximately where the last frame ends; zeros follow. */
   readonly end: number;
 }
 
@@ -243,20 +243,20 @@ async function flip(segment: Segment, at: number): Promise<void> {
   await overwrite(segment, at, Uint8Array.of(byte ^ 1));
 }
 
-/** A log of so many entries, each a write of its own, that nobody has open. */
+/** A closed log with this many entries, each written separately. */
 async function filled({ storage, reopen, disk }: DiskHarness, entries: number): Promise<Segment[]> {
   await recovered(storage);
   await put(storage, { hardState: { term: 1, vote: 'b' } });
   for (let index = 1; index <= entries; index++)
     await put(storage, { entries: [entry(index, 1, 'x'.repeat(300))] });
-  // What is open now has read nothing yet.
+  // The newly opened storage has read nothing yet.
   await reopen();
   return segmentsOf(disk());
 }
 
 const indexesOf = ({ entries }: RecoveredLog): number[] => entries.map(({ index }) => index);
 
-/** What every `LogStorage` on a disk must do about what happens to its files. */
+/** How every disk-based `LogStorage` must handle corrupt files. */
 export const damageConformance: readonly StorageCase<DiskHarness>[] = [
   {
     name: 'damage in the middle refuses to serve, and says which file and offset',
@@ -270,7 +270,7 @@ export const damageConformance: readonly StorageCase<DiskHarness>[] = [
       const { message } = (await opening.catch((error: unknown) => error)) as Error;
       const [, path, offset] = /in (\S+) at offset (\d+)/.exec(message) ?? [];
       expect(path).toMatch(new RegExp(`${segment.path}$`));
-      // Of the frame that holds the byte.
+      // The offset of the frame that holds the byte.
       expect(Number(offset)).toBeGreaterThan(at - 400);
       expect(Number(offset)).toBeLessThanOrEqual(at);
     },

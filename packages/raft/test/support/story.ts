@@ -1,7 +1,7 @@
 /**
- * Stories: text files that drive several cores and record what came of it. A line that begins with `> ` is a command, the indented
- * lines behind it are its record, and the rest is told by a person. Telling a story means writing it again, records included;
- * it holds when that changes nothing.
+ * Stories: text files that drive several cores and record the results. A line that begins with `> ` is a command, the indented lines
+ * after it are its recorded output, and the rest is prose. Running a story regenerates it, including the output; it passes if that
+ * changes nothing.
  */
 import type { CoreConfig, MemberKind, Transition } from '../../src/index.ts';
 import { Stage } from './stage.ts';
@@ -105,7 +105,7 @@ function perform(stage: Stage, line: string): void {
   throw new Error('no such command');
 }
 
-/** @returns the story as it goes today: its prose and commands, with new records. */
+/** @returns the regenerated story: its prose and commands, with the current output. */
 export function tell(story: string): string {
   let stage: Stage | undefined;
   const lines = story.split('\n').filter((line) => !line.startsWith('  '));

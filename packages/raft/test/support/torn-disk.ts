@@ -32,7 +32,7 @@ class File {
     this.current = this.durable.slice();
   }
 
-  /** Some of the sectors get there. */
+  /** Only some of the sectors reach the disk. */
   #tear({ offset, bytes }: Extract<Change, { type: 'write' }>, prng: Prng): void {
     for (let at = 0; at < bytes.length;) {
       const end = Math.min(bytes.length, at + sector - ((offset + at) % sector));
@@ -59,15 +59,15 @@ function changed(bytes: Uint8Array, change: Change): Uint8Array {
 interface NameChange {
   readonly path: string;
   readonly entry: File | 'folder' | null;
-  /** A name that goes with the same change. */
+  /** A name that is removed by the same change. */
   readonly also?: string;
 }
 
 const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
 /**
- * A disk that keeps apart what was written and what is on the medium. Operations complete at once; a process can be cut off after
- * any number of them, and then the power with it or not.
+ * A disk that distinguishes written from durable data. Operations complete immediately. A process can be killed after any number of
+ * them, with or without a power cut.
  */
 export class TornDisk {
   names = new Map<string, File | 'folder'>([['', 'folder']]);
@@ -91,7 +91,7 @@ export class TornDisk {
       this.left--;
       this.operations.push(what);
       const value = body();
-      // The last operation is made, but nobody hears of it.
+      // The last operation is performed, but its callback is never called.
       if (this.left <= 0) return;
       done(value instanceof Error ? { ok: false, error: value } : { ok: true, value });
     };
@@ -123,7 +123,7 @@ export class TornDisk {
         run(`rename ${from} ${to}`, done, () => {
           const file = this.names.get(from);
           if (file === undefined || file === 'folder') return diskError('DISK_NOT_FOUND', from);
-          // One step, on the medium too: a journal keeps both names or neither.
+          // Atomic on the disk too: a journal keeps both name changes or neither.
           this.#name({ path: to, entry: file, also: from });
           return undefined;
         }),
@@ -145,7 +145,7 @@ export class TornDisk {
     this.left = Infinity;
   }
 
-  /** The machine loses its power: what was not synced got to the medium or not, whole or in parts. */
+  /** A power cut: unsynced data may or may not reach the disk, completely or in parts. */
   power(prng: Prng): void {
     this.kill();
     const files = new Set([...this.names.values(), ...this.#durableNames.values()]);

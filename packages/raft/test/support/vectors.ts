@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /**
- * The folder of some vectors of etcd-io/raft, or null. They are no part of this repository: they lie beside it, and where they do not
- * their tests are skipped, which is counted with all that is, and said here.
+ * The directory of some test vectors of etcd-io/raft, or null. They are not part of this repository, but lie beside it. If they are
+ * missing, their tests are skipped, which is counted with all other skips and reported here.
  */
 export function vectorFolder(name: string): string | null {
   const folder = fileURLToPath(
