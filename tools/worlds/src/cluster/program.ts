@@ -35,6 +35,7 @@ export async function runCluster(seed: number, trace = false): Promise<ClusterRu
     world.fail(invariants.noUnhandledRejection, describeError(error));
   const { stackTraceLimit } = Error;
   deployment.note(JSON.stringify(plan));
+  const idle = ambient.host;
   ambient.host = () => deployment.host;
   process.on('unhandledRejection', onRejection);
   // The nodes make thousands of errors, whose stacks would take a tenth of the time.
@@ -50,6 +51,7 @@ export async function runCluster(seed: number, trace = false): Promise<ClusterRu
     await setImmediate();
     process.off('unhandledRejection', onRejection);
     deployment.dispose();
+    ambient.host = idle;
   }
   return { world, timeline: deployment.timeline };
 }

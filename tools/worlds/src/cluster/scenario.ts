@@ -133,7 +133,7 @@ async function runNemesis(operator: Operator, machines = operator.deployment.mem
 
 /** As soon as the nodes report that one failure is tolerated, kills any one. */
 async function killIfTolerated(operator: Operator): Promise<void> {
-  const { deployment, prng } = operator;
+  const { deployment } = operator;
   if (!isRedundant(operator)) return;
   const { world } = deployment;
   const beganMs = world.nowMs;
