@@ -69,10 +69,10 @@ function cpuSeconds(): number {
 
 /** Their names are those that Prometheus gives to all processes. */
 function processMetrics(utilization: () => number): Family {
-  const { rss, heapUsed } = process.memoryUsage();
+  const { used_heap_size: heapUsed } = getHeapStatistics();
   const openFiles = openFileCount();
   return {
-    process_resident_memory_bytes: { help: 'Resident memory of the process.', value: rss },
+    process_resident_memory_bytes: { help: 'Resident memory of the process.', value: residentBytes() },
     process_start_time_seconds: {
       help: 'When the process started, in seconds since the Unix epoch.',
       value: Math.round(performance.timeOrigin) / 1000,
@@ -88,6 +88,15 @@ function processMetrics(utilization: () => number): Family {
     },
     ...(openFiles === null ? {} : { process_open_fds: { help: 'Open file descriptors.', value: openFiles } }),
   };
+}
+
+/** Reading it needs a file descriptor, and the other metrics matter most when there is none. */
+function residentBytes(): number {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return 1024 * process.resourceUsage().maxRSS;
+  }
 }
 
 /** Null where the system does not tell. */

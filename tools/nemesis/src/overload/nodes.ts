@@ -87,6 +87,7 @@ export class LimitedNode {
   }
 
   limitDescriptors(count: number): void {
+    if (this.#child?.running !== true) return;
     execFileSync('prlimit', ['--pid', String(this.#child?.pid), `--nofile=${count}:${descriptorsMax}`]);
   }
 

@@ -98,7 +98,14 @@ export class ReadDispatch {
   /** Runs a query of a read transaction. */
   inSnapshot(...call: Parameters<SnapshotCalls['read']>): Promise<ReturnType<SnapshotCalls['read']>> {
     const thread = (this.#snapshots ??= this.#startSnapshots());
-    return toPromise((done) => thread.call('read', call, done));
+    return toPromise((done) =>
+      thread.call('read', call, (outcome) => {
+        // A thread that could not start, for lack of file descriptors, holds no snapshot. The next transaction tries again.
+        const hasNotStarted = !outcome.ok && outcome.error.message.includes('Worker initialization failure');
+        if (hasNotStarted && this.#snapshots === thread) this.#snapshots = null;
+        done(outcome);
+      }),
+    );
   }
 
   endSnapshot(transaction: number): void {

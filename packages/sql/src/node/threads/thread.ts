@@ -41,7 +41,8 @@ export function startProcess(program: URL, data: ThreadData): ThreadPort {
   });
   if (child.pid !== undefined) lowerPriority(child.pid);
   return {
-    postMessage: (request) => void child.send(request, () => undefined),
+    // A process that has not started, for lack of file descriptors, has no `send`. It emits an error.
+    postMessage: (request) => void (child.pid === undefined || child.send(request, () => undefined)),
     on: (event: string, listener: (given: never) => void) => child.on(event, listener as () => void),
     ref: () => {
       child.ref();
@@ -51,7 +52,7 @@ export function startProcess(program: URL, data: ThreadData): ThreadPort {
       child.unref();
       child.channel?.unref();
     },
-    kill: () => void child.kill('SIGKILL'),
+    kill: () => void (child.pid === undefined || child.kill('SIGKILL')),
   };
 }
 
