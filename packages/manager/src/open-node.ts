@@ -212,6 +212,7 @@ async function openNode(
       config,
       clock,
       wallClock,
+      commandVersion: () => parts.database?.rules?.current() ?? 0,
       randomId: ports.randomId,
       logger,
       tracer,

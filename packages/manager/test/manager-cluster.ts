@@ -147,6 +147,7 @@ export class ManagerCluster {
       open: async () => {
         await opening;
         const opened = await openCoordination({
+          commandVersion: () => 0,
           isolation: { isIsolated: false, onIsolationChanged: () => undefined },
           ...shared,
           randomId: () => `id${String(++this.#ids).padStart(6, '0')}`,

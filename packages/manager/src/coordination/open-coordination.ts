@@ -32,6 +32,8 @@ export interface OpenCoordinationInput {
   readonly tracer: Tracer | undefined;
   readonly clock: Clock;
   readonly wallClock: WallClock;
+  /** The command version that all members of the data group support; 0 if they have not agreed on one. */
+  readonly commandVersion: () => number;
   /** Letters and digits, a new one at each call. */
   readonly randomId: () => string;
   readonly logs: Pick<Logs, 'channelOf' | 'openBeside'>;
@@ -108,7 +110,8 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     members,
     replica,
     others: alive,
-    dataMembers: () => data && agreedMembers(data),
+    // Every release that agrees on command versions reads format 1, so no member has to be asked, and none has to be up.
+    dataMembers: () => (input.commandVersion() > 0 ? [] : data && agreedMembers(data)),
     mayServe: () =>
       etcd === undefined ? !isIsolated() && group?.current()?.leader() === nodeId : candidacy.mayServe(),
     onControllerUnable: () => candidacy.controllerIsUnable(),
