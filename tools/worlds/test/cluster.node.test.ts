@@ -3,7 +3,8 @@ import { buildCluster } from '../src/cluster/build.ts';
 
 const { runCluster } = await buildCluster();
 
-test.each([7, 11, 14])('whole nodes keep every invariant in seed %i', async (seed) => {
+// Small clusters, which are cheap. In 612, the first transaction of the cluster comes while a voter is down.
+test.each([612, 1202, 1561])('whole nodes keep every invariant in seed %i', async (seed) => {
   const { world } = await runCluster(seed);
   expect(world.broke).toBeNull();
   expect(world.counters.get('statements')).toBeGreaterThan(0);
@@ -11,7 +12,7 @@ test.each([7, 11, 14])('whole nodes keep every invariant in seed %i', async (see
 });
 
 test('a seed runs the same way each time', async () => {
-  const [first, second] = [await runCluster(11), await runCluster(11)];
+  const [first, second] = [await runCluster(945), await runCluster(945)];
   expect(second.timeline).toEqual(first.timeline);
   expect(second.world.digest).toBe(first.world.digest);
 });
