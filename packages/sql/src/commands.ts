@@ -35,24 +35,24 @@ export const newestRules = 4;
 export type Command = SingleCommand | SharedEntry;
 export type SingleCommand = TransactionCommand | Write;
 
-/** Writes that share an entry, in their order. Null stands for one that is no write. */
+/** Writes that share an entry, in order. Null stands for an invalid write. */
 export interface SharedEntry {
   readonly writes: readonly (Write | null)[];
 }
 
-/** A step of a transaction over several databases. Its statements are applied by the rules of the step that prepared it. */
+/** A step of a multi-database transaction. Its statements are applied under the command version of its prepare step. */
 export interface TransactionCommand extends Ruled {
   readonly transaction: TransactionEntry;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The last moment that a Date can hold. */
+/** The latest time that a Date can hold. */
 const dateMsMax = 8.64e15;
 
 /**
- * A write that releases without rules cannot apply: its time is no time. So a node of such a release, which has joined after the rules were
- * raised, stops its copy here. Otherwise it would apply the command by its own rules, and its copy would differ.
+ * A write with an invalid time, which releases without command versions cannot apply. A node of such a release that joins after the
+ * version was raised therefore stops its replica here. Otherwise it would apply the command with its old behaviour, and diverge.
  */
 const stopsOlderReleases: Statement & { readonly atMs: readonly [] } = { sql: '', params: [], atMs: [] };
 
@@ -62,9 +62,9 @@ export function encodeCommand({ rules = 0, ...command }: SingleCommand): Uint8Ar
 }
 
 /**
- * Reads a command. `propose` puts any bytes into the log, and none of them may stop a replica.
- * @returns null for bytes that are no command of a database.
- * @throws Error for a command of a newer release, which only that can apply.
+ * Reads a command. `propose` can put any bytes into the log, and they must not stop a replica.
+ * @returns null for bytes that are not a database command.
+ * @throws Error for a command from a newer release, which only that release can apply.
  */
 export function readCommand(bytes: Uint8Array): Command | null {
   const command = contentOf(bytes);
@@ -78,7 +78,7 @@ export function readCommand(bytes: Uint8Array): Command | null {
   return ruled && { ...ruled, rules };
 }
 
-/** @throws Error for rules that this release does not know. */
+/** @throws Error for a command version that this release does not know. */
 export function checkRules(rules: number): void {
   if (rules > newestRules)
     throw new Error(
@@ -86,7 +86,7 @@ export function checkRules(rules: number): void {
     );
 }
 
-/** Null for what nobody can read. */
+/** Null for undecodable bytes. */
 function contentOf(bytes: Uint8Array): unknown {
   try {
     return isPacked(bytes) ? unpackCommand(bytes) : unpackPlain(bytes);
@@ -98,7 +98,7 @@ function contentOf(bytes: Uint8Array): unknown {
 const sharing = (write: unknown): Write | null =>
   write instanceof Uint8Array && isPacked(write) ? packedWrite(contentOf(write)) : null;
 
-/** @throws Error for rules that this release does not know. */
+/** @throws Error for a command version that this release does not know. */
 function packedWrite(command: unknown): Write | null {
   if (!isObject(command)) return null;
   const { rules } = command;

@@ -1,6 +1,6 @@
 /**
- * Writes and their results as MessagePack. Values keep their types, and neither bytes nor the writes that share an entry of the log are made into
- * text.
+ * Writes and their results as MessagePack. Values keep their types, and neither bytes nor the writes that share a log entry are
+ * encoded as text.
  */
 import { decodeMsgpack, unpackPlain } from '@cluster/core/thread';
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr';
@@ -10,18 +10,18 @@ import type { Write } from './write.ts';
 
 const jsonStart = '{'.charCodeAt(0);
 const packr = new Packr({ useRecords: false });
-/** Where there are no records, their 64 signs are the numbers from 64 on, which have no fields. */
+/** Without MessagePack records, their 64 marker bytes are the integers from 64 on, which have no fields. */
 const numbers = Array.from({ length: 64 }, () => 0);
-/** A copy: otherwise it would be a part of a large block, and threads are sent the whole of it. */
+/** A copy: otherwise it would be a view into a large buffer, which would be sent to threads in full. */
 const ownCopy = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
 export const pack = (value: unknown, keep = ownCopy): Uint8Array =>
   keep(packr.pack(value, RESET_BUFFER_MODE));
-/** With it begins the list that a write is, and that of writes which share an entry. */
+/** The first element of the array that encodes a write, or the writes that share an entry. */
 const mark = 'sql';
-/** The rules since which writes are packed, and can share an entry. */
+/** The command version since which writes are packed, and can share an entry. */
 export const packedRules = 2;
 
-/** Whether it begins with a short list (9x), and in this with a text (a3) which is the mark. No JSON does. */
+/** Whether it begins with a fixarray (9x) whose first element is a fixstr (a3) with the mark. JSON never does. */
 export const isPacked = (bytes: Uint8Array): boolean =>
   (bytes[0] ?? 0) >> 4 === 9 &&
   bytes[1] === 0xa3 &&
@@ -30,9 +30,9 @@ export const isPacked = (bytes: Uint8Array): boolean =>
   bytes[4] === 0x6c;
 
 /**
- * The bytes of a write without settings. A 128-bit seed has a field of its own: older releases check the fields before the command version, so they
- * would skip the write instead of stopping at it.
- * @param keep copies the bytes out of memory that is used again.
+ * The bytes of a write without settings. A 128-bit seed has a field of its own: older releases check the fields before the command
+ * version, so they would skip the write instead of stopping at it.
+ * @param keep copies the bytes out of a reused buffer.
  */
 export const packWrite = (
   { rules, sql, params, atMs, seed, copy }: Write & Required<Pick<Write, 'rules' | 'atMs' | 'seed'>>,
@@ -42,10 +42,10 @@ export const packWrite = (
     ? pack([mark, rules, sql, params, atMs, 0, copy ?? null, seed], keep)
     : pack([mark, rules, sql, params, atMs, seed, copy ?? null], keep);
 
-/** The writes that share an entry, as `packWrite` has made them. */
+/** The writes that share an entry, as encoded by `packWrite`. */
 export const packShared = (writes: readonly Uint8Array[]): Uint8Array => pack([mark, writes]);
 
-/** What the bytes hold, which is still to be checked: a write, or the bytes of several. */
+/** The decoded content, not yet validated: a write, or the bytes of several. */
 export function unpackCommand(bytes: Uint8Array): object {
   const [, first, sql, params, atMs, shortSeed, copy, secureSeed] = unpack(bytes) as readonly unknown[];
   if (Array.isArray(first)) return { writes: first };
@@ -59,7 +59,7 @@ export function packResult(result: SqlResult): Uint8Array {
   return pack(isShort ? [result.rowsAffected, result.lastInsertRowid] : result);
 }
 
-/** Reads the result of any write. That of one that was not packed is JSON. */
+/** Reads the result of any write. The result of an unpacked write is JSON. */
 export function readResult(bytes: Uint8Array): SqlResult {
   if (bytes[0] === jsonStart) return unpackPlain(bytes) as SqlResult;
   const result = unpack(bytes) as SqlResult | readonly [number, number | bigint | null];
@@ -70,7 +70,7 @@ export function readResult(bytes: Uint8Array): SqlResult {
 
 /** The results of writes that share an entry. */
 export const packResults = (results: readonly SqlResult[]): Uint8Array => pack(results.map(packResult));
-/** The bytes of each of them. */
+/** The bytes of each result in a shared entry. */
 export const splitResults = (bytes: Uint8Array): readonly Uint8Array[] =>
   unpack(bytes) as readonly Uint8Array[];
 
@@ -79,6 +79,6 @@ export function unpack(bytes: Uint8Array): unknown {
   return decodeMsgpack(packr, bytes, numbers);
 }
 
-/** Only single changes without rows as their result: so the result of an entry stays small, however many share it. */
+/** Only single DML statements that return no rows: so the result of an entry stays small, however many share it. */
 export const mayShareEntry = (sql: string): boolean =>
   /^\s*(?:insert|update|delete|replace)\b[^;]*;?\s*$/i.test(sql) && !/\breturning\b/i.test(sql);

@@ -15,7 +15,7 @@ export interface SqlFailure {
   readonly error: string;
   /** In scripts: SQLite's extended result code. Absent if one of our own checks failed the statement. */
   readonly code?: number;
-  /** Other transactions are in the way, for example by holding the database lock. It can be retried. */
+  /** Other transactions block it, for example by holding the database lock. It can be retried. */
   readonly held?: boolean;
   readonly tooLarge?: boolean;
   /** The idempotency key belongs to a different write. */

@@ -1,10 +1,10 @@
 /**
- * The settings that a text gives for itself.
+ * The settings that a SQL string declares for itself.
  *
- * To change a column, SQLite builds the table anew: it copies the rows into a new one, drops the old one, and gives its name to the new one
- * (https://sqlite.org/lang_altertable.html, section 7). Dropping deletes the rows of other tables that refer to the old one, unless foreign keys
- * are off. `PRAGMA foreign_keys = OFF` does nothing within a transaction, and each text is one. So these lines are taken out of the text, and the
- * engine applies the rest with the settings that they ask for.
+ * To change a column, SQLite rebuilds the table: it copies the rows into a new one, drops the old one, and gives its name to the new
+ * one (https://sqlite.org/lang_altertable.html, section 7). Dropping deletes the rows of other tables that refer to the old one,
+ * unless foreign keys are off. `PRAGMA foreign_keys = OFF` does nothing within a transaction, and each SQL string is one. So these
+ * statements are removed from the string, and the engine applies the rest with the settings that they request.
  */
 import { ClusterError } from '@cluster/core/thread';
 import { sqlTokens } from '@cluster/transactions/thread';
@@ -12,11 +12,11 @@ import { sqlTokens } from '@cluster/transactions/thread';
 export interface Settings {
   /** `VACUUM` runs before the command. Since command version 3. */
   readonly vacuum?: boolean;
-  /** Foreign keys are not checked at all, because the rows that they refer to come later. Since rules 2. */
+  /** Foreign keys are not checked at all, because the rows that they refer to come later. Since command version 2. */
   readonly keysUnchecked?: boolean;
-  /** Foreign keys are checked at the end of the text only, and deleting a row deletes no others. */
+  /** Foreign keys are checked only at the end of the SQL string, and deletes do not cascade. */
   readonly keysAtEnd: boolean;
-  /** A table can be renamed while views and triggers refer to what is missing, and their texts stay as they are. */
+  /** A table can be renamed while views and triggers refer to missing objects, and their SQL stays unchanged. */
   readonly plainRename: boolean;
 }
 
@@ -24,15 +24,18 @@ export const usualSettings: Settings = { keysAtEnd: false, plainRename: false };
 
 const setting =
   /^pragma (?:main \. )?(foreign_keys|legacy_alter_table|foreign_key_check) (?:=|\() '?(?:(on|yes|true|1)|off|no|false|0)'?(?: \))?$/;
-/** What SQLite advises to write around such a change. The text is one transaction anyway, with all keys checked at its end. */
+/**
+ * The statements that SQLite recommends around such a change. The SQL string is one transaction anyway, with all foreign keys
+ * checked at its end.
+ */
 const frame =
   /^(?:pragma (?:main \. )?(?:foreign_key_check|defer_foreign_keys .*)|begin(?: deferred| immediate| exclusive)?(?: transaction)?|commit(?: transaction)?)$/;
 /** Those statements are shorter. */
 const wordsMax = 8;
 
 /**
- * @returns the text without the lines that give settings; unchanged if there are none.
- * @throws ClusterError `SQL_NOT_ALLOWED` for a text of nothing but settings.
+ * @returns the SQL without the statements that declare settings; unchanged if there are none.
+ * @throws ClusterError `SQL_NOT_ALLOWED` for a string that has only settings.
  */
 export function takeSettings(text: string): { readonly sql: string; readonly settings: Settings | null } {
   const unchanged = { sql: text, settings: null };
@@ -80,7 +83,7 @@ const alone = (): ClusterError =>
     advice: 'Send the PRAGMA and the statements that need it as one string.',
   });
 
-/** Whether a text drops a table. */
+/** Whether a SQL string drops a table. */
 export function dropsTable(text: string): boolean {
   let last = '';
   for (const { start, end } of sqlTokens(text)) {

@@ -1,13 +1,13 @@
-/** Cuts a text of SQL into its statements. The text may come in pieces of any size. */
+/** Splits SQL text into statements. The text may arrive in chunks of any size. */
 import { sqlTokens } from '@cluster/transactions/thread';
 
-/** Follows the words of a text, and tells which semicolons end a statement: the body of a trigger has its own, up to its END. */
+/** Tracks the tokens of SQL text, and decides which semicolons end a statement: the body of a trigger has its own, up to its END. */
 export class StatementEnds {
   #isTrigger = false;
   #before = '';
   #last = '';
 
-  /** @param word the next word or sign, in lower case. @returns whether the statement ends with it. */
+  /** @param word the next word or symbol, in lower case. @returns whether the statement ends with it. */
   take(word: string): boolean {
     const ends = word === ';' && (!this.#isTrigger || (this.#before === ';' && this.#last === 'end'));
     // Elsewhere, `trigger` may be the name of a column.
@@ -25,7 +25,7 @@ const longLength = 256 * 1024;
 export class StatementSplitter {
   /** From the beginning of the unfinished statement. */
   #text = '';
-  /** Further pieces of the text. */
+  /** Further chunks of the text. */
   #more = '';
   /** Whether the text begins at the start of a line. */
   #isLineStart = true;
@@ -81,7 +81,7 @@ export class StatementSplitter {
         statements.push(text.slice(from, start).trim());
         continue;
       }
-      // The next piece may continue this token.
+      // The next chunk may continue this token.
       if (end === text.length && !isEnd && text[from] !== ';') break;
       this.#at = end;
       if (this.#ends.take(kind === 'quoted' ? '' : text.slice(from, end).toLowerCase())) {
@@ -127,7 +127,7 @@ function withPlainSpaces(sql: string): string {
   return text + plain(copied, sql.length);
 }
 
-/** The statements of a text. */
+/** The statements of a SQL string. */
 export function splitStatements(text: string): string[] {
   const splitter = new StatementSplitter();
   return [...splitter.add(text), ...splitter.end()];

@@ -13,9 +13,9 @@ export interface Statement {
   readonly readOnly: boolean;
   /** Whether it inserts, updates or deletes, and so has a number of changed rows. */
   readonly changesRows: boolean;
-  /** Number of values that it takes. */
+  /** Number of parameters that it takes. */
   readonly paramCount: number;
-  /** Whether it has parameters with names. The manager gives numbers to those whose values have names. */
+  /** Whether it has named parameters. The manager numbers those whose values are passed by name. */
   readonly hasNames: boolean;
   /** Whether it declares a foreign key as `INITIALLY DEFERRED`. */
   readonly defersKey: boolean;
@@ -38,7 +38,7 @@ class Scan {
   paramCount = 0;
   hasPlainParams = false;
   depth = 0;
-  /** The last word or sign, for pairs that mean something together. */
+  /** The last word or symbol, to recognise two-token sequences. */
   last = '';
   readonly names = new Set<string>();
 
@@ -53,7 +53,8 @@ const cached = new Map<string, readonly Statement[]>();
 let latest: { readonly text: string; readonly statements: readonly Statement[] } | null = null;
 
 /**
- * The statements of a text, in order. Each layer asks for them, and programs repeat their SQL, so short texts and the latest one are cached.
+ * The statements of a SQL string, in order. Each layer needs them, and programs repeat their SQL, so short strings and the latest
+ * one are cached.
  * @throws ClusterError `SQL_EMPTY`, `SQL_NOT_ALLOWED`, `SQL_PARAMETERS_UNNAMED`
  */
 export function parseStatements(text: string): readonly Statement[] {

@@ -1,6 +1,6 @@
 /**
- * Brings the values of a statement into a form that the driver of SQLite stores unchanged. This happens where the statement is accepted. So
- * the log has them in that form, and nodes of every release bind them alike.
+ * Converts the parameters of a statement into a form that the SQLite driver stores unchanged. This happens on the node that accepts
+ * the statement. So the Raft log has them in that form, and nodes of every release bind them alike.
  */
 import { argumentError } from '@cluster/core';
 import type { Statement } from '@cluster/transactions';
@@ -9,12 +9,12 @@ import { sqlTokens } from '@cluster/transactions/thread';
 import { checkCount, parseStatements } from './statements.ts';
 
 /** The driver binds larger integers as REAL: 4937380689 would become '4937380689.0' in a TEXT column. */
-const wholeMax = 2 ** 31 - 1;
+const int32Max = 2 ** 31 - 1;
 /** The driver binds positive numbers below this as 0. */
-const fractionMin = Number.EPSILON;
+const positiveFloatMin = Number.EPSILON;
 
 export const isTiny = (value: unknown): value is number =>
-  typeof value === 'number' && value > 0 && value < fractionMin;
+  typeof value === 'number' && value > 0 && value < positiveFloatMin;
 
 /** @throws ClusterError `SQL_PARAMETER_COUNT`, `SQL_ARGUMENT_INVALID`, or the errors of `parseStatements` */
 export function withExactValues({ sql, params }: Statement): Statement {
@@ -22,7 +22,7 @@ export function withExactValues({ sql, params }: Statement): Statement {
   checkCount(statements, params);
   if (statements.some(({ hasNames }) => hasNames))
     throw invalid('params must be an object, because the statement has named parameters');
-  /** Numbers of the parameters whose value is bound with the other sign. */
+  /** Numbers of the parameters whose value is bound negated. */
   const turned = new Set<number>();
   const values = [...params].map((given, at) => {
     const name = givenName(params, at);
@@ -33,16 +33,16 @@ export function withExactValues({ sql, params }: Statement): Statement {
         'Pass it as a Uint8Array.',
       );
     if (typeof value !== 'number') return value;
-    if (Number.isSafeInteger(value)) return Math.abs(value) > wholeMax ? BigInt(value) : value;
+    if (Number.isSafeInteger(value)) return Math.abs(value) > int32Max ? BigInt(value) : value;
     if (!isTiny(value)) return value;
     turned.add(at + 1);
     return -value;
   });
-  return { sql: turned.size === 0 ? sql : withTurnedSigns(sql, turned), params: values };
+  return { sql: turned.size === 0 ? sql : withNegatedParameters(sql, turned), params: values };
 }
 
 /** The driver keeps small negative numbers. */
-function withTurnedSigns(sql: string, turned: ReadonlySet<number>): string {
+function withNegatedParameters(sql: string, turned: ReadonlySet<number>): string {
   let [text, copied, last] = ['', 0, 0];
   for (const { kind, start, end } of sqlTokens(sql)) {
     if (kind !== 'parameter') continue;

@@ -15,7 +15,7 @@ export interface Write extends Statement, Ruled {
   readonly atMs?: number;
   /** For `random()`. */
   readonly seed?: Seed;
-  /** For a change that rebuilds a table; since rules 1. */
+  /** For a migration that rebuilds a table; since command version 1. */
   readonly settings?: Settings;
   /** Deduplicates the write; see idempotency-keys.ts. Since command version 3. */
   readonly idempotencyKey?: string;

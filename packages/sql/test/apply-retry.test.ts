@@ -20,7 +20,7 @@ const full = new ClusterError({
   advice: 'None.',
 });
 
-/** A copy whose work fails, and what came of it after some seconds. */
+/** A replica whose work fails, and the outcome after a few seconds. */
 function copy(attemptsThatFail: number, { isAlone = true, mayPass = true, isShortage = false } = {}) {
   const seen = {
     attempts: 0,
@@ -44,7 +44,7 @@ function copy(attemptsThatFail: number, { isAlone = true, mayPass = true, isShor
   return seen;
 }
 
-it('goes on when the fault is over, however long it takes, if no other copy can', async () => {
+it('retries until the failure clears, without a limit, if no other replica can apply the entries', async () => {
   const seen = copy(100);
   await vi.advanceTimersByTimeAsync(99_000);
   expect(seen).toMatchObject({ outcome: null, obstacle: full });
@@ -53,7 +53,7 @@ it('goes on when the fault is over, however long it takes, if no other copy can'
   expect(warned).toHaveBeenCalledOnce();
 });
 
-it('gives up after some attempts when another copy could', async () => {
+it('stops after a few attempts if another replica has applied the entries', async () => {
   const seen = copy(100, { isAlone: false });
   await vi.advanceTimersByTimeAsync(1000);
   expect(seen.obstacle).toBeNull();
@@ -67,7 +67,7 @@ it('keeps retrying while it lacks disk space, also when another replica has appl
   expect(seen).toMatchObject({ outcome: { ok: true, value: 'applied' }, obstacle: null });
 });
 
-it('ends with its database', async () => {
+it('stops retrying when its database closes', async () => {
   expect(copy(1, { mayPass: false }).outcome).toMatchObject({ ok: false });
   const seen = copy(100);
   await vi.advanceTimersByTimeAsync(5000);

@@ -1,4 +1,4 @@
-// What programs outside the cluster may do, as they see it.
+// The permissions of clients outside the cluster, from their point of view.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -40,7 +40,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-it('a client does what it may, and is told at once which right is missing', async () => {
+it('a client can do what it is permitted to, and is told immediately which permission is missing', async () => {
   const [shop, report, stranger] = [await connect('shop'), await connect('report'), await connect('other')];
   await shop.query('INSERT INTO t VALUES (1)');
   expect(await shop.sessions.call('s', Uint8Array.of(7))).toEqual(Uint8Array.of(7));
@@ -50,7 +50,7 @@ it('a client does what it may, and is told at once which right is missing', asyn
     fault: 'caller',
     message: expect.stringContaining(what) as string,
   });
-  // Longer than the test may take: nothing is tried again.
+  // Longer than the test may take: nothing is retried.
   const options = { timeoutMs: 600_000 };
   await expect(report.query('DROP TABLE t', options)).rejects.toMatchObject(missing("is 'read'"));
   await expect(report.sessions.call('s', Uint8Array.of(7), options)).rejects.toMatchObject(
@@ -65,7 +65,7 @@ it('a client does what it may, and is told at once which right is missing', asyn
   await expect(stranger.query('SELECT 1', options)).rejects.toMatchObject(missing('no entry for its name'));
 });
 
-it('short queries and calls of sessions make no signal, which would cost more than the rest', async () => {
+it('short queries and session calls create no AbortSignal, which would dominate their cost', async () => {
   const shop = await connect('shop');
   await shop.sessions.call('often', Uint8Array.of(1));
   const signals = vi.spyOn(AbortController.prototype, 'signal', 'get');
@@ -78,7 +78,7 @@ it('short queries and calls of sessions make no signal, which would cost more th
   expect(new Set(signals.mock.contexts).size).toBeLessThan(100);
 });
 
-it('an own handler of queries acts for the client that asked', async () => {
+it('a custom query handler acts on behalf of the requesting client', async () => {
   const shop = await connect('shop');
   const stop = manager.onMessage('Query', async ({ sql, params, session }, from) => {
     expect(from).toBe('client/shop');
@@ -97,7 +97,7 @@ it('an own handler of queries acts for the client that asked', async () => {
   }
 });
 
-it('a client with the certificate of a node is refused, and the node goes on', async () => {
+it('a client with a node certificate is rejected, and the node keeps running', async () => {
   const tls = await issueNodeCertificate(authority, { clusterName, nodeId: 'a' });
   const nodes = [{ nodeId: 'a', address: manager.transportAddress }];
   await expect(ClusterClient.connect({ clusterName, tls, nodes })).rejects.toMatchObject({
@@ -107,7 +107,7 @@ it('a client with the certificate of a node is refused, and the node goes on', a
   await manager.query('INSERT INTO t VALUES (3)');
 });
 
-it('a revoked client is cut off with the reason, and comes back when it is readmitted', async () => {
+it('a revoked client is disconnected with the reason, and reconnects when it is readmitted', async () => {
   const report = await connect('report');
   await report.query('SELECT 1');
   await manager.revoke('client/report');

@@ -23,7 +23,7 @@ afterEach(() => {
 const statement = { sql: 'SELECT 1', params: [] };
 const prepare = { kind: 'prepare', id: 't', statements: [statement], timeoutMs: 1 } as const;
 
-it('a command comes back as it was written, and without rules it has the form of 898edb0', () => {
+it('a command round-trips, and without a command version has the format of 898edb0', () => {
   const commands: readonly SingleCommand[] = [
     { ...statement, atMs: 5, seed: 6 },
     { ...statement, rules: 1 },
@@ -34,14 +34,14 @@ it('a command comes back as it was written, and without rules it has the form of
   expect(encodeCommand({ ...statement, rules: 0 })).toEqual(packPlain(statement));
 });
 
-it('the bytes of an application are no command, whatever fields they have', () => {
+it('application bytes are not decoded as a command, whatever fields they have', () => {
   for (const bytes of [{ rules: 99 }, { rules: 1, atMs: [] }, { ...statement, atMs: [] }, 7])
     expect(readCommand(packPlain(bytes))).toBeNull();
   // 898edb0 executes this one, and does not look at its other fields.
   expect(readCommand(packPlain({ ...statement, rules: 99 }))).toEqual(statement);
 });
 
-it('a copy keeps the highest rules that it has applied, over a restart and also after commands without', () => {
+it('a replica keeps the highest applied command version, across a restart and after unversioned commands', () => {
   expect(replica.engine.restore().rules).toBe(0);
   expect(replica.apply([entry(1, { ...statement, rules: 1 })]).rules).toBe(1);
   expect(replica.apply([entry(2, statement)]).rules).toBe(1);
@@ -49,7 +49,7 @@ it('a copy keeps the highest rules that it has applied, over a restart and also 
   expect(replica.engine.restore().rules).toBe(1);
 });
 
-it('the statements of a transaction are applied by the rules of the entry that prepared it', () => {
+it("a transaction's statements are applied under the command version of its prepare entry", () => {
   const seen: number[] = [];
   const execute = vi.spyOn(Connection.prototype, 'execute').mockImplementation(function (this: Connection) {
     seen.push(this.rules);
@@ -64,14 +64,14 @@ it('the statements of a transaction are applied by the rules of the entry that p
   expect(seen).toEqual([0, 1]);
 });
 
-it('a command of a newer release stops the copy, which has not applied it', () => {
+it('a command from a newer release stops the replica without being applied', () => {
   const newer = packPlain({ ...statement, atMs: [], rules: newestRules + 1, command: 'of another form' });
   const entries = [{ index: 1, term: 1, command: newer, session: null }];
   expect(() => replica.apply(entries)).toThrow(/for a newer release/);
   expect(replica.engine.restore().appliedIndex).toBe(0);
 });
 
-it('a release refuses data that was written by rules that it does not know', () => {
+it('a release rejects data written under an unknown command version', () => {
   replica.apply([entry(1, { ...statement, rules: 1 })]);
   const file = new DatabaseSync(replica.path);
   // The first write of 898edb0 at its start.
@@ -83,7 +83,7 @@ it('a release refuses data that was written by rules that it does not know', () 
   expect(() => new Replica(replica.path)).toThrow(/for a newer release/);
 });
 
-it('a result is the same by all rules', () => {
+it('a result is the same under all command versions', () => {
   const [plain, ruled] = [entry(1, statement), entry(2, { ...statement, rules: 1 })];
   const { results } = replica.apply([plain, ruled]);
   expect(unpackPlain(results[1] as Uint8Array)).toEqual(unpackPlain(results[0] as Uint8Array));

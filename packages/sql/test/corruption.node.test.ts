@@ -46,7 +46,7 @@ it.each<[string, (path: string) => void]>([
   expect(await replica.rows(balance)).toEqual([['balance=1000']]);
 });
 
-it('a snapshot that is invalid leaves the database as it was', async () => {
+it('an invalid snapshot leaves the database unchanged', async () => {
   const [other, replica] = [await withAccount('other'), await withAccount('replica')];
   await other.write('DELETE FROM accounts');
   const bytes = await bytesOf(await other.take());

@@ -56,7 +56,7 @@ it('a snapshot carries everything to another node, and later writes are not in i
   const image = await toPromise<Parameters<StateImages['install']>[1]>((done) => from.images.take(done));
   await from.write('DELETE FROM t');
   await to.write('CREATE TABLE old (a)');
-  // The log may go on with entries that have nothing for the database, and the snapshot covers them, too.
+  // The log may continue with entries that have nothing for the database, and the snapshot covers them, too.
   const meta = { index: 7, sessions: [] };
   await toPromise<void>((done) => to.images.install(meta, image, done));
   expect((await to.database.read(numbers)).rows).toEqual(before);
@@ -70,7 +70,7 @@ it('a snapshot carries everything to another node, and later writes are not in i
   expect(readdirSync(join(folder, 'from')).filter((name) => name.includes('image'))).toEqual([]);
 });
 
-it('a result that is too large is refused once, with the way out, and that way works', async () => {
+it('an oversized result is rejected once, with a workaround that works', async () => {
   const node = new Node('n', { resultBytesMax: 10_000 });
   await node.write('CREATE TABLE t (a)');
   await node.write(
@@ -81,7 +81,7 @@ it('a result that is too large is refused once, with the way out, and that way w
     fault: 'caller',
     advice: expect.stringContaining('rows()') as string,
   });
-  // 4,000 signs of three bytes each.
+  // 4,000 characters of three bytes each.
   const wide = "SELECT replace(hex(zeroblob(2000)), '0', '€')";
   await expect(node.database.read(wide)).rejects.toMatchObject({ code: 'SQL_RESULT_TOO_LARGE' });
   let sum = 0;
@@ -105,7 +105,7 @@ it('a result that is too large is refused once, with the way out, and that way w
   expect((await node.database.read('SELECT max(a) FROM t')).rows).toEqual([[60_000]]);
 });
 
-it('queries go on beside a long one, and may call what only they may', async () => {
+it('queries run concurrently with a long one, and may call query-only functions', async () => {
   const { database } = new Node('n');
   const answers = Promise.all(
     ['SELECT 1', 'SELECT round(sin(1), 3)', "SELECT 2 AS a; SELECT 'b'"].map((sql) => database.read(sql)),
@@ -123,13 +123,13 @@ it.each([
   { dir: 'x', resultBytesMax: '8 MiB' },
   { dir: 'x', resultByteMax: 8 },
   { dir: 'x', skipEntries: 7 },
-])('wrong options are a typed error: %j', (options) => {
+])('invalid options throw a typed error: %j', (options) => {
   expect(() => sqlite(options as never)).toThrowError(
     expect.objectContaining({ code: 'SQL_ARGUMENT_INVALID' }) as Error,
   );
 });
 
-it('nobody else can read the database, whatever the umask', async () => {
+it('other users cannot read the database, whatever the umask', async () => {
   const before = process.umask(0);
   try {
     mkdirSync(join(folder, 'n'), { mode: 0o755 });
@@ -144,7 +144,7 @@ it('nobody else can read the database, whatever the umask', async () => {
   }
 });
 
-it('a folder belongs to one database at a time', async () => {
+it('a directory belongs to one database at a time', async () => {
   const [first, second] = [new Node('n'), new Node('n')];
   await first.write('CREATE TABLE t (a)');
   await expect(second.database.read('SELECT 1')).rejects.toMatchObject({ code: 'DISK_LOCKED' });
@@ -152,7 +152,7 @@ it('a folder belongs to one database at a time', async () => {
   expect((await second.database.read('SELECT count(*) FROM t')).rows).toEqual([[0]]);
 });
 
-it('results that nobody reads on hold up neither queries nor images, and a result that waits for its turn is refused when the database closes', async () => {
+it('unconsumed result streams block neither queries nor snapshots, and a queued one is rejected when the database closes', async () => {
   const { database } = new Node('n');
   const results = Array.from({ length: 17 }, () => database.rows('SELECT 1').next());
   const waiting = results.pop();
@@ -205,7 +205,7 @@ it('a manager and a client read their own writes, on every replica', async () =>
       await caller.query('INSERT INTO t VALUES (?)', { params: [count] });
       await read(caller, count);
     }
-    // Right after a write the reads go to those that have it already; soon all of them have. The last write was the client's, so only
+    // Right after a write, reads go to the replicas that have applied it; soon all have. The last write was the client's, so only
     // the client is sure to see it.
     while (nodes.size < 3) await read(client, 40);
   } finally {
@@ -213,7 +213,7 @@ it('a manager and a client read their own writes, on every replica', async () =>
   }
 });
 
-it('a node that is given nothing else finds its data again', async () => {
+it('a node with no further options finds its data again', async () => {
   process.env['XDG_CACHE_HOME'] = folder;
   const start = async (): Promise<ClusterNetworkManager> => {
     const database = sqlite({ dir: join(folder, 'n') });
@@ -233,7 +233,7 @@ it('a node that is given nothing else finds its data again', async () => {
   }
 });
 
-it('a start that fails leaves nothing open, so the next one finds its ports, its folders and its database free', async () => {
+it('a failed start releases its ports, directories and database for the next start', async () => {
   const [dataDir, dir] = [join(folder, 'data'), join(folder, 'sql')];
   const create = (): Promise<ClusterNetworkManager> =>
     ClusterNetworkManager.create({
@@ -270,7 +270,7 @@ it('a node starts again after a snapshot whose last entries have nothing for the
   await before.start();
   await before.query('CREATE TABLE t (a)');
   await before.stop();
-  // Its first entry as the leader again is none of the database's.
+  // Its first entry after re-election is not a database command.
   const again = await create();
   await again.start();
   await again.leadership.waitForLeader();

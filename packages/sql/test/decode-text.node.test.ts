@@ -24,11 +24,11 @@ it.each(
     gzip: gzipSync(text),
     'gzipped UTF-16': gzipSync(utf16),
   }),
-)('decodes %s, in pieces of any size', async (_name, bytes) => {
+)('decodes %s, in chunks of any size', async (_name, bytes) => {
   for (const size of [1, 3, 1000]) expect(await decoded(bytes, size)).toBe(text);
 });
 
-it('keeps a character in one piece, even if the pieces of a string divide it', async () => {
+it("keeps a character in one chunk, even if the input string's chunks split it", async () => {
   const pieces: string[] = [];
   for await (const piece of decodeText(Readable.from(['a\uD83D', '\uDE00b']), 'script')) pieces.push(piece);
   expect(pieces).toEqual(['a', '😀b']);

@@ -62,7 +62,7 @@ it.each([
   'ALTER TABLE t ADD COLUMN b; UPDATE t SET b = a',
   // Its trigger reads one table for each row.
   'INSERT INTO v VALUES (1)',
-])('the work of %s is in proportion to the data', (sql) => expect(reader.isProportional(sql)).toBe(true));
+])('the work of %s is proportional to the data', (sql) => expect(reader.isProportional(sql)).toBe(true));
 
 it.each([
   count('INSERT INTO t (a) SELECT x FROM c'),
@@ -88,9 +88,9 @@ it.each([
   'INSERT INTO log SELECT count(*) FROM (VALUES (1), (2), (3)) a, (VALUES (1), (2), (3)) b',
   // The schema change makes the statement after it endless.
   'CREATE TRIGGER z AFTER DELETE ON log BEGIN SELECT count(*) FROM t a, t b; END; DELETE FROM log',
-])('a trial comes before %s', (sql) => expect(reader.isProportional(sql)).toBe(false));
+])('a dry run precedes %s', (sql) => expect(reader.isProportional(sql)).toBe(false));
 
-it('a trial changes nothing, and holds nobody up', () => {
+it('a dry run changes nothing and blocks nothing', () => {
   const trial = new DryRunWorker(replica.path);
   for (const sql of [
     'DELETE FROM t',
@@ -119,7 +119,7 @@ const script = (sql: string): Script => ({
 });
 
 describe('a write', () => {
-  /** @param answers of the reading thread, whether the work of a text is in proportion to the data. */
+  /** @param answers of the reader thread: whether the work of a SQL string is proportional to the data. */
   const trials = (answers: boolean[]): DryRuns =>
     new DryRuns({
       program: new URL('../src/node/worker.ts', import.meta.url),
@@ -129,7 +129,7 @@ describe('a write', () => {
       read: () => Promise.resolve(answers.shift() as never),
     });
 
-  it('that never ends is refused in time, and another one is not', async () => {
+  it('that never ends is rejected in time, and another one is not', async () => {
     vi.stubEnv('NODE_OPTIONS', '--conditions=@cluster/source --import tsx');
     const made = trials([false, false, false, false]);
     try {
@@ -146,7 +146,7 @@ describe('a write', () => {
     }
   });
 
-  it('is judged once by its text, whatever the values in it', async () => {
+  it('is classified once per SQL string, whatever its literals', async () => {
     const answers = [true, true];
     const made = trials(answers);
     const insert = (value: number): Promise<void> | undefined =>

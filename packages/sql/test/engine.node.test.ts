@@ -30,7 +30,7 @@ const all = (sql: string, one = replica): unknown =>
   rows(one.engine.rehearse([{ sql, params: [] }], 0).results[0] as SqlResult);
 
 describe('a statement', () => {
-  it('changes rows, says how many, and which id the last one got', () => {
+  it('changes rows, and reports their count and the last insert ID', () => {
     replica.run('CREATE TABLE t (id INTEGER PRIMARY KEY, a, b REAL)');
     expect(replica.run('INSERT INTO t (a, b) VALUES (?, ?), (?, ?)', [1, 2, 'x', null])).toMatchObject({
       rowsAffected: 2,
@@ -57,7 +57,7 @@ describe('a statement', () => {
     });
   });
 
-  it('may be several, of which all happen or none', () => {
+  it('may consist of several statements, which are applied atomically', () => {
     replica.run('CREATE TABLE t (a UNIQUE); CREATE TABLE u (a)');
     expect(
       replica.run('INSERT INTO t VALUES (?1), (2); INSERT INTO u SELECT a + ?2 FROM t', [1, 10]),
@@ -75,7 +75,7 @@ describe('a statement', () => {
   });
 });
 
-it('a text with the character 0 is refused, which the library would cut there', () => {
+it('SQL with a NUL character is rejected, since the driver would truncate it there', () => {
   replica.run('CREATE TABLE t (a)');
   expect(rows(replica.run('INSERT INTO t VALUES (?)', ['one\0two']))).toMatch(/pass it as a blob/);
   expect(rows(replica.run('INSERT INTO t VALUES (1)\0; DELETE FROM t'))).toMatch(/NUL character/);
@@ -90,16 +90,13 @@ it.each([
   packPlain({ sql: 'SELECT 1', params: [], atMs: 1e300 }),
   packPlain({ sql: 'SELECT 1', params: [], copy: null }),
   packPlain({ transaction: { kind: 'prepare', id: 'x', timeoutMs: 1, statements: [5] } }),
-])(
-  'a command that is no statement, as `propose` may bring one, is refused and stops no replica',
-  (command) => {
-    const refused = replica.results([{ index: 1, term: 1, command, session: null }]);
-    expect(refused.map(rows)).toEqual(['the command is not a SQL statement']);
-    expect(replica.run('CREATE TABLE t (a)')).toMatchObject({ ok: true });
-  },
-);
+])('a proposed command that is not a statement is rejected and stops no replica', (command) => {
+  const refused = replica.results([{ index: 1, term: 1, command, session: null }]);
+  expect(refused.map(rows)).toEqual(['the command is not a SQL statement']);
+  expect(replica.run('CREATE TABLE t (a)')).toMatchObject({ ok: true });
+});
 
-describe('whatever a statement does to its transaction, it is a result', () => {
+describe('a statement yields a result, whatever it does to its transaction', () => {
   const ends = [
     ['INSERT OR ROLLBACK INTO t VALUES (1)', []],
     ['INSERT INTO strict VALUES (1)', []],
@@ -127,8 +124,8 @@ describe('whatever a statement does to its transaction, it is a result', () => {
   });
 });
 
-describe('time and chance', () => {
-  it('are those of the node that took the write, in defaults and triggers too', () => {
+describe('time and random values', () => {
+  it('come from the node that accepted the write, also in defaults and triggers', () => {
     const log = [
       "CREATE TABLE t (a, at TEXT DEFAULT CURRENT_TIMESTAMP, day DEFAULT (date('now', '+1 day')), r DEFAULT (random()))",
       'CREATE TABLE seen (at, r)',
@@ -154,7 +151,7 @@ describe('time and chance', () => {
     }
   });
 
-  it('are refused where copies would differ: time zones, and transactions that are run twice', () => {
+  it('are rejected where replicas would diverge: time zones, and transactions that run twice', () => {
     expect(rows(replica.run("CREATE TABLE t AS SELECT datetime('now', 'localtime')"))).toMatch(/time zone/);
     expect(all('SELECT random()')).toMatch(/pass the value as a parameter/);
     expect(rows(replica.run('SELECT randomblob(1000001)'))).toMatch(/limited to 1000000 bytes/);
@@ -173,7 +170,7 @@ describe('time and chance', () => {
   });
 });
 
-describe('what is harmful or differs between copies is refused', () => {
+describe('harmful or non-deterministic SQL is rejected', () => {
   it.each([
     ["INSERT INTO t VALUES (readfile('/etc/passwd'))", /no such function|not supported/],
     ["INSERT INTO t SELECT load_extension('x')", /load_extension\(\) is not supported/],
@@ -206,13 +203,13 @@ describe('what is harmful or differs between copies is refused', () => {
     replica.run('CREATE TABLE t (a); CREATE VIEW v AS SELECT percentile(1, 50) AS p');
     const run = (index: number, rules: number): SqlResult[] =>
       replica.results([entry(index, { sql, params: [], rules })]);
-    // The same text again, as a compiled statement keeps its permissions.
+    // The same SQL again, as a compiled statement keeps its permissions.
     expect(run(10, 0).map(rows)).toEqual(stored === null ? ['PRAGMA page_size is not supported here'] : [[]]);
     expect(run(11, 1).map(rows)).toEqual([expect.stringMatching(why)]);
     expect(all('SELECT a FROM t')).toEqual(stored === null ? [] : [stored]);
   });
 
-  it('and all else works: full text, JSON, windows, renamed columns, foreign keys', () => {
+  it('and everything else works: full-text search, JSON, window functions, renamed columns, foreign keys', () => {
     for (const [sql, ok] of [
       ['CREATE VIRTUAL TABLE f USING fts5(body)', true],
       ["INSERT INTO f VALUES ('plain words')", true],
@@ -238,7 +235,7 @@ describe('what is harmful or differs between copies is refused', () => {
   });
 });
 
-describe('copies are equal, whether they take a log at once, by entry, or with restarts', () => {
+describe('replicas are equal, whether they apply a log in one batch, entry by entry, or with restarts', () => {
   const rowOfT = 'INSERT INTO t (a) VALUES (1) RETURNING *';
   it.each<readonly [string, readonly string[], unknown]>([
     [
@@ -309,13 +306,13 @@ describe('copies are equal, whether they take a log at once, by entry, or with r
     expect(rows(results.at(-1) as SqlResult)).toEqual(last);
   });
 
-  it('and a text means the same to us as to SQLite', () => {
+  it('and our parser reads a SQL string as SQLite does', () => {
     replica.run('CREATE TABLE t (trigger TEXT); INSERT INTO t VALUES (1)');
     expect(all('SELECT * FROM t')).toEqual([['1']]);
   });
 });
 
-it('an error of the disk is no result: other replicas have done what was asked', () => {
+it('a disk error is not a statement result, since other replicas have applied the write', () => {
   const connection = new Connection(join(folder, 'full.db'), 'write');
   const execute = (sql: string): SqlResult =>
     connection.execute(parseStatements(sql)[0] as Statement, [], 1000);
@@ -326,8 +323,8 @@ it('an error of the disk is no result: other replicas have done what was asked',
   connection.close();
 });
 
-describe('copies', () => {
-  it('are compared without columns that are computed when they are read, which may fail', () => {
+describe('replicas', () => {
+  it('are compared without virtual generated columns, whose evaluation may fail', () => {
     replica.run("CREATE TABLE t (a); INSERT INTO t VALUES ('no json')");
     replica.run(
       "ALTER TABLE t ADD COLUMN b AS (json_extract(a, '$.x')); ALTER TABLE t ADD COLUMN c AS (date('now'))",
@@ -336,7 +333,7 @@ describe('copies', () => {
     expect(replica.apply([write(1024, 'DROP TABLE t')]).mark).toMatchObject({ block: 0 });
   });
 
-  it('go on with their comparison where it was, over a restart', () => {
+  it('resume their comparison after a restart', () => {
     const restarted = another();
     const both = [replica, restarted];
     const sqls = [
@@ -366,7 +363,7 @@ describe('copies', () => {
     expect(sums?.map((sum, at) => sum === others?.[at])).toEqual([true, true, true, false]);
   });
 
-  it('that differ find out, in what statements return at once and in rows nobody asks for later', () => {
+  it('detect divergence, immediately in statement results and later in rows that are never read', () => {
     const other = another();
     const both = [replica, other];
     for (const one of both)
@@ -392,14 +389,14 @@ describe('copies', () => {
     const mark = replica.apply([]).mark;
     expect(mark).not.toBeNull();
     expect(step(fill(1100), mark ?? undefined)).toEqual([null, null]);
-    // As a fault of the disk or of a version would have it.
+    // As a disk fault or a bug in one version would cause.
     other.engine.apply({ entries: [write(2124, 'UPDATE t SET a = 2')], sessions: [], lastIndex: 2124 });
     replica.apply([write(2124, 'UPDATE t SET a = 3')]);
     step(fill(2125));
     expect(step(fill(3149), replica.apply([]).mark ?? undefined)).toEqual([null, 2]);
   });
 
-  it('keep what clients were answered, over a restart', () => {
+  it('keep the results sent to clients across a restart', () => {
     replica.engine.apply({
       entries: [],
       sessions: [{ type: 'open', clientId: 7, index: 7, owner: 'ann' }],
@@ -417,7 +414,7 @@ describe('copies', () => {
   });
 });
 
-it('keeps the results that a client may ask for again, and few more, also over a restart', () => {
+it('keeps the results that a client may retry for, and few more, also across a restart', () => {
   replica.engine.apply({
     entries: [],
     sessions: [{ type: 'open', clientId: 1, index: 1, owner: 'a' }],

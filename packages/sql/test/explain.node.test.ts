@@ -29,7 +29,7 @@ function tablesOf(sql: string): readonly unknown[] {
   return result.rows.map((row) => row[column]).filter((text) => String(text).startsWith('towns'));
 }
 
-it('an EXPLAIN tells the tables as they are, also when it is repeated after changes of the schema', () => {
+it('EXPLAIN reflects the current tables, also when repeated after schema changes', () => {
   writer.database.exec('CREATE TABLE towns (id INTEGER PRIMARY KEY, name TEXT)');
   const sql = 'EXPLAIN INSERT INTO towns (name) VALUES (1)';
   for (let change = 0; change < 20; change++) {

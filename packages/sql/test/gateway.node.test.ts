@@ -95,7 +95,7 @@ it('concurrent deferred transactions wait for each other, and no other connectio
   await immediate.rollback();
 });
 
-it('tells its manager of a commit, which the next read of the gateway has to see', async () => {
+it("notifies its manager of a commit, which the gateway's next read must see", async () => {
   const told = vi.spyOn(
     localReplicas.get(gateway.database as object)?.host as DatabaseHost,
     'wroteElsewhere',

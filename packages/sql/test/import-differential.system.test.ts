@@ -76,7 +76,7 @@ async function expectSameAs(path: string): Promise<void> {
   expect(await contentOf(async (sql) => (await manager.query(sql)).rows)).toEqual(expected);
 }
 
-/** Small pieces, which end within characters and line ends. */
+/** Small chunks, which end within characters and line endings. */
 const inPieces = (bytes: Buffer): Readable =>
   Readable.from(
     Array.from({ length: Math.ceil(bytes.length / 7) }, (_, at) => bytes.subarray(7 * at, 7 * at + 7)),

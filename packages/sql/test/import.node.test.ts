@@ -44,10 +44,10 @@ const dump = (count: number): string =>
     '',
   ].join('\r\n');
 
-it('loads a dump as it is, and goes on after an interruption with the same script', async () => {
+it('loads an unmodified dump, and resumes the same script after an interruption', async () => {
   const bytes = Buffer.from(`\uFEFF${dump(4000)}`);
   async function* stream(failsAt = Infinity): AsyncGenerator<Uint8Array> {
-    // Pieces that end within characters.
+    // Chunks that end within characters.
     for (let at = 0; at < bytes.length; at += 65_537) {
       if (at > failsAt) throw new Error('the cable was pulled');
       yield bytes.subarray(at, at + 65_537);
@@ -72,7 +72,7 @@ it('loads a dump as it is, and goes on after an interruption with the same scrip
   await expect(manager.query('INSERT INTO orders (customer) VALUES (77)')).rejects.toThrow('FOREIGN KEY');
 });
 
-it('loads full-text tables with their text, and builds an index over another table anew', async () => {
+it('loads full-text tables with their text, and rebuilds an external-content index', async () => {
   // As `sqlite3 .dump` writes them.
   const schema = (name: string, args: string): string =>
     `INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','${name}','${name}',0,'CREATE VIRTUAL TABLE ${name} USING fts5(${args.replaceAll("'", "''")})');
@@ -104,7 +104,7 @@ it('loads full-text tables with their text, and builds an index over another tab
   );
 });
 
-it('says at which statement the database has refused a script, and what to do', async () => {
+it('reports which statement of a script the database rejected, and what to do', async () => {
   await expect(
     importSql(manager, 'CREATE TABLE a (b UNIQUE); INSERT INTO a VALUES (1); INSERT INTO a VALUES (1);'),
   ).rejects.toMatchObject({

@@ -1,4 +1,4 @@
-// Transactions beside each other and beside single writes: what they may see, in which order they run, and what they cost.
+// Transactions concurrent with each other and with single writes: what they may see, in which order they run, and what they cost.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

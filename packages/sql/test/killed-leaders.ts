@@ -14,7 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient } from '@libsql/client';
 import { faults, schema, workEveryday } from './support/everyday-work.ts';
 
-/** What a node tells. */
+/** What a node reports. */
 export interface NodeReport {
   readonly gossip: string;
   readonly url: string;

@@ -1,5 +1,5 @@
-// Clients go on while the leader leaves in the middle of their transactions. `killed-leaders.ts` does the same with processes that are killed, for as
-// long as you like.
+// Clients continue while the leader leaves in the middle of their transactions. `killed-leaders.ts` does the same with killed
+// processes, for any length of time.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { sqlite } from '../src/node.ts';
 import { serveSql } from '../src/node/server.ts';
 import { faults, schema, workEveryday } from './support/everyday-work.ts';
 
-it('programs of four clients lose nothing, and do nothing by halves or twice, when the leader leaves', async () => {
+it('the programs of four clients have no lost, partial or duplicate effects when the leader leaves', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'sql-leader-'));
   const voters = ['a', 'b', 'c'];
   const managers = await Promise.all(

@@ -19,7 +19,7 @@ vi.mock('node:timers/promises', () => ({
   },
 }));
 
-/** Does with a statement what a manager does. */
+/** Handles a statement as a manager does. */
 class Node implements Querying {
   readonly database: SqliteDatabase;
   #index = 0;
@@ -77,7 +77,7 @@ ALTER TABLE new_people RENAME TO people;
 const counts =
   'SELECT (SELECT count(*) FROM people), (SELECT count(*) FROM posts), (SELECT count(*) FROM keys)';
 
-describe('a change that rebuilds a table', () => {
+describe('a migration that rebuilds a table', () => {
   it.each([
     ['alone', rebuild],
     [
@@ -100,7 +100,7 @@ describe('a change that rebuilds a table', () => {
     await migrate(node, [first]);
     expect(await migrate(node, [first, change])).toBe(1);
     expect(await node.rows(counts)).toEqual([[2, 3, 1]]);
-    // Keys act again, and refer to the new table.
+    // Foreign keys are enforced again, and refer to the new table.
     await expect(node.query('INSERT INTO posts (person) VALUES (9)')).rejects.toThrow(/FOREIGN KEY/);
     await expect(node.query('INSERT INTO people VALUES (3, NULL)')).rejects.toThrow(/NOT NULL/);
     await node.query('DELETE FROM people WHERE id = 1');
@@ -115,7 +115,7 @@ describe('a change that rebuilds a table', () => {
     expect(await node.rows('SELECT * FROM names')).toEqual([['ann'], ['author']]);
   });
 
-  it('is undone when it breaks a key, and says which', async () => {
+  it('is rolled back when it violates a foreign key, and names the key', async () => {
     await migrate(node, [first]);
     const losing = rebuild.replace('FROM people', 'FROM people WHERE id = 2');
     await expect(migrate(node, [first, losing])).rejects.toMatchObject({
@@ -128,7 +128,7 @@ describe('a change that rebuilds a table', () => {
     expect(await node.rows(counts)).toEqual([[2, 3, 1]]);
   });
 
-  it('does not answer for keys that were broken before', async () => {
+  it('ignores existing foreign key violations', async () => {
     await migrate(node, [
       first,
       'CREATE TABLE loose (a); CREATE TABLE wrong (a REFERENCES loose (a))',
@@ -137,13 +137,13 @@ describe('a change that rebuilds a table', () => {
     expect(await node.rows(counts)).toEqual([[2, 3, 1]]);
   });
 
-  it('waits for the last node of an older release, and says so when that takes too long', async () => {
+  it('waits for the last node of an older release, and reports when that times out', async () => {
     const old = new Node(join(folder, 'old'));
     try {
       expect(await migrate(old, [first])).toBe(1);
       await expect(migrate(old, [first, rebuild])).rejects.toMatchObject({ code: 'SQL_NODES_OUTDATED' });
       expect(pauses.count).toBe(100);
-      // Others go on.
+      // Other writes continue.
       await old.query("INSERT INTO people VALUES (3, 'cy')");
       pauses.onPause = () => old.database.rules.raise(1);
       expect(await migrate(old, [first, rebuild])).toBe(1);
@@ -153,7 +153,7 @@ describe('a change that rebuilds a table', () => {
     }
   });
 
-  it('is a transaction of its own, so a copy that fails after it goes on after it', () => {
+  it('is a separate transaction, so a replica that fails after it resumes after it', () => {
     const replica = new Replica(join(folder, 'a.db'));
     const at = (index: number, sql: string): LoggedEntry => ({
       index,
@@ -187,8 +187,8 @@ describe('a change that rebuilds a table', () => {
   });
 });
 
-describe('changes of the schema', () => {
-  it('are the same with other line ends, a byte-order mark or another end', async () => {
+describe('schema migrations', () => {
+  it('count as unchanged with different line endings, a byte-order mark or a different end of file', async () => {
     const text = 'CREATE TABLE k (a);\n\nCREATE TABLE l (a);\n';
     await migrate(node, [`\uFEFF${text}`]);
     for (const again of [text, text.replaceAll('\n', '\r\n'), text.trimEnd(), `${text}\n`])
@@ -205,13 +205,13 @@ describe('changes of the schema', () => {
     expect((await node.query('SELECT a FROM crlf')).rows).toEqual([['x\r\ny']]);
   });
 
-  it('are each made once when several nodes start together', async () => {
+  it('are each applied once when several nodes start concurrently', async () => {
     const changes = [first, '-- only a comment', rebuild, 'CREATE TABLE last (a)'];
     const made = await Promise.all([1, 2, 3].map(() => migrate(node, changes)));
     expect(made.reduce((sum, one) => sum + one, 0)).toBe(4);
   });
 
-  it('are made whole or not at all, and those before stay', async () => {
+  it('are applied atomically, and earlier ones stay applied', async () => {
     const failing = "CREATE TABLE half (a); INSERT INTO half VALUES ('x;y'); INSERT INTO absent VALUES (1)";
     await expect(migrate(node, [first, failing])).rejects.toThrow(
       /^Schema migration 2 failed: .*no such table: absent/,
@@ -221,7 +221,7 @@ describe('changes of the schema', () => {
   });
 });
 
-it('settings last for their text, and need one', async () => {
+it('settings apply only to their SQL string, and require one', async () => {
   await node.query('PRAGMA foreign_keys = ON; CREATE TABLE t (a)');
   expect(
     readCommand(node.database.encodeWrite('PRAGMA foreign_keys = ON; DELETE FROM t')),

@@ -23,12 +23,12 @@ afterEach(() => {
 /** As the library throws it for a statement with rows: without a code. */
 const noFiles = new Error('unable to open database file');
 
-it('a node without free files is no result of a statement', () => {
+it('running out of file descriptors is not a statement result', () => {
   expect(isNodeFailure(noFiles)).toBe(true);
   expect(isNodeFailure(new Error('UNIQUE constraint failed: t.a'))).toBe(false);
 });
 
-it('a write that meets a fault of this node runs again with other temporary files, and is applied once', () => {
+it('a write that hits a node failure is retried with other temporary files, and is applied once', () => {
   replica.run('CREATE TABLE t (a, at DEFAULT (random()))');
   const begun = vi.spyOn(Connection.prototype, 'inMemory');
   vi.spyOn(Connection.prototype, 'execute').mockImplementationOnce(() => {
@@ -39,7 +39,7 @@ it('a write that meets a fault of this node runs again with other temporary file
   expect(replica.run('SELECT count(*) FROM t')).toMatchObject({ rows: [[1]] });
 });
 
-it('a copy applies nothing while the fault lasts', () => {
+it('a replica applies nothing while the failure lasts', () => {
   replica.run('CREATE TABLE t (a)');
   const failing = vi.spyOn(Connection.prototype, 'execute').mockImplementation(() => {
     throw noFiles;
@@ -50,7 +50,7 @@ it('a copy applies nothing while the fault lasts', () => {
   expect(replica.run('SELECT count(*) FROM t')).toMatchObject({ rows: [[0]] });
 });
 
-it('a batch that failed in its second transaction comes again, and its first is not applied twice', () => {
+it('a batch that failed in its second transaction is retried, and its first is not applied twice', () => {
   replica.run('CREATE TABLE t (a)');
   const settings = { keysAtEnd: true, plainRename: false };
   const entries = [
@@ -71,7 +71,7 @@ const full = new Error('database or disk is full');
 const makesMuch = `INSERT INTO t WITH n (x) AS (VALUES (1) UNION ALL SELECT x + 1 FROM n LIMIT 5000)
   SELECT zeroblob(2000) FROM n`;
 
-it('a write for which the disk is too small gives the space back, and runs again only when there is more', () => {
+it('a write that does not fit on the disk frees its space, and is retried only when there is more', () => {
   replica.run('CREATE TABLE t (a)');
   const writtenBytes = (): number => statSync(`${replica.path}-wal`).size;
   const disk = { bytes: 8 * mebibyte };
@@ -120,7 +120,7 @@ it('a table without free rowids gives a result, also on a disk with little space
   });
 });
 
-it('a file system that does not tell its free space keeps nobody from writing', () => {
+it('a file system that does not report its free space does not block writes', () => {
   expect(new DiskSpace(join(folder, 'absent')).isUsedUp).toBe(false);
   vi.spyOn(DiskSpace.prototype, 'freeBytes', 'get').mockReturnValue(15 * mebibyte);
   expect(new DiskSpace(folder).isUsedUp).toBe(true);
@@ -143,7 +143,7 @@ it('a write is not applied again when the disk is full after it', () => {
 });
 
 it.each(['out of memory', 'disk I/O error', 'unable to open database file'])(
-  'a trigger that raises "%s" makes a result on every copy, and stops none',
+  'a trigger that raises "%s" yields a result on every replica, and stops none',
   (text) => {
     replica.run(
       `CREATE TABLE t (a); CREATE TRIGGER no BEFORE INSERT ON t WHEN NEW.a = 1 BEGIN SELECT RAISE(ABORT, '${text}'); END`,

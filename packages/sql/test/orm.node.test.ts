@@ -62,7 +62,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
     );
   });
 
-  it('gets values back as they are, by number and by name, with their declared types', async () => {
+  it('gets values back unchanged, by position and by name, with their declared types', async () => {
     await client.execute('CREATE TABLE v (id INTEGER PRIMARY KEY, price REAL, photo BLOB, at DATETIME, any)');
     const at = new Date(1_766_566_800_123);
     const inserted = await client.execute({
@@ -82,7 +82,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
     expect(new Uint8Array(row?.['photo'] as ArrayBuffer)).toEqual(new Uint8Array([0, 255]));
   });
 
-  it('does all of a batch or nothing, and tells the results of each statement', async () => {
+  it('runs a batch atomically, and returns the result of each statement', async () => {
     await client.execute('CREATE TABLE t (id INTEGER PRIMARY KEY, a UNIQUE)');
     const insert = 'INSERT INTO t (a) VALUES (?) RETURNING id';
     const results = await client.batch(
@@ -135,7 +135,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
     expect((await client.execute('SELECT count(*) FROM t')).rows[0]?.[0]).toBe(71);
   });
 
-  it('lets transactions on one row wait in line, and single writes between them', async () => {
+  it('queues transactions on one row, and single writes between them', async () => {
     await client.batch(['CREATE TABLE t (id INTEGER PRIMARY KEY, n)', 'INSERT INTO t VALUES (1, 0)']);
     const count = async (): Promise<void> => {
       const transaction = await client.transaction('write');
@@ -150,7 +150,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
     expect(rows[0]).toMatchObject({ 0: 10, 1: 21 });
   });
 
-  it('refuses what changes our tables or only this node, and settings that would not last', async () => {
+  it('rejects changes to internal tables or to this node only, and settings that would not persist', async () => {
     await expect(client.execute('DROP TABLE _cluster_meta')).rejects.toThrow('reserved for internal tables');
     await expect(client.execute('PRAGMA query_only = 0')).rejects.toThrow('query_only is not supported');
     await expect(client.execute('SELECT ?')).rejects.toThrow();
@@ -159,7 +159,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
     );
   });
 
-  it('runs a migration as Prisma writes it, whole or not at all', async () => {
+  it('runs a Prisma migration atomically', async () => {
     await client.executeMultiple(
       "CREATE TABLE a (id INTEGER PRIMARY KEY); CREATE TABLE b (a REFERENCES a (id) ON DELETE CASCADE); INSERT INTO a VALUES (1); INSERT INTO b VALUES (1); -- That's all.",
     );
@@ -179,11 +179,11 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
     await client.executeMultiple(rebuild('"id"'));
     const { rows } = await client.execute('SELECT a, name FROM b JOIN a ON a = id');
     expect(rows.map((row) => [row[0], row[1]])).toEqual([[1, null]]);
-    // Tools make migrations that nobody has filled in.
+    // Tools generate empty migrations.
     await client.migrate(['-- Write your migration here.']);
   });
 
-  it('serves Drizzle: migrations, types, and transactions within transactions', async () => {
+  it('serves Drizzle: migrations, types and nested transactions', async () => {
     const folderOfChanges = join(folder, 'drizzle', name);
     mkdirSync(join(folderOfChanges, 'meta'), { recursive: true });
     const entries = ['first', 'second'].map((tag, idx) => ({
@@ -210,7 +210,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
       join(folderOfChanges, 'first.sql'),
       `CREATE TABLE users (${columns});\n--> statement-breakpoint\nCREATE TABLE posts (by integer REFERENCES users (id) ON DELETE CASCADE);\n--> statement-breakpoint\nINSERT INTO users (email) VALUES ('old');\n--> statement-breakpoint\nINSERT INTO posts VALUES (1);`,
     );
-    // As Drizzle changes a column: by building the table anew.
+    // As Drizzle changes a column: by rebuilding the table.
     writeFileSync(
       join(folderOfChanges, 'second.sql'),
       `PRAGMA foreign_keys=OFF;--> statement-breakpoint\nCREATE TABLE __new_users (${columns}, tags text);\n--> statement-breakpoint\nINSERT INTO __new_users (id, email) SELECT id, email FROM users;--> statement-breakpoint\nDROP TABLE users;--> statement-breakpoint\nALTER TABLE __new_users RENAME TO users;--> statement-breakpoint\nPRAGMA foreign_keys=ON;`,
@@ -262,7 +262,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
   });
 });
 
-it('serves Prisma in the process: it knows a duplicate', async () => {
+it('serves Prisma in-process, which recognises a duplicate key', async () => {
   class InProcess extends PrismaLibSql {
     override createClient(): Client {
       return libsqlClient(manager);
@@ -277,7 +277,7 @@ it('serves Prisma in the process: it knows a duplicate', async () => {
   });
 });
 
-it('serves Prisma by its adapter, with types and transactions', async () => {
+it('serves Prisma through its adapter, with types and transactions', async () => {
   const adapter = await new PrismaLibSql({ url: server.url, authToken: token }).connect();
   await adapter.executeScript(
     'CREATE TABLE users (id INTEGER PRIMARY KEY, born DATETIME, rank BIGINT); INSERT INTO users VALUES (1, 5, 6)',
@@ -293,7 +293,7 @@ it('serves Prisma by its adapter, with types and transactions', async () => {
   await adapter.dispose();
 });
 
-it('a duplicate in the process has the number by which Prisma knows it', async () => {
+it('an in-process duplicate key error has the numeric code that Prisma expects', async () => {
   const client = libsqlClient(manager);
   await client.execute('CREATE TABLE p (a UNIQUE)');
   const insert = 'INSERT INTO p VALUES (1)';
@@ -305,7 +305,7 @@ it('a duplicate in the process has the number by which Prisma knows it', async (
   });
 });
 
-it('the manager returns rows as objects, and says which constraint was broken', async () => {
+it('the manager returns rows as objects, and names the violated constraint', async () => {
   await manager.query('CREATE TABLE o (id INTEGER PRIMARY KEY, email UNIQUE)');
   await manager.query("INSERT INTO o VALUES (1, 'ann')");
   const { rows } = await manager.query<{ id: number; email: string }>('SELECT * FROM o', { rows: 'objects' });

@@ -22,7 +22,7 @@ const packed = (index: number, sql: string, ...params: readonly SqlValue[]): Log
   session: null,
 });
 
-it('a write comes back with all types of values', () => {
+it('a write round-trips with all value types', () => {
   const params = [
     null,
     0,
@@ -54,7 +54,7 @@ it('a write comes back with all types of values', () => {
   expect(() => readCommand(packWrite({ ...command, rules: newestRules + 1 }))).toThrow(/for a newer release/);
 });
 
-it('bytes that only begin like a write are no command', () => {
+it('bytes that only begin like a write are not a command', () => {
   const command = packWrite({ rules: 2, sql: 'SELECT ?', params: ['text'], atMs: 1, seed: 1 });
   for (let length = 0; length < command.length; length++)
     expect(readCommand(command.subarray(0, length))).toBeNull();
@@ -66,7 +66,7 @@ it('bytes that only begin like a write are no command', () => {
   expect(readCommand(packShared([packShared([command])]))).toEqual({ writes: [null] });
 });
 
-it('an entry has the results that its writes have alone, and one that fails takes no other with it', () => {
+it('writes that share an entry have the same results as alone, and a failed one does not affect the others', () => {
   const [together, alone] = [new Replica(join(folder, 'a.db')), new Replica(join(folder, 'b.db'))];
   try {
     const schema = [
@@ -107,7 +107,7 @@ it('an entry has the results that its writes have alone, and one that fails take
   }
 });
 
-it('an entry cannot contain what needs one of its own', () => {
+it('a shared entry cannot contain a command that needs its own entry', () => {
   const replica = new Replica(join(folder, 'a.db'));
   const finish = { kind: 'finish', id: 't', outcome: 'committed' } as const;
   const settings = { foreignKeys: false, legacyAlterTable: false } as never;
@@ -130,7 +130,7 @@ it('an entry cannot contain what needs one of its own', () => {
   expect(answers.map(mayShareEntry)).toEqual([true, false, false, false]);
 });
 
-it('many writes of one node share an entry, as soon as all members know that', async () => {
+it('many writes of one node share an entry, once all members support that', async () => {
   process.env['XDG_CACHE_HOME'] = folder;
   await using manager = await ClusterNetworkManager.create({
     database: sqlite({ dir: join(folder, 'data') }),
@@ -157,7 +157,7 @@ it('many writes of one node share an entry, as soon as all members know that', a
   ]);
 });
 
-it('a text has the same results whenever it comes, although the next times take a shorter way', () => {
+it('a SQL string has the same results on every run, although later runs take the fast path', () => {
   const [known, always] = [new Replica(join(folder, 'a.db')), new Replica(join(folder, 'b.db'))];
   try {
     const schema = `

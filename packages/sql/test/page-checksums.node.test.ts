@@ -77,7 +77,7 @@ async function history(): Promise<Record<'before' | 'written' | 'flushed' | 'aft
 }
 
 describe('at startup', () => {
-  it('a flipped bit is found in every page, and the verdict outlasts the bit', async () => {
+  it('a flipped bit is detected in every page, and the file stays marked corrupt after the bit is restored', async () => {
     const files = filesOf(await checkpointed());
     const random = Prng.fromSeed(1);
     for (let at = 0; at < files.main.length; at += 4096) {
@@ -97,7 +97,7 @@ describe('at startup', () => {
     expect(await replica.restore()).toBe(2);
   });
 
-  it('the advice of the error makes the node accept the file', async () => {
+  it("following the error's advice makes the node accept the file", async () => {
     const replica = await checkpointed();
     flip(replica.path, 'balance=1');
     const { advice } = (await replica.restore().catch((error: unknown) => error)) as { advice: string };
@@ -316,7 +316,7 @@ describe('while the node runs', () => {
     ['a point read', 'SELECT a FROM t WHERE rowid = 1'],
     ['a scan', 'SELECT sum(a) FROM t'],
     ['a write', 'DELETE FROM t WHERE rowid = 1 RETURNING a'],
-  ])('SQLITE_CORRUPT in %s is a verdict', async (_, sql) => {
+  ])('SQLITE_CORRUPT in %s marks the file as corrupt', async (_, sql) => {
     const replica = await checkpointed("CREATE TABLE t (a); INSERT INTO t VALUES ('in t')");
     await replica.restore();
     const at = fs.readFileSync(replica.path).indexOf('in t');

@@ -4,7 +4,7 @@ import { withFewRows } from '../src/node/sqlite/plans.ts';
 const rows = Array.from({ length: 2000 }, (_, at) => `(${at}, abs(-1), ')')`);
 
 it.each(['', ' ON CONFLICT (a) DO UPDATE SET b = (SELECT 1)', '; DELETE FROM t'])(
-  'a long INSERT is judged by its first two rows and by what follows them: %s',
+  'a long INSERT is classified by its first two rows and by what follows them: %s',
   (rest) => {
     const insert = (list: readonly string[]): string =>
       `INSERT INTO t (a, b, c) VALUES ${list.join()}${rest}`;

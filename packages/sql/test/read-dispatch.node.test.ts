@@ -45,7 +45,7 @@ it.each([
   }
 });
 
-it('queries that never end hold nobody up, and end with their callers', async () => {
+it('endless queries do not block others, and end with their callers', async () => {
   const reading = new ReadDispatch(programOfSources(folder), replica.path);
   const query = (sql: string, caller: string, signal?: AbortSignal): ReturnType<ReadDispatch['query']> =>
     reading.query({ sql, params: [] }, 1000, caller, signal);

@@ -47,11 +47,11 @@ async function run(tookMs: number): Promise<{ threads: number; totalMs: number }
   return { threads, totalMs };
 }
 
-test('queries that take a moment share one thread', async () => {
+test('short queries share one thread', async () => {
   expect(await run(2)).toMatchObject({ threads: 1 });
 });
 
-test('queries do not wait for a long one while there may be more threads', async () => {
+test('queries do not wait for a long one while the pool can grow', async () => {
   const { threads, totalMs } = await run(1000);
   expect(threads).toBe(4);
   // Ten queries of a second each, on four threads, which start one after another.

@@ -12,7 +12,7 @@ process.env['XDG_CACHE_HOME'] = folder;
 afterEach(() => void vi.restoreAllMocks());
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** Prisma generates its client from a schema. This one does with the adapter what the other does first. */
+/** Prisma generates its client from a schema. This stub makes the same first calls to the adapter as the generated client. */
 const withPrisma = (example: string): string => `
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { libsqlClient, sqlite } from '@cluster/sql';

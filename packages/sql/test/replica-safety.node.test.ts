@@ -1,4 +1,4 @@
-// No statement stops or splits the replicas, and a replica that an older release has left damaged starts.
+// No statement stops the replicas or makes them diverge, and a replica that an older release has left corrupt starts.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

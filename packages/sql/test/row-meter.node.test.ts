@@ -146,7 +146,7 @@ it.each([
   expect(inWriteTransaction(sql, state)).toMatchObject({ rows: [[100n, 6, 0n]] });
 });
 
-it('a trial that rolls its transaction back reports the error of the write', () => {
+it('a dry run that rolls its transaction back reports the error of the write', () => {
   const sql =
     'INSERT OR ROLLBACK INTO users (id) SELECT user FROM orders JOIN items ON of_order = id WHERE user = 1';
   expect(inWriteTransaction(sql)).toMatchObject({ error: 'UNIQUE constraint failed: users.id' });
@@ -163,7 +163,7 @@ it('a join in a two-phase commit needs no dry run', () => {
   expect(results).toMatchObject([{ rows: [[13]] }]);
 });
 
-it('whole REAL parameters stay anonymous, are REAL, and have no affinity', () => {
+it('integral REAL parameters stay anonymous, are REAL, and have no affinity', () => {
   const { sql, params } = numbered("SELECT typeof(?), CAST('1' AS TEXT) = ?", {
     args: [new WholeReal(1), new WholeReal(1)],
   });

@@ -1,4 +1,4 @@
-// The server of SQL, as a program sees it that speaks the protocol itself. The clients of others are in `clients.node.test.ts`.
+// The SQL server, as seen by a program that speaks the protocol directly. Third-party clients are in `clients.node.test.ts`.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
 import { request } from 'node:https';
@@ -61,7 +61,7 @@ const pipeline = async (requests: readonly object[], baton: string | null = null
 };
 const execute = (sql: string, more: object = {}) => ({ type: 'execute', stmt: { sql, ...more } });
 
-it('describes a statement, and tells whole numbers from fractions by the type of their column', async () => {
+it('describes a statement, and distinguishes integers from floats by their column type', async () => {
   const { results } = await pipeline([
     { type: 'describe', sql: 'SELECT a, id + ? FROM t WHERE id = :id' },
     execute('INSERT INTO t VALUES (?, ?)', {
@@ -116,7 +116,7 @@ it('runs the steps of a batch whose conditions hold, and streams their rows', as
   ]);
 });
 
-it('lets each named token do what `clients` says of its name', async () => {
+it('gives each named token the permissions that `clients` lists for its name', async () => {
   const tokens = { report: 'r', shop: 's', orders: 'o' };
   const named = await serveSql(manager, { bind: '127.0.0.1:0', tokens });
   const ask = async (token: string, ...statements: readonly string[]): Promise<readonly unknown[]> => {
@@ -140,7 +140,7 @@ it('lets each named token do what `clients` says of its name', async () => {
   await named.close();
 });
 
-it('ends a transaction that is open for too long. Its next statement says so, and does not run on its own', async () => {
+it('ends a transaction that is open for too long; its next statement reports that, and does not run in autocommit mode', async () => {
   const begun = await pipeline([execute('BEGIN'), execute('DELETE FROM t')]);
   await sleep(400);
   const late = await pipeline(
@@ -194,14 +194,14 @@ it('rolls back the transaction of a client that disconnects while it waits for t
   }
 });
 
-it('goes on with a connection at any time, while it has no transaction', async () => {
+it('resumes a connection at any time while it has no transaction', async () => {
   const { baton } = await pipeline([execute('SELECT 1')]);
-  // The server remembers nothing of it, so it cannot end.
+  // The server keeps no state for it, so it cannot expire.
   for (let i = 0; i < 2; i++)
     expect((await pipeline([execute('SELECT 2')], baton)).results).toMatchObject([{ type: 'ok' }]);
 });
 
-it('shares out the memory for stored texts, and gives back what a closed stream has stored', async () => {
+it('divides the memory for stored SQL among clients, and frees that of a closed stream', async () => {
   const named = await serveSql(manager, { bind: '127.0.0.1:0', tokens: { shop: 'one', report: 'two' } });
   const ask = async (token: string, requests: readonly object[], baton: string | null = null) => {
     const [body, headers] = [JSON.stringify({ baton, requests }), { authorization: `Bearer ${token}` }];
@@ -218,7 +218,7 @@ it('shares out the memory for stored texts, and gives back what a closed stream 
   await named.close();
 });
 
-it('refuses what is no request, pages of a browser without a token, and a wrong token', async () => {
+it('rejects malformed requests, browser requests without a token, and a wrong token', async () => {
   expect(await post('v2/pipeline', '{')).toEqual([400, expect.stringContaining('not valid JSON')]);
   expect(await post('v2/pipeline', { requests: [{ type: 'drop' }] })).toEqual([
     400,
@@ -242,7 +242,7 @@ it('refuses what is no request, pages of a browser without a token, and a wrong 
   await guarded.close();
 });
 
-it('listens for other machines only with a certificate and a token', async () => {
+it('accepts remote connections only with a certificate and a token', async () => {
   expect(() => checkedAddress('db.example:80', false)).toThrow('without a certificate and a token');
   expect(checkedAddress('db.example:80', true)).toEqual({ host: 'db.example', port: 80 });
   expect(() => checkedAddress('127.0.0.1', false)).toThrow('host:port');
@@ -259,7 +259,7 @@ it('listens for other machines only with a certificate and a token', async () =>
   await secure.close();
 });
 
-it('tells the types of the columns as they are now, also when a table was made anew', async () => {
+it('reports the current column types, also after a table was recreated', async () => {
   const typeAs = async (type: string): Promise<unknown> => {
     await manager.query(`DROP TABLE IF EXISTS kinds; CREATE TABLE kinds (id INTEGER PRIMARY KEY, v ${type})`);
     const { results } = await pipeline([execute('SELECT v FROM kinds WHERE id = 1')]);

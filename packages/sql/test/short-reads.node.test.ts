@@ -1,4 +1,4 @@
-// Queries that end at once, in the main thread.
+// Short queries on the main thread.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -55,7 +55,7 @@ it.each([
     ],
   ],
   ['SELECT count(*) FROM main.t AS x JOIN names ON names.id = x.a', [[100]]],
-  // A thread reads those that pass over many rows, or do more with a value than to read it.
+  // A worker thread runs those that scan many rows, or do more with a value than read it.
   ['SELECT count(*) FROM t', null],
   ["SELECT id FROM t WHERE b = 'text 5'", null],
   ['SELECT count(*) FROM t AS x JOIN t AS y ON y.a = x.a WHERE x.a = 5', null],
@@ -68,7 +68,7 @@ it.each([
   ["SELECT * FROM texts WHERE texts MATCH 'a'", null],
   ['SELECT value FROM large WHERE id = 1', null],
   ['WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n) SELECT x FROM n WHERE x < 0', null],
-  // It finds out what is wrong with them.
+  // The thread reports their errors.
   ['SELECT none FROM t', null],
   ['SELECT * FROM _cluster_sessions', null],
   ['DELETE FROM t', null],
@@ -76,7 +76,7 @@ it.each([
   expect((await read(sql))?.rows ?? null).toEqual(rows);
 });
 
-it('see what was written and changed before', async () => {
+it('see earlier writes and changes', async () => {
   replica.run('CREATE TABLE notes (text)');
   for (const text of ['one', 'two']) {
     replica.run('DELETE FROM notes');
@@ -89,7 +89,7 @@ it('see what was written and changed before', async () => {
   expect(await read('SELECT * FROM notes LIMIT 9')).toMatchObject({ columns: ['words'], rows: [['two']] });
 });
 
-it('see what was applied in the same turn', async () => {
+it('see what was applied in the same event loop turn', async () => {
   replica.run('CREATE TABLE turns (id INTEGER PRIMARY KEY)');
   expect(await read('SELECT id FROM turns WHERE id = 1')).toMatchObject({ rows: [] });
   replica.run('INSERT INTO turns VALUES (1)');

@@ -44,7 +44,7 @@ describe('the script reader', () => {
     expect(read(['/* a\rb */ SELECT 1;\rSELECT 2;\r-- end\r'])).toHaveLength(2);
   });
 
-  it('does not read a long string again for each piece', () => {
+  it('does not rescan a long string for each chunk', () => {
     const piece = "it''s\n".repeat(1000);
     const tokenized = vi.spyOn(tokens, 'sqlTokens');
     const [statement] = read(["SELECT '", ...Array.from({ length: 1000 }, () => piece), "';"]);
@@ -57,7 +57,7 @@ describe('the script reader', () => {
 });
 
 describe('a script', () => {
-  it('has the same statements, whatever the pieces in which it comes', () => {
+  it('has the same statements, however it is chunked', () => {
     const text = `\n;${script.join(';\r\n')};;\n-- the end;`;
     for (const length of [1, 2, 3, 7, text.length]) {
       const splitter = new StatementSplitter();
@@ -82,7 +82,7 @@ describe('the parts of an import', () => {
     return [...parts.add(read([text])), ...parts.end()];
   };
 
-  it('have no settings and no frame of a transaction, and insert rows together', () => {
+  it('omit settings and transaction control statements, and batch inserted rows', () => {
     const text = `PRAGMA foreign_keys=OFF; BEGIN TRANSACTION;
       INSERT INTO t VALUES(1,'a'); INSERT INTO t VALUES(2,'b'); INSERT INTO "u u" VALUES(3);
       PRAGMA writable_schema=ON;
@@ -103,7 +103,7 @@ describe('the parts of an import', () => {
     expect(() => partsOf('ROLLBACK; -- due to errors')).toThrow('ROLLBACK cannot be imported');
   });
 
-  it('carry long bytes as values, which need half the room', () => {
+  it('carry large blobs as parameters, which need half the space', () => {
     const [part] = partsOf(`INSERT INTO t VALUES(x'00${'ff'.repeat(50_000)}', 'x''00''', X'07');`);
     expect(part?.sql).toBe("INSERT INTO t VALUES(?1, 'x''00''', ?2)");
     expect(part?.params.map((value) => (value as Uint8Array).length)).toEqual([50_001, 1]);

@@ -31,9 +31,9 @@ it.each([
   expect(() => parseStatements(text)).toThrowError(expect.objectContaining({ code }) as Error);
 });
 
-// Each of these took time by the square of its length in some version: half a million signs would take hours.
+// Each of these took quadratic time in some version: half a million characters would take hours.
 it.each(["'", '"', '[', '/*', '--', "date('now'), ", 'a', '((', "'' "])(
-  'reads half a million signs of %s in time that grows with their number',
+  'parses half a million characters of %s in linear time',
   (piece) => {
     const text = `INSERT INTO t VALUES (${piece.repeat(500_000 / piece.length)}`;
     expect(parseStatements(text)).toHaveLength(1);

@@ -1,4 +1,4 @@
-// What people give as values, and what the database has then: in every call that takes them.
+// The values that callers pass, and what the database then stores, in every call that takes them.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -91,7 +91,7 @@ it.each<readonly [unknown, RegExp]>([
   [NaN, /params\[1\] is NaN/],
   ['a\0b', /params\[1\].*NUL character/],
   ['👍'.slice(0, 1), /params\[1\] contains a lone surrogate/],
-])('%o is refused by its place, in every call, and nothing happens', async (given, why) => {
+])('%o is rejected with its position, in every call, and nothing is applied', async (given, why) => {
   await apply(database.encodeWrite('CREATE TABLE t (a, b)'));
   await apply(database.encodeWrite('INSERT INTO t VALUES (?, ?)', ['another', 'caller']));
   for (const [name, call] of Object.entries(calls)) {
@@ -113,7 +113,7 @@ const anyValue = fc.oneof(
   fc.uint8Array(),
 );
 
-it('whatever is given comes back', async () => {
+it('every value round-trips', async () => {
   const plain = (value: SqlValue): unknown => {
     const isSafe = typeof value === 'bigint' && BigInt.asIntN(54, value) === value;
     // Adding zero turns -0 into 0.
@@ -127,7 +127,7 @@ it('whatever is given comes back', async () => {
   );
 });
 
-it('a value that has a name is refused by its name', async () => {
+it('an invalid named parameter is rejected with its name', async () => {
   await expect(collect('SELECT :a, :b', { a: 1, b: NaN })).rejects.toThrow('params.b is NaN');
   await expect(collect('SELECT :a, :b', { a: 1, b: undefined as never })).rejects.toThrow(
     'params.b is undefined',
@@ -135,29 +135,29 @@ it('a value that has a name is refused by its name', async () => {
   await expect(collect('SELECT :a', [1])).rejects.toThrow(/must be an object/);
 });
 
-it('as many values are needed as there are parameters', async () => {
+it('the number of values must match the number of parameters', async () => {
   for (const call of Object.values(calls))
     await expect(call('SELECT ?, ?', [1])).rejects.toMatchObject({ code: 'SQL_PARAMETER_COUNT' });
 });
 
-it('the log of an older release may hold an object for a value: that is null, and never the value of another caller', async () => {
+it("an object as a value in the log of an older release is bound as null, never as another caller's value", async () => {
   await apply(database.encodeWrite('CREATE TABLE t (a)'));
   const sql = 'INSERT INTO t VALUES (?) RETURNING a';
   expect((await apply(packPlain({ sql, params: ['of another'] }))).rows).toEqual([['of another']]);
   expect((await apply(packPlain({ sql, params: [new Date(0)] }))).rows).toEqual([[null]]);
 });
 
-it('a log of an older release is applied as that did: numbers from 2^31 are fractions, and tiny ones are 0', async () => {
+it('the log of an older release is applied as that release did: numbers from 2^31 are floats, and tiny ones are 0', async () => {
   const rows = async (value: number): Promise<unknown> =>
     (await apply(packPlain({ sql: 'SELECT ?1, CAST(?1 AS TEXT)', params: [value] }))).rows;
   expect(await rows(2 ** 31)).toEqual([[2 ** 31, '2147483648.0']]);
   expect(await rows(1e-19)).toEqual([[0, '0']]);
 });
 
-it('rows are read to their end, whenever memory is collected', async () => {
+it('rows are read to the end, whenever garbage collection runs', async () => {
   setFlagsFromString('--expose-gc');
   const collectMemory = runInNewContext('gc') as () => void;
-  // Two pages of rows: the second is read after the memory was collected.
+  // Two pages of rows: the second is read after garbage collection.
   const rows = database.rows(
     "WITH n (i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 4000) SELECT i, printf('%0100d', i) FROM n",
   );

@@ -7,7 +7,7 @@ import { Replica } from './support/replica.ts';
 
 const mebibyte = 1024 * 1024;
 
-it('the write-ahead file becomes short again when its readers are done, and a write does not wait long for them', () => {
+it('the WAL file shrinks when its readers are done, and a write does not wait long for them', () => {
   const folder = mkdtempSync(join(tmpdir(), 'sql-write-ahead-'));
   const replica = new Replica(join(folder, 'a.db'));
   const reader = new Connection(replica.path, 'query');

@@ -9,7 +9,7 @@ const port = {
   unref: () => undefined,
 };
 
-it('heavy work leaves a place to the light work of the same caller, and gets its turn', async () => {
+it("heavy work leaves a worker for the same caller's light work, and is not starved", async () => {
   const places = new WorkerPool<ReaderCalls>(() => port, 8, 6);
   const taken: string[] = [];
   const take = async (name: string): Promise<PooledWorker<ReaderCalls>> => {

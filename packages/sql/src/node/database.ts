@@ -114,7 +114,7 @@ const versionWaitMs = 1500;
 const needsNewestRules =
   /\b(?:alter\s+table|virtual\s+table|deferred|last_insert_rowid|random|randomblob|utc)\b/i;
 
-/** The program of the threads; null where it is not beside this module, i.e. in a bundle and in sources. */
+/** The worker script; null if it is not beside this module, i.e. in a bundle and in sources. */
 function defaultProgram(): URL | null {
   // A bundler that writes CommonJS may leave it out.
   const here = import.meta.url as string | undefined;
@@ -130,8 +130,11 @@ export function sqlite(options: SqliteOptions): SqliteDatabase {
   return new SqliteDatabase(options);
 }
 
-/** Commands are parts of what a node has received, or read from its log. A thread would be sent the whole block. */
-const withoutBlock = (bytes: Uint8Array): Uint8Array =>
+/**
+ * Commands are views into a larger buffer that the node has received or read from its log. Posting one to a thread would copy the
+ * whole buffer.
+ */
+const withOwnBuffer = (bytes: Uint8Array): Uint8Array =>
   bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
 
 /** A statement of a transaction, with its time and seed. */
@@ -166,7 +169,7 @@ export class SqliteDatabase implements Database {
   readonly #program: URL | null;
   readonly #applying: ApplyOptions;
   readonly #snapshots: Snapshots;
-  /** Null without a program for processes: then no write is tried. */
+  /** Null without a script for child processes: then writes get no dry run. */
   readonly #dryRuns: DryRuns | null;
   readonly #local: LocalReplica;
   readonly #longWork: LongWork;
@@ -183,7 +186,7 @@ export class SqliteDatabase implements Database {
   readonly #admitted = new WeakSet<Statement>();
   /** Errors of statements that have rolled back their transaction. */
   readonly #rollbacks = new WeakSet<object>();
-  /** The statements of a transaction that are still applied in the writing thread. */
+  /** The statements of a transaction that are still applied in the writer thread. */
   #rehearsed: {
     readonly statements: readonly Statement[];
     readonly results: readonly StatementResult[];
@@ -192,8 +195,11 @@ export class SqliteDatabase implements Database {
   #rules = 0;
   /** The highest command version that this replica has applied. */
   #appliedRules = 0;
-  /** Commands that may share an entry are known by their blocks. To remember each of them would slow down the garbage collector. */
-  readonly #sharableBlocks = new WeakSet<ArrayBufferLike>();
+  /**
+   * Commands that may share an entry are recognised by their backing buffers. Tracking each command would slow down the garbage
+   * collector.
+   */
+  readonly #sharableBuffers = new WeakSet<ArrayBufferLike>();
   readonly #sharable = new BlockCopier();
   #hasAppliedElsewhere: (index: number) => Promise<boolean> = () => Promise.resolve(false);
   readonly #disk: DiskSpace;
@@ -432,7 +438,7 @@ export class SqliteDatabase implements Database {
   };
 
   readonly sharing: WriteSharing = {
-    mayShare: (command) => this.#sharableBlocks.has(command.buffer),
+    mayShare: (command) => this.#sharableBuffers.has(command.buffer),
     join: packShared,
     split: splitResults,
   };
@@ -573,7 +579,7 @@ export class SqliteDatabase implements Database {
       });
     if (!mayShare) return packWrite(ruled);
     const command = packWrite(ruled, (bytes) => this.#sharable.copy(bytes));
-    if (command.byteOffset === 0) this.#sharableBlocks.add(command.buffer);
+    if (command.byteOffset === 0) this.#sharableBuffers.add(command.buffer);
     return command;
   }
 
@@ -664,7 +670,7 @@ export class SqliteDatabase implements Database {
   }
 
   #apply(batch: Batch, done: Done<Applied>): void {
-    const entries = batch.entries.map((entry) => ({ ...entry, command: withoutBlock(entry.command) }));
+    const entries = batch.entries.map((entry) => ({ ...entry, command: withOwnBuffer(entry.command) }));
     this.#longWork.apply({ ...batch, entries }, done);
   }
 

@@ -64,7 +64,7 @@ export interface ApplyOptions {
 /** The result of a batch. */
 export interface Applied {
   readonly results: readonly Uint8Array[];
-  /** How each entry has met the database lock. */
+  /** The outcome of each entry with respect to the database lock. */
   readonly lockOutcomes: readonly LockOutcome[];
   /** The block in which this replica was found to diverge from the node that accepted a write; null: none. */
   readonly differsIn: number | null;
@@ -267,17 +267,17 @@ export class SqlEngine {
     const vacuums =
       part.settings.vacuum === true && this.#holder === null && !this.#skipped.has(part.lastIndex);
     this.#currentEntry[0] = part.entries[0]?.entry.index ?? 0;
-    this.#vacuumed = vacuums ? this.#despiteFaults(part, () => vacuum(this.#connection), false) : null;
+    this.#vacuumed = vacuums ? this.#withFaultRecovery(part, () => vacuum(this.#connection), false) : null;
     this.#connection.settings = part.settings;
     try {
-      return this.#despiteFaults(part, () => this.#apply(part));
+      return this.#withFaultRecovery(part, () => this.#apply(part));
     } finally {
       this.#connection.settings = usualSettings;
     }
   }
 
   /** @throws Error for a failure of this node; see {@link FaultRecovery} */
-  #despiteFaults<T>(part: Part, work: () => T, hasStatements = true): T {
+  #withFaultRecovery<T>(part: Part, work: () => T, hasStatements = true): T {
     try {
       return work();
     } catch (failure) {

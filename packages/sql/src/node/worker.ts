@@ -1,4 +1,4 @@
-/** The program of a database's threads, and of the process that tries writes. */
+/** The entry point of a database's worker threads, and of the dry-run process. */
 import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { useGate } from './threads/exit-gate.ts';
 import type { Reply, Request, ThreadData } from './threads/messages.ts';
@@ -37,7 +37,7 @@ function run(data: ThreadData, { send, onRequest, close }: Port): void {
   onRequest((request) => void answer(request));
 }
 
-/** A process inside a statement does not notice that its parent has died, and would go on for ever. A thread beside it does. */
+/** A process inside a statement does not notice that its parent has died, and would run forever. A watchdog thread does. */
 function endWithParent(parent: number): void {
   process.once('disconnect', () => process.exit());
   const watch = `

@@ -1,7 +1,7 @@
 /**
- * The everyday work of programs, each with another client from npm, while nodes die. Each transaction has a number, and happens once: the number is
- * the key of a row that it inserts. When a program does not learn how its transaction ended, it repeats it, and a duplicate key says that it had
- * happened.
+ * A typical workload of programs, each with a different client from npm, while nodes die. Each transaction has a number, and is
+ * applied exactly once: the number is the key of a row that it inserts. A program retries a transaction whose outcome is unknown,
+ * and a duplicate key shows that it had committed.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { brokenConstraint } from '@cluster/core';
@@ -76,21 +76,21 @@ const clients: Readonly<Record<string, InTransaction>> = {
   },
 };
 
-/** An error may be the cause of that of an ORM. */
+/** An ORM may wrap the error as its `cause`. */
 const isDuplicate = (error: unknown): boolean =>
   brokenConstraint(error)?.table === 'transfers' ||
   (error instanceof Error && error.cause !== undefined && isDuplicate(error.cause));
 
 export interface EverydayWork {
-  /** How many transfers each program was told, or found out, to have happened. */
+  /** How many transfers each program knows to have committed. */
   readonly done: Readonly<Record<string, number>>;
-  /** What the programs were told when they had to repeat a transfer, and how often. */
+  /** The errors after which the programs had to retry a transfer, and their counts. */
   readonly repeated: ReadonlyMap<string, number>;
 }
 
 /**
- * @param urls the servers at the moment. A program goes to the next one after an error.
- * @param isOver asked before each transfer.
+ * @param urls the current servers. A program fails over to the next one after an error.
+ * @param isOver checked before each transfer.
  */
 export async function workEveryday(
   urls: () => readonly string[],

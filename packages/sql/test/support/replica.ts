@@ -1,4 +1,4 @@
-/** One copy, fed with a log by hand. */
+/** One replica, to which the test applies log entries directly. */
 import type { SqlValue } from '@cluster/transactions';
 import { encodeCommand, type SingleCommand, type Write } from '../../src/commands.ts';
 import { type Applied, SqlEngine } from '../../src/node/engine.ts';
@@ -24,7 +24,7 @@ export const entry = (
   session,
 });
 
-/** Taken at noon of the first day of 2026, with a seed that follows from its place. */
+/** Accepted at noon on 1 January 2026, with a seed derived from its index. */
 export const write = (index: number, sql: string, params: readonly SqlValue[] = []): LoggedEntry =>
   entry(index, { sql, params, atMs: Date.UTC(2026, 0, 1, 12), seed: index } satisfies Write);
 

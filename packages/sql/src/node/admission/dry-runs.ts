@@ -26,11 +26,11 @@ import { WorkerPool } from '../threads/worker-pool.ts';
 import { startProcess, type Thread } from '../threads/thread.ts';
 
 /** New statistics change the plan. */
-const judgedAgainMs = 60_000;
-const textsMax = 4096;
+const verdictTtlMs = 60_000;
+const verdictsMax = 4096;
 /** One caller gets half of them. */
 const processesMax = 4;
-/** Values in a text do not change its plan. */
+/** Literals do not change a statement's plan. */
 const values = /'[^']*(?:''[^']*)*'|-?\b\d[\w.]*(?:[-+]\d+)?\b|\bNULL\b/g;
 /** Nor do further rows of a list. */
 const furtherRows = /(\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\))(?:\s*,\s*\1)+/g;
@@ -51,7 +51,7 @@ export interface DryRunsOptions {
   readonly exclusively: (work: () => Promise<void>) => Promise<void>;
 }
 
-/** Who waits for a dry run. */
+/** The caller that waits for a dry run. */
 export interface DryRunCall {
   /** For fair scheduling. */
   readonly caller?: string | undefined;
@@ -67,12 +67,12 @@ export class DryRuns {
   /** How many dry runs of `migrate()` are in flight. */
   migrations = 0;
   readonly #options: DryRunsOptions;
-  /** Texts whose work is in proportion to the data, with the time until that holds. */
+  /** SQL strings whose work is proportional to the data, each with its expiry time. */
   readonly #proportional = new Map<string, number>();
   readonly #processes: WorkerPool<DryRunCalls>;
   readonly #copiesDir: string;
   #schemaChanges = 0;
-  #judging: Promise<unknown> = Promise.resolve();
+  #classifying: Promise<unknown> = Promise.resolve();
 
   constructor(options: DryRunsOptions) {
     this.#options = options;
@@ -102,13 +102,13 @@ export class DryRuns {
     const [only, ...others] = statements;
     if (only === undefined) return undefined;
     if (others.length > 0) return this.#admitBatch(script, call);
-    const verdict = this.#judge(only.sql);
+    const verdict = this.#classify(only.sql);
     if (verdict === true) return undefined;
     const decide = async (): Promise<void> => {
       if ((await verdict) === true) return;
       // An acknowledged write may have created or filled its tables.
       await call.admission?.catchUp?.();
-      if ((await this.#judge(only.sql)) === false) await this.runLast(script, call);
+      if ((await this.#classify(only.sql)) === false) await this.runLast(script, call);
     };
     return decide();
   }
@@ -158,40 +158,42 @@ export class DryRuns {
     if (distinct.every((sql) => this.#isKnown(sql) || this.#isKnown(withoutValues(sql)))) return undefined;
     const isProportional = async (): Promise<boolean> => {
       if (!distinct.some(changesSchema)) {
-        for (const sql of distinct) if ((await this.#judge(sql)) !== true) return false;
+        for (const sql of distinct) if ((await this.#classify(sql)) !== true) return false;
         return true;
       }
       await admission?.catchUp?.();
       // A rollback to a savepoint could undo a schema change.
-      return !script.steps.some(({ kind }) => kind === 'rollback') && (await this.#ask(texts)) === true;
+      return (
+        !script.steps.some(({ kind }) => kind === 'rollback') && (await this.#checkPlans(texts)) === true
+      );
     };
     return isProportional().then((isAdmitted) => (isAdmitted ? undefined : Promise.reject(unbounded())));
   }
 
   /** Whether the plan shows that the work is proportional to the data. Null: the only statement does not compile now. */
-  #judge(sql: string): true | Promise<boolean | null> {
+  #classify(sql: string): true | Promise<boolean | null> {
     // Most SQL has parameters in place of values, and is known as it is.
     if (sql.length <= keptLength && this.#isKnown(sql)) return true;
     const text = withoutValues(sql);
     if (this.#isKnown(text)) return true;
     // One at a time: each may start a thread, and many equal writes may arrive together.
-    const judging = this.#judging.then(() => this.#isKnown(text) || this.#judgeAndRemember(sql, text));
-    this.#judging = judging.catch(() => undefined);
+    const judging = this.#classifying.then(() => this.#isKnown(text) || this.#classifyAndCache(sql, text));
+    this.#classifying = judging.catch(() => undefined);
     return judging;
   }
 
-  async #judgeAndRemember(sql: string, text: string): Promise<boolean | null> {
+  async #classifyAndCache(sql: string, text: string): Promise<boolean | null> {
     const schemaChanges = this.#schemaChanges;
-    const isProportional = await this.#ask([sql]);
+    const isProportional = await this.#checkPlans([sql]);
     // Whether a schema change is harmless depends on the statements that follow it.
     const isKept = text.length <= keptLength && !changesSchema(sql);
     if (isProportional !== true || !isKept || schemaChanges !== this.#schemaChanges) return isProportional;
-    if (this.#proportional.size >= textsMax) this.#proportional.clear();
-    this.#proportional.set(text, performance.now() + judgedAgainMs);
+    if (this.#proportional.size >= verdictsMax) this.#proportional.clear();
+    this.#proportional.set(text, performance.now() + verdictTtlMs);
     return true;
   }
 
-  #ask(texts: readonly string[]): Promise<boolean | null> {
+  #checkPlans(texts: readonly string[]): Promise<boolean | null> {
     return (
       this.#options
         .read<boolean | null>((thread, done) => thread.call('judge', texts as string[], done))

@@ -33,7 +33,7 @@ export class DiskPause {
     return error !== null;
   }
 
-  /** Repeats a step while it fails for such a reason. @param isOpen whether the database is still in use. */
+  /** Retries a step while it fails for such a reason. @param isOpen whether the database is still in use. */
   async retry<T>(step: () => Promise<T> | T, isOpen: () => boolean): Promise<T> {
     try {
       for (;;) {

@@ -1,48 +1,48 @@
 /**
- * Watches the space on the disk of the database. The log of the node is mostly on the same disk, and stops when it cannot write: it gets the
- * last mebibytes, and no write fills the disk again and again.
+ * Monitors free space on the database's disk. The Raft log is usually on the same disk, and stops when it cannot write. So the last
+ * mebibytes are reserved for it, and no write fills the disk repeatedly.
  */
 import { statfsSync } from 'node:fs';
 import { full, isFull } from '../sqlite/node-failures.ts';
 
 const mebibyte = 1024 * 1024;
 const reservedBytes = 16 * mebibyte;
-/** Looking takes as long as a small write. */
-const againMs = 1000;
+/** A check takes as long as a small write. */
+const pollMs = 1000;
 /** A batch that did not fit runs again after this time anyway: another file may have taken the space for a moment. */
 const tooLargeMs = 60_000;
 
 export class DiskSpace {
-  readonly #folder: string;
-  /** A batch of the log that did not fit, by its last entry, and what was free. */
+  readonly #directory: string;
+  /** The batch that did not fit, by its last log index, and the free space at that time. */
   #tooLarge = { lastIndex: -1, freeBytes: 0, untilMs: 0 };
   #isUsedUp = false;
-  #nextLookMs = 0;
+  #nextPollMs = 0;
 
   constructor(folder: string) {
-    this.#folder = folder;
+    this.#directory = folder;
   }
 
-  /** Whether what is left is for the log. */
+  /** Whether only the space reserved for the Raft log is left. */
   get isUsedUp(): boolean {
-    if (performance.now() >= this.#nextLookMs) {
+    if (performance.now() >= this.#nextPollMs) {
       this.#isUsedUp = this.freeBytes < reservedBytes;
-      this.#nextLookMs = performance.now() + againMs;
+      this.#nextPollMs = performance.now() + pollMs;
     }
     return this.#isUsedUp;
   }
 
-  /** @throws Error as SQLite's for a full disk, if these bytes would take what is left for the log */
+  /** @throws Error like SQLite's for a full disk, if these bytes would use the space reserved for the Raft log */
   checkRoomFor(bytes: number): void {
     if (this.freeBytes - bytes < reservedBytes) throw new Error(full);
   }
 
-  /** Whether the error is that of a full disk. SQLite returns the same one for a table that has used up its numbers. */
+  /** Whether the error means a full disk. SQLite returns the same one for a table that has run out of rowids. */
   isCauseOf(error: unknown): boolean {
     return isFull(error) && this.freeBytes < mebibyte;
   }
 
-  /** To be called when the batch that did not fit is undone. */
+  /** To be called when the batch that did not fit is rolled back. */
   noteTooLarge(lastIndex: number): void {
     this.#tooLarge = { lastIndex, freeBytes: this.freeBytes, untilMs: performance.now() + tooLargeMs };
   }
@@ -55,10 +55,10 @@ export class DiskSpace {
 
   get freeBytes(): number {
     try {
-      const { bavail, bsize } = statfsSync(this.#folder);
+      const { bavail, bsize } = statfsSync(this.#directory);
       return bavail * bsize;
     } catch {
-      // Some file systems do not tell. Then SQLite says when there is no space.
+      // Some file systems do not report free space. SQLite then reports a full disk itself.
       return Infinity;
     }
   }

@@ -53,7 +53,7 @@ export class Gateway {
     return (await this.#askAny(() => ({ type: 'describe', sql }))).columns ?? [];
   }
 
-  /** Asks one replica after the other, until one responds. */
+  /** Tries the replicas in sequence, until one responds. */
   async #askAny(request: () => GatewayRequest): Promise<GatewayResponse & { readonly nodeId: string }> {
     const [host, clock] = [this.#host, this.#clock];
     let cause: unknown;

@@ -22,7 +22,7 @@ const anonymousMax = 1024;
 const reservedDescriptors = 256;
 const connectionsMin = 16;
 
-/** The limit of this process; Infinity where the system does not tell. Null: it cannot be read now. */
+/** The limit of this process; Infinity if the system does not report one. Null: it cannot be read now. */
 function descriptorLimit(): number | null {
   try {
     return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);

@@ -131,7 +131,7 @@ export class ReplicaFiles {
     try {
       // SQLite gives its other files the same permissions. Only the owner may change them.
       if (statSync(path).uid === process.getuid?.()) chmodSync(path, 0o600);
-      // Two threads that make a new file together get in each other's way.
+      // Two threads that create a file concurrently conflict.
       await toPromise<void>((done) => writer.call('start', [], done));
       const reading = main.keepFor(new ReadDispatch(program, path, lightFirst, this.#guarded));
       const checkStructure = (): Promise<void> =>

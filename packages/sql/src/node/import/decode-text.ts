@@ -4,12 +4,12 @@ import { createGunzip } from 'node:zlib';
 import { describeError } from '@cluster/core';
 import { type InputKind, invalidInput, invalidLine } from './import-errors.ts';
 
-/** A text, the bytes of a file, or a stream of either. */
+/** A string, the bytes of a file, or a stream of either. */
 export type TextInput = string | Uint8Array | AsyncIterable<string | Uint8Array>;
 
 type Piece = string | Uint8Array;
 
-const pieceLength = 256 * 1024;
+const chunkLength = 256 * 1024;
 const saveAsUtf8 = 'Save it as UTF-8.';
 const decompress = 'Decompress it first. Only gzip is read directly.';
 
@@ -31,12 +31,12 @@ const otherFormats: readonly (readonly [start: string, name: string, advice: str
 const signatureBytes = 16;
 
 /**
- * The text in pieces, without a byte order mark.
+ * The text in chunks, without a byte order mark.
  * @throws ClusterError `SQL_ARGUMENT_INVALID`
  */
 export async function* decodeText(input: TextInput, kind: InputKind): AsyncGenerator<string> {
   const isWhole = typeof input === 'string' || input instanceof Uint8Array;
-  const { start, pieces } = await peek(isWhole ? piecesOf(input) : input);
+  const { start, pieces } = await peek(isWhole ? chunksOf(input) : input);
   if (start.startsWith('\x1F\x8B')) return yield* decodeText(gunzip(pieces), kind);
   const decoder = new StrictDecoder(encodingOf(start), kind);
   let isFirst = true;
@@ -125,7 +125,7 @@ class StrictDecoder {
       this.#line += lineBreaks(text);
       return text;
     } catch {
-      // The piece may begin within a character.
+      // The chunk may begin within a character.
       const text = new TextDecoder(this.#encoding).decode(bytes).replace(/^\uFFFD+/, '');
       throw invalidLine(
         this.#kind,
@@ -141,6 +141,6 @@ class StrictDecoder {
 
 const lineBreaks = (text: string): number => text.split('\n').length - 1;
 
-async function* piecesOf(whole: Piece): AsyncGenerator<Piece> {
-  for (let at = 0; at < whole.length; at += pieceLength) yield whole.slice(at, at + pieceLength);
+async function* chunksOf(whole: Piece): AsyncGenerator<Piece> {
+  for (let at = 0; at < whole.length; at += chunkLength) yield whole.slice(at, at + chunkLength);
 }

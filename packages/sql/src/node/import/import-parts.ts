@@ -31,7 +31,7 @@ export interface ImportPart {
 /** Characters of a part. A single statement may have more. */
 const partLength = 256 * 1024;
 /** Rows that are inserted by one statement. SQLite compiles it faster than one statement for each row. */
-const rowsTogether = 500;
+const rowsPerInsert = 500;
 /** From this length on, blobs become parameters: as hex digits they would take twice the space. */
 const longLength = 64 * 1024;
 
@@ -228,7 +228,7 @@ function withMergedInserts(statements: readonly ScriptStatement[]): string {
   let [text, head, rows] = ['', '', 0];
   for (const { sql } of statements) {
     const own = headOfLiteralInsert(sql);
-    if (own !== '' && own === head && ++rows < rowsTogether) text += `,${sql.slice(own.length)}`;
+    if (own !== '' && own === head && ++rows < rowsPerInsert) text += `,${sql.slice(own.length)}`;
     else [text, head, rows] = [text === '' ? sql : `${text}\n;${sql}`, own, 1];
   }
   return text;

@@ -51,9 +51,9 @@ export interface MigrateOptions {
   readonly onProgress?: ((progress: MigrationProgress) => void) | undefined;
 }
 
-/** After its start, a cluster finds out within a second that all its nodes can apply a change. */
+/** Within a second of startup, a cluster detects that all its nodes can apply a migration. */
 const upgradeWaitMs = 10_000;
-const againMs = 100;
+const retryMs = 100;
 const progressMs = 1000;
 
 /**
@@ -143,12 +143,12 @@ class MigrationRun {
       vacuums = statements.some(({ sql }) => isVacuum(sql));
       const sql = joined(statements.filter((one) => !isVacuum(one.sql)));
       const text = `${dropsTable(sql) ? 'PRAGMA foreign_keys = OFF; ' : ''}${recordVersion} ${sql}`;
-      // What this release refuses has nothing to do with the age of the nodes.
+      // An error that this release raises itself is not caused by outdated nodes.
       parseStatements(takeSettings(text).sql);
       await whenUpToDate(() => this.#write(text, [version, given]));
     } catch (error) {
       if (this.#cancel.signal.aborted) throw error;
-      if ((await this.#versions()).length < version) throw ofChange(error, version);
+      if ((await this.#versions()).length < version) throw migrationError(error, version);
       isMine = false;
     }
     if (vacuums && isMine) await whenUpToDate(() => this.#write(vacuumSql));
@@ -167,7 +167,7 @@ class MigrationRun {
       } catch (error) {
         if (!ClusterError.is(error) || error.code !== 'MANAGER_WRITES_BLOCKED') throw error;
         this.report('waiting');
-        await sleep(againMs);
+        await sleep(retryMs);
       }
     }
   }
@@ -179,7 +179,7 @@ class MigrationRun {
       return rows.map(([sql]) => String(sql));
     } catch (error) {
       if (!ClusterError.is(error) || error.fault === 'caller' || !mayRetry) throw error;
-      // While a replica is down, reads wait for a long write. A write tells that from an unavailable cluster.
+      // While a replica is down, reads wait for a long write. A write distinguishes that from an unavailable cluster.
       const startMs = performance.now();
       await this.#write(createTable);
       return this.#versions(performance.now() - startMs > progressMs);
@@ -194,7 +194,7 @@ async function textOf(change: string | Uint8Array, at: number): Promise<string> 
   try {
     for await (const piece of decodeText(change, 'script')) text += piece;
   } catch (error) {
-    throw ofChange(error, at + 1);
+    throw migrationError(error, at + 1);
   }
   return text;
 }
@@ -210,11 +210,11 @@ function statementsOf(script: string): readonly ScriptStatement[] {
   // A released program's migration must store the same strings on a new cluster as it did on an old one.
   const reader = new ScriptReader(new LineEndings('keep'));
   return [...reader.add(script), ...reader.end()].filter(
-    (one) => !isIgnoredCommand(one) && !isFrame(one.sql),
+    (one) => !isIgnoredCommand(one) && !isBeginOrCommit(one.sql),
   );
 }
 
-function isFrame(sql: string): boolean {
+function isBeginOrCommit(sql: string): boolean {
   try {
     return /^(?:begin|commit)$/.test(controlStatement(sql)?.kind ?? '');
   } catch {
@@ -228,13 +228,13 @@ function isFrame(sql: string): boolean {
  * @throws ClusterError `SQL_NODES_OUTDATED`, or the error of the write
  */
 export async function whenUpToDate<T>(write: () => Promise<T>): Promise<T> {
-  for (let waitedMs = 0; ; waitedMs += againMs) {
+  for (let waitedMs = 0; ; waitedMs += retryMs) {
     try {
       return await write();
     } catch (error) {
       if (!isOutdated(error)) throw error;
       if (waitedMs >= upgradeWaitMs) throw outdated();
-      await sleep(againMs);
+      await sleep(retryMs);
     }
   }
 }
@@ -245,22 +245,22 @@ const isOutdated = (error: unknown): boolean =>
   (error.code === 'SQL_NODES_OUTDATED' ||
     (error.code === 'SQL_NOT_ALLOWED' && error.message === 'A statement cannot begin with PRAGMA.'));
 
-/** Says which change has failed. */
-function ofChange(error: unknown, version: number): unknown {
+/** Adds the number of the failed migration to the error. */
+function migrationError(error: unknown, version: number): unknown {
   if (!ClusterError.is(error)) return error;
   const { code, fault, advice, stateChanged, retry } = error;
   const message = `Schema migration ${version} failed: ${error.message}`;
   return new ClusterError({ code, fault, message, advice, stateChanged, retry, cause: error });
 }
 
-/** Editors and git save one text in several forms. */
+/** Editors and git save the same script in several forms. */
 const plain = (sql: string | undefined): string | undefined =>
   sql
     ?.replace(/^\uFEFF/, '')
     .replaceAll('\r\n', '\n')
     .trimEnd();
 
-/** Further applied changes belong to a newer version of the application. */
+/** Further applied migrations belong to a newer version of the application. */
 function checkUnchanged(known: readonly string[], changes: readonly string[]): void {
   const at = changes.findIndex((sql, i) => known[i] !== undefined && plain(known[i]) !== plain(sql));
   if (at === -1) return;

@@ -12,7 +12,7 @@ export interface ScriptStatement {
   readonly line: number;
 }
 
-/** Splits a script into statements and dot commands, in linear time. It takes the text in pieces of any size. */
+/** Splits a script into statements and dot commands, in linear time. It takes the text in chunks of any size. */
 export class ScriptReader {
   readonly #lineEndings: LineEndings;
   readonly #lines: number[] = [];
@@ -37,7 +37,7 @@ export class ScriptReader {
     return this.#lines.length > 0;
   }
 
-  /** Returns the statements that this piece completes. */
+  /** Returns the statements that this chunk completes. */
   add(piece: string): ScriptStatement[] {
     return this.#located(this.#splitter.add(this.#lineEndings.convert(piece)));
   }
@@ -95,7 +95,7 @@ export class LineEndings {
 
   convert(piece: string): string {
     const text = this.#carried + piece;
-    // The line feed may be in the next piece.
+    // The line feed may be in the next chunk.
     this.#carried = text.endsWith('\r') ? '\r' : '';
     const complete = text.slice(0, text.length - this.#carried.length);
     this.#isCrlf ??= this.#decide(complete);

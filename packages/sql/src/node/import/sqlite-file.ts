@@ -6,7 +6,7 @@ import { reserved } from '../sqlite/authorizer.ts';
 import { DatabaseFile } from '../sqlite/driver.ts';
 import { quotedName } from '../sqlite/row-ids.ts';
 
-const pieceLength = 64 * 1024;
+const chunkLength = 64 * 1024;
 
 const quotedText = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
@@ -32,7 +32,7 @@ export async function* dumpSqlite(path: string): AsyncGenerator<string> {
     let text = '';
     for (const statement of statementsOf(database)) {
       text += `${statement};\n`;
-      if (text.length < pieceLength) continue;
+      if (text.length < chunkLength) continue;
       yield text;
       text = '';
     }

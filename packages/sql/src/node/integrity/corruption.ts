@@ -6,7 +6,7 @@ import { syncDirectoryOf, withFile } from '../files/durable-files.ts';
 
 export const markerOf = (path: string): string => `${path}-corrupt`;
 
-/** Exists while the page checksums, which were computed anew, may cover a corrupt page. */
+/** Exists while the recomputed page checksums may cover a corrupt page. */
 export const unverifiedMarkerOf = (path: string): string => `${path}-unverified`;
 
 export class Corruption {

@@ -116,7 +116,7 @@ class TwoPhaseTransaction implements OpenTransaction {
   }
 
   async commit(): Promise<void> {
-    // Each query has seen the same data as those before it, so there is nothing to agree on.
+    // Each query has seen the same data as the earlier ones, so there is nothing to commit.
     if (!this.#hasWritten) return this.rollback();
     this.isOpen = false;
     try {

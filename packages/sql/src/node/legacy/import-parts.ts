@@ -10,7 +10,7 @@ import type { ScriptStatement } from '../import/script-reader.ts';
 import { quotedName } from '../sqlite/row-ids.ts';
 
 const partLength = 256 * 1024;
-const rowsTogether = 500;
+const rowsPerInsert = 500;
 const longLength = 64 * 1024;
 
 const virtualTable =
@@ -66,7 +66,7 @@ export class LegacyImportParts {
     const isLong = sql.length > longLength;
     if (isLong) this.#finish();
     const head = / ON CONFLICT | RETURNING /i.test(sql) ? '' : (literalInsertHead.exec(sql)?.[0] ?? '');
-    if (head !== '' && head === this.#head && ++this.#rows < rowsTogether)
+    if (head !== '' && head === this.#head && ++this.#rows < rowsPerInsert)
       this.#text += `,${sql.slice(head.length)}`;
     else [this.#text, this.#head, this.#rows] = [this.#text === '' ? sql : `${this.#text}\n;${sql}`, head, 1];
     this.#pending.push({ sql, line: this.#line });

@@ -29,10 +29,10 @@ export class ScriptSupport {
   /** Once it is true, it stays true. */
   check(): true | Promise<boolean> {
     this.#hasScripts ||= this.#local?.supportsScripts === true;
-    return this.#hasScripts || this.#ask();
+    return this.#hasScripts || this.#probeIfDue();
   }
 
-  async #ask(): Promise<boolean> {
+  async #probeIfDue(): Promise<boolean> {
     if (this.#local === undefined) return false;
     if (this.#probedMs === null || this.#clock.nowMs() >= this.#probedMs + probeMs.again)
       await (this.#probe ??= this.#runProbe());

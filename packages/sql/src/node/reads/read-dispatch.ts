@@ -17,7 +17,7 @@ import { startProcess, startThread, Thread, type ThreadPort } from '../threads/t
 
 /** Processes for queries that may take long, and threads for results that are read in pages. One caller gets half of them. */
 const processesMax = 8;
-/** With `lightFirst`. So a caller alone can run three heavy queries, and one more that is light. */
+/** With `lightFirst`. So a single caller can run three heavy queries and one light one. */
 const heavyMax = 6;
 const downloadsMax = 32;
 const largeLength = 512 * 1024;
@@ -38,7 +38,7 @@ export class ReadDispatch {
   readonly #short: ShortReads;
   readonly #readers: ReadPool;
   readonly #downloads: WorkerPool<ReaderCalls>;
-  /** Null without a program for processes: then all queries run in this thread. */
+  /** Null without a script for child processes: then all queries run in this thread. */
   readonly #processes: WorkerPool<ReaderCalls> | null;
   readonly #startSnapshots: () => Thread<SnapshotCalls>;
   /** Started by the first read transaction. */
@@ -158,7 +158,7 @@ export class ReadDispatch {
     }
   }
 
-  /** @returns the place from which the rows can be read. */
+  /** @returns the pool worker from which the rows can be read. */
   async #open(
     query: Statement,
     caller: string | undefined,

@@ -134,7 +134,7 @@ export class ReadPool {
     this.#all.add(thread);
     if (this.#all.size > 1) this.#shrinkTimer ??= setTimeout(this.#shrink, shrinkAfterMs).unref();
     this.#starting++;
-    // This call does nothing. Its answer shows that the thread is ready.
+    // This call does nothing. Its response shows that the thread is ready.
     thread.call('stop', [], () => {
       this.#starting--;
       this.#readyMs = performance.now();

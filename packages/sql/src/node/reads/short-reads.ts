@@ -19,7 +19,7 @@ import { compilesAtOnce } from '../sqlite/plans.ts';
 import { RowMeter } from '../sqlite/row-meter.ts';
 import { RowCollector } from '../sqlite/rows.ts';
 
-/** Answers that always come at once would keep timers and sockets waiting. */
+/** Results that always arrive immediately would starve timers and sockets. */
 const turnMs = 1;
 const rowsMax = 100;
 /** Rows that a join or an aggregate may visit. */
@@ -32,7 +32,10 @@ const valueBytesMax = 1024 * 1024;
 const textLengthMax = 16 * 1024;
 const knownMax = 1024;
 const waitingMax = 256;
-/** After a slower turn that has read from the disk, threads read for a while. So the main thread waits for it a tenth of the time at most. */
+/**
+ * After a slower event loop turn that has read from the disk, worker threads take the reads for a while. So the main thread waits
+ * for the disk at most a tenth of the time.
+ */
 const slowMs = 5;
 /** How often this process has read from a disk, and not from its cache. */
 const diskReads = (): number => process.resourceUsage().fsRead;
@@ -44,7 +47,7 @@ interface ShortQuery {
   readonly statement: PreparedStatement;
   /** They cannot change while the schema does not. */
   readonly columns: readonly SqlColumn[];
-  /** Whether it has so few rows that they can all be read at once. */
+  /** Whether it has so few rows that they can all be read in one call. */
   readonly isWhole: boolean;
   skipsLeft: number;
 }
@@ -53,13 +56,13 @@ export class ShortReads {
   readonly #connection: Connection;
   readonly #meter: RowMeter;
   readonly #version: PreparedStatement;
-  /** Judged texts; null: one that may take longer. */
+  /** Classified SQL strings; null: one that may take longer. */
   readonly #known = new Map<string, ShortQuery | null>();
   #knownVersion: unknown = null;
   /** When the open snapshot began; null: there is none. */
   #beganMs: number | null = null;
   #pausedUntilMs = 0;
-  /** As of the last slow turn: on a busy machine, a turn is slow without any. */
+  /** As of the last slow event loop turn: on a busy machine, a turn can be slow without disk reads. */
   #diskReads = diskReads();
   #waiting: (() => void)[] = [];
 
@@ -86,7 +89,7 @@ export class ShortReads {
     });
   }
 
-  /** Null: a thread has to tell them. */
+  /** Null: a worker thread has to determine them. */
   columnsOf(sql: string): readonly SqlColumn[] | null {
     return this.#ifShort(sql, performance.now(), ({ columns }) => columns.map((column) => ({ ...column })));
   }
@@ -118,7 +121,7 @@ export class ShortReads {
       const short = this.#find(sql);
       return short && use(short);
     } catch {
-      // A thread finds out the same error, or does better.
+      // A worker thread then reports the same error, or succeeds.
       return null;
     }
   }
@@ -126,7 +129,7 @@ export class ShortReads {
   #begin(nowMs: number): void {
     this.#connection.run('BEGIN');
     this.#beganMs = nowMs;
-    // Runs when all that this turn has to do is done.
+    // Runs at the end of this event loop turn.
     process.nextTick(this.endSnapshot);
     const [version] = this.#version.first() ?? [];
     if (version === this.#knownVersion) return;
@@ -153,14 +156,14 @@ export class ShortReads {
   #find(sql: string): ShortQuery | null {
     let known = this.#known.get(sql);
     if (known === undefined) {
-      known = this.#judge(sql);
+      known = this.#classify(sql);
       if (this.#known.size >= knownMax) this.#known.clear();
       this.#known.set(sql, known);
     }
     return known;
   }
 
-  #judge(text: string): ShortQuery | null {
+  #classify(text: string): ShortQuery | null {
     if (!compilesAtOnce(text)) return null;
     const [query, ...others] = parseStatements(text);
     if (query === undefined || others.length > 0 || !query.readOnly || query.verb === 'explain') return null;

@@ -23,7 +23,7 @@ import { failed } from '../threads/thread.ts';
 
 export type ByteSource = Parameters<StateImages['install']>[1];
 
-/** Runs a step, and repeats it while the disk is full or the process has no free file descriptor. */
+/** Runs a step, and retries it while the disk is full or the process has no free file descriptor. */
 export type Retry = <T>(step: () => Promise<T> | T) => Promise<T>;
 
 /** One large flush at the end would delay the flushes of the Raft log. */
@@ -83,7 +83,7 @@ export function removeSnapshotFiles(path: string): void {
     if (name.startsWith(`${basename(path)}.image-`)) rmSync(join(folder, name), { force: true });
 }
 
-/** The slower way, which needs an old file that SQLite can open. Its checksums are computed anew. */
+/** The slow path, which needs an old file that SQLite can open. Its checksums are recomputed. */
 async function copyStaged(path: string): Promise<void> {
   rmSync(checksumFileOf(path), { force: true });
   const staged = new DatabaseFile(stagedOf(path));

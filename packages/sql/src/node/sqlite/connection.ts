@@ -422,7 +422,7 @@ export class Connection {
     }
   }
 
-  /** Replaces the functions that tell the history of a connection: ours is shared by all clients, and differs between replicas. */
+  /** Replaces the functions that report a connection's history: ours is shared by all clients, and differs between replicas. */
   #defineCounters(): void {
     const counter = (name: keyof Counters, call: string): bigint | number => {
       // Older commands can reach these functions through a column default.

@@ -10,10 +10,10 @@ import {
   type StatementSyncInstance,
 } from '@photostructure/sqlite';
 
-/** Codes of the actions for which SQLite asks an authorizer, and of its answers. */
+/** Authorizer action codes and return codes. */
 export const codes = constants;
 
-/** Returns one of `codes`. The first two texts depend on the action: mostly the name of a table, and that of a column. */
+/** Returns one of `codes`. The first two strings depend on the action: usually a table name and a column name. */
 type Authorizer = (
   action: number,
   first: string | null,
@@ -51,7 +51,7 @@ export class DatabaseFile {
     return this.#database.isTransaction;
   }
 
-  /** Runs statements without values and results. */
+  /** Runs statements without parameters and results. */
   exec(sql: string): void {
     this.#database.exec(sql);
   }
@@ -106,10 +106,13 @@ export class DatabaseFile {
   }
 }
 
-/** The statements of iterators that somebody still reads. The driver would free a statement under its iterator, which ends the process. */
+/**
+ * The statements of iterators that are still in use. The driver would free a statement under its iterator, which crashes the
+ * process.
+ */
 const statementsInUse = new WeakMap<object, StatementSyncInstance>();
 
-/** A compiled statement. Whole numbers in its rows are bigints. */
+/** A compiled statement. Integers in its rows are bigints. */
 export class PreparedStatement {
   readonly #statement: StatementSyncInstance;
 
@@ -128,7 +131,7 @@ export class PreparedStatement {
     return this.#statement.columns().map(({ name, type }) => ({ name, type }));
   }
 
-  /** @returns the number of changed rows, and the number of the row that this connection has inserted last. */
+  /** @returns the number of changed rows, and the last rowid that this connection has inserted. */
   run(values: readonly SqlValue[] = []): {
     readonly changes: number | bigint;
     readonly lastInsertRowid: number | bigint;
@@ -146,7 +149,7 @@ export class PreparedStatement {
     return this.#statement.all(...complete(values)) as SqlValue[][];
   }
 
-  /** Reads the rows one by one. A statement has one such reader at a time. */
+  /** Reads the rows one by one. A statement has one such iterator at a time. */
   rows(values: readonly SqlValue[] = []): IterableIterator<SqlValue[]> {
     parkIfExiting();
     const rows = this.#statement.iterate(...complete(values)) as IterableIterator<SqlValue[]>;
@@ -156,8 +159,9 @@ export class PreparedStatement {
 }
 
 /**
- * The driver takes an object in the first place for a list of names, and gives the values after it to the parameters from the first on. The
- * last parameter would keep its value from the previous call. Logs of older releases have such objects, where somebody gave a Date.
+ * The driver treats an object in the first position as named parameters, and binds the values after it from the first parameter on.
+ * The last parameter would keep its value from the previous call. Logs of older releases have such objects, where a caller passed a
+ * Date.
  */
 function complete(values: readonly SqlValue[]): readonly SqlValue[] {
   const [first] = values;

@@ -11,7 +11,7 @@ const lists = new Map([
   ['pragma_table_list', 'name'],
 ]);
 
-/** The query, with lists of tables that lack our own. They shadow those of SQLite, whatever the query does with them. */
+/** The query, with table lists that omit the internal tables. They shadow those of SQLite, whatever the query does with them. */
 export function withoutInternalTables(sql: string): string {
   if (!/sqlite_(?:temp_)?(?:master|schema)|pragma_table_list/i.test(sql)) return sql;
   const tokens = Array.from(sqlTokens(sql), ({ start, end }) => {

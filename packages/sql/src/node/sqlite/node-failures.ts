@@ -11,8 +11,8 @@ const codes = new Set([2, 3, 5, 7, 8, 9, 10, 11, 13, 14, 15, 26]);
 /** CORRUPT_VTAB and CORRUPT_INDEX: an index on `date(a)` gives this error on every replica when `a` is the text 'now'. */
 const codesOfStatements = new Set([267, 779]);
 /**
- * What SQLite says for these codes. Errors of statements with rows come without a code, and a trigger may raise the same text: then the
- * engine finds out the code by `Connection.forErrors`.
+ * SQLite's messages for these codes. Errors of statements with rows come without a code, and a trigger may raise the same message:
+ * then the engine gets the code through `Connection.forErrors`.
  */
 const messages = new Set([
   full,
@@ -28,7 +28,7 @@ const messages = new Set([
   'unable to open database file',
 ]);
 
-/** SQLite returns this error for a full disk, and for a table with AUTOINCREMENT that has used up its numbers. */
+/** SQLite returns this error for a full disk, and for an AUTOINCREMENT table that has run out of rowids. */
 export const isFull = (error: unknown): boolean => error instanceof Error && error.message.includes(full);
 
 export const isCorrupt = (error: unknown): boolean =>

@@ -1,8 +1,9 @@
 /**
- * Judges by SQLite's plan whether the work of a statement is in proportion to the data.
+ * Decides from SQLite's query plan whether the work of a statement is proportional to the data.
  *
- * It is when each table is read once, or by a unique key for each row of another. A recursion may never end. Nor does, in practice, a join without a
- * condition: for each row of one table it reads all rows of the next. A join on a column with few distinct values is no better, and only a dry run tells.
+ * It is when each table is read once, or by a unique key for each row of another. A recursion may never end. Nor does, in practice,
+ * a join without a condition: for each row of one table it reads all rows of the next. A join on a column with few distinct values
+ * is no better, and only a dry run detects that.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
 
@@ -13,7 +14,7 @@ export interface PlanStep {
   readonly detail: string;
 }
 
-/** Reads all rows, or a range of them. A list of values is no table. */
+/** Reads all rows, or a range of them. A list of values does not count as a table. */
 const scans = ({ detail }: PlanStep): boolean =>
   detail.startsWith('SCAN ')
     ? !/^SCAN .*(CONSTANT ROWS?|VALUES CLAUSE)$/.test(detail)
@@ -36,7 +37,7 @@ export function isProportional(plan: readonly PlanStep[], operations: readonly O
   const [main = [], ...perRow] = programsOf(operations);
   // The plan does not tell whether an index is unique, and the program has loops that cost nothing. So both have to show the nesting.
   if (depthOf(plan, 0, mayRepeat(plan, 1)) > 1 && nestingOf(main, loopsIn(main)) > 1) return false;
-  // SQLite tells no plans of these programs.
+  // SQLite reports no plans for these programs.
   if (perRow.some((program) => nestingOf(program, loopsIn(program)) > 2)) return false;
   const scanning = perRow.filter((program) => scansIn(program).length > 0);
   const isChain = scanning.length > 1 && scanning.some(firesInScan);
@@ -66,7 +67,7 @@ export function isProportionalApartFrom(
     return false;
   const loops = loopsIn(main).filter((loop) => !isLimited(main, loop));
   const hasOne = loops.filter(({ opcode }) => opcode !== 'Goto').length <= 1;
-  // A loop in a subroutine does not stand inside the loop that calls it.
+  // A loop in a subroutine is not nested in the loop that calls it.
   return nestingOf(main, loops) <= 1 && (hasOne || main.every(({ opcode }) => opcode !== 'Gosub'));
 }
 
@@ -99,8 +100,8 @@ function mayRepeat(plan: readonly PlanStep[], listsMin: number): (step: PlanStep
 }
 
 /**
- * Whether a query ends soon, whatever the data: it reads one table once, or some rows of it.
- * @param isLarge whether even to read all data once takes long.
+ * Whether a query is short, whatever the data: it reads one table once, or some rows of it.
+ * @param isLarge whether even one full scan takes long.
  */
 export function isShort(plan: readonly PlanStep[], isLarge: boolean): boolean {
   if (plan.some(({ detail }) => detail === 'RECURSIVE STEP')) return false;
@@ -128,7 +129,7 @@ const scansIn = (program: readonly Operation[]): readonly Operation[] =>
 const firesInScan = (program: readonly Operation[]): boolean =>
   scansIn(program).some(({ addr, p2 }) => program.slice(p2, addr).some(({ opcode }) => opcode === 'Program'));
 
-/** How many of these loops run inside one another. An uncorrelated subquery stands inside a loop, but runs once. */
+/** The nesting depth of these loops. An uncorrelated subquery is located inside a loop, but runs once. */
 function nestingOf(program: readonly Operation[], loops: readonly Operation[]): number {
   const onces = program.filter(({ opcode }) => opcode === 'Once');
   const depthAt = ({ addr }: Operation): number => {
@@ -145,7 +146,7 @@ function scanDepthOf(program: readonly Operation[]): number {
   return isRecursive ? Infinity : nestingOf(program, scansIn(program));
 }
 
-/** How many scans run inside one another. @param counts whether a step is one. */
+/** The nesting depth of scans. @param counts whether a step is one. */
 function depthOf(plan: readonly PlanStep[], parent: number, counts = scans): number {
   const steps = plan.filter((step) => step.parent === parent);
   const depths = (which: (detail: string) => boolean): readonly number[] =>
@@ -181,16 +182,16 @@ export function withFewRows(sql: string): string {
   return rows > 2 ? sql.slice(0, cutAt) + sql.slice(endAt) : sql;
 }
 
-/** Whether compiling a query takes a moment. SQLite expands a subquery at each reference, which is exponential in the depth of their nesting. */
+/** Whether a query compiles quickly. SQLite expands a subquery at each reference, which is exponential in the depth of their nesting. */
 export function compilesAtOnce(sql: string): boolean {
   const selects = sql.match(/\bselect\b/gi)?.length ?? 0;
   return selects < 2 || (sql.length / (4 * selects)) ** selects <= 1e6;
 }
 
 const changesTable = /^(Idx)?(Insert|Delete)$/;
-/** They write a row and the entries of its indexes, and remember its number where the table has AUTOINCREMENT. */
+/** They write a row and its index entries, and record its rowid if the table has AUTOINCREMENT. */
 const writesRow = /^(Close|IdxInsert|Insert|Le|MakeRecord|NewRowid|NotNull|OpenWrite)$/;
-/** Of an `Insert`: the number of its row is the one that `last_insert_rowid()` returns. */
+/** Flag of an `Insert`: its rowid is the one that `last_insert_rowid()` returns. */
 const isLastRow = 0x20;
 
 /**

@@ -5,14 +5,14 @@ interface Connection {
   all<Row>(sql: string, ...values: readonly SqlValue[]): Row[];
 }
 
-/** After a row with this number, SQLite chooses the numbers of new rows at random, so they would differ between replicas. */
+/** After a row with this rowid, SQLite chooses new rowids at random, so they would differ between replicas. */
 export const largestRowId = 2n ** 63n - 1n;
 
 export const quotedName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
 /**
- * The name under which a table's row numbers can be read. It is one of three, unless the table has columns with all three names. Null for
- * tables and views without row numbers.
+ * The name under which a table's rowids can be read. It is one of three, unless the table has columns with all three names. Null for
+ * tables and views without rowids.
  */
 export function rowIdOf(connection: Connection, table: string, schema = 'main'): string | null {
   const [kind] = connection.all<{ type: string; wr: number }>(

@@ -153,7 +153,7 @@ export class RowMeter {
     return [...new Set(names)].flatMap((name) => this.#shadowOf(name));
   }
 
-  /** None for what is no table or view of the database. @throws Error if a shadow could change the result. */
+  /** None for a name that is not a table or view of the database. @throws Error if a shadow could change the result. */
   #shadowOf(source: string): readonly string[] {
     const connection = this.#connection;
     const found = connection.all<{ schema: string; type: string }>(

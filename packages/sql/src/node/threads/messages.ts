@@ -20,7 +20,7 @@ interface Starting {
   start(): void;
 }
 
-/** Calls to the writing thread, with their results. They run one at a time, in order. */
+/** Calls to the writer thread, with their results. They run one at a time, in order. */
 export interface WriterCalls extends Starting {
   restore(): {
     readonly appliedIndex: number;
@@ -51,7 +51,7 @@ export interface WriterCalls extends Starting {
   installed(index: number): { readonly rules: number };
 }
 
-/** Calls to a thread or a process that reads. */
+/** Calls to a reader thread or process. */
 export interface ReaderCalls {
   read(statement: StatementWithValues, resultBytesMax: number): SqlResult;
   /** The columns that the last statement of a string returns, or why it does not compile. */
@@ -109,11 +109,11 @@ export type Reply = {
 );
 
 export interface ThreadData {
-  /** Only for the writing thread. */
+  /** Only for the writer thread. */
   readonly applying?: ApplyOptions;
-  /** Only for the writing thread: a descriptor of the file, which it must not close. */
+  /** Only for the writer thread: a descriptor of the file, which it must not close. */
   readonly descriptor?: number;
-  /** Only for a reading thread: it cannot be ended inside a statement, so it runs only queries that end soon. */
+  /** Only for a reader thread: it cannot be terminated inside a statement, so it runs only short queries. */
   readonly isOnlyForShort?: boolean;
   /** Only for a worker thread; see `exit-gate.ts`. */
   readonly gate?: SharedArrayBuffer;

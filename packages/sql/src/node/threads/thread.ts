@@ -116,7 +116,7 @@ export class Thread<C extends Calls> {
     port.on('exit', () => this.#fail('its worker thread has exited'));
   }
 
-  /** The transaction that holds the data, as of the last answer. */
+  /** The transaction that holds the database lock, as of the last response. */
   get holder(): HolderMark {
     return this.#holder;
   }
@@ -130,13 +130,13 @@ export class Thread<C extends Calls> {
   }
 
   call<Name extends keyof C & string>(name: Name, args: Args<C, Name>, done: Done<Value<C, Name>>): void {
-    this.#ask(name as unknown as Request['call'], args, done as Done<unknown>);
+    this.#request(name as unknown as Request['call'], args, done as Done<unknown>);
   }
 
   /** Finishes what is in flight and closes the file. */
   close(): Promise<void> {
     return new Promise((resolve) => {
-      if (this.#failure === null) this.#ask('close', [], () => resolve());
+      if (this.#failure === null) this.#request('close', [], () => resolve());
       else resolve();
       // A later call must not look like the end of a result.
       this.#failure ??= 'it is closed';
@@ -148,13 +148,13 @@ export class Thread<C extends Calls> {
     this.#port.kill?.();
   }
 
-  /** Ends at once where that is possible. Otherwise finishes what is in flight. */
+  /** Terminates immediately where that is possible. Otherwise finishes what is in flight. */
   async end(): Promise<void> {
     if (this.#port.kill === undefined) await this.close();
     else this.kill();
   }
 
-  #ask(call: Request['call'], args: readonly unknown[], done: Done<unknown>): void {
+  #request(call: Request['call'], args: readonly unknown[], done: Done<unknown>): void {
     if (this.#failure !== null) {
       done({ ok: false, error: failed(this.#failure) });
       return;

@@ -19,7 +19,7 @@ interface Waiting {
 export class WorkerPool<C extends Calls> {
   readonly #start: () => ThreadPort;
   readonly #shares: Shares;
-  /** Heavy work has to fit in here, too. */
+  /** Heavy work must also fit within these shares. */
   readonly #heavyShares: Shares;
   readonly #idle = new Map<Thread<C>, NodeJS.Timeout>();
   readonly #all = new Set<Thread<C>>();

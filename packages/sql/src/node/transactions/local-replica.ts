@@ -204,5 +204,5 @@ export class LocalReplica {
   }
 }
 
-/** The replica of each `SqliteDatabase`, which is no part of that class's public interface. */
+/** The replica of each `SqliteDatabase`, which is not part of that class's public interface. */
 export const localReplicas = new WeakMap<object, LocalReplica>();

@@ -32,7 +32,7 @@ const leavesDatabase = new Set([
   codes.SQLITE_PRAGMA,
   codes.SQLITE_FUNCTION,
 ]);
-/** A view takes no such clause. What it does for a row that is there already takes no time that matters. */
+/** A view accepts no such clause. Its work for an existing row takes negligible time. */
 const onConflict = /\bON\s+CONFLICT\b[^]*$/i;
 /** A copy may grow to four times its size, and by this much. */
 const growthBytes = 512 * 1024 * 1024;
@@ -123,7 +123,7 @@ function runToEnd(
   }
   const text = sql.replace(onConflict, '');
   changed.clear();
-  // SQLite tells the tables while it compiles the statement.
+  // SQLite reports the tables while it compiles the statement.
   database.prepare(text);
   const triggers = [...changed].flatMap(([table, schema]) => hide(database, schema, table, verb));
   // Last, because the body of a trigger changes further tables.

@@ -17,7 +17,7 @@ export class DeterministicFunctions {
   /** Null: there is none. */
   #atMs: number | null = null;
   #seed: Seed = 0;
-  /** Made when a statement asks for them. */
+  /** Computed on first use. */
   #now: string | null = null;
   #random: RandomStream | null = null;
   /** Runs the functions of SQLite itself. Only the current time is replaced. */
@@ -108,7 +108,7 @@ export class DeterministicFunctions {
 }
 
 const bytesMax = 1_000_000;
-/** Converts a value as SQLite reads a text: bytes count as text, which ends at the first zero. */
+/** Converts a value to text as SQLite does: a blob counts as text, which ends at the first NUL. */
 function textOf(arg: Value): Value {
   const text = arg instanceof Uint8Array ? Buffer.from(arg).toString() : arg;
   return typeof text === 'string' ? (text.split('\0', 1)[0] ?? '') : text;

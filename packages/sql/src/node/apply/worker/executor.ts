@@ -216,7 +216,7 @@ export class Executor {
     let trial: SqlResult = mayBeLong;
     this.#atomically(() => {
       trial = this.#meter.execute(statement, given.params, limits);
-      // A failure undoes the trial.
+      // A failure rolls the dry run back.
       return mayBeLong;
     });
     connection.counters = counters;

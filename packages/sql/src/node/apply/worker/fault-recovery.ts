@@ -1,9 +1,10 @@
 /**
- * Repeats work of the writer after an apparent failure of this node.
+ * Retries work of the writer after an apparent failure of this node.
  *
- * First it runs with its temporary files in the data directory, since the system's temporary directory is often small. If it fails again, the cause
- * may be a statement: SQLite reports a full disk for a table without free rowids, and a trigger can raise any message. A run that writes no file tells
- * the two apart. It keeps all its changes in memory, so it is never made while space or file descriptors are short.
+ * First it runs with its temporary files in the data directory, since the system's temporary directory is often small. If it fails
+ * again, the cause may be a statement: SQLite reports a full disk for a table without free rowids, and a trigger can raise any
+ * message. A run that writes no file tells the two apart. It keeps all its changes in memory, so it is never made while space or
+ * file descriptors are short.
  */
 import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';

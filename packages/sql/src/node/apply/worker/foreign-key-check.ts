@@ -9,7 +9,7 @@ export type ForeignKeyViolations = ReadonlyMap<string, number>;
 
 export function foreignKeyViolations(connection: Connection): ForeignKeyViolations {
   const broken = new Map<string, number>();
-  // In the order of names: SQLite's own order is another one after a restart.
+  // Sorted by name: SQLite's own order changes after a restart.
   const tables = connection.all<{ name: string }>(
     `SELECT name FROM temp.pragma_table_list WHERE schema = 'main' AND type = 'table' AND substr(name, 1, ${reserved.length}) <> '${reserved}' ORDER BY name`,
   );
@@ -29,7 +29,7 @@ export function foreignKeyViolations(connection: Connection): ForeignKeyViolatio
   return broken;
 }
 
-/** @returns what is broken now and was not before; null: nothing is. */
+/** @returns a violation that did not exist before; null if there is none. */
 export function newViolation(before: ForeignKeyViolations, now: ForeignKeyViolations): string | null {
   for (const [what, rows] of now) if (rows > (before.get(what) ?? 0)) return what;
   return null;

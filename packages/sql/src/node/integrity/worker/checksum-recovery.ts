@@ -1,9 +1,10 @@
 /**
- * Compares a whole database with its stored checksums, and tells corruption from checksums that are merely out of date.
+ * Compares a whole database with its stored checksums, and distinguishes corruption from stale checksums.
  *
- * They are out of date when another program has checkpointed the WAL: an earlier release, or `sqlite3` on the file of a killed node. This release stores
- * the checksums before every checkpoint. So the main file has a later version than they have only in that case, and then they are computed anew.
- * That would hide a corrupt page, so the replica is marked as unverified, and the manager replaces it if another voter is healthy.
+ * They are stale when another program has checkpointed the WAL: an earlier release, or `sqlite3` on the file of a killed node. This
+ * release stores the checksums before every checkpoint. So the main file has a later version than they have only in that case, and
+ * then they are recomputed. That would hide a corrupt page, so the replica is marked as unverified, and the manager replaces it if
+ * another voter is healthy.
  */
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
 import type { Checksums } from '../checksum-file.ts';
@@ -139,7 +140,7 @@ function readable(read: () => FileVersion): FileVersion | null {
   try {
     return read();
   } catch (error) {
-    // A lack of memory or file descriptors must not become a verdict.
+    // A lack of memory or file descriptors must not be reported as corruption.
     if (!(error instanceof CorruptFile) && resultCodeOf(error) !== generalError) throw error;
     return null;
   }

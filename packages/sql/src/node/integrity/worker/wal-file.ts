@@ -13,9 +13,9 @@ import { walBytes } from './wal-frames.ts';
 const bytesMax = 16 * 1024 * 1024;
 /** Each checkpoint flushes several files, and most pages have changed again by the next. These frames fit into `bytesMax`. */
 const framesPerCheckpoint = 4000;
-/** How often the size is looked up. Meanwhile, no disk writes more than some times `bytesMax`. */
+/** How often the size is checked. In that time, no disk writes more than a few times `bytesMax`. */
 const everyMs = 50;
-/** Writes wait as long. A query that takes longer keeps the file, until the next attempt. */
+/** Writes are blocked for this long. A longer query keeps the WAL from being reset until the next attempt. */
 const checkpointWaitMs = 100;
 /** With few writes, frames are verified and copied after this time. */
 const ageMaxMs = 10_000;
@@ -36,7 +36,7 @@ export class WalFile {
     this.#database = database;
     this.#path = `${path}-wal`;
     this.#checksums = checksums;
-    // When SQLite begins the file anew by itself, it would otherwise keep its size.
+    // Otherwise the file would keep its size when SQLite resets the WAL by itself.
     database.exec(`PRAGMA journal_size_limit = ${bytesMax}`);
     database.exec('PRAGMA wal_autocheckpoint = 0');
     this.#progress = database.prepare('PRAGMA wal_checkpoint(NOOP)');
@@ -65,13 +65,13 @@ export class WalFile {
     this.#nextBytes = this.#bytes + bytesMax;
   }
 
-  /** Empties the WAL if there has been no checkpoint for a while, and nothing is in the way. */
+  /** Empties the WAL if there has been no checkpoint for a while, and nothing blocks it. */
   truncateIfOld(): void {
     const isOld = performance.now() - this.#checkpointMs >= ageMaxMs;
     if (isOld && !this.#database.isTransaction && this.#bytes > 0) this.truncate(0);
   }
 
-  /** Cuts off what an undone transaction has left, also on a full disk. To be called by the writer, outside a transaction. */
+  /** Truncates what a rolled-back transaction has left, also on a full disk. To be called by the writer, outside a transaction. */
   cutOffUndone(): void {
     const [pageBytes] = this.#database.prepare('PRAGMA page_size').first() as readonly bigint[];
     const usedBytes = walBytes(this.#readProgress().frames, Number(pageBytes));

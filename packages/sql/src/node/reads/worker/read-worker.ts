@@ -15,11 +15,11 @@ import { bytesOf, plainValue } from '../../sqlite/rows.ts';
 import { areProportionalInOrder } from '../../admission/worker/schema-simulation.ts';
 
 const pageBytes = 256 * 1024;
-/** To read a file of this size once takes a moment. */
+/** A file of this size can still be scanned quickly. */
 const largeBytes = 256 * 1024 * 1024;
 /** Tables grow, and new statistics change the plan. */
-const judgedAgainMs = 60_000;
-const judgedMax = 1024;
+const verdictTtlMs = 60_000;
+const verdictsMax = 1024;
 /** Rows that a query may visit although its plan does not bound them. Beyond them it starts again in a process, so they are wasted. */
 const visitsMax = { alone: 10_000, inTransaction: 100_000 };
 /** A query that has visited more goes to a process so many times, before it is tried again. */
@@ -39,9 +39,9 @@ export class Reader implements ReaderCalls {
   readonly #connection: Connection;
   #rows: Iterator<SqlValue[]> | null = null;
   readonly #meter: RowMeter;
-  /** By the text of the query. */
+  /** By the query's SQL. */
   readonly #verdicts = new Map<string, Verdict>();
-  #judged = { sinceMs: 0, schema: 0 };
+  #verdictsAsOf = { sinceMs: 0, schema: 0 };
 
   constructor(path: string, isOnlyForShort = false) {
     this.#path = path;
@@ -67,7 +67,7 @@ export class Reader implements ReaderCalls {
   /** All reads until {@link endSnapshot} see the same data. @returns its data version. */
   beginSnapshot(): number {
     this.#connection.run('BEGIN');
-    // SQLite notices a changed schema only when it runs a statement, and would judge plans by the old one.
+    // SQLite notices a changed schema only when it runs a statement, and would plan with the old one.
     return metaValue(this.#connection, 'version');
   }
 
@@ -193,7 +193,7 @@ export class Reader implements ReaderCalls {
     return this.#meter.execute(query, params, {
       resultBytesMax,
       visitsMax: visits,
-      schema: this.#judged.schema,
+      schema: this.#verdictsAsOf.schema,
     });
   }
 
@@ -245,10 +245,10 @@ export class Reader implements ReaderCalls {
     const [{ schema_version: schema = 0 } = {}] = this.#connection.all<{ schema_version?: number }>(
       'PRAGMA schema_version',
     );
-    const isOld = nowMs > this.#judged.sinceMs + judgedAgainMs || schema !== this.#judged.schema;
-    if (!isOld && this.#verdicts.size < judgedMax) return;
+    const isOld = nowMs > this.#verdictsAsOf.sinceMs + verdictTtlMs || schema !== this.#verdictsAsOf.schema;
+    if (!isOld && this.#verdicts.size < verdictsMax) return;
     this.#verdicts.clear();
-    this.#judged = { sinceMs: nowMs, schema };
+    this.#verdictsAsOf = { sinceMs: nowMs, schema };
   }
 }
 
