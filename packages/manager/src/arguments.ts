@@ -6,7 +6,7 @@ import { messageKinds } from './messaging/messages.ts';
 const fingerprint = /^([0-9a-f]{2}:?){31}[0-9a-f]{2}$/i;
 const identity = /^(client|node)\/[A-Za-z0-9._-]{1,128}$/;
 
-/** The name of a certificate in the list of those that are revoked. */
+/** The name of a certificate in the revocation list. */
 export const certificateName = (name: string): string =>
   fingerprint.test(name) ? `certificate/${name.replaceAll(':', '').toLowerCase()}` : name;
 

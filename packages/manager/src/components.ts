@@ -18,11 +18,11 @@ export interface Components {
   readonly messenger: MessengerComponent;
   readonly balancer: BalancerComponent;
   readonly paths: PathsComponent;
-  /** Null on a node that does not vote. */
+  /** Null on a gateway. */
   readonly log: LogComponent | null;
   /** Lets bootstrap gate and replace `log` and `shards`. Absent: they are fixed. */
   readonly localLogs?: LocalLogsComponent;
-  /** Logs of further databases, by their group; none on a node that does not vote. */
+  /** The Raft logs of the shards, by group; none on a gateway. */
   readonly shards?: ReadonlyMap<number, LogComponent> | undefined;
   /** Null where it is not configured, and on a node without a log. */
   readonly quorum: QuorumComponent | null;
@@ -38,5 +38,5 @@ export interface Components {
   release?(): Promise<void>;
 }
 
-/** Called when a component has failed for good, e.g. because its core threw. */
+/** Called when a component has failed permanently, e.g. because its core threw. */
 export type OnComponentFailed = (error: ClusterError) => void;

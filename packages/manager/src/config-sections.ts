@@ -93,7 +93,7 @@ function withoutOwned(section: Section, settings: Settings, logger: Logger): Set
 
 const isEmpty = (settings: Settings): boolean => Object.keys(settings).length === 0;
 
-/** Checks a section that has settings. Its package takes its own defaults, and parsing them takes a thirtieth of the start of a node. */
+/** Validates a section that has settings. Defaults are always valid, and parsing them takes a thirtieth of a node's startup time. */
 function checkGiven<S extends Section>(
   sections: Readonly<Record<S, Settings>>,
   section: S,

@@ -18,7 +18,7 @@ const label = z
   .string()
   .regex(/^[A-Za-z0-9._-]{1,128}$/, 'use 1 to 128 letters, digits, dots, underscores or hyphens');
 
-/** `host:port` or `[v6]:port` as text, or the two as an object. */
+/** A `host:port` or `[v6]:port` string, or an object with host and port. */
 const address = z.union([
   z
     .string()
@@ -53,7 +53,7 @@ export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host 
 const pem = z.string().min(1);
 /** Settings of another package, which validates them. */
 const tuning = z.record(z.string(), z.unknown()).default({});
-// Memberlist allows 512 bytes of tags. What our own tags leave of it is for the application.
+// Memberlist allows 512 bytes of tags. The application may use what the manager's own tags leave.
 const reservedTags = new Set(['ta', 'dc', 'rack', 'cap', 'v', 'boot', '~log', '~voters']);
 const votersMax = 31;
 
@@ -70,7 +70,7 @@ export const expectedVotersSchema = z.strictObject({
   ),
 });
 
-/** The settings of a manager, as a schema of zod. */
+/** The zod schema of a manager's settings. */
 export const managerConfigSchema = z
   .strictObject({
     nodeId: label.optional().meta(

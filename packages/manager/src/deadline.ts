@@ -1,7 +1,7 @@
 import { Deadline as AnyDeadline, type CallOptions, type Clock } from '@cluster/core';
 import { managerError, type ManagerErrorCode } from './errors.ts';
 
-/** A deadline on the clock port, and the caller's signal, as one. Its errors are those of the manager. */
+/** Combines a deadline on the clock port with the caller's signal. It throws manager errors. */
 export class Deadline extends AnyDeadline<ManagerErrorCode> {
   /** The default timeout, if the caller has set none. It starts again while a long write is known to make progress. */
   declare renewalMs?: number;

@@ -1,4 +1,4 @@
-/** @packageDocumentation What this package is made of, for tests and tools. It may change with every release. */
+/** @packageDocumentation The internals of this package, for tests and tools. They may change with every release. */
 export { type ClusterClientParts, PortableClient } from './client/client.ts';
 export { eventText } from './events/event-text.ts';
 export { GracefulLeave } from './leave/graceful-leave.ts';

@@ -23,7 +23,7 @@ export interface NodePorts {
   readonly wallClock: WallClock;
   /** A random number for each protocol. */
   readonly seed: () => number;
-  /** Letters and digits, a new one at each call. */
+  /** Returns a new alphanumeric ID at each call. */
   readonly randomId: () => string;
   /** Differs from process to process. */
   readonly bootId: string;
@@ -35,9 +35,9 @@ export interface NodePorts {
   readonly startSwim: (config: SwimConfigInput, ports: ProtocolPorts) => Promise<Swim>;
   /** Connects to etcd, if that is the control store. */
   readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
-  /** Runs something in the next turn of the event loop; absent: time does not pass while a node works. */
+  /** Runs a function in the next event loop iteration; absent: time does not pass while a node works. */
   readonly nextTurn?: (run: () => void) => void;
-  /** Offers backups to other processes of this machine. @returns a function that ends it. */
+  /** Serves backups to other processes on this machine. @returns a function that stops serving. */
   readonly serveBackups?: (
     backup: (signal: AbortSignal, stale: boolean) => AsyncIterable<Uint8Array>,
   ) => Promise<() => Promise<void>>;

@@ -68,7 +68,7 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'>
   readonly database: Database | undefined;
   /** All replicated databases, the main one first. */
   readonly shards: readonly Shard[];
-  /** Applies the log of the data where there is no database. */
+  /** Applies the data group's Raft log if there is no database. */
   readonly stateMachine: StateMachine | undefined;
   readonly replicas?: ReplicaMap | undefined;
   readonly logger: Logger;

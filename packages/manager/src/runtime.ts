@@ -1,6 +1,6 @@
 /**
- * The composition root. It creates what exists for the whole life of a manager, wires the features to the open components at the start,
- * and stops them again. Each feature imports only those below it, and none imports this file.
+ * The composition root. It creates what exists for the whole lifetime of a manager, wires the features to the open components at the
+ * start, and stops them again. Each feature imports only those below it, and none imports this file.
  */
 import { ClusterError } from '@cluster/core';
 import { coordinationSettings } from '@cluster/leases';

@@ -1,2 +1,2 @@
-/** @packageDocumentation What the threads of a database use, for programs that import it from here. */
+/** @packageDocumentation What a database's worker threads use, for programs that import it from here. */
 export * from '@cluster/transactions/thread';

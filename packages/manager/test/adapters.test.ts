@@ -10,7 +10,7 @@ import { scopedMetrics } from '../src/base/scoped-metrics.ts';
 import { ClusterError } from '../src/index.ts';
 import { member } from './fakes.ts';
 
-it('an error has one of the codes that are listed: one that is misspelt does not compile', () => {
+it('a misspelt error code does not compile', () => {
   const error: unknown = failure('MANAGER_QUERY_TIMEOUT', 'unsafe');
   expect(ClusterError.is(error) && error.code === 'MANAGER_QUERY_TIMEOUT').toBe(true);
   // @ts-expect-error It is misspelt.
@@ -20,7 +20,7 @@ it('an error has one of the codes that are listed: one that is misspelt does not
 describe('the directory', () => {
   const configured = { n2: { host: '10.0.0.2', port: 2 } };
 
-  it('prefers what a member says of itself to what was configured', () => {
+  it('prefers the address that a member advertises to the configured one', () => {
     const directory = new MemberDirectory(configured);
     expect(directory.lookup('n2')).toEqual({ host: '10.0.0.2', port: 2 });
     directory.learn({ type: 'Joined', member: member('n2', { tags: { ta: '10.9.9.9:9' } }) });
@@ -42,7 +42,7 @@ describe('the directory', () => {
     ]);
   });
 
-  it('takes no nonsense, and knows nobody by the names of the language', () => {
+  it('ignores invalid addresses, and does not treat Object.prototype keys as node IDs', () => {
     const directory = new MemberDirectory(configured);
     for (const ta of ['', 'nonsense', '10.0.0.1:0', '10.0.0.1:99999', ':1']) {
       directory.learn({ type: 'Joined', member: member('n5', { tags: { ta } }) });
@@ -52,8 +52,8 @@ describe('the directory', () => {
   });
 });
 
-describe("the log's channel", () => {
-  it('posts under its type, with priority, and accepts messages of nodes only', () => {
+describe('the Raft channel', () => {
+  it('posts under its message type, with priority, and accepts messages only from nodes', () => {
     const posted: unknown[] = [];
     let deliver: (bytes: Uint8Array<ArrayBuffer>) => void = () => undefined;
     let roles: unknown;
@@ -78,14 +78,14 @@ describe("the log's channel", () => {
     channel.send('n3', Uint8Array.of(1));
     expect(posted).toEqual([['n3', 1, [1], 'High']]);
     expect(roles).toEqual(['node']);
-    // The transport lends its buffer; the log keeps what it is given.
+    // The transport reuses its buffer, while Raft retains what it is given.
     const borrowed = Buffer.from([5, 6]);
     deliver(borrowed);
     borrowed.fill(0);
     expect(received.map((bytes) => [...bytes])).toEqual([[5, 6]]);
     expect(received[0]?.constructor).toBe(Uint8Array);
 
-    // A connection that breaks is a hint for the log; one that is made is none.
+    // A lost connection is a hint for Raft; a new one is not.
     const lost: string[] = [];
     channel.onPeerLost?.((peer) => lost.push(peer));
     for (const listen of listeners) listen({ type: 'up', peer: 'n2', reason: 'connected' });
@@ -113,7 +113,7 @@ describe('the messenger', () => {
     return { messenger: messengerComponent(transport, new MetricsRegistry(), {}), tell };
   };
 
-  it('knows who is connected, from before and from events', () => {
+  it('tracks connected peers from the initial state and from events', () => {
     const { messenger, tell } = setUp();
     tell('up', 'n3');
     expect(['n2', 'n3', 'n4'].map((peer) => messenger.isConnected(peer))).toEqual([true, true, false]);
@@ -121,7 +121,7 @@ describe('the messenger', () => {
     expect(messenger.isConnected('n2')).toBe(false);
   });
 
-  it('counts on who rests, until a message finds nobody there', async () => {
+  it('treats a peer with an idle connection as reachable until a message to it fails', async () => {
     const { messenger, tell } = setUp();
     tell('down', 'n2', 'TRANSPORT_CONNECTION_IDLE');
     expect([messenger.isConnected('n2'), messenger.metrics()['peers_connected']]).toEqual([true, 0]);
@@ -133,7 +133,7 @@ describe('the messenger', () => {
   });
 });
 
-describe('a message of a node to itself', () => {
+describe('a message from a node to itself', () => {
   const clock = new ManualClock();
   const setUp = () => {
     const transport = {
@@ -151,7 +151,7 @@ describe('a message of a node to itself', () => {
   };
   const bytes = Uint8Array.of(7);
 
-  it('reaches its own handler, and ends with the answer', async () => {
+  it('reaches the local handler, and resolves with the response', async () => {
     const messenger = setUp();
     const seen: unknown[] = [];
     messenger.handle(16, ['node'], async (heard, { from, role }) => {
@@ -165,7 +165,7 @@ describe('a message of a node to itself', () => {
     expect(await messenger.ping('n1', {})).toBe(0);
   });
 
-  it('is as it was when it was sent, whatever becomes of its bytes', async () => {
+  it('is unaffected by changes to its buffer after sending', async () => {
     const messenger = setUp();
     messenger.handle(16, ['node'], async (heard) => heard);
     const buffer = Uint8Array.of(7);
@@ -174,7 +174,7 @@ describe('a message of a node to itself', () => {
     expect([...(await answer)]).toEqual([7]);
   });
 
-  it('fails as at a peer: by what the handler threw, and where none may take it', async () => {
+  it('fails like a remote one when the handler throws or no handler may accept it', async () => {
     const messenger = setUp();
     messenger.handle(16, ['node'], () => Promise.reject(failure('KV_FULL', 'safe')));
     messenger.handle(17, ['client'], async () => undefined);
@@ -185,11 +185,11 @@ describe('a message of a node to itself', () => {
     expect(await rejection(messenger.request('n1', 17, bytes, {}))).toMatchObject({
       remoteCode: 'HANDLER_FAILED',
     });
-    // Who only wants it to arrive hears nothing of that.
+    // A sender that only waits for delivery does not see that.
     await messenger.deliver('n1', 16, bytes, {});
   });
 
-  it('ends with its time, or when it is given up, and tells the handler so', async () => {
+  it('ends on timeout or cancellation, and signals the handler', async () => {
     const messenger = setUp();
     const ended: string[] = [];
     messenger.handle(
@@ -214,7 +214,7 @@ describe('a message of a node to itself', () => {
     expect(ended).toHaveLength(2);
   });
 
-  it('has the deadline of a message to a peer, unless its sender names another', async () => {
+  it('has the same default deadline as a remote message, which the sender can override', async () => {
     const messenger = setUp();
     messenger.handle(16, ['node'], () => new Promise(() => undefined));
     const late = rejection(messenger.request('n1', 16, bytes, { timeoutMs: undefined }));
@@ -225,7 +225,7 @@ describe('a message of a node to itself', () => {
     });
   });
 
-  it('that only has to arrive leaves its handler as much time as it takes', async () => {
+  it('that only needs delivery gives its handler unlimited time', async () => {
     const messenger = setUp();
     let signal: AbortSignal | undefined;
     messenger.handle(16, ['node'], (_bytes, context) => {
@@ -238,8 +238,8 @@ describe('a message of a node to itself', () => {
   });
 });
 
-describe('metrics of several parts', () => {
-  it('keep their series apart under one name', () => {
+describe('metrics of several components', () => {
+  it('keep separate series under one name', () => {
     const registry = new MetricsRegistry();
     scopedMetrics(registry, { part: 'a' }).counter('messages_sent', { help: 'h' }).add(2);
     scopedMetrics(registry, { part: 'b' })

@@ -15,7 +15,7 @@ const refusal = (input: ManagerConfigInput): string => {
   }
 };
 
-describe('a section of the configuration', () => {
+describe('a configuration section', () => {
   it.each<[ManagerConfigInput, RegExp]>([
     [
       { raft: { leaseRead: true } },
@@ -33,11 +33,11 @@ describe('a section of the configuration', () => {
     ],
     [{ bind: 'db.internal:7000' }, /^SWIM_CONFIG_INVALID In `swim`: .*host must be an IP address/],
     [{ raft: { heartbeatMs: 0 } }, /^RAFT_CONFIG_INVALID In `raft`: .*heartbeatMs: must be at least 1/],
-  ])('that its package does not take is refused: %j', (input, expected) => {
+  ])('is rejected if its package finds it invalid: %j', (input, expected) => {
     expect(refusal(input)).toMatch(expected);
   });
 
-  it('that is right is kept, and what belongs to a folder is left out without one', () => {
+  it('is kept if valid, and its data directory options are dropped without a data directory', () => {
     const input = {
       raft: { heartbeatMs: 20, wal: { segmentBytes: 1_000_000 } },
       swim: { preset: 'lan', keyring: { acceptRemote: true } },
@@ -51,7 +51,7 @@ describe('a section of the configuration', () => {
     expect(durable.raft).toEqual(input.raft);
   });
 
-  it('has no say in what the manager makes itself: that is left out, and told', () => {
+  it('cannot override what the manager creates itself: such keys are dropped and reported', () => {
     const told: string[] = [];
     const logger: Logger = { log: (level, message) => void told.push(`${level}: ${message}`) };
     const input = { raft: { voters: ['x'], groupId: 3 }, swim: { tags: { a: 'b' } } };
@@ -64,7 +64,7 @@ describe('a section of the configuration', () => {
   });
 });
 
-describe('an object that the application gives', () => {
+describe('an object that the application provides', () => {
   const stateMachine = { restore: () => undefined, apply: () => undefined };
   const call = (): void => undefined;
   const database = { classify: call, read: call, encodeWrite: call, decodeResult: call };
@@ -75,13 +75,13 @@ describe('an object that the application gives', () => {
     [{ logger: call }, 'create(logger) must be an object with log() (it is a function).'],
     [{ metrics: 5 }, 'create(metrics) must be an object with counter(), gauge(), histogram(), prometheus()'],
     [{ replicas: null }, 'create(replicas) must be an object with replicasOf() (it is null).'],
-  ])('is refused before anything is opened when it cannot do its work: %j', (parts, message) => {
+  ])('is rejected before anything is opened if it does not implement its interface: %j', (parts, message) => {
     const check = (): void => checkParts('create', parts);
     expect(check).toThrow(expect.objectContaining({ code: 'MANAGER_CONFIG_INVALID' }));
     expect(check).toThrow(message);
   });
 
-  it('is taken when it can, whatever else it has', () => {
+  it('is accepted if it implements its interface, whatever else it has', () => {
     const parts = { database: { ...database, stateMachine }, logger: silentLogger, metrics: undefined };
     expect(() => checkParts('create', parts)).not.toThrow();
   });

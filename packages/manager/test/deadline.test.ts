@@ -2,7 +2,7 @@ import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { Deadline } from '../src/deadline.ts';
 
-test('work that fails after the call was aborted is nobody’s unhandled error', async () => {
+test('work that fails after the call was aborted causes no unhandled rejection', async () => {
   const unhandled: unknown[] = [];
   const note = (error: unknown): void => void unhandled.push(error);
   process.on('unhandledRejection', note);
@@ -22,7 +22,7 @@ test('work that fails after the call was aborted is nobody’s unhandled error',
   }
 });
 
-test('a call without time says that nothing has happened, and one that had time what the last attempt said', () => {
+test('an already expired call reports that nothing changed, and one that times out reports the outcome of its last attempt', () => {
   const clock = new ManualClock();
   const told = (check: () => void): unknown => {
     try {
@@ -46,7 +46,7 @@ test('a call without time says that nothing has happened, and one that had time 
   });
 });
 
-test('a signal that is costly to make is asked for when the call first waits, and counts from then on', async () => {
+test('a lazy signal is created when the call first waits, and takes effect from then on', async () => {
   let made = 0;
   const first = new Deadline(new ManualClock(), 1000, () => (made++, AbortSignal.abort()));
   const deadline = first.ofRead();

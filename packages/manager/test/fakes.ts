@@ -1,4 +1,4 @@
-/** Components made of a few lines, for tests of what stands on them. */
+/** Minimal fake components, for tests of the code above them. */
 import type { ClusterError } from '@cluster/core';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import type { Database, SessionMark, SqlValue, StateMachine } from '@cluster/transactions';
@@ -71,7 +71,7 @@ export class FakeLog implements LogComponent {
 
   barrierPlan: () => Promise<number> = async () => this.state.appliedIndex;
 
-  /** What was asked of each. */
+  /** The consistency that each call requested. */
   readonly consistencies: (string | undefined)[] = [];
 
   barrier({ consistency }: { readonly consistency?: string } = {}): Promise<number> {

@@ -1,4 +1,4 @@
-/** What a node does in a cluster of many, where a little for each other is much for all. */
+/** A node's behaviour in a large cluster, where a small per-peer cost adds up. */
 import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import type { MessengerComponent } from '../src/messaging/ports.ts';
@@ -35,7 +35,7 @@ describe('a node that joins a hundred others', () => {
     };
   }
 
-  it('asks one of those that hold the data whether it accepts this node, and no other', async () => {
+  it('asks only one replica whether it accepts this node', async () => {
     const { clock, messenger, pinged, joined } = joining();
     messenger.pingPlan = async (to) => pinged.push(to);
     const outcome = joined();
@@ -43,7 +43,7 @@ describe('a node that joins a hundred others', () => {
     expect([await outcome, pinged]).toEqual([1, ['n150']]);
   });
 
-  it('asks another one of them than its neighbours do', async () => {
+  it('asks a different replica than its neighbours do', async () => {
     const asked: string[] = [];
     for (const self of ['n110', 'n111', 'n112', 'n190', 'n191', 'n192']) {
       const { clock, membership, messenger, joined } = joining();
@@ -59,7 +59,7 @@ describe('a node that joins a hundred others', () => {
     expect(asked).toEqual(['n150', 'n151', 'n150', 'n150', 'n151', 'n150']);
   });
 
-  it('asks others beside one that does not answer, fewer and fewer', async () => {
+  it('also asks other nodes while one does not respond, at a decreasing rate', async () => {
     const { clock, messenger, pinged, joined } = joining();
     messenger.pingPlan = (to) => {
       pinged.push(to);
@@ -73,7 +73,7 @@ describe('a node that joins a hundred others', () => {
     expect([await outcome, pinged.length]).toEqual([1, 4]);
   });
 
-  it('has as much patience with each as the seeds needed', async () => {
+  it('waits for each node as long as the seeds took', async () => {
     const { clock, membership, messenger, pinged, joined } = joining();
     membership.join = () => new Promise((resolve) => void clock.setTimer(3000, () => resolve(1)));
     messenger.pingPlan = (to) => {
@@ -87,7 +87,7 @@ describe('a node that joins a hundred others', () => {
     expect([await outcome, pinged]).toEqual([1, ['n150', 'n100']]);
   });
 
-  it('is a member as soon as somebody has connected to it, whoever it waits for', async () => {
+  it('is a member as soon as any peer has connected to it, whichever node it waits for', async () => {
     const { clock, messenger, pinged, joined } = joining();
     messenger.pingPlan = (to) => {
       pinged.push(to);
@@ -100,7 +100,7 @@ describe('a node that joins a hundred others', () => {
     expect([await outcome, pinged]).toEqual([1, ['n150']]);
   });
 
-  it('is told what keeps it out when none accepts it', async () => {
+  it('reports why it is rejected when no node accepts it', async () => {
     const { clock, messenger, pinged, joined } = joining();
     messenger.pingPlan = (to) => {
       pinged.push(to);
@@ -115,12 +115,12 @@ describe('a node that joins a hundred others', () => {
 });
 
 describe('the paths that a node measures', () => {
-  it('are all in a small cluster, and those to the data in a large one', () => {
+  it('are all paths in a small cluster, and those to replicas in a large one', () => {
     expect(nodesToMeasure(names(12), ['n100']).size).toBe(12);
     expect(nodesToMeasure(names(13), ['n100', 'n105', 'gone'])).toEqual(new Set(['n100', 'n105']));
   });
 
-  it('are no more while the cluster grows, but to the data in a small one', async () => {
+  it('do not increase while the cluster grows, except to replicas in a small one', async () => {
     const settled = new Set(['n103', 'gone']);
     expect(nodesToMeasure(names(12), ['n100'], settled)).toEqual(new Set(['n100', 'n103']));
     expect(nodesToMeasure(names(13), ['n100', 'n103'], settled)).toEqual(new Set(['n103']));
@@ -138,7 +138,7 @@ describe('the paths that a node measures', () => {
 });
 
 describe('the nodes of a large cluster that has stopped growing', () => {
-  it('connect to the data one after another, within ten seconds', async () => {
+  it('connect to the replicas at staggered times, within ten seconds', async () => {
     const of = (count: number): number[] => names(count).map((name) => connectDelayMs(name, names(count)));
     expect([of(12).at(-1), of(13)[0], of(100)[1], of(100)[99]]).toEqual([0, 0, 30, 2970]);
     expect(Math.max(...of(800))).toBeLessThan(10_000);
@@ -153,7 +153,7 @@ describe('the nodes of a large cluster that has stopped growing', () => {
   });
 });
 
-describe('work that follows every change', () => {
+describe('work that is triggered by every change', () => {
   const limited = (things: number) => {
     const clock = new ManualClock();
     const work = { done: 0 };
@@ -168,13 +168,13 @@ describe('work that follows every change', () => {
     return { clock, work, burst, change };
   };
 
-  it('is done at once for a few, and once for the many that come together', async () => {
+  it('runs immediately for a few changes, and once for a burst', async () => {
     const { clock, work, burst, change } = limited(5);
     change(100);
     expect(work.done).toBe(8);
     await clock.advance(50);
     expect(work.done).toBe(9);
-    // And so on, while they go on coming.
+    // And so on, while changes keep arriving.
     change(100);
     expect(work.done).toBe(9);
     await clock.advance(50);
@@ -189,7 +189,7 @@ describe('work that follows every change', () => {
     expect(work.done).toBe(18);
   });
 
-  it('is done more rarely, the more it has to look at, and never later than a second', async () => {
+  it('runs less often the more it has to scan, but always within a second', async () => {
     const { clock, work, change } = limited(100);
     // A hundred nodes that join within six seconds.
     for (let i = 0; i < 100; i++) {
@@ -227,7 +227,7 @@ describe('a broadcast', () => {
     return { clock, messenger, dispatcher, encoded: () => encoded };
   }
 
-  it('is encoded once, and a small one goes to all at once', async () => {
+  it('is encoded once, and a small one is sent to all nodes concurrently', async () => {
     const { messenger, dispatcher, encoded } = broadcasting();
     const bodies = new Set<Uint8Array>();
     messenger.requestPlan = async (_to, _typeId, bytes) => {
@@ -239,7 +239,7 @@ describe('a broadcast', () => {
     expect([encoded(), bodies.size]).toEqual([1, 1]);
   });
 
-  it('of megabytes goes to few at a time, and waits for none that does not answer until the time is up', async () => {
+  it('of megabytes goes to a few nodes at a time, and an unresponsive node does not block it until the deadline', async () => {
     const { clock, messenger, dispatcher } = broadcasting();
     const [begun, times]: [string[], number[]] = [[], []];
     const request: MessengerComponent['request'] = (to, _typeId, _bytes, { timeoutMs }) => {
@@ -254,12 +254,12 @@ describe('a broadcast', () => {
     await clock.advance(0);
     expect(begun).toHaveLength(4);
     await clock.advance(500);
-    // Each of the other batches needs its turn.
+    // Each remaining batch needs its own event loop iteration.
     while (begun.length < 40) await settle();
     expect([times[0], times[39]]).toEqual([10_000, 9500]);
   });
 
-  it('that is far too large is refused before anything of it is copied', async () => {
+  it('that is far too large is rejected before any of it is copied', async () => {
     const { dispatcher } = broadcasting({ bytesMax: 1000 });
     const read = { count: 0 };
     const body = new Proxy(new Uint8Array(1_000_000), {

@@ -1,6 +1,6 @@
 /**
- * Whole managers in one process and in virtual time. Everything about coordination is as in production. The records are in memory, and the
- * other parts are fakes.
+ * Whole managers in one process and in virtual time. All coordination is as in production. The control store is in memory, and the
+ * other components are fakes.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { MetricsRegistry, noRecording, RingRecorder, silentLogger, Tracer } from '@cluster/core';
@@ -25,7 +25,7 @@ interface Message {
 }
 
 interface NodeOptions {
-  /** Default: the records are in the memory of the cluster, and every node has a lease. */
+  /** Default: the control store is in the cluster's memory, and every node has a lease. */
   readonly coordination?: ManagerConfigInput['coordination'];
   readonly participants?: Readonly<Record<string, Participant>>;
   readonly log?: LogComponent;
@@ -33,7 +33,7 @@ interface NodeOptions {
   readonly sessions?: ManagerConfigInput['sessions'];
   readonly logs?: OpenCoordinationInput['logs'];
   readonly Manager?: typeof PortableManager;
-  /** The parts of the manager open when this is done. */
+  /** The manager's components open when this resolves. */
   readonly opening?: Promise<void>;
 }
 
@@ -53,7 +53,7 @@ interface Node {
 type End = (error: Error | null, answer?: Uint8Array) => void;
 type Carry = (message: Message, bytes: Uint8Array, failFast: boolean, end: End) => void;
 
-/** Requests without an answer end at their timeout, and when it is closed, as those of the transport do. */
+/** As in the transport, unanswered requests end at their timeout, or when it is closed. */
 class Wire extends FakeMessenger {
   readonly #from: string;
   readonly #clock: CountingClock;
@@ -96,7 +96,7 @@ class Wire extends FakeMessenger {
 const lost = (to: string): Error => managerError('MANAGER_PEER_LOST', `${to} does not answer.`);
 const closed = (): Error => failure('TRANSPORT_CLOSED', 'unsafe', 'caller');
 
-/** The settings of a store outside of the cluster. The store is `ManagerCluster.store`, and nobody is asked at this address. */
+/** The settings of an external control store. The store is `ManagerCluster.store`, and this address is never contacted. */
 export const inMemory = { etcd: { endpoints: ['http://127.0.0.1:1'] }, lives: 'always' } as const;
 
 export class ManagerCluster {
@@ -109,7 +109,7 @@ export class ManagerCluster {
   onMessage: (message: Message) => void = () => undefined;
   /** How long a message takes. */
   delayMs: (message: Message) => number = () => 1;
-  /** How long a commit of records takes. */
+  /** How long a control store commit takes. */
   commitMs = 0;
   /** Nodes that reach neither the others nor the store. */
   readonly #cut = new Set<string>();
@@ -183,7 +183,7 @@ export class ManagerCluster {
     return (this.nodes.get(nodeId) as Node).manager;
   }
 
-  /** The events that a node has told, of one type. */
+  /** The events of one type that a node has emitted. */
   told<T extends ClusterEvent['type']>(
     nodeId: string,
     type: T,
@@ -213,7 +213,7 @@ export class ManagerCluster {
     for (const tell of this.#onHealed) tell();
   }
 
-  /** Lets time pass until the work has ended. @returns its value or its error, and how long it has taken. */
+  /** Advances time until the work has ended. @returns its value or its error, and how long it took. */
   async ended<T>(
     work: Promise<T>,
     limitMs = 60_000,

@@ -51,7 +51,7 @@ async function makeNode(id: string, options: CreateOptions = {}): Promise<Node> 
     logger: silentLogger,
     swim: { probePeriodMs: 200, pingTimeoutMs: 100, suspectTimeoutMs: 1000, gossipPeriodMs: 50 },
     messaging: { drainTimeoutMs: 100 },
-    // How quick a path is hangs on what else the machine does, and is the business of other tests.
+    // Path latency depends on the load of the machine, and other tests cover it.
     health: { degradedLatencyMs: 10_000 },
     ...options,
   });
@@ -106,12 +106,12 @@ describe('three nodes on loopback', () => {
       () => nodes.every(({ manager }) => manager.getAllMetrics().loadBalancer['endpoints'] === 3),
       'all are endpoints',
     );
-    // In turn, so that where a query goes does not hang on how quick each node happens to be on a busy machine.
+    // Round-robin, so that routing does not depend on how fast each node happens to be on a busy machine.
     a.manager.setRoutingStrategy('round-robin');
     const served = (): number[] =>
       nodes.map(({ manager }) => manager.getAllMetrics().loadBalancer['queries_served'] ?? 0);
     const before = served();
-    // A read that must see a write passes over a replica until that has reported the write.
+    // A read that must see a write skips a replica until it has reported the write.
     await until(async () => {
       await a.manager.query('COUNT');
       return served().every((n, i) => n > (before[i] ?? 0));
@@ -140,7 +140,7 @@ describe('three nodes on loopback', () => {
     expect(types).toEqual(expect.arrayContaining(['LifecycleChanged', 'Joined', 'PeerUp', 'LeaderChanged']));
   });
 
-  it('become five by addNode and four by removeNode of the leader, and lose nothing that was acknowledged meanwhile', async () => {
+  it('grow to five with addNode, shrink to four with removeNode of the leader, and lose no acknowledged write', async () => {
     const nodes = await makeCluster(['n1', 'n2', 'n3']);
     const seed = formatAddress((nodes[0] as Node).manager.gossipAddress);
     const leader = leaderOf(nodes);
@@ -161,7 +161,7 @@ describe('three nodes on loopback', () => {
       await node.manager.joinCluster([seed]);
       expect(node.manager.leadership.status().role).toBe('none');
       await until(() => writer.manager.getAliveMembers().some((one) => one.id === id), `${id} is alive`);
-      // At one that does not lead: it passes it on.
+      // Called on a follower, which forwards it.
       await other.manager.addNode({ id });
     }
     const five = ['n1', 'n2', 'n3', 'n4', 'n5'];
@@ -183,7 +183,7 @@ describe('three nodes on loopback', () => {
     const last = nodes.at(-1) as Node;
     await last.manager.read('COUNT');
     expect(acknowledged.filter((key) => !last.database.values.has(key))).toEqual([]);
-    // Who was removed is a gateway: it serves nothing of its own, and what it is asked goes to the others.
+    // The removed node is a gateway: it serves nothing itself, and forwards its requests to the voters.
     const applied = leader.database.values.size;
     const result = await leader.manager.query('SET after 1');
     expect(result.nodeId).not.toBe(leader.id);
@@ -210,7 +210,7 @@ describe('three nodes on loopback', () => {
     );
   });
 
-  it('complete a message when its handler has completed, and tell what it threw', async () => {
+  it('complete a message when its handler has completed, and report what it threw', async () => {
     const [a, b, c] = (await makeCluster(['n1', 'n2', 'n3'])) as [Node, Node, Node];
     const seen: string[] = [];
     let goOn: () => void = () => undefined;
@@ -270,7 +270,7 @@ describe('three nodes on loopback', () => {
     try {
       let acknowledged = 0;
       const load = { running: true };
-      // By way of the leader, until that stops.
+      // Through the leader, until it stops.
       const followed: string[] = [];
       const ended = new AbortController();
       const following = (async () => {
@@ -316,7 +316,7 @@ describe('three nodes on loopback', () => {
         'gossip_messages_received messages_sent messages_received bytes_sent bytes_received ' +
         'connection_errors active_connections failed_sends';
       const all = others.map((node) => node.manager.getAllMetrics());
-      // Of both: one of them may never have come to probe the dead.
+      // Summed over both: one of them may never have probed the dead node.
       const counted = (name: string): number =>
         all.reduce((sum, one) => sum + (one.topology[name] ?? one.communication[name] ?? 0), 0);
       expect(names.split(' ').filter((name) => !(counted(name) > 0))).toEqual([]);
@@ -333,7 +333,7 @@ describe('three nodes on loopback', () => {
 });
 
 describe('a node that leaves', () => {
-  it('is seen as left, and takes no calls any more', async () => {
+  it('is seen as left, and accepts no more calls', async () => {
     const [a, b] = (await makeCluster(['n1', 'n2'])) as [Node, Node];
     await b.manager.leave();
     await until(() => a.events.some((event) => event.type === 'Left' && event.node.id === 'n2'), 'left');
@@ -343,8 +343,8 @@ describe('a node that leaves', () => {
   });
 });
 
-describe('a name', () => {
-  it('goes at once with who has started last: after a crash, and from a process that still runs', async () => {
+describe('a node ID', () => {
+  it('passes immediately to the newest process, both after a crash and from a process that still runs', async () => {
     const [host, first] = (await makeCluster(['n1', 'n2'])) as [Node, Node];
     const seed = formatAddress(host.manager.gossipAddress);
     const again = async (): Promise<Node> => {
@@ -360,7 +360,7 @@ describe('a name', () => {
       expect(known()?.addr).toBe(formatAddress(node.manager.gossipAddress));
       return node;
     };
-    // Nobody is told that it has gone, and it comes back at another address.
+    // It stops without announcing a leave, and comes back at another address.
     await first.manager.stop();
     const second = await again();
     const third = await again();
@@ -370,8 +370,8 @@ describe('a name', () => {
   });
 });
 
-describe('a node that does not vote', () => {
-  it('is a gateway to those that do', async () => {
+describe('a non-voting node', () => {
+  it('is a gateway to the voters', async () => {
     const [voter] = (await makeCluster(['n1'])) as [Node];
     const gateway = await makeNode('g1', { voters: ['n1'] });
     await gateway.manager.start();
@@ -417,14 +417,14 @@ it.each(['127.0.0.1', 'localhost'])(
   },
 );
 
-it('connect() goes on trying while no node answers yet', async () => {
+it('connect() keeps retrying until a node responds', async () => {
   const [host] = (await makeCluster(['n1'])) as [Node];
   const door = createServer((socket) => {
     const through = connectTo(host.manager.transportAddress.port, '127.0.0.1');
     socket.on('error', () => through.destroy()).pipe(through);
     through.on('error', () => socket.destroy()).pipe(socket);
   });
-  // At an address that nobody else takes while the door is closed.
+  // At an address that no other process takes while the port is closed.
   const openDoor = (port: number): Promise<void> =>
     new Promise((resolve) => door.listen(port, '127.0.0.9', resolve));
   await openDoor(0);
@@ -466,7 +466,7 @@ it.each([
 });
 
 describe('a session', () => {
-  it('serves the certificate that opened it and no other, at a voter and through a gateway', async () => {
+  it('serves only the certificate that opened it, at a voter and through a gateway', async () => {
     const sessionOpens = { perSecond: 0.01, burst: 3 };
     const voter = await makeNode('n1', { voters: ['n1'], sessionOpens });
     await voter.manager.start();
@@ -509,8 +509,8 @@ describe('a session', () => {
   });
 });
 
-describe('a node that starts', () => {
-  it('gives no stale read until it knows how far the others are', async () => {
+describe('a starting node', () => {
+  it('serves no stale read until it knows how far its peers are', async () => {
     const voters = ['n1', 'n2'];
     const a = await makeNode('n1', { voters });
     await a.manager.start();
@@ -563,7 +563,7 @@ describe('create() without arguments', () => {
     expect(records.some((record) => record.kind === 'step' && record.core === 'manager')).toBe(true);
   });
 
-  it('lets its steps be watched, without what the application writes and sends', async () => {
+  it('can be inspected, without exposing application writes or messages', async () => {
     const { manager } = await makeNode('solo', { inspect: true });
     expect(manager.inspectUrl).toBeNull();
     await manager.start();
@@ -590,7 +590,7 @@ describe('create() without arguments', () => {
     expect(before).toContain(secret);
   });
 
-  it('warns when others can reach a gossip that is not encrypted', async () => {
+  it('warns when unencrypted gossip is reachable from other hosts', async () => {
     const lines: string[] = [];
     const tls = await issueNodeCertificate(authority, { clusterName: 'open', nodeId: 'n1' });
     const logger = { log: (_level: string, text: string) => void lines.push(text) };
@@ -601,7 +601,7 @@ describe('create() without arguments', () => {
     expect(lines.join()).toContain('gossipKeys');
   });
 
-  it('wants certificates for what others can reach', async () => {
+  it('requires certificates for an address that other hosts can reach', async () => {
     await expect(
       ClusterNetworkManager.create({ bind: '0.0.0.0:0', advertise: '10.0.0.1:7000' }),
     ).rejects.toMatchObject({
@@ -631,7 +631,7 @@ describe('one clear error for each mistake', () => {
     }
   });
 
-  it('a certificate that is missing, expired, of another node, of another cluster', async () => {
+  it('a certificate that is missing, expired, or for another node or cluster', async () => {
     const issue = (more: object): ReturnType<typeof issueNodeCertificate> =>
       issueNodeCertificate(authority, { clusterName, nodeId: 'n9', ...more });
     const good = await issue({});
@@ -650,7 +650,7 @@ describe('one clear error for each mistake', () => {
     });
   });
 
-  it('a data folder that cannot be used, a damaged option, a key that is none', async () => {
+  it('an unusable data directory, an invalid option, an invalid key', async () => {
     await expect(start({ dataDir: '/dev/null/x' })).rejects.toMatchObject({
       code: 'MANAGER_DATA_UNREADABLE',
     });
@@ -660,7 +660,7 @@ describe('one clear error for each mistake', () => {
     await expect(start({ gossipKeys: ['AAAA'] })).rejects.toMatchObject({ code: 'SWIM_KEY_INVALID' });
   });
 
-  it('a data folder that another node has, until that one has stopped', async () => {
+  it('a data directory that another node uses, until that node has stopped', async () => {
     const dataDir = join(folder, 'shared');
     const first = await makeNode('n8', { dataDir, voters: ['n8'] });
     await first.manager.start();
@@ -673,7 +673,7 @@ describe('one clear error for each mistake', () => {
     await second.manager.start();
   });
 
-  it('a foreign authority, another cluster, a wrong gossip key: told by joinCluster', async () => {
+  it('a foreign CA, another cluster, a wrong gossip key: reported by joinCluster', async () => {
     const [host] = (await makeCluster(['n1'])) as [Node];
     const seed = formatAddress(host.manager.gossipAddress);
     const joined = async (options: CreateOptions): Promise<void> => {
@@ -715,7 +715,7 @@ describe('a durable node', () => {
     expect(second.database.applied).toHaveLength(5);
   });
 
-  it('keeps the vote that it was given later, whichever voters it is started with', async () => {
+  it('remains a voter after it was promoted, whichever `voters` it is started with', async () => {
     const [host] = (await makeCluster(['n1'])) as [Node];
     const dataDir = join(folder, 'added');
     const startWith = async (options: CreateOptions): Promise<Node> => {
@@ -730,7 +730,7 @@ describe('a durable node', () => {
     await added.manager.stop();
     for (const options of [{ voters: ['n1'] }, {}]) {
       const again = await startWith(options);
-      // It takes both of them to agree on this.
+      // Both nodes are needed to commit this.
       await host.manager.query('ADD x 1');
       const { voters, role } = again.manager.leadership.status();
       expect([voters, ['follower', 'leader'].includes(role)]).toEqual([['n1', 'n4'], true]);

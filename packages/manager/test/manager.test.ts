@@ -60,20 +60,20 @@ const started = async (config?: ManagerConfigInput) => {
   return parts;
 };
 
-describe('a read on this replica', () => {
-  it('asks the log for what was wanted of it: a majority, a lease, or nothing', async () => {
+describe('a local read', () => {
+  it('asks Raft for the requested consistency: quorum, lease or none', async () => {
     const { manager, log } = await started();
     await manager.read('read a');
     await manager.read('read a', { consistency: 'lease' });
     await manager.read('read a', { consistency: 'stale' }).catch(() => undefined);
-    // What keeps the replica fresh asks as well, and wants nothing in particular.
+    // The freshness check also requests barriers, without a specific consistency.
     const asked = log.consistencies.filter((consistency) => consistency !== undefined);
     expect(asked).toEqual(['linearizable', 'lease']);
     await manager.stop();
   });
 });
 
-it('a command is applied to the state machine of this node before it is answered, and a database need not wait', async () => {
+it('a command is applied to the local state machine before the response, but a database need not wait', async () => {
   for (const hasDatabase of [true, false]) {
     const { manager, log } = setUp({ maxStalenessMs: 0 }, undefined, undefined, hasDatabase);
     await manager.start();
@@ -88,7 +88,7 @@ it('a command is applied to the state machine of this node before it is answered
   }
 });
 
-it('a read goes where heartbeats say that the data is new enough, and the balancer learns what the nodes get', async () => {
+it('a read goes to a replica that heartbeats report as fresh enough, and the balancer learns the query rate of each node', async () => {
   const { manager, messenger, membership, balancer, clock } = await started();
   membership.known = ['n1', 'n2', 'n3'].map((id) => member(id));
   for (const peer of ['n2', 'n3']) messenger.tell(true, peer);
@@ -123,7 +123,7 @@ it('a read goes where heartbeats say that the data is new enough, and the balanc
   await manager.stop();
 });
 
-it('a node whose balancer has stopped after a bug goes on, and says that it cannot do its work', async () => {
+it('a node whose balancer has stopped after a bug keeps running, and reports that it is unhealthy', async () => {
   const { manager, clock, membership, balancer } = await started();
   const broken = failure('BALANCER_BROKEN', 'useless');
   const refuse = (): never => {
@@ -139,7 +139,7 @@ it('a node whose balancer has stopped after a bug goes on, and says that it cann
   await manager.stop();
 });
 
-describe('a read on this replica that takes too long', () => {
+describe('a slow local read', () => {
   const slow = async () => {
     const parts = await started();
     const stopped: unknown[] = [];
@@ -151,22 +151,19 @@ describe('a read on this replica that takes too long', () => {
   it.each([
     ['read', 'linearizable'],
     ['query', 'stale'],
-  ] as const)(
-    'by %s() ends with its time, whether the database listens or not',
-    async (call, consistency) => {
-      const { manager, clock, stopped } = await slow();
-      await settle();
-      const late = rejection(manager[call]('read a', { timeoutMs: 100, consistency }));
-      await clock.advance(100);
-      const error = (await late) as ClusterError;
-      expect(error).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'safe' });
-      // Nothing was written, and it does not speak of that.
-      expect(error.advice).toMatch(/changed nothing/);
-      expect(stopped).toEqual(['ClusterError']);
-    },
-  );
+  ] as const)('by %s() times out, even if the database ignores the signal', async (call, consistency) => {
+    const { manager, clock, stopped } = await slow();
+    await settle();
+    const late = rejection(manager[call]('read a', { timeoutMs: 100, consistency }));
+    await clock.advance(100);
+    const error = (await late) as ClusterError;
+    expect(error).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'safe' });
+    // Nothing was written, and the advice does not suggest otherwise.
+    expect(error.advice).toMatch(/changed nothing/);
+    expect(stopped).toEqual(['ClusterError']);
+  });
 
-  it.each(['read', 'query'] as const)('by %s() ends when the caller gives up', async (call) => {
+  it.each(['read', 'query'] as const)('by %s() ends when the caller aborts', async (call) => {
     const { manager, stopped } = await slow();
     await settle();
     const abort = new AbortController();
@@ -179,7 +176,7 @@ describe('a read on this replica that takes too long', () => {
 });
 
 describe('metadata', () => {
-  it('is written here, read by node, and told among the events; it needs a running manager', async () => {
+  it('is written locally, read per node, and emitted as events; it needs a running manager', async () => {
     const { manager } = setUp();
     expect(() => manager.metadata.set('a', '1')).toThrow(
       expect.objectContaining({ code: 'MANAGER_NOT_RUNNING' }),
@@ -199,8 +196,8 @@ describe('metadata', () => {
   });
 });
 
-describe('the life of a manager', () => {
-  it('refuses calls before it runs and after it has gone, each with its code', async () => {
+describe('the manager lifecycle', () => {
+  it('refuses calls before start and after shutdown, each with its own code', async () => {
     const { manager, clock, membership, messenger } = setUp();
     expect(() => manager.getClusterMembers()).toThrow(
       expect.objectContaining({ code: 'MANAGER_NOT_RUNNING' }),
@@ -220,7 +217,7 @@ describe('the life of a manager', () => {
     await clock.advance(1);
   });
 
-  it('fails to start with the error of what could not be opened', async () => {
+  it('fails to start with the error of the component that could not be opened', async () => {
     const { manager } = setUp({}, failure('TRANSPORT_ADDRESS_IN_USE', 'useless'));
     await expect(manager.start()).rejects.toMatchObject({ code: 'TRANSPORT_ADDRESS_IN_USE' });
     expect(manager.state).toBe('failed');
@@ -232,7 +229,7 @@ describe('the life of a manager', () => {
     expect(manager.state).toBe('stopped');
   });
 
-  it('that is stopped while it opens closes what was opened even so', async () => {
+  it('closes the opened components even when it is stopped during startup', async () => {
     let opened = (): void => undefined;
     const opening = new Promise<void>((resolve) => {
       opened = resolve;
@@ -252,7 +249,7 @@ describe('the life of a manager', () => {
     ]);
   });
 
-  it('leaves and stops by itself at the end of a scope', async () => {
+  it('leaves and stops automatically at the end of a scope', async () => {
     const { manager, membership } = setUp();
     {
       await using scoped = manager;
@@ -266,7 +263,7 @@ describe('a node that leaves', () => {
   const codec = new MessageCodec();
   const context = { from: 'n2', role: 'node', signal: new AbortController().signal } as const;
 
-  it('finishes the calls that it works on, and those that their handlers make', async () => {
+  it('drains calls in flight, and those that their handlers make', async () => {
     const { manager, membership, messenger, database, log, clock } = await started();
     const slow = { end: (): void => undefined };
     const untilEnd = new Promise<void>((resolve) => {
@@ -296,7 +293,7 @@ describe('a node that leaves', () => {
     expect(await Promise.all(calls)).toEqual(['written', 'read', expect.stringContaining('read a')]);
     await leaving;
     expect(membership.left).toBe(true);
-    // Whoever has not heard of it yet asks another node.
+    // A sender that has not learned of it yet retries on another node.
     const answer = (await ask({ kind: 'Query', sql: 'read a' })) as Uint8Array;
     expect(codec.decode('QueryResult', answer.subarray(1)).failure).toMatchObject({
       code: 'MANAGER_LEFT',
@@ -335,7 +332,7 @@ describe('a node that leaves', () => {
 });
 
 describe('joining', () => {
-  it('asks again while no seed answers, then makes sure that a member accepts us', async () => {
+  it('retries while no seed responds, then verifies that a member accepts this node', async () => {
     const { manager, membership, messenger, clock } = await started();
     let rounds = 0;
     membership.joinPlan = async () => {
@@ -356,7 +353,7 @@ describe('joining', () => {
     expect([rounds, pinged, manager.state]).toEqual([3, ['n2'], 'running.member']);
   });
 
-  it('may go on for more seeds at once, each with an answer of its own', async () => {
+  it('may run concurrently for more seeds, each with its own result', async () => {
     const { manager, membership } = await started();
     await manager.joinCluster(['127.0.0.1:1']);
     membership.joinPlan = async ([seed]) => {
@@ -369,7 +366,7 @@ describe('joining', () => {
     expect(await good).toBe(3);
   });
 
-  it('ends at once with what no retry will mend, and says why otherwise', async () => {
+  it('fails immediately on a non-retryable error, and otherwise reports the reason', async () => {
     const { manager, membership, clock } = await started();
     membership.joinPlan = () => Promise.reject(failure('SWIM_KEY_REFUSED', 'useless'));
     await expect(manager.joinCluster(['127.0.0.1:1'])).rejects.toMatchObject({ code: 'SWIM_KEY_REFUSED' });
@@ -394,7 +391,7 @@ describe('joining', () => {
 });
 
 describe('members and events', () => {
-  it('routes to members that are alive and connected, and watches the paths to them', async () => {
+  it('routes to members that are alive and connected, and monitors the paths to them', async () => {
     const { manager, membership, messenger, balancer, paths } = await started();
     membership.known = [member('n1'), member('n2'), member('n3'), member('n4', { state: 'Dead' })];
     messenger.connected.add('n2').add('n4');
@@ -408,7 +405,7 @@ describe('members and events', () => {
     expect(manager.state).toBe('running.member');
   });
 
-  it('keeps routing to those that do not answer, until they are dead, where sessions stay with their node', async () => {
+  it('with strict sticky sessions, keeps routing to unresponsive members until they are dead', async () => {
     const { membership, balancer } = await started();
     Object.assign(balancer, { isStrict: true });
     const see = (state: MemberView['state']): readonly string[] => {
@@ -421,7 +418,7 @@ describe('members and events', () => {
     expect(see('Dead')).toEqual(['n1']);
   });
 
-  it('tells everything in one stream, in order', async () => {
+  it('emits all events in one stream, in order', async () => {
     const { manager, membership, log } = await started();
     const events = manager.events();
     membership.tell({ type: 'Joined', member: member('n2') });
@@ -439,7 +436,7 @@ describe('members and events', () => {
     expect(seen).toEqual(told.split(' '));
   });
 
-  it('shows a node as its tags say, and does not let gossip name an absurd weight', async () => {
+  it('describes a node by its tags, and does not accept an absurd weight from gossip', async () => {
     const { manager, membership } = await started();
     const tags = { ta: '10.0.0.2:9', dc: 'west', rack: 'r1', cap: '1e308', team: 'blue' };
     membership.known = [member('n1'), member('n2', { tags, silentMs: 500 })];
@@ -458,7 +455,7 @@ describe('members and events', () => {
   });
 });
 
-it('a node to which the connection was lost is probed next, and one that has left is not', async () => {
+it('a node whose connection was lost is probed next, but not one that has left', async () => {
   const { manager, membership, messenger } = await started();
   membership.known = ['n1', 'n2', 'n3'].map((id) => member(id));
   for (const peer of ['n2', 'n3']) messenger.tell(true, peer);
@@ -468,7 +465,7 @@ it('a node to which the connection was lost is probed next, and one that has lef
   await manager.stop();
 });
 
-describe('a node whose name another process has taken', () => {
+describe('a node whose ID another process has taken', () => {
   it('fails with an event and the reason, closes everything, and may be left and stopped', async () => {
     const { manager, membership, messenger } = await started();
     const events = manager.events();
@@ -497,7 +494,7 @@ describe('a node whose name another process has taken', () => {
 });
 
 describe('a broadcast', () => {
-  it('says for each node what became of it, answers and errors of handlers included', async () => {
+  it('reports the outcome for each node, including responses and handler errors', async () => {
     const { manager, membership, messenger } = await started();
     const states = { n2: 'Alive', n3: 'Suspect', n4: 'Dead', n5: 'Dead', n6: 'Left' } as const;
     membership.known = [member('n1'), ...Object.entries(states).map(([id, state]) => member(id, { state }))];
@@ -527,12 +524,12 @@ describe('a broadcast', () => {
 });
 
 describe('a node whose log has failed', () => {
-  it('says so, serves no old data, and is a gateway to the other voters', async () => {
+  it('reports it, serves no stale data, and is a gateway to the other voters', async () => {
     const { manager, membership, messenger, log, balancer } = await started();
     const events = manager.events();
     log.fail(failure('RAFT_STORAGE_FAILED', 'unsafe'));
     expect((await events.next()).value).toMatchObject({ type: 'LogFailed' });
-    // Each call that needs it says that it has failed, and why.
+    // Each call that needs it reports the failure and its cause.
     const failed = {
       code: 'MANAGER_LOG_FAILED',
       message: expect.stringContaining('RAFT_STORAGE_FAILED happened'),
@@ -566,12 +563,12 @@ describe('leadership', () => {
     ['the node leaves', ({ manager }) => manager.leave()],
     ['the node stops', ({ manager }) => manager.stop()],
     ['its log fails', ({ log }) => log.fail(failure('RAFT_STORAGE_FAILED', 'unsafe'))],
-  ])('is given up at once when %s', async (_, end) => {
+  ])('is relinquished immediately when %s', async (_, end) => {
     const parts = await started();
     const { leadership } = parts.manager;
     expect(leadership.isLeader).toBe(true);
     const ended = end(parts);
-    // Not when the others have heard of it, or the log has closed: now.
+    // Immediately, not when the peers have learned of it or the log has closed.
     expect([leadership.isLeader, leadership.leaderId, leadership.status().role]).toEqual([
       false,
       null,
@@ -581,7 +578,7 @@ describe('leadership', () => {
     await parts.manager.stop();
   });
 
-  it('is gone as soon as no majority has answered for too long, though the log has yet to step down', async () => {
+  it('ends as soon as no majority has responded for too long, even before Raft steps down', async () => {
     const { manager, log } = await started();
     log.state = { ...log.state, isCutOff: true };
     const { isLeader, leaderId, role } = manager.leadership.status();
@@ -593,7 +590,7 @@ describe('leadership', () => {
     ]);
   });
 
-  it('ends for who listens when the node leaves, whatever its log does until it is closed', async () => {
+  it('ends for listeners when the node leaves, whatever Raft does until it is closed', async () => {
     const { manager, log } = await started();
     const events = manager.leadership.events();
     await manager.leave();
@@ -604,7 +601,7 @@ describe('leadership', () => {
     expect(manager.leadership.isLeader).toBe(false);
   });
 
-  it('goes to another voter when the leader leaves, and leaving does not wait for what fails', async () => {
+  it('is transferred to another voter when the leader leaves, and a failed transfer does not delay the leave', async () => {
     const { manager, log, messenger, membership } = await started();
     messenger.connected.add('n3');
     const asked: string[] = [];
@@ -622,7 +619,7 @@ describe('leadership', () => {
     await follower.manager.leave();
   });
 
-  it('is not waited for any longer when the node stops', async () => {
+  it('is no longer awaited when the node stops', async () => {
     const { manager, log } = await started();
     log.lead(null);
     const waiting = rejection(manager.leadership.waitForLeader());
@@ -634,7 +631,7 @@ describe('leadership', () => {
     });
   });
 
-  it('is found again when the leader was cut off only for a moment, which no event tells', async () => {
+  it('is regained after the leader was briefly partitioned, although no event reports that', async () => {
     const { manager, log, clock } = await started();
     log.state = { ...log.state, isCutOff: true };
     const waiting = manager.leadership.waitForLeader();
@@ -644,7 +641,7 @@ describe('leadership', () => {
     expect(await waiting).toBe('n1');
   });
 
-  it('waits for a leader, and not longer than told', async () => {
+  it('waits for a leader, up to the timeout', async () => {
     const { manager, log } = await started();
     log.lead(null);
     const waiting = manager.leadership.waitForLeader();
@@ -655,7 +652,7 @@ describe('leadership', () => {
     await expect(manager.leadership.waitForLeader({ timeoutMs: 5 })).rejects.toMatchObject({
       code: 'MANAGER_NO_LEADER',
     });
-    // What is left of a caller's own time is no whole number, and may be less than none.
+    // A caller's remaining time is not an integer, and may be negative.
     for (const timeoutMs of [0.5, -3])
       await expect(manager.leadership.waitForLeader({ timeoutMs })).rejects.toMatchObject({
         code: 'MANAGER_NO_LEADER',
@@ -672,7 +669,7 @@ describe('leadership', () => {
 });
 
 describe('routes', () => {
-  it('lead reads to a replica and writes to the leader', async () => {
+  it('send reads to a replica and writes to the leader', async () => {
     const { manager, membership, messenger, log } = await started();
     membership.known = [member('n1'), member('n2'), member('n3')];
     messenger.connected.add('n2').add('n3');
@@ -689,7 +686,7 @@ describe('routes', () => {
 });
 
 describe('health and metrics', () => {
-  it('say whether the node can do what it is there for', async () => {
+  it('report whether the node can fulfil its role', async () => {
     const { manager, membership, messenger, log } = await started();
     membership.known = [member('n1'), member('n2'), member('n3')];
     messenger.connected.add('n2');
@@ -702,7 +699,7 @@ describe('health and metrics', () => {
     expect((await setUp().manager.healthCheck()).status).toBe('unhealthy');
   });
 
-  it('count what happened, by the documented names', async () => {
+  it('count events under the documented names', async () => {
     const { manager, log } = await started();
     await manager.query('write a');
     log.lead('n2');
@@ -742,7 +739,7 @@ describe('health and metrics', () => {
   });
 });
 
-describe('an argument that is wrong', () => {
+describe('an invalid argument', () => {
   type Call = (manager: PortableManager) => unknown;
   it.each<[string, Call]>([
     ['joinCluster(seeds) must be the host:port of a member', (m) => m.joinCluster('nowhere')],
@@ -767,7 +764,7 @@ describe('an argument that is wrong', () => {
     ['removeNode(nodeId) must be a non-empty string', (m) => m.removeNode({ id: 'n4' } as never)],
     ['did you mean "timeoutMs"?', (m) => m.leadership.waitForLeader({ timeout: 5 } as never)],
     ['metadata.set(value) must be a string (it is 1)', (m) => m.metadata.set('a', 1 as never)],
-  ])('is told: %s', async (message, call) => {
+  ])('is reported: %s', async (message, call) => {
     const { manager, log, membership, messenger } = await started();
     let isReached = false;
     membership.joinPlan = async () => ((isReached = true), 1);
@@ -780,7 +777,7 @@ describe('an argument that is wrong', () => {
     expect([manager.state, log.proposed, isReached]).toEqual(['running.alone', [], false]);
   });
 
-  it('is told by a client, too', async () => {
+  it('is reported by a client, too', async () => {
     const clock = new ManualClock();
     const messenger = new FakeMessenger();
     messenger.requestPlan = () => expect.unreachable();
@@ -804,7 +801,7 @@ describe('an argument that is wrong', () => {
     });
   });
 
-  it('ends what a client has asked when that is closed', async () => {
+  it('closing a client ends its pending calls', async () => {
     const messenger = new FakeMessenger();
     const client = new PortableClient({
       clock: new ManualClock(),
@@ -819,13 +816,13 @@ describe('an argument that is wrong', () => {
     await expect(client.sessions.call('s', encode('1'))).rejects.toMatchObject(stopped);
   });
 
-  it('is told before the state of the manager is looked at', async () => {
+  it('is reported before the state of the manager is checked', async () => {
     await expect(setUp().manager.query(7 as never)).rejects.toMatchObject({
       code: 'MANAGER_ARGUMENT_INVALID',
     });
   });
 
-  it('is not a single seed as text', async () => {
+  it('does not include a single seed given as a string', async () => {
     const { manager, membership } = await started();
     const asked: unknown[] = [];
     membership.joinPlan = async (seeds) => asked.push(seeds);
@@ -835,7 +832,7 @@ describe('an argument that is wrong', () => {
 });
 
 describe('a partition', () => {
-  it('is counted when half of the members are lost at once, each time anew', async () => {
+  it('is counted each time half of the members are lost together', async () => {
     const { manager, membership } = await started();
     const see = (...states: readonly ('Alive' | 'Suspect' | 'Dead' | 'Left')[]): void => {
       membership.known = [member('n1'), ...states.map((state, at) => member(`n${at + 2}`, { state }))];
@@ -854,7 +851,7 @@ describe('a partition', () => {
   });
 });
 
-describe('what needs the records of the cluster', () => {
+describe('a feature that needs the control store', () => {
   const calls: Readonly<Record<string, (manager: PortableManager) => Promise<unknown>>> = {
     'sessions.serve': async (manager) => manager.sessions.serve(() => ({ handle: (request) => request })),
     'sessions.call': (manager) => manager.sessions.call('s', encode('x')),
@@ -865,7 +862,7 @@ describe('what needs the records of the cluster', () => {
   };
 
   it.each(Object.keys(calls))(
-    '%s says so where there are none, and before the start that it is too early',
+    '%s reports that there is no control store, or that the manager has not started',
     async (name) => {
       const { manager } = setUp();
       const call = calls[name] as (typeof calls)[string];
@@ -882,7 +879,7 @@ describe('what needs the records of the cluster', () => {
 });
 
 describe('the balancer', () => {
-  it('keeps the queries of a session together, and what it does is told', async () => {
+  it('keeps the queries of a session on one node, and reports what it does', async () => {
     const { manager, balancer } = setUp();
     let tell: (change: RoutingChange) => void = () => undefined;
     const asked: PickRequest[] = [];
@@ -916,7 +913,7 @@ describe('the configuration', () => {
       return (error as Error).message;
     }
   };
-  it('names every key that is wrong', () => {
+  it('names every invalid key', () => {
     expect(codeOf({ nodeId: 'a/b', capacity: 0 })).toMatch(/nodeId: .*capacity: /);
     expect(codeOf({ bind: '0.0.0.0:7000' })).toMatch(/advertise: required/);
     expect(codeOf({ bind: 'nonsense' })).toMatch(/bind/);
@@ -933,7 +930,7 @@ describe('the configuration', () => {
     expect(rows.filter(({ description }) => description === '').map(({ key }) => key)).toEqual([]);
   });
 
-  it('takes addresses as text or in two parts', () => {
+  it('accepts addresses as a string or as host and port', () => {
     expect(parseManagerConfig({ bind: '[::1]:7000' }).bind).toEqual({ host: '::1', port: 7000 });
     expect(parseManagerConfig({ bind: { host: '127.0.0.1', port: 1 } }).bind).toEqual({
       host: '127.0.0.1',

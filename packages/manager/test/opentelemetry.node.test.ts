@@ -1,4 +1,4 @@
-// The SDK of OpenTelemetry is real, and so are the nodes.
+// The OpenTelemetry SDK is real, and so are the nodes.
 import { context, propagation, SpanKind, trace } from '@opentelemetry/api';
 import {
   InMemorySpanExporter,
@@ -46,7 +46,7 @@ const { CLIENT: client, SERVER: server } = SpanKind;
 const spans = (kind: SpanKind): readonly ReadableSpan[] =>
   exporter.getFinishedSpans().filter((span) => span.kind === kind);
 
-it('a read and what another node does for it are one trace', async () => {
+it('a read and its execution on another node are one trace', async () => {
   await nodes[2]?.query('GET x');
   const [asked] = spans(client);
   const [answered] = spans(server);

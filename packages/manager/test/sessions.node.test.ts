@@ -64,7 +64,7 @@ async function start(nodeId: string, bind?: Address, transport?: Address): Promi
   })();
 }
 
-/** As a supervisor of services does. */
+/** As a process supervisor does. */
 async function restart(nodeId: string): Promise<void> {
   const node = running.get(nodeId) as ClusterNetworkManager;
   const { gossipAddress, transportAddress } = node;
@@ -75,7 +75,7 @@ async function restart(nodeId: string): Promise<void> {
   running.get(nodeId)?.sessions.serve(counter);
 }
 
-/** Does something again and again, and keeps what failed. */
+/** Repeats an operation, and records its failures. */
 class Load {
   readonly failures: string[] = [];
   done = 0;
@@ -104,8 +104,8 @@ class Load {
   }
 }
 
-describe('sessions of a running cluster', () => {
-  it('are called by nodes and clients, shown, and moved', async () => {
+describe('sessions in a running cluster', () => {
+  it('can be called by nodes and clients, inspected, and moved', async () => {
     const [a, b, c] = ids.map((id) => running.get(id)) as [
       ClusterNetworkManager,
       ClusterNetworkManager,
@@ -120,7 +120,7 @@ describe('sessions of a running cluster', () => {
     expect(decode(await a.sessions.call('cart', encode('1')))).toBe('1');
     expect(decode(await b.sessions.call('cart', encode('2')))).toBe('3');
     expect(decode(await client.sessions.call('mine', encode('5')))).toBe('5');
-    // A client reaches what it has opened itself; nodes reach everything.
+    // A client can call only the sessions that it opened; nodes can call all.
     await expect(client.sessions.call('cart', encode('1'))).rejects.toMatchObject({
       code: 'MANAGER_SESSION_FORBIDDEN',
     });
@@ -140,7 +140,7 @@ describe('sessions of a running cluster', () => {
     });
   });
 
-  it('answer each request once while all nodes are restarted, and so do queries', async () => {
+  it('apply each request exactly once while all nodes are restarted, and so do queries', async () => {
     const sums = new Map<string, number>();
     const add = async (key: string, call: () => Promise<number>): Promise<void> => {
       const sum = (sums.get(key) ?? 0) + 1;
@@ -168,13 +168,13 @@ describe('sessions of a running cluster', () => {
         soakMs: 200,
         onProgress: (one) => {
           progress.push(one);
-          // It has handed over the lead of every log, that of the records too.
+          // It has transferred the leadership of every Raft group, including the control store.
           const { is_steward: isController = 0, is_leader: isLeader = 0 } =
             running.get(one.nodeId ?? '')?.getAllMetrics().failover ?? {};
           if (one.step === 'restarting' && isController + isLeader > 0) leadingAtRestart.push(one.nodeId);
         },
       });
-    // The node that carries it out is the last one, and its call ends with it.
+    // The coordinating node restarts last, and its call ends with it.
     await expect(restartFrom('b')).rejects.toMatchObject({ message: 'This node has stopped.' });
     await restartFrom('a');
     const loads = [writes, reads, calls];

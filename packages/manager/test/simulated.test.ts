@@ -42,7 +42,7 @@ async function cluster(config: ManagerConfigInput = {}, listens = true) {
   return { world, managers, running, events, start, seeds };
 }
 
-it('a simulated node holds quorum while it is with most others', async () => {
+it('a simulated node holds quorum while it is on the majority side', async () => {
   const { world, managers } = await cluster({ quorum: {} });
   const held = (): readonly boolean[] => managers.map(({ quorum }) => quorum?.holdsQuorum === true);
   await world.pass(2000);
@@ -52,7 +52,7 @@ it('a simulated node holds quorum while it is with most others', async () => {
   expect(held()).toEqual([true, true, false]);
 });
 
-it('the names of datacenters are enough for sessions to follow their callers, and for gossip to wait longer', async () => {
+it('datacenter names are enough for sessions to follow their callers, and for gossip to wait longer', async () => {
   // Few heartbeats, so that a minute passes quickly.
   const raft = { heartbeatMs: 400, electionTimeoutMinMs: 1200, electionTimeoutMaxMs: 2000 };
   const { world, managers, events } = await cluster({ raft });
@@ -86,7 +86,7 @@ it('a simulated node has shards, and transactions over them', async () => {
   expect((await world.settle(third.query('GET sold', { consistency: 'linearizable' }))).rows).toEqual([[2]]);
 });
 
-it('write transactions of all nodes take turns, with single writes between them, also when the leader dies', async () => {
+it('write transactions from all nodes are scheduled fairly, with single writes between them, even when the leader dies', async () => {
   const { world, managers } = await cluster();
   let attempts = 0;
   const increment = (manager: Manager, between?: () => Promise<void>): Promise<void> =>
@@ -113,7 +113,7 @@ it('write transactions of all nodes take turns, with single writes between them,
   expect((await world.settle(read as Promise<{ rows: unknown }>)).rows).toEqual([[68]]);
 });
 
-it('a simulated node reaches another one over a third, and keeps its lease until then', async () => {
+it('a simulated node reaches a peer through a relay, and keeps its lease until then', async () => {
   const { world, managers, events } = await cluster({ relay: true, coordination: { lives: 'always' } });
   const [, first, second] = managers;
   second.onMessage('Custom', async () => undefined);
@@ -136,7 +136,7 @@ it('a simulated node reads in its own datacentre', async () => {
   expect(new Set(readers)).toEqual(new Set(['n3']));
 });
 
-it('a simulated node fails when another process takes its name', async () => {
+it('a simulated node fails when another process takes its ID', async () => {
   const { world, managers, events, start, seeds } = await cluster();
   const other = start('stranger', 'n1');
   await world.settle(other.start());
@@ -146,7 +146,7 @@ it('a simulated node fails when another process takes its name', async () => {
   expect(await rejection(managers[0].query('GET x'))).toMatchObject({ code: 'MANAGER_FAILED' });
 });
 
-it('a simulated node without a log sends its writes straight to the leader', async () => {
+it('a simulated gateway sends its writes straight to the leader', async () => {
   const { world, managers, start, seeds } = await cluster();
   const gateway = start('n4');
   await world.settle(gateway.start());
@@ -159,7 +159,7 @@ it('a simulated node without a log sends its writes straight to the leader', asy
   expect([nodeId, rows]).toEqual([leaderId, [[3]]]);
 });
 
-it('a simulated node that starts again finds the others by itself, and is a member at once', async () => {
+it('a restarted simulated node finds its peers by itself, and is a member immediately', async () => {
   const { world, running } = await cluster();
   world.crash('n2');
   world.restart('n2');
@@ -169,13 +169,13 @@ it('a simulated node that starts again finds the others by itself, and is a memb
   expect(again.state).toBe('running.member');
 });
 
-/** A cluster after its last write. Its program has not asked who leads. */
+/** A cluster after its last write. Its program has not queried the leadership. */
 async function idle(config: ManagerConfigInput = {}, listens = false) {
   const made = await cluster(config, listens);
   const { world, managers } = made;
   const sent = (): number =>
     Number(/raft_messages_sent_total\{group="0"\} (\d+)/.exec(managers[0].prometheus())?.[1]);
-  /** Whether the main log sends few messages. One that does not rest sends 100 or more in this time. */
+  /** Whether the data group sends few messages. One that is not quiescent sends 100 or more in this time. */
   const rests = async (): Promise<boolean> => {
     await world.pass(4000);
     const before = sent();
@@ -192,7 +192,7 @@ it.each<[string, (manager: Manager) => unknown]>([
   ['follows the leadership', ({ leadership }) => leadership.events()],
   ['reads all events', (manager) => manager.events()],
   ['listens to all events', (manager) => manager.onEvent(() => undefined)],
-])('the log rests until a program %s, at any one node', async (_, use) => {
+])('the Raft group quiesces until a program %s, on any one node', async (_, use) => {
   const { managers, rests } = await idle();
   expect(await rests()).toBe(true);
   use(managers[1]);
@@ -207,7 +207,7 @@ it('an idle node is woken by few timers', async () => {
     world.spawn(name, (ports) => {
       const setTimer: typeof ports.clock.setTimer = (delayMs, fire) =>
         ports.clock.setTimer(delayMs, () => {
-          // Without a delay it stands for the end of a turn.
+          // A timer without a delay stands for the end of an event loop iteration.
           if (delayMs > 0) fired++;
           fire();
         });
@@ -227,11 +227,11 @@ it('an idle node is woken by few timers', async () => {
   expect(fired / 60 / voters.length).toBeLessThan(3);
 });
 
-it('the log does not rest if a program has listened since before the start', async () => {
+it('the Raft group does not quiesce if a program has listened since before the start', async () => {
   expect(await (await idle({}, true)).rests()).toBe(false);
 });
 
-it('reports and probes let the log rest, and `raft.rests` decides where it is given', async () => {
+it('reports and probes let the Raft group quiesce, and `raft.rests` takes precedence if set', async () => {
   const { world, managers, rests } = await idle();
   for (const manager of managers) {
     await world.settle(Promise.all([manager.status(), manager.leadership.waitForLeader()]));
@@ -250,11 +250,11 @@ it.each<[string, ManagerConfigInput]>([
     { raft: { heartbeatMs: 200, electionTimeoutMinMs: 1000, electionTimeoutMaxMs: 2000 } },
   ],
   ['stale reads must be young', { maxStalenessMs: 500, raft: { rests: true } }],
-])('the log does not rest where %s', async (_, config) => {
+])('the Raft group does not quiesce where %s', async (_, config) => {
   expect(await (await idle(config)).rests()).toBe(false);
 });
 
-it('a follower that is cut off during a rest serves stale reads no longer than without a rest', async () => {
+it('a follower that is partitioned while quiescent serves stale reads no longer than an active one', async () => {
   for (const afterMs of [0, 350, 700]) {
     const { world, managers } = await idle();
     await world.pass(4000 + afterMs);
@@ -270,7 +270,7 @@ it('a follower that is cut off during a rest serves stale reads no longer than w
   }
 });
 
-it('a leader that has been asked once knows that it is cut off before anybody else leads', async () => {
+it('a leader whose leadership was queried once detects a partition before another node leads', async () => {
   const { world, managers } = await idle();
   await world.pass(4000);
   const leader = managers.find(({ leadership }) => leadership.isLeader) as Manager;
@@ -281,7 +281,7 @@ it('a leader that has been asked once knows that it is cut off before anybody el
   expect(leader.leadership.isLeader).toBe(false);
 });
 
-it('nodes whose logs rest stay healthy, and replace a silent leader when they write', async () => {
+it('nodes with quiescent Raft groups stay healthy, and replace a silent leader when they write', async () => {
   const { world, managers, rests } = await idle({ raft: { rests: true } });
   expect(await rests()).toBe(true);
   for (const manager of managers) {

@@ -1,4 +1,4 @@
-// A program may try to transfer the bytes that it is given to a thread. That must not empty memory that the node still needs.
+// A program may try to transfer the bytes that it is given to a thread. That must not detach memory that the node still needs.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { StateMachine } from '../src/index.ts';
 import { ClusterNetworkManager } from '../src/node.ts';
 
-/** Tries to transfer the bytes, and answers with their text and the length that is left of them. */
+/** Tries to transfer the bytes, and responds with their text and their remaining length. */
 function echo(bytes: Uint8Array): Uint8Array {
   const text = decode(bytes);
   try {
@@ -31,14 +31,14 @@ async function started(
   return node;
 }
 
-it('the handler of a session cannot empty requests', async () => {
+it('a session handler cannot detach request buffers', async () => {
   const node = await started();
   node.sessions.serve(() => ({ handle: echo }));
   const answers = await Promise.all(texts.map((text) => node.sessions.call('one', encode(text))));
   expect(answers.map(decode)).toEqual(expected);
 });
 
-it('the caller of sessions cannot empty the answers to other calls', async () => {
+it('a session caller cannot detach the response buffers of other calls', async () => {
   const [owner, caller] = [await started(), await started()];
   await caller.joinCluster(formatAddress(owner.gossipAddress));
   owner.sessions.serve(() => ({ handle: (request) => request }));
@@ -48,19 +48,22 @@ it('the caller of sessions cannot empty the answers to other calls', async () =>
   expect(seen).toEqual(texts);
 });
 
-it.each([false, true])('a state machine cannot empty the log (on disk: %s)', async (isOnDisk) => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'transfer-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
-  const stateMachine: StateMachine = {
-    restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
-    apply: ({ entries }, done) => done({ ok: true, value: entries.map(({ command }) => echo(command)) }),
-  };
-  const node = await started({ stateMachine, nodeId: 'a', ...(isOnDisk && { dataDir }) });
-  const answers = await Promise.all(texts.map((text) => node.propose(encode(text))));
-  // Each command has its own buffer, so the transfer succeeds, and affects neither the other commands nor the log.
-  expect(answers.map(({ result }) => decode(result))).toEqual(texts.map((text) => `${text} 0`));
-  const logged: string[] = [];
-  for await (const { command } of node.changes({ fromIndex: 1 }))
-    if (logged.push(decode(command)) === texts.length) break;
-  expect(logged).toEqual(texts);
-});
+it.each([false, true])(
+  'a state machine cannot detach the buffers of the log (on disk: %s)',
+  async (isOnDisk) => {
+    const dataDir = mkdtempSync(join(tmpdir(), 'transfer-'));
+    onTestFinished(() => rmSync(dataDir, { recursive: true }));
+    const stateMachine: StateMachine = {
+      restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
+      apply: ({ entries }, done) => done({ ok: true, value: entries.map(({ command }) => echo(command)) }),
+    };
+    const node = await started({ stateMachine, nodeId: 'a', ...(isOnDisk && { dataDir }) });
+    const answers = await Promise.all(texts.map((text) => node.propose(encode(text))));
+    // Each command has its own buffer, so the transfer succeeds, and affects neither the other commands nor the log.
+    expect(answers.map(({ result }) => decode(result))).toEqual(texts.map((text) => `${text} 0`));
+    const logged: string[] = [];
+    for await (const { command } of node.changes({ fromIndex: 1 }))
+      if (logged.push(decode(command)) === texts.length) break;
+    expect(logged).toEqual(texts);
+  },
+);

@@ -138,7 +138,7 @@ function namesOf(target: object): string[] {
   return [...names].sort();
 }
 
-/** How a call ends: with the code of its error, or well. */
+/** How a call ends: with its error code, or successfully. */
 async function endOf(call: () => unknown): Promise<string> {
   try {
     await call();
@@ -194,7 +194,7 @@ describe('a manager', () => {
     return { cluster, manager };
   }
 
-  test('has no call that is missing in these lists', async () => {
+  test('has no method that is missing from these lists', async () => {
     const { manager } = await inState('created');
     const listed = [...Object.keys({ ...needsRunning, ...always }), ...changesState, ...internal];
     expect(namesOf(manager)).toEqual(listed.sort());
@@ -206,7 +206,7 @@ describe('a manager', () => {
     ['left', 'MANAGER_LEFT'],
     ['stopped', 'MANAGER_STOPPED'],
   ])(
-    'that is %s refuses every call that needs a running one, and nothing has changed',
+    'that is %s refuses every call that needs a running manager, and reports that nothing changed',
     async (state, code) => {
       const { cluster, manager } = await inState(state);
       const { signal } = new AbortController();
@@ -226,7 +226,7 @@ describe('a manager', () => {
   );
 
   test.each<State>(['created', 'running', 'stopped'])(
-    'that is %s tells first which argument is wrong',
+    'that is %s reports an invalid argument first',
     async (state) => {
       const { cluster, manager } = await inState(state);
       const before = [cluster.sent.length, cluster.store.records.revision];
@@ -245,7 +245,7 @@ describe('a manager', () => {
       const { cluster, manager } = await inState(state);
       const leave = state === 'running' ? 'left out' : await endOf(() => manager.leave());
       const start = state === 'created' ? 'left out' : await endOf(() => manager.start());
-      // What still opens is waited for, up to `stopTimeoutMs`.
+      // Components that are still opening are awaited, up to `stopTimeoutMs`.
       const stop = await endOf(() => cluster.ended(manager.stop()));
       ends[state] = [leave, start, stop, await endOf(() => manager[Symbol.asyncDispose]())];
     }
@@ -258,7 +258,7 @@ describe('a manager', () => {
     });
   });
 
-  test('that stops ends the calls that wait for the records, and leaves no timer behind', async () => {
+  test('that stops ends the calls that wait for the control store, and leaves no timer behind', async () => {
     const cluster = new ManagerCluster();
     cluster.store.isUp = false;
     const manager = (await cluster.start('n1', { Manager: ClusterNetworkManager })) as ClusterNetworkManager;

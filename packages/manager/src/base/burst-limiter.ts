@@ -7,15 +7,15 @@ import type { Clock, TimerHandle } from '@cluster/core';
 
 const immediateMax = 8;
 /** Total number of items that immediate scans may visit between two pauses. */
-const immediateThings = 50;
+const immediateItems = 50;
 const pauseMinMs = 50;
 const pauseMaxMs = 1000;
-const pauseMsPerThing = 10;
+const pauseMsPerItem = 10;
 
 export class BurstLimiter {
   readonly #clock: Clock;
   readonly #run: () => void;
-  readonly #things: () => number;
+  readonly #itemCount: () => number;
   /** Number of changes since the last pause that were followed by an immediate scan. */
   #taken = 0;
   #isPostponed = false;
@@ -28,13 +28,13 @@ export class BurstLimiter {
   constructor(clock: Clock, run: () => void, things: () => number) {
     this.#clock = clock;
     this.#run = run;
-    this.#things = things;
+    this.#itemCount = things;
   }
 
   /** @returns whether to do the work now. Otherwise it runs soon. */
   take(): boolean {
     if (this.#taken === 0) this.#beginPause();
-    const allowed = Math.floor(immediateThings / Math.max(1, this.#things()));
+    const allowed = Math.floor(immediateItems / Math.max(1, this.#itemCount()));
     if (this.#taken < Math.min(immediateMax, Math.max(1, allowed))) {
       this.#taken++;
       return true;
@@ -49,7 +49,7 @@ export class BurstLimiter {
   }
 
   #beginPause(): void {
-    const pauseMs = Math.min(pauseMaxMs, Math.max(pauseMinMs, pauseMsPerThing * this.#things()));
+    const pauseMs = Math.min(pauseMaxMs, Math.max(pauseMinMs, pauseMsPerItem * this.#itemCount()));
     this.#pause = this.#clock.setTimer(pauseMs, () => this.#paused());
   }
 

@@ -1,4 +1,4 @@
-/** The counters of the manager itself. The other packages have theirs in the same registry. */
+/** The manager's own counters. The other packages use the same registry. */
 import type { Counter, Metrics } from '@cluster/core';
 
 const counterHelp = {

@@ -107,7 +107,7 @@ export class BootstrapEngine {
   /** Peers with a request in flight. */
   readonly #asking = new Set<string>();
   #unasked: readonly string[];
-  /** One node without a log has been asked whom it waits for. All of them know the same. */
+  /** One node without a log has been asked which holders it waits for. All such nodes know the same. */
   #hasAskedFollower = false;
   #awaitedElsewhere: readonly string[] = [];
   #stored: BootstrapState;
@@ -437,7 +437,7 @@ export class BootstrapEngine {
     });
   }
 
-  /** Drops remembered holders that are certainly none, and stores what this node must remember about its cluster. */
+  /** Drops remembered holders that certainly hold no log, and stores what this node must remember about its cluster. */
   #updateMemory(): void {
     const { log, peers, settings } = this.#situation;
     if (log?.usage === 'some' && log.content === 'none') this.#update({ hasServed: true });

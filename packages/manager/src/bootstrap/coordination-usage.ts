@@ -1,4 +1,4 @@
-/** Tells whether a cluster has served a lock or session, which counts like a write when two clusters meet. */
+/** Tracks whether a cluster has served a lock or session, which counts like a write when two clusters meet. */
 import { claimRecord, nodeLeaseRecord, type RecordsView } from '@cluster/leases';
 import { slotRecord } from '@cluster/sessions';
 

@@ -1,4 +1,4 @@
-/** The requests of bootstrap as bytes. */
+/** The wire format of bootstrap requests. */
 import { decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
 import type { BootstrapRequest, BootstrapResponse } from './bootstrap-engine.ts';

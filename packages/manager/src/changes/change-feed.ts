@@ -21,7 +21,7 @@ export interface ChangeOptions {
 
 export interface ChangeFeedOptions {
   readonly clock: Clock;
-  /** Nodes that hold the log, in the order in which they are to be asked. */
+  /** The replicas of the Raft group, in the order in which to try them. */
   readonly sources: (group: number) => readonly string[];
   readonly ask: (
     to: string,

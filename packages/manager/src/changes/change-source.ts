@@ -9,26 +9,26 @@ import { encodeChange } from './wire.ts';
 
 type LogMessage = Extract<ClusterMessageInput, { kind: 'ReplicationLog' }>;
 
-/** How long an answer waits for changes. After that, the reader asks again. */
+/** Long-poll timeout: how long a request waits for changes. After that, the reader polls again. */
 export const patienceMs = 5000;
-/** While commands keep coming, a reader that has all gets the next ones after this time. */
+/** While commands keep arriving, a reader that has caught up gets the next batch after this delay. */
 const gatherMs = 20;
 const entriesMax = 10_000;
 
 export class ChangeSource {
   readonly #clock: Clock;
   readonly #logOf: (group: number) => LogComponent | null;
-  /** By the number of the log. */
+  /** By Raft group. */
   readonly #watches = new Map<number, AppliedWatch>();
 
-  /** @param logOf null where this node takes no part in a log. */
+  /** @param logOf returns null if this node is not a member of the Raft group. */
   constructor(clock: Clock, logOf: (group: number) => LogComponent | null) {
     this.#clock = clock;
     this.#logOf = logOf;
   }
 
   /**
-   * @param message `fromIndex` 0 asks where the log ends now. The answer's `fromIndex` is what to ask for next.
+   * @param message `fromIndex` 0 requests the current end of the log. The response's `fromIndex` is the index to request next.
    * @throws ClusterError `MANAGER_NOT_VOTER`, `RAFT_CHANGES_GONE`
    */
   async answer(

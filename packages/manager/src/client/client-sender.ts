@@ -28,7 +28,7 @@ export interface ClientSenderOptions {
   };
   /** The nodes that may be asked. */
   readonly targets: () => readonly string[];
-  /** How long one node may take before the client asks another one. */
+  /** How long one node may take before the client tries another one. */
   readonly attemptTimeoutMs: number;
 }
 
@@ -36,13 +36,16 @@ const pauseMs = 25;
 /** The default `inboundCallsMax`: a node refuses more. */
 const callsMax = 4096;
 /** Timeout of the message that cancels a call. */
-const giveUpMs = 1000;
+const cancelTimeoutMs = 1000;
 
 export class ClientSender {
   readonly #options: ClientSenderOptions;
-  /** Epochs by slot, as nodes have told them. A first request carries one, so that its repetition does not run after the slot's state was lost. */
+  /**
+   * Epochs by slot, as nodes have reported them. A first request carries one, so that its retry does not run after the slot's state
+   * was lost.
+   */
   readonly #epochs = new Map<number, number>();
-  /** A place is for one attempt, so a slow session does not keep it for long. */
+  /** A permit covers one attempt, so a slow session does not hold it for long. */
   readonly #permits: Semaphore;
   #preferred = 0;
 
@@ -53,11 +56,11 @@ export class ClientSender {
 
   readonly send: SendSessionRequest = (request, listener) => {
     void this.#send(request, listener);
-    return () => this.#giveUp(request);
+    return () => this.#cancel(request);
   };
 
   /** Cancels a call, so that its handler can end early. If the message is lost, the handler runs to completion. */
-  #giveUp(request: SessionRequest): void {
+  #cancel(request: SessionRequest): void {
     const { messenger, targets } = this.#options;
     const nodes = targets();
     const to = nodes[this.#preferred % Math.max(1, nodes.length)];
@@ -68,12 +71,12 @@ export class ClientSender {
       epoch,
       isRouted: false,
       isGivenUp: true,
-      timeoutMs: giveUpMs,
+      timeoutMs: cancelTimeoutMs,
       body: noBytes,
     };
     const bytes = encodeSessionRequest(givenUp, givenUp);
     messenger
-      .request(to, typeOf(bytes), bytes, { timeoutMs: giveUpMs, failFast: true })
+      .request(to, typeOf(bytes), bytes, { timeoutMs: cancelTimeoutMs, failFast: true })
       .catch(() => undefined);
   }
 
@@ -86,7 +89,7 @@ export class ClientSender {
     let epoch = request.epoch === 0 ? (this.#epochs.get(slot) ?? 0) : request.epoch;
     let isRepeated = false;
     let last: ClusterError | undefined;
-    // Who listens gets an answer when there is an event.
+    // A listener gets its response when there is an event.
     const isListening = request.extras?.asks === 'events';
     const permits = isListening ? null : this.#permits;
     for (let attempt = 1; ; attempt++) {
@@ -129,7 +132,7 @@ export class ClientSender {
         if (isGivenUp()) return;
         last = asClusterError(error);
         if (last.code === 'TRANSPORT_CLOSED') return listener.onError(stoppedMeanwhile(last, isRepeated));
-        // The request itself is wrong, for example too large, so every node would refuse it.
+        // The request itself is invalid, for example too large, so every node would refuse it.
         if (last.fault === 'caller') return listener.onError(last);
         // A request with epoch 0 only asks for the epoch, and cannot have run.
         if (last.retry !== 'safe' && epoch > 0) isRepeated = true;
@@ -141,7 +144,7 @@ export class ClientSender {
     }
   }
 
-  /** False: the time is up, or the caller has gone. */
+  /** False: the call has timed out or was aborted. */
   #awaitPermit(dueMs: number, signal: AbortSignal | undefined): Promise<boolean> {
     const { clock } = this.#options;
     return this.#permits.wait(new Deadline(clock, dueMs - clock.nowMs(), signal), 'MANAGER_OVERLOADED').then(

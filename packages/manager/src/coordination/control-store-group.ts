@@ -25,7 +25,7 @@ export interface ControlStoreGroupOptions {
   readonly logger: Logger;
   /** `voters.expect`, if the voters are managed automatically. */
   readonly expectedVoters?: number | undefined;
-  /** Called when the group has another leader, or none. */
+  /** Called when the group's leader changes or is lost. */
   readonly onLeaderChanged: () => void;
   /** Called when the log has opened, and after each of its events. */
   readonly onChange: () => void;
@@ -64,14 +64,14 @@ export class ControlStoreGroup {
     const { channel, data } = options;
     // Another member needs the group. Its message is lost, and it will send it again.
     channel.onMessage(() => this.#open());
-    // The group must be open before the members with which it begins are gone.
+    // The group must be open before its initial members are gone.
     data.onEvent((change) => {
       if (change.type === 'MembersChanged' && change.index > 0) this.#open();
     });
     if (data.status().membersIndex > 0) this.#open();
   }
 
-  /** This node's replica; null while it is being opened, and where this node is no member. */
+  /** This node's replica; null while it is opening, and if this node is not a member. */
   store(): LogStore | null {
     if (this.#opened === null) this.#open();
     return this.current();
@@ -83,7 +83,7 @@ export class ControlStoreGroup {
     return opened === null || opened.log.status().standing === 'none' ? null : opened.store;
   }
 
-  /** Null while it is being opened, and where this node is no member. */
+  /** Null while it is opening, and if this node is not a member. */
   get log(): LogComponent | null {
     const log = this.#opened?.log;
     return log === undefined || log.status().standing === 'none' ? null : log;
@@ -95,7 +95,7 @@ export class ControlStoreGroup {
     return [...voters, ...learners];
   }
 
-  /** The state of the log, which opens for it, also where this node is no member: null while it opens, undefined where it cannot. */
+  /** The Raft status, even if this node is not a member. Reading it opens the log: null while it opens, undefined if it cannot. */
   get status(): LogStatus | null | undefined {
     if (this.#opened === null) this.#open();
     return this.#opened?.log.status() ?? (this.#failure === null ? null : undefined);

@@ -28,7 +28,7 @@ export function controlStoreStateMachine(replica: RecordsReplica): StateMachine 
 }
 
 function* install(replica: RecordsReplica, image: ByteSource): Task<void> {
-  // The checksum of the image was right, so another version wrote it, or this version has a bug.
+  // The snapshot's checksum was valid, so another version wrote it, or this version has a bug.
   if (!replica.install(yield* readImage(image)))
     throw managerError('MANAGER_INTERNAL', 'The control store snapshot is corrupt.');
 }

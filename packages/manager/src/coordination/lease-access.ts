@@ -16,7 +16,7 @@ import {
 export class LeaseAccess implements Locks {
   readonly #running: (what: string) => Locks;
 
-  /** @param running throws where leases cannot be used now. */
+  /** @param running throws if locks cannot be used now. */
   constructor(running: (what: string) => Locks) {
     this.#running = running;
   }
@@ -54,7 +54,7 @@ export class LeaseAccess implements Locks {
     return this.#running('leases.once').once(name, key, job, options);
   }
 
-  /** A wrong argument is told first. */
+  /** An invalid argument is reported first. */
   #leases(what: string, name: string, options?: CallOptions): NamedLeases {
     leaseCalls.check(what, { name }, options);
     return this.#running(what);

@@ -34,7 +34,7 @@ export interface OpenCoordinationInput {
   readonly wallClock: WallClock;
   /** The command version that all members of the data group support; 0 if they have not agreed on one. */
   readonly commandVersion: () => number;
-  /** Letters and digits, a new one at each call. */
+  /** Returns a new alphanumeric ID at each call. */
   readonly randomId: () => string;
   readonly logs: Pick<Logs, 'channelOf' | 'openBeside'>;
   /** An isolated node neither uses nor serves a control store in Raft: it may belong to the wrong cluster. */

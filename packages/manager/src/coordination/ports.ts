@@ -12,7 +12,7 @@ export interface CoordinationComponent {
   problem?(): string | null;
   /** The local replica of the control store; null if there is none, and with etcd. */
   log?(): LogComponent | null;
-  /** The state of that log, also where this node is no member: null while it opens, undefined where there is none. */
+  /** The status of that log, even if this node is not a member: null while it opens, undefined if there is none. */
   logStatus?(): LogStatus | null | undefined;
   /** Why that log has stopped or cannot be opened; null otherwise. */
   logFailure?(): ClusterError | null;
@@ -27,7 +27,7 @@ export interface CoordinationComponent {
   stop(): Promise<void>;
 }
 
-/** The certificates that the cluster refuses. */
+/** The certificate revocation list. */
 export interface RevocationsComponent {
   names(): readonly string[];
   change(name: string, isRevoked: boolean, deadline: Deadline): Promise<void>;

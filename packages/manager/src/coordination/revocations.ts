@@ -8,10 +8,10 @@ import type { RevocationsComponent } from './ports.ts';
 import type { Deadline } from '../deadline.ts';
 import { asClusterError } from '../errors.ts';
 
-const folder = 'revoked';
+const directory = 'revoked';
 const pauseMs = 100;
-/** A name holds one slash, which no name of a file may. */
-const fileOf = (name: string): string => `${folder}/${name.replace('/', '~')}`;
+/** A certificate name contains one slash, which a file name must not. */
+const fileOf = (name: string): string => `${directory}/${name.replace('/', '~')}`;
 
 export interface RevocationsOptions {
   readonly disk: Disk;
@@ -25,11 +25,11 @@ export interface RevocationsOptions {
 export async function openRevocations(options: RevocationsOptions): Promise<RevocationsComponent> {
   const { coordination, disk, nowMs, refuse, onError } = options;
   const { controlStore, records } = coordination;
-  const files = await toPromise<readonly string[]>((done) => disk.list(folder, done)).catch(() => []);
+  const files = await toPromise<readonly string[]>((done) => disk.list(directory, done)).catch(() => []);
   let names: ReadonlySet<string> = new Set(files.map((file) => file.replace('~', '/')));
   let storing = Promise.resolve();
   const store = async (from: ReadonlySet<string>, to: ReadonlySet<string>): Promise<void> => {
-    await toPromise<void>((done) => disk.makeDirectory(folder, done));
+    await toPromise<void>((done) => disk.makeDirectory(directory, done));
     for (const name of to)
       if (!from.has(name)) {
         const file = await toPromise<DiskFile>((done) => disk.open(fileOf(name), { create: true }, done));
@@ -37,7 +37,7 @@ export async function openRevocations(options: RevocationsOptions): Promise<Revo
       }
     for (const name of from)
       if (!to.has(name)) await toPromise<void>((done) => disk.remove(fileOf(name), done));
-    await toPromise<void>((done) => disk.syncDirectory(folder, done));
+    await toPromise<void>((done) => disk.syncDirectory(directory, done));
   };
   records.onChange(() => {
     if (!records.isKnown) return;

@@ -1,9 +1,9 @@
-/** Logs what happens in the cluster, so that the log of a node tells its story: a start, a change of leader, a failover. */
+/** Logs cluster events, so that a node's log output shows its history: a start, a leader change, a failover. */
 import type { Logger, LogLevel } from '@cluster/core';
 import type { ClusterEvent } from '../types.ts';
 import { eventText } from './event-text.ts';
 
-/** The packages that notice the others log them themselves: changes of members, and errors. */
+/** The remaining events, membership changes and errors, are logged by the packages that detect them. */
 const levels: Readonly<Partial<Record<ClusterEvent['type'], LogLevel>>> = {
   ReplicaCorrupt: 'error',
   // At the default level too, so that the error does not stand alone.
@@ -29,7 +29,7 @@ const levels: Readonly<Partial<Record<ClusterEvent['type'], LogLevel>>> = {
   SessionMoved: 'debug',
 };
 
-/** The logger has the time, the text has the error, and what an owner writes into its metadata is for its readers. */
+/** The logger adds the time, the message contains the error, and metadata values are only for the application. */
 const unlogged: ReadonlySet<string> = new Set(['type', 'at', 'value', 'error']);
 
 export function logEvent(logger: Logger, event: ClusterEvent): void {

@@ -53,7 +53,10 @@ export class NodeEvents {
     this.hub.publish(this.#now(news));
   }
 
-  /** Publishes what these parts tell. @returns a function that removes the listeners from the databases, which may outlast the node. */
+  /**
+   * Publishes the events of these components. @returns a function that removes the listeners from the databases, which may outlive
+   * the node.
+   */
   watch(
     { balancer, coordination, membership, quorum }: EventSources,
     databases: readonly Shard[],
@@ -117,7 +120,7 @@ export class NodeEvents {
     }
   }
 
-  /** Publishes that this node neither leads nor knows a leader, because it is about to have no log. */
+  /** Publishes that this node is not the leader and knows none, because it is about to discard its Raft log. */
   noLeader(log: LogComponent | null): void {
     if (log === null) return;
     const { role, leaderId, term } = log.status();

@@ -124,7 +124,7 @@ export async function surveyStatus(
     ...known,
     ...lost.map((id) => ({ id, addr: '', state: 'Dead' as const, votes: true, health: null })),
   ];
-  // A gateway has no log to tell it.
+  // A gateway has no Raft log from which to learn the leader.
   const leader = leaderId ?? known.find(({ health }) => health?.role === 'leader')?.id ?? null;
   return { nodeId, leaderId: leader, nodes: nodes.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };
 }

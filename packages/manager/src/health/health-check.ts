@@ -73,7 +73,7 @@ export interface HealthReport {
   readonly checks: readonly HealthCheck[];
 }
 
-/** The log in which this node takes part. */
+/** The Raft group of which this node is a member. */
 export interface LogHealth {
   readonly status: LogStatus;
   /** Whether this node has caught up since its start or its last disconnection, and since then applies committed entries in time. */
@@ -83,9 +83,9 @@ export interface LogHealth {
 }
 
 export interface ChoiceHealth {
-  /** Members that have another log, in which something was written as well. */
+  /** Members with a different Raft log that also has writes. */
   readonly foreignMembers: readonly string[];
-  /** Nobody has named voters, so the nodes share the log of one of them. */
+  /** No voters are configured, so the nodes share the Raft log of one of them. */
   readonly isShared: boolean;
   /** The members of the cluster for which this node has fenced itself. */
   readonly fencedBy?: readonly string[];
@@ -97,7 +97,7 @@ export interface ChoiceHealth {
 export interface HealthInput {
   readonly nodeId: string;
   readonly lifecycle: LifecycleState;
-  /** What a node waits for that was told to leave; null otherwise. */
+  /** What a node that was asked to leave is waiting for; null otherwise. */
   readonly leavingAfter: string | null;
   /** The reasons that the application has given to `holdReadiness()`. */
   readonly holds?: readonly string[];
@@ -106,12 +106,12 @@ export interface HealthInput {
   readonly writeObstacle?: ClusterError | null | undefined;
   /** Why the manager has failed; null otherwise. */
   readonly failure: ClusterError | null;
-  /** Parts that have stopped by themselves. */
+  /** Components that have stopped on their own. */
   readonly stopped: readonly { readonly name: string; readonly error: ClusterError }[];
   readonly members: readonly NodeInfo[];
   readonly paths: readonly PathView[];
   readonly isConnected: (nodeId: string) => boolean;
-  /** Null on a node that takes part in no log. */
+  /** Null on a node that is in no Raft group. */
   readonly log: LogHealth | null;
   readonly logFailure: ClusterError | null;
   /** The other Raft groups whose log has stopped at this node. */
@@ -128,19 +128,19 @@ export interface HealthInput {
   readonly recovery?: string | null;
   /** Whether this node has something that needs a replicated log: a database, a state machine, or sessions. */
   readonly needsLog: boolean;
-  /** How long the database has served no query while others had to wait. */
+  /** How long the database has completed no query while queries were waiting. */
   readonly stuckMs: number;
   /** A recent event loop stall. Absent: there was none. */
   readonly eventLoopProblem?: string | undefined;
-  /** Why the records in etcd cannot be reached; null: they can. */
+  /** Why the control store in etcd is unreachable; null if it is reachable. */
   readonly recordsProblem: string | null;
-  /** What a node that has just begun to serve sessions waits for. Null: nothing. */
+  /** What a node that has just started serving sessions is waiting for; null if nothing. */
   readonly sessionsAwait: string | null;
   /** Why the other nodes were not found at their addresses; null otherwise. */
   readonly searchProblem: string | null;
   /** The voters according to gossip. */
   readonly advertisedVoters?: readonly string[] | undefined;
-  /** What the nodes tell one another about their logs. Null where nobody tells. */
+  /** What the nodes announce about their Raft logs. Null if there are no announcements. */
   readonly choice: ChoiceHealth | null;
   /** Null where it is not configured. */
   readonly quorum: Pick<QuorumView, 'holdsQuorum' | 'partition' | 'missing'> | null;
@@ -167,7 +167,7 @@ export function assessHealth(input: HealthInput): HealthReport {
         .join(': '),
       isRequired: true,
     },
-    ...(isRunning ? [...ownChecks(input), ...checksOfOthers(input)] : []),
+    ...(isRunning ? [...ownChecks(input), ...peerChecks(input)] : []),
   ];
   const failing = checks.filter(({ ok }) => !ok);
   const reasons = failing
@@ -213,12 +213,12 @@ function ownChecks(input: HealthInput): HealthCheck[] {
       detail: `the replicas of ${name} have diverged, and no majority agrees: compare them, and restart the wrong ones with empty data directories, one at a time`,
       isRequired: true,
     });
-  // Whoever replaces nodes one by one takes the next one down as soon as this one is ready.
+  // A rollout stops the next node as soon as this one is ready.
   if (sessionsAwait !== null)
     checks.push({ name: 'sessions', ok: false, detail: sessionsAwait, isRequired: true });
   if (input.eventLoopProblem !== undefined)
     checks.push({ name: 'eventLoop', ok: false, detail: input.eventLoopProblem, isRequired: false });
-  // Queries go on without the records.
+  // Queries continue without the control store.
   if (recordsProblem !== null)
     checks.push({ name: 'records', ok: false, detail: recordsProblem, isRequired: false });
   if (stuckMs > stuckMsMax) {
@@ -328,7 +328,7 @@ function voteChecks({ log, logFailure, nodeId, reports, voters }: HealthInput): 
   return [{ name: 'replica', ok: false, detail, isRequired: true }];
 }
 
-/** Problems with storages and logs of members. Without a problem there is no check. */
+/** Problems with the storage identities and log IDs of members. Without a problem there is no check. */
 function identityChecks({
   admission,
   commitIndex,
@@ -346,13 +346,13 @@ function identityChecks({
       'the data directory was wiped or replaced: this node cannot vote until the cluster readmits it',
       true,
     );
-  // A node of an older release has no name for its log. It only needs an upgrade.
+  // A node of an older release has no log ID. It only needs an upgrade.
   const odd = strangers.filter((member) => member.log !== null);
   if (odd.length > 0) {
     const names = odd.map(({ nodeId }) => nodeId).join(', ');
-    // A node whose log differs from most others is in the wrong log itself.
+    // If this node's log ID differs from that of most voters, this node is the one in the wrong cluster.
     const isOdd = 2 * odd.length > voters.length;
-    // After a recovery, those who have no vote here are the lost nodes, and this one may have the only good copy.
+    // After a recovery, the nodes that are not voters here are the lost ones, and this node may have the only good replica.
     const isOutvoted = odd.every(({ nodeId }) => voters.includes(nodeId));
     const ofOdd = isOutvoted
       ? 'this node has the wrong data directory, or was restored from another backup: restart it with an empty one'
@@ -374,7 +374,7 @@ function identityChecks({
   return checks;
 }
 
-/** Logs that nobody has put together, and data that only one node has. */
+/** Separate Raft logs in one cluster, and data with only one replica. */
 function choiceChecks({ choice, log, members, nodeId, voters }: HealthInput): HealthCheck[] {
   if (choice === null) return [];
   const checks: HealthCheck[] = [];
@@ -440,7 +440,7 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
   if (log !== null || reports === undefined) return check(true, detail);
   const hasLeader = reachable.some((id) => {
     const report = reports.get(id);
-    // A voter of an older release does not say.
+    // A voter of an older release sends no report.
     return typeof report === 'object'
       ? report.hasLeader
       : reachable.length >= majority && report === 'unknown';
@@ -448,8 +448,8 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
   return check(hasLeader, hasLeader ? detail : `${detail}, but none of them has a leader`);
 }
 
-/** Problems of other nodes, which do not keep this node from its work. */
-function checksOfOthers({ members, paths }: HealthInput): HealthCheck[] {
+/** Problems of other nodes, which do not make this node unready. */
+function peerChecks({ members, paths }: HealthInput): HealthCheck[] {
   const absent = members.filter(({ state }) => state === 'Suspect' || state === 'Dead');
   const poor = paths.flatMap(({ peer, state, work }) => {
     if (state === 'degraded' || state === 'down') return [`${peer} is ${state}`];

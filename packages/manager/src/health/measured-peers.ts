@@ -5,26 +5,26 @@
  * take CPU time from the joins.
  */
 
-/** In a larger cluster only the nodes that hold data are measured. */
+/** In a larger cluster only the paths to replicas are monitored. */
 export const smallClusterNodesMax = 12;
 
-const apartMs = 30;
+const staggerMs = 30;
 const allWithinMs = 10_000;
 
 /**
- * How long this node waits before it connects to the nodes that hold data, once a large cluster has stopped growing. All nodes notice that
- * at the same moment, and hundreds of handshakes at once would keep those few nodes from answering.
- * @param nodes all that are alive.
+ * How long this node waits before it connects to the replicas, once a large cluster has stopped growing. All nodes notice that at
+ * the same moment, and hundreds of concurrent handshakes would keep those few nodes from responding.
+ * @param nodes all live nodes.
  */
 export function connectDelayMs(self: string, nodes: readonly string[]): number {
   if (nodes.length <= smallClusterNodesMax) return 0;
   const before = nodes.filter((node) => node < self).length;
-  return before * Math.min(apartMs, allWithinMs / nodes.length);
+  return before * Math.min(staggerMs, allWithinMs / nodes.length);
 }
 
 /**
- * @param nodes all that are alive.
- * @param settled nodes that are measured already, while the cluster is growing; null while it is not.
+ * @param nodes all live nodes.
+ * @param settled while the cluster is growing, the nodes that are already monitored; otherwise null.
  */
 export function nodesToMeasure(
   nodes: readonly string[],

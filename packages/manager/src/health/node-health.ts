@@ -176,7 +176,7 @@ export class HealthReporter {
   }
 
   survives(node: MonitoredNode): Survival {
-    // That an address does not respond is no news, but that it has another key or cluster name is.
+    // An unresponsive address is not worth reporting, but one with another key or cluster name is.
     const problem = this.#searchProblem(node);
     const mismatch = problem !== null && /gossip key|label/.test(problem) ? problem : null;
     const sets = node.reports.voterSets();

@@ -7,7 +7,7 @@ const heardMsMax = 15_000;
 const isUp = (path: MeasuredPath | undefined): boolean => path?.state === 'up' || path?.state === 'degraded';
 const receives = (path: MeasuredPath | undefined): boolean => (path?.heardMsAgo ?? Infinity) < heardMsMax;
 
-/** @param rows the measurements of each node that is alive; null: it has sent none. */
+/** @param rows the measurements of each live node; null if it has sent none. */
 export function pathMatrix(rows: ReadonlyMap<string, readonly MeasuredPath[] | null>): PathMatrix {
   const nodes = [...rows.keys()].toSorted();
   const byNode = new Map(
@@ -20,7 +20,7 @@ export function pathMatrix(rows: ReadonlyMap<string, readonly MeasuredPath[] | n
       const [there, back] = [byNode.get(a)?.get(b), byNode.get(b)?.get(a)];
       // A probe that is answered has gone both ways.
       if (isUp(there) || isUp(back) || (there?.state !== 'down' && back?.state !== 'down')) continue;
-      // When a node receives datagrams, those of the other node arrive.
+      // If a node receives datagrams, the direction from the other node works.
       const [aReachesB, bReachesA] = [receives(back), receives(there)];
       if (aReachesB === bReachesA) missing.push({ from: a, to: b });
       else oneWay.push(aReachesB ? { from: a, to: b } : { from: b, to: a });

@@ -8,7 +8,7 @@ const timeoutMsDefault = 2000;
 
 export interface PathSurvey {
   readonly nodeId: string;
-  /** All that are alive, this one included. */
+  /** All live nodes, including this one. */
   readonly nodes: readonly string[];
   readonly paths: PathsComponent;
 }

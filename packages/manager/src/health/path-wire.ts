@@ -1,4 +1,4 @@
-/** The reports of paths that nodes exchange and clients ask for. Unknown fields, of a later release, are ignored. */
+/** The path reports that nodes exchange and clients request. Unknown fields from a later release are ignored. */
 import { decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
 import type { PathMatrix } from '../types.ts';
@@ -12,7 +12,7 @@ const measuredPathSchema = z.object({
   state: z.enum(['unknown', 'up', 'degraded', 'down']),
   averageMs: figure,
   p99Ms: figure,
-  /** Smoothed round trip, by which routes are chosen. */
+  /** Smoothed round-trip time, by which routes are chosen. */
   roundTripMs: figure.default(null),
   packetLoss: z.number().min(0).max(1).nullable(),
   bandwidthMbps: figure,
@@ -25,7 +25,7 @@ const measuredPathSchema = z.object({
 
 const reportSchema = z.object({
   paths: z.array(measuredPathSchema).max(nodesMax),
-  /** Peers that the node sees fail their work. */
+  /** Peers whose requests the node sees fail. */
   doubted: z.array(name).max(nodesMax),
 });
 export type PathReport = z.output<typeof reportSchema>;
@@ -39,7 +39,10 @@ const matrixSchema = z.object({
   silent: z.array(name),
 });
 
-/** Far more than the matrix of the largest cluster that measures all paths needs, and of larger ones that measure those to the nodes with data. */
+/**
+ * Far more than the matrix needs, both in the largest cluster that monitors all paths and in larger ones that monitor only the paths
+ * to replicas.
+ */
 const accepted = { expected: 'path report', bytesMax: 16 * 1024 * 1024 };
 
 export const encodePathReport = (report: PathReport): Uint8Array => encodeJson(report);

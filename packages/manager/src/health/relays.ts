@@ -44,7 +44,7 @@ export class Relays {
     } else this.#alive.add(member.id);
   }
 
-  /** Takes all members, at the beginning and after events were missed. */
+  /** Loads all members, at startup and after events were missed. */
   learnAll(members: readonly MemberView[]): void {
     this.#alive.clear();
     for (const { id, state } of members) if (state === 'Alive' || state === 'Suspect') this.#alive.add(id);

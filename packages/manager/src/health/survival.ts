@@ -75,7 +75,7 @@ export function survivalOf(
   return { nodes: marginOf(weakest), datacenters, advice };
 }
 
-/** Null unless so many voters have lost their data that the others can never elect a leader, who alone could readmit them. */
+/** Null unless so many voters have lost their data that the rest can never elect a leader, which alone could readmit them. */
 export function recoveryAdvice(voters: readonly Pick<Voter, 'id' | 'state'>[]): string | null {
   const ids = voters.map(({ id }) => id);
   const wiped = voters.filter(({ state }) => state === 'wiped').map(({ id }) => id);
@@ -116,7 +116,7 @@ function growthAdvice(
   if (marginOf(weakest) < 1) return 'Add voters: three tolerate the failure of one.';
   const largest = Math.max(0, ...datacenters.map((one) => one.voters.length));
   if (datacenters.length < 2 || datacenters.every(({ isSpare }) => isSpare)) return null;
-  // Without the largest datacenter, the others have to be more than half of all.
+  // Without the largest datacenter, the remaining voters must be a majority.
   const missing = Math.max(1, 2 * largest - voters.length + 1);
   const where = datacenters.length === 2 ? 'a third datacenter' : 'the other datacenters';
   const lost = datacenters.flatMap(({ name, isSpare }) => (isSpare ? [] : [name])).join(' or ');

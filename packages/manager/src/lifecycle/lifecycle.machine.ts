@@ -89,7 +89,7 @@ export const lifecycleMachine = setup({
         },
         member: {
           description: 'Has met other members, which may have failed since.',
-          // More seeds may be asked at any time; how that ends changes nothing here.
+          // More seeds may be contacted at any time; the outcome does not change the state.
           on: { JOIN: { actions: 'contactSeeds' } },
         },
       },

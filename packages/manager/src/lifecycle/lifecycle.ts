@@ -48,7 +48,7 @@ export class Lifecycle {
   readonly #waiting: Record<Command, Waiter[]> = { start: [], join: [], leave: [], stop: [] };
   readonly #opening = new AbortController();
   #open = false;
-  /** While this node leaves: whether it still takes calls. */
+  /** While this node leaves: whether it still accepts calls. */
   #isHandingOver = false;
   #broken = false;
   #hasSeenMember = false;
@@ -88,7 +88,7 @@ export class Lifecycle {
     return this.#failure;
   }
 
-  /** Whether this node runs, and is not about to go. */
+  /** Whether this node is running, and is not about to leave. */
   get isOpen(): boolean {
     return this.#open;
   }
@@ -214,7 +214,7 @@ export class Lifecycle {
         for (const command of ['join', 'leave'] as const) this.#settle(command, this.#refusal(command));
         break;
       case 'left':
-        // Either the work is done, or its time is up.
+        // The work has either finished or timed out.
         this.#settle('leave', this.#unfinishedLeave);
         break;
       case 'running.alone':

@@ -34,7 +34,7 @@ export function announceAddresses(
   membership.onEvent(() => announcer.membersChanged());
 }
 
-/** At a client. @returns a function that ends it. */
+/** At a client. @returns a function that stops it. */
 export function followAddresses(
   transport: Transport,
   directory: MemberDirectory,

@@ -24,7 +24,7 @@ export class MemberDirectory {
     missed(nodeId: string, place: Place): void;
   } | null = null;
 
-  /** @param prefersConfigured true for a client, from which the nodes may have other addresses than among themselves. */
+  /** @param prefersConfigured true for a client, which may reach the nodes at other addresses than they use among themselves. */
   constructor(configured: Readonly<Record<string, Address>>, prefersConfigured = false) {
     this.#configured = configured;
     this.#prefersConfigured = prefersConfigured;
@@ -75,14 +75,14 @@ export class MemberDirectory {
     else this.#learnMember(member);
   }
 
-  /** Takes the addresses of all members, after events were missed. */
+  /** Loads the addresses of all members, after events were missed. */
   learnAll(members: readonly MemberView[]): void {
     for (const member of members) if (member.state !== 'Left') this.#learnMember(member);
   }
 
   /**
-   * Takes the list of all nodes from one of them. A node that is not in the list is forgotten, unless it is configured: then it may only be
-   * down.
+   * Loads the list of all nodes that one of them sent. A node that is not in the list is forgotten, unless it is configured: then it
+   * may only be down.
    */
   learnAddresses(addresses: ReadonlyMap<string, Address>): void {
     for (const nodeId of this.#learned.keys()) {
@@ -103,7 +103,7 @@ export class MemberDirectory {
   }
 }
 
-/** Undefined where this node names no datacenter: then none is far. */
+/** Undefined if this node has no datacenter: then no node is remote. */
 export const farFrom = (own: string, datacenterOf: (nodeId: string) => string): IsFar | undefined =>
   own === ''
     ? undefined

@@ -19,7 +19,7 @@ const addressSchema = z.strictObject({
   port: z.number().int().min(1).max(65_535),
 });
 const accepted = { expected: 'node address', bytesMax: 1024 };
-/** After a failure, the next change of the members tries again. */
+/** After a failure, the next membership change triggers a retry. */
 const introductionTimeoutMs = 5000;
 const noBytes = new Uint8Array(0);
 /** Connections that end for these reasons do not mean that the peer is down, or that another process has taken the name of this node. */
@@ -35,13 +35,13 @@ export interface IntroductionsOptions {
   readonly membership: Pick<MembershipComponent, 'address' | 'vouch' | 'onKnownElsewhere'>;
   /** The other nodes that are alive. */
   readonly others: () => readonly string[];
-  /** A peer has said that another process with this node's certificate has started since. */
+  /** A peer has reported that a newer process with this node's certificate has started. */
   readonly onNameLost: (refusal: ClusterError) => void;
 }
 
 export class Introductions {
   readonly #options: IntroductionsOptions;
-  /** Introductions that are done or under way, by peer. */
+  /** Introductions that are complete or in flight, by peer. */
   readonly #introductions = new Map<string, Promise<void>>();
   #isKnownElsewhere = false;
 
@@ -64,13 +64,16 @@ export class Introductions {
     for (const peer of others) this.#introduceTo(peer).catch(() => undefined);
   }
 
-  /** Resolves when a node that knew the old address knows the new one, or when none could be reached; at once where no node knew an old one. */
+  /**
+   * Resolves when a node that knew the old address knows the new one, or when none could be reached; immediately if no node knew an
+   * old one.
+   */
   async settled(): Promise<void> {
     if (!this.#isKnownElsewhere) return;
     await Promise.any(this.#options.others().map((peer) => this.#introduceTo(peer))).catch(() => undefined);
   }
 
-  /** The peer may have accepted another process under the name of this node. The answer to an introduction says so. */
+  /** The peer may have accepted another process under this node's name. The response to an introduction reveals that. */
   connectionLost(peer: string, reason: string): void {
     if (!orderlyEnds.has(reason) && this.#options.others().includes(peer))
       this.#introduce(peer).catch(() => undefined);
@@ -95,7 +98,7 @@ export class Introductions {
       await messenger.request(peer, controlTypeIds.introduction, bytes, call);
     } catch (error) {
       const failure = asClusterError(error);
-      // A release without introductions. The peer has seen the certificate of this node all the same.
+      // A release without introductions. The peer has still seen this node's certificate.
       if (failure.code === 'TRANSPORT_REMOTE_ERROR') return;
       if (failure.code === 'TRANSPORT_BOOT_ENDED') onNameLost(failure);
       throw failure;

@@ -15,7 +15,7 @@ export interface JoinOptions {
   readonly membership: MembershipComponent;
   readonly messenger: MessengerComponent;
   readonly seeds: readonly string[];
-  /** Nodes that hold the data, to which this node connects in any case. */
+  /** The replicas, to which this node connects in any case. */
   readonly replicas: readonly string[];
   readonly timeoutMs: number;
   readonly retryMs: number;
@@ -32,8 +32,8 @@ export async function join(options: JoinOptions): Promise<number> {
   const deadline = new Deadline(stalls.startClock(lostShareMax * timeoutMs), timeoutMs, signal);
   try {
     const { answered, tookMs } = await contactSeeds(options, deadline);
-    // When many nodes start together, all answers are slow. Asking more members early would make them slower.
-    await connectToOne(options, deadline, Math.max(patienceMinMs, tookMs));
+    // When many nodes start together, all responses are slow. Contacting more members early would make them slower.
+    await connectToOne(options, deadline, Math.max(attemptDelayMinMs, tookMs));
     return answered;
   } finally {
     stalls.stop();
@@ -81,10 +81,10 @@ async function connectToOne(options: JoinOptions, deadline: Deadline, patienceMs
       .map(({ id }) => id);
     // Members without a transport are other software that speaks this gossip: they have no certificates to check.
     if (others.length === 0) return;
-    // A connected member and this node have accepted the certificates of each other.
+    // A connected member and this node have accepted each other's certificates.
     const isConnected = (): boolean => others.some((id) => messenger.isConnected(id));
-    const failures = await askInTurn(
-      askingOrder(self, others, replicas),
+    const failures = await contactStaggered(
+      contactOrder(self, others, replicas),
       { ...options, patienceMs, isConnected },
       deadline,
       (id) => messenger.ping(id, { timeoutMs: Math.max(1, deadline.leftMs), signal: deadline.signal }),
@@ -98,15 +98,18 @@ async function connectToOne(options: JoinOptions, deadline: Deadline, patienceMs
   }
 }
 
-/** The shortest time until the next member is asked as well. It is at least the time that the seeds took, and doubles with each member. */
-const patienceMinMs = 250;
+/**
+ * The minimum delay before the next member is contacted as well. The delay is at least the time that the seeds took, and doubles
+ * with each member.
+ */
+const attemptDelayMinMs = 250;
 
 /**
- * Asks one member after the other until one answers. The next is asked when the last has failed or is slow. One answer is enough: if a
- * hundred nodes that start together each connected to all others, none could cope with that.
- * @returns the errors of all members; null when one has answered, or has connected to this node meanwhile.
+ * Contacts the members one after another until one responds. The next is tried when the previous one has failed or is slow. One
+ * response is enough: a hundred nodes that start together could not cope with each connecting to all others.
+ * @returns the errors of all members; null when one has responded, or has connected to this node meanwhile.
  */
-function askInTurn(
+function contactStaggered(
   members: readonly string[],
   {
     clock,
@@ -154,11 +157,11 @@ function askInTurn(
 }
 
 /**
- * The order in which members are asked: by name, beginning after the name of this node, so that nodes that start together do not all ask
- * the same member. One replica comes first, because this node connects to it in any case: each replica for as many nodes. If that one is
- * slow, the other replicas are probably as busy, so any other member comes next.
+ * The order in which members are contacted: by name, starting after this node's name, so that nodes that start together do not all
+ * pick the same member. One replica comes first, because this node connects to it in any case; the nodes are spread evenly over the
+ * replicas. If that one is slow, the other replicas are probably as busy, so any other member comes next.
  */
-function askingOrder(
+function contactOrder(
   self: string,
   others: readonly string[],
   replicas: readonly string[],

@@ -27,7 +27,7 @@ export function decodeAddresses(bytes: Uint8Array): ReadonlyMap<string, Address>
 
 export interface AnnouncerPorts {
   readonly clock: Clock;
-  /** The transport addresses of all nodes that can be asked now, by id. */
+  /** The transport addresses of all nodes that currently accept requests, by id. */
   readonly addresses: () => ReadonlyMap<string, string>;
   readonly post: (client: string, typeId: number, bytes: Uint8Array) => void;
 }
@@ -130,7 +130,7 @@ export class AddressFollower {
     if (this.#connected.size === 0) this.#reconnectLater();
   }
 
-  /** Takes the list that a node has sent, as an answer or by itself. */
+  /** Handles the list that a node has sent, as a response or a push. */
   received(bytes: Uint8Array): void {
     if (!this.#stopped) this.#ports.learn(decodeAddresses(bytes));
   }

@@ -1,4 +1,4 @@
-/** Membership at a running node: connects gossip with the transport, and answers who is in the cluster. */
+/** Membership at a running node: connects gossip with the transport, and provides the member list. */
 import type { ClusterError } from '@cluster/core';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import type { NodeContext } from '../context.ts';

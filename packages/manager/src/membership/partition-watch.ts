@@ -4,7 +4,7 @@
  */
 import type { MembershipChange, MemberView } from './ports.ts';
 
-/** Changes after which no more members are missing than before. A hundred nodes that start together see thousands of them. */
+/** Changes that cannot increase the number of missing members. A hundred nodes that start together see thousands of them. */
 const harmless: ReadonlySet<MembershipChange['type']> = new Set(['Joined', 'Updated']);
 
 export class PartitionWatch {

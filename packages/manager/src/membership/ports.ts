@@ -38,7 +38,7 @@ export interface MetadataComponent {
 
 export interface PingTrain {
   readonly sent: number;
-  /** The round trip of each answer. */
+  /** The round-trip time of each reply. */
   readonly roundTripsMs: readonly number[];
 }
 
@@ -51,13 +51,13 @@ export interface MembershipComponent {
   members(): readonly MemberView[];
   /** Resolves to the number of seeds that answered; rejects when none did. */
   join(seeds: readonly string[], signal: AbortSignal): Promise<number>;
-  /** The member has proved by its certificate that it gossips at this address, which replaces the known one at once. */
+  /** The member has proved by its certificate that it gossips at this address, which replaces the known one immediately. */
   vouch?(nodeId: string, address: Address): void;
   /** The member may be down: it is probed next. */
   probeNext?(nodeId: string): void;
   /** Forgets a member that is dead or has left, because it will not come back. */
   forget?(nodeId: string): void;
-  /** Replaces one tag of this node, and tells the others. */
+  /** Replaces one tag of this node, and gossips the change. */
   setTag?(name: string, value: string): void;
   /** Calls the listener when other nodes know this node at another address. */
   onKnownElsewhere?(listener: () => void): void;

@@ -9,10 +9,10 @@ import type { ClusterMessage } from './messages.ts';
 import type { PeerContext } from './ports.ts';
 import { identityOf } from './writer-wire.ts';
 
-/** Who has sent the query that is being answered. */
+/** The sender of the query that is being handled. */
 export interface Caller {
   readonly actor: string;
-  /** Another node has chosen this one, so the query must not be passed on. */
+  /** Another node has routed the query here, so it must not be forwarded. */
   readonly isRouted: boolean;
 }
 
@@ -44,7 +44,10 @@ export class Callers {
     return this.#context === undefined ? work() : this.#context.run(caller, work);
   }
 
-  /** Call it when the node takes no more calls. Otherwise the context would slow down every promise for as long as the process runs. */
+  /**
+   * Call it when the node accepts no more calls. Otherwise the context would slow down every promise for as long as the process
+   * runs.
+   */
   stop(): void {
     this.#context?.disable?.();
   }
@@ -55,9 +58,9 @@ export class Callers {
       if (refusal !== null) throw refusal;
       return handle();
     }
-    // An answer is final for the client. After an error it would ask the other nodes.
+    // A response is final for the client. After an error it would retry on the other nodes.
     if (refusal !== null) return { kind: 'QueryResult', nodeId: this.#nodeId, failure: failureOf(refusal) };
-    // Before Node 24, the first use of a context makes every promise of the process slower, for good.
+    // Before Node 24, the first use of a context permanently slows down every promise in the process.
     if (isBuiltIn || this.#context === undefined) return handle();
     const sender = identityOf(context.role, context.from);
     const actor = context.role === 'node' ? (message.actor ?? sender) : sender;

@@ -16,7 +16,7 @@ import {
 } from './messages.ts';
 import { codecHashOf, RecordPacker } from './record-codec.ts';
 
-/** Increase it with every change of meaning. Changes of shape change the hash by themselves. */
+/** Increase it with every semantic change. Structural changes alter the hash automatically. */
 const codecVersion = 1;
 
 const nested = { session: sessionSchema, load: loadSchema, failure: failureSchema } as const;
@@ -89,8 +89,8 @@ export class MessageCodec {
   }
 
   /**
-   * Encodes a message into a block that others share: for bytes that are soon copied elsewhere.
-   * @param headBytes so many bytes before the message are for the caller to fill.
+   * Encodes a message into a shared buffer, for bytes that are soon copied elsewhere.
+   * @param headBytes bytes reserved before the message, for the caller to fill.
    * @param isLent the caller needs the bytes only until the next message is encoded.
    * @throws ClusterError as `encode`.
    */
@@ -128,7 +128,7 @@ export class MessageCodec {
 function parsed(schema: z.ZodObject, message: ClusterMessageInput): object {
   const checked = schema.safeParse(message);
   if (checked.success) return checked.data;
-  // Check it again, for a description of what each field was and may be.
+  // Validate it again, to describe the actual and the expected value of each field.
   const mistakes = checkInput(schema, message);
   const problems = mistakes.ok ? '' : mistakes.problems;
   throw managerError('MANAGER_MESSAGE_INVALID', `Invalid ${message.kind} message: ${problems}`);

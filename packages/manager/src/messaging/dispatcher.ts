@@ -69,15 +69,15 @@ export interface BroadcastOutcome {
 }
 
 /**
- * Whether the node has done its work, although the query failed. A bad statement fails on every node, and a replica that is behind is right
- * to say so.
+ * Whether the node worked correctly, although the query failed. A bad statement fails on every node, and a lagging replica is right
+ * to refuse.
  */
 const isNoFaultOf = (failure: MessageOf<'QueryResult'>['failure']): boolean =>
   failure === null || failure.fault === 'caller' || failure.code === 'MANAGER_REPLICA_BEHIND';
 
 type AnyHandler = MessageHandler<MessageKind>;
 type Answer = ReturnType<AnyHandler>;
-/** Answers a message of another process: by its handler, or by a refusal. @param isBuiltIn the application has no handler for it. */
+/** Responds to a message from another process, with its handler or a refusal. @param isBuiltIn the application has no handler for it. */
 export type Serve = (
   message: ClusterMessage,
   context: PeerContext,
@@ -87,7 +87,7 @@ export type Serve = (
 
 const kindsById = new Map<unknown, MessageKind>(messageKinds.map((kind) => [messageTypeIds[kind], kind]));
 
-/** Resolves to the answer, or to nothing where only the arrival is awaited. */
+/** Resolves to the response, or to nothing if only delivery is awaited. */
 const sendBytes = (
   messenger: MessengerComponent,
   to: string,
@@ -116,12 +116,12 @@ export class Dispatcher {
   #messenger: MessengerComponent | null = null;
   #silence: Silence | null = null;
   #beginCall: BeginCall | undefined;
-  readonly #underWay: InFlightCalls;
+  readonly #inFlight: InFlightCalls;
   readonly #serve: Serve;
 
   /**
-   * @param onRefused called when the bytes of a peer are no valid message.
-   * @param serve how the messages of others are handled; default: all of them.
+   * @param onRefused called when a peer's bytes are not a valid message.
+   * @param serve how messages from other processes are handled; default: all are handled.
    */
   constructor(
     codec: MessageCodec,
@@ -133,7 +133,7 @@ export class Dispatcher {
     this.#codec = codec;
     this.#clock = clock;
     this.#onRefused = onRefused;
-    this.#underWay = underWay;
+    this.#inFlight = underWay;
     this.#serve = serve;
   }
 
@@ -164,8 +164,8 @@ export class Dispatcher {
   }
 
   /**
-   * Registers every kind; a client's certificate opens only those for clients.
-   * @param beginCall called for every call. Its result takes whether the peer did its work.
+   * Registers every kind; a client's certificate allows only the client kinds.
+   * @param beginCall called for every call. It returns a function that records whether the peer succeeded.
    */
   bind(messenger: MessengerComponent, beginCall?: BeginCall): void {
     this.#messenger = messenger;
@@ -178,7 +178,7 @@ export class Dispatcher {
       }
       const isForClients = clientKinds.includes(kind);
       const roles = isForClients ? (['node', 'client'] as const) : (['node'] as const);
-      // Messages of clients may have to wait for their turn.
+      // Client messages may be queued by the fair scheduler.
       const options = { lent: !isForClients };
       messenger.handle(
         messageTypeIds[kind],
@@ -189,7 +189,7 @@ export class Dispatcher {
     }
   }
 
-  /** Resolves to what the remote handler returned, if anything. @param isCounted the node finishes this call before it goes. */
+  /** Resolves to what the remote handler returned, if anything. @param isCounted the node finishes this call before it leaves. */
   send(
     to: string,
     message: ClusterMessageInput,
@@ -202,9 +202,9 @@ export class Dispatcher {
       const direct = options.ack === 'received' ? undefined : messenger.direct;
       const bytes = this.#codec.pack(message, 0, direct !== undefined);
       const typeId = messageTypeIds[message.kind];
-      // A request for changes is answered only when there are some, so its time says nothing about the peer.
+      // A change feed request is a long poll, so its latency says nothing about the peer.
       const end = message.kind === 'ReplicationLog' ? undefined : this.#beginCall?.(to);
-      const done = this.#settling(resolve, reject, end, isCounted ? this.#underWay.begin() : undefined);
+      const done = this.#settling(resolve, reject, end, isCounted ? this.#inFlight.begin() : undefined);
       if (direct === undefined) sendFor(done, messenger, to, typeId, bytes, options);
       else direct.request(to, typeId, bytes, options, done);
     });
@@ -266,7 +266,7 @@ export class Dispatcher {
     };
   }
 
-  /** An answer is the number of its kind, then the message. It is empty when the handler returned nothing. */
+  /** A response is the number of its kind, then the message. It is empty when the handler returned nothing. */
   encodeAnswer(message: ClusterMessageInput, isLent = false): Uint8Array {
     const answer = this.#codec.pack(withoutId(message), 1, isLent);
     answer[0] = messageTypeIds[message.kind];
@@ -311,7 +311,7 @@ export class Dispatcher {
     direct.handle(messageTypeIds[kind], (bytes, context, reply) => {
       const answer = this.#handle(kind, bytes, context);
       if (!isPromise(answer)) return reply(outcomeOf(answer));
-      const end = this.#underWay.begin();
+      const end = this.#inFlight.begin();
       answer.then(
         (message) => {
           end();
@@ -329,8 +329,8 @@ export class Dispatcher {
   #receive(kind: MessageKind, bytes: Uint8Array, context: PeerContext): ReturnType<ByteResponder> {
     const answer = this.#handle(kind, bytes, context);
     if (!isPromise(answer)) return this.#respond(answer);
-    // Whoever asks for changes waits until there are some, and can go on elsewhere.
-    const end = kind === 'ReplicationLog' ? undefined : this.#underWay.begin();
+    // A change feed reader long-polls, and can resume on another node.
+    const end = kind === 'ReplicationLog' ? undefined : this.#inFlight.begin();
     return answer.then(
       (message) => {
         end?.();
@@ -349,7 +349,8 @@ export class Dispatcher {
       return this.encodeAnswer(answer, isLent);
     } catch (error) {
       if (answer.kind !== 'QueryResult') throw error;
-      // A result that cannot be sent would be the same at every node. Without an answer, the sender would ask them all until its time is up.
+      // A result that cannot be sent would be the same on every node. Without a response, the sender would try them all until it
+      // times out.
       const { nodeId, load } = answer;
       const failure = failureOf(asClusterError(error));
       return this.encodeAnswer({ kind: 'QueryResult', nodeId, load, failure });

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '@cluster/core';
 
-const underWayBytesMax = 32 * 1024 * 1024;
+const inFlightBytesMax = 32 * 1024 * 1024;
 
 export interface FanOut<T> {
   readonly nodes: readonly string[];
@@ -13,14 +13,14 @@ export interface FanOut<T> {
   readonly bytes: number;
   readonly timeoutMs: number;
   readonly clock: Clock;
-  /** Never rejects. @param leftMs what is left of the time for all nodes. */
+  /** Never rejects. @param leftMs the remainder of the timeout for all nodes. */
   readonly send: (nodeId: string, leftMs: number) => Promise<T>;
 }
 
 /** @returns the results, in the order of `nodes`. */
 export async function fanOut<T>({ nodes, bytes, timeoutMs, clock, send }: FanOut<T>): Promise<readonly T[]> {
   const dueMs = clock.nowMs() + timeoutMs;
-  const atOnce = Math.max(1, Math.floor(underWayBytesMax / Math.max(1, bytes)));
+  const atOnce = Math.max(1, Math.floor(inFlightBytesMax / Math.max(1, bytes)));
   const patienceMs = timeoutMs / 2 / Math.ceil(nodes.length / atOnce);
   const results: Promise<T>[] = [];
   for (let begun = 0; begun < nodes.length; begun += atOnce) {
@@ -33,7 +33,7 @@ export async function fanOut<T>({ nodes, bytes, timeoutMs, clock, send }: FanOut
   return Promise.all(results);
 }
 
-/** Resolves when the work is done, or when the time is up. */
+/** Resolves when the work finishes or times out. */
 const atMost = (ms: number, clock: Clock, work: Promise<unknown>): Promise<void> =>
   new Promise((resolve) => {
     const timer = clock.setTimer(ms, resolve);

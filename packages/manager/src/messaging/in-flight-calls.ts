@@ -1,4 +1,4 @@
-/** Counts the calls that this node works on, for itself and for others, so that it can finish them before it goes. */
+/** Counts the local and remote calls in flight on this node, so that it can drain them before it leaves. */
 import type { Deadline } from '../deadline.ts';
 
 /** Calls that have begun at about the same time. */
@@ -22,13 +22,13 @@ export class InFlightCalls {
     return call;
   }
 
-  /** For callers that wait for the call anyway, and so need no further promise. @returns what to call once at its end. */
+  /** For callers that wait for the call anyway, and so need no further promise. @returns a function to call once when it ends. */
   begin(): () => void {
     this.#group.count++;
     return this.#group.callEnded;
   }
 
-  /** Resolves when the calls that have begun by now have ended, or when the time is up. There may be new ones all the time. */
+  /** Resolves when the calls that are now in flight have ended, or at the deadline. New ones may keep arriving. */
   async ended(deadline: Deadline): Promise<void> {
     const group = this.#group;
     this.#group = new Group();

@@ -1,6 +1,7 @@
 /**
- * Delivers messages of a node to itself. The transport only dials other nodes, so these messages go directly to the handler. They end like
- * messages to a peer: with its answer, a `RemoteHandlerError`, or the errors of the transport for a call that timed out or was aborted.
+ * Delivers messages from a node to itself. The transport only dials other nodes, so these messages go directly to the handler. They
+ * end like messages to a peer: with its response, a `RemoteHandlerError`, or the transport's errors for a call that timed out or was
+ * aborted.
  */
 import { type Clock, ClusterError, describeError, onAbort, withReason } from '@cluster/core';
 import { RemoteHandlerError } from '@cluster/transport';

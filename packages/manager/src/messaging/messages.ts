@@ -17,10 +17,10 @@ const identifier = z.string().min(1).max(128);
 /** Infinite numbers are values, too: a sum may be one, and a row may hold it. */
 const sqlValue = z.custom<SqlValue>(isSqlValue, `must be ${sqlValueTypes}`);
 /** UTF-8 would replace a lone surrogate with another character. */
-const isWhole = (value: SqlValue): boolean => typeof value !== 'string' || value.isWellFormed();
+const isWellFormed = (value: SqlValue): boolean => typeof value !== 'string' || value.isWellFormed();
 const halved = 'contains a lone surrogate';
-const statement = z.string().min(1).max(1_000_000).refine(isWhole, halved);
-const parameters = z.array(sqlValue.refine(isWhole, halved)).max(32_766);
+const statement = z.string().min(1).max(1_000_000).refine(isWellFormed, halved);
+const parameters = z.array(sqlValue.refine(isWellFormed, halved)).max(32_766);
 
 export const sessionSchema = z.strictObject({
   clientId: z.number().int().min(1),
@@ -45,7 +45,7 @@ export const querySchema = z.strictObject({
   minIndex: index.default(0),
   /** Exactly-once mark of a write. */
   session: sessionSchema.nullable().default(null),
-  /** The identity for which the sender asks; accepted only from nodes. Null = the sender itself. */
+  /** The identity on whose behalf the sender acts; accepted only from nodes. Null = the sender itself. */
   actor: z.string().min(1).max(160).nullable().default(null),
   /** The data that the query concerns, for locality; null = unknown. */
   key: z.string().max(1024).nullable().default(null),
@@ -70,7 +70,7 @@ export const queryResultSchema = z.strictObject({
 
 export const replicationLogSchema = z.strictObject({
   kind: z.literal('ReplicationLog'),
-  /** Which replicated log. */
+  /** The Raft group. */
   group: index.default(0),
   term: index,
   fromIndex: index,

@@ -37,7 +37,7 @@ export interface DirectMessenger {
     typeId: number,
     handler: (bytes: Uint8Array, context: PeerContext, answer: Done<Uint8Array | undefined>) => void,
   ): void;
-  /** What the sender is told of what a handler has thrown. */
+  /** The error that the sender receives for what a handler has thrown. */
   errorOf(thrown: unknown): ClusterError;
 }
 
@@ -53,7 +53,7 @@ export interface MessengerComponent {
     handler: ByteResponder,
     options?: { readonly lent: boolean },
   ): void;
-  /** The remote handler's answer. */
+  /** Resolves to the remote handler's response. */
   request(to: string, typeId: number, bytes: Uint8Array, options: SendOptions): Promise<Uint8Array>;
   /** Absent: only the methods with promises are used. */
   readonly direct?: DirectMessenger | undefined;

@@ -1,2 +1,2 @@
-/** The codec of the transport, for the messages of the manager. */
+/** The transport's codec, for the manager's messages. */
 export { codecHashOf, RecordPacker } from '@cluster/transport/codec';

@@ -29,7 +29,7 @@ export class Silence {
   }
 
   /**
-   * @param signal of the caller.
+   * @param signal the caller's signal.
    * @throws ClusterError `MANAGER_PEER_LOST` when the node answers no ping, or what the work throws.
    */
   async unlessSilent<T>(

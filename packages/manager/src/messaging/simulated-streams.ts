@@ -1,6 +1,6 @@
 /**
- * Streams of a simulated network as those of the transport, also over relays. Each end begins with a line that says whose it is, where real
- * nodes show each other their certificates.
+ * Adapts the streams of a simulated network to the transport, also over relays. Each end first sends a line with its identity, in
+ * place of the certificate that a real node presents.
  */
 import {
   type Address,
@@ -43,7 +43,7 @@ export interface SimulatedStreamsOptions {
 
 export class SimulatedStreams implements SecureStreamPort {
   readonly #options: SimulatedStreamsOptions;
-  /** Over which streams to relays go; null: relays are off. */
+  /** The transport that carries streams to relays; null if relays are off. */
   #transport: Transport | null = null;
 
   constructor(options: SimulatedStreamsOptions) {
@@ -129,7 +129,7 @@ export class SimulatedStreams implements SecureStreamPort {
     dialPlace(remote, { direct, relayed: transport && relayed }, clock, done);
   }
 
-  /** Tells the other end who this is, and waits until that has said the same. Null: the stream ended before. */
+  /** Sends this node's identity, and waits for that of the other end. Null: the stream ended first. */
   #introduce(stream: Duplex, relay: string | undefined, done: (secure: SecureStream | null) => void): void {
     const { clusterName, nodeId } = this.#options;
     readLine(stream, (line) => {
@@ -162,7 +162,7 @@ function readLine(stream: Duplex, done: (line: string | null) => void): void {
   };
 }
 
-/** Passes on to another stream. */
+/** Forwards to another stream. */
 const into = (stream: Duplex): DuplexHandlers => ({
   onData: (bytes) => void stream.write(bytes),
   onEnd: () => stream.end(),

@@ -17,7 +17,7 @@ import { messageTypeIds } from './messages.ts';
 import { withExtendedTypes } from './extended-types.ts';
 import type { Loopback } from './loopback.ts';
 
-/** Statements and rows. Not sessions and messages of the application: the compressed length could give away a secret in them. */
+/** Statements and rows. Not sessions or application messages: the compressed length could leak a secret in them. */
 const compressible: ReadonlySet<number> = new Set([messageTypeIds.Query, controlTypeIds.rows]);
 
 type Call = ReturnType<ReturnType<typeof engineOf>['call']>;
@@ -29,8 +29,8 @@ const peerLost = (peer: string, cause: ClusterError): ClusterError =>
 
 /**
  * @param scope label of the transport's series in the registry.
- * @param loopback delivers messages of a node to itself; null for a client.
- * @param isFar statements and rows for these nodes are compressed, where the transport finds that it pays.
+ * @param loopback delivers messages from a node to itself; null for a client.
+ * @param isFar statements and rows for these nodes are compressed, if the transport finds it worthwhile.
  */
 export function messengerComponent(
   transport: Transport,

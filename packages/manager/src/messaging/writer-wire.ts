@@ -1,12 +1,12 @@
 /**
- * The request to open a writer contains the identity of the owner as text; empty = the sender. The answer is the client id, 8 bytes,
- * big-endian.
+ * The request to open a client session contains the owner's identity as a string; empty = the sender. The response is the client id,
+ * 8 bytes, big-endian.
  *
  * An identity consists of role and name, as in the certificate: `client/app` or `node/a`.
  */
 import { managerError } from '../errors.ts';
 
-/** @param id as the transport names a peer: a node by its plain id, which holds no slash, a client as `client/…`. */
+/** @param id as the transport names a peer: a node by its plain id, which contains no slash, a client as `client/…`. */
 export const identityOf = (role: 'node' | 'client', id: string): string =>
   id.startsWith(`${role}/`) ? id : `${role}/${id}`;
 

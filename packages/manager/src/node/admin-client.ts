@@ -12,7 +12,7 @@ import { adminSocketName } from './admin.ts';
 import { valueFromJson, valueToJson } from './admin-commands.ts';
 import { socketOfRunning, whyUnreachable } from './data-socket.ts';
 
-/** The lines that the node writes, and a way to answer. */
+/** The lines that the node writes, and a way to respond. */
 interface NodeConversation {
   readonly lines: AsyncIterable<string>;
   readonly send: (line: unknown) => void;
@@ -33,7 +33,7 @@ export async function askRunning(
 ): Promise<string> {
   const { response } = await open(dataDir, path, { body: body && JSON.stringify(body), timeoutMs });
   const text = await textOf(response);
-  // A probe says by its status what its text says, too.
+  // A health probe's status code carries the same result as its body.
   const isFailure =
     response.statusCode !== 200 && response.headers['content-type']?.includes('json') === true;
   if (isFailure) throw errorOf(JSON.parse(text));
@@ -167,11 +167,11 @@ export interface RestartCalls {
   readonly soakMs?: number;
 }
 
-const lookAgainMs = 500;
+const pollMs = 500;
 const returnMsMax = 600_000;
 
 /** The errors seen between the exit of a node's process and the start of the next. */
-const awayCodes: ReadonlySet<string> = new Set([
+const nodeDownCodes: ReadonlySet<string> = new Set([
   'MANAGER_CONNECT_FAILED',
   'MANAGER_LEFT',
   'MANAGER_NOT_RUNNING',
@@ -189,14 +189,14 @@ export async function restartRunning(dataDir: string, calls: RestartCalls): Prom
       if ((await restartThrough(dataDir, calls)) === 'done') return;
       isBackByMs = performance.now() + returnMsMax;
     } catch (error) {
-      const isAway = ClusterError.is(error) && awayCodes.has(error.code);
+      const isAway = ClusterError.is(error) && nodeDownCodes.has(error.code);
       if (!isAway || performance.now() > isBackByMs) throw error;
     }
-    await setTimeout(lookAgainMs);
+    await setTimeout(pollMs);
   }
 }
 
-/** @returns `gone` when the node that was asked has been restarted itself. */
+/** @returns `gone` when the queried node has itself been restarted. */
 async function restartThrough(dataDir: string, calls: RestartCalls): Promise<'done' | 'gone'> {
   const { restart, onProgress, ...options } = calls;
   const { nodeId: own } = JSON.parse(
@@ -214,7 +214,7 @@ async function restartThrough(dataDir: string, calls: RestartCalls): Promise<'do
         readonly epoch?: number;
       };
       if (said.done === true) return 'done';
-      // It may still have the time to say that it stops.
+      // It may still have time to report that it is stopping.
       if (said.failure !== undefined && restarted === own) return 'gone';
       if (said.failure !== undefined) throw errorOf(said.failure);
       if (said.progress !== undefined) await Promise.resolve(onProgress(said.progress) as unknown);

@@ -84,7 +84,7 @@ type Given<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
 const given = <T extends object>(options: T): Given<T> =>
   Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as Given<T>;
 
-/** Answers with the result, or with an error and its code. */
+/** Responds with the result, or with an error and its code. */
 function call<S extends z.ZodType>(schema: S, work: (body: z.output<S>) => Promise<unknown>): AdminCommand {
   return async (request, response) => {
     try {

@@ -67,7 +67,7 @@ function cpuSeconds(): number {
   return (user + system) / 1e6;
 }
 
-/** Their names are those that Prometheus gives to all processes. */
+/** They use the standard Prometheus names for process metrics. */
 function processMetrics(utilization: () => number): Family {
   const { used_heap_size: heapUsed } = getHeapStatistics();
   const openFiles = openFileCount();
@@ -99,7 +99,7 @@ function residentBytes(): number {
   }
 }
 
-/** Null where the system does not tell. */
+/** Null if the operating system does not report it. */
 function openFileCount(): number | null {
   try {
     return readdirSync('/proc/self/fd').length;

@@ -34,13 +34,13 @@ export interface AdminServerOptions {
   readonly onUnavailable: ((error: ClusterError) => void) | null;
   /** Version of the application. */
   readonly version: string;
-  /** Share of the recent time in which this process was busy. */
+  /** Recent event loop utilization. */
   readonly utilization: () => number;
 }
 
 export const adminSocketName = 'admin.sock';
 
-/** Probes, scrapes and a few people; each is short. */
+/** Enough for probes, scrapes and a few operators; each connection is short. */
 const connectionsMax = 64;
 const silentMsMax = 10_000;
 
@@ -115,7 +115,7 @@ export class AdminServer {
     return address ? { host: address.address, port: address.port } : null;
   }
 
-  /** @throws ClusterError `MANAGER_ADMIN_UNAVAILABLE` when the port is taken. */
+  /** @throws ClusterError `MANAGER_ADMIN_UNAVAILABLE` when the port is in use. */
   async open(): Promise<void> {
     const { bind, onUnavailable } = this.#options;
     if (this.#port === null || bind === null) return;
@@ -183,7 +183,7 @@ export class AdminServer {
     const isPort = Object.keys(commands).length === 0;
     // Idle connections must not lock out a liveness probe.
     const connections = isPort ? new HttpConnections(server, () => connectionsMax) : null;
-    // A command says nothing while it works.
+    // A command sends nothing while it runs.
     if (isPort) server.setTimeout(silentMsMax);
     else server.maxConnections = connectionsMax;
     server.unref();

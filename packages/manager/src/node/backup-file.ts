@@ -65,7 +65,7 @@ export async function writeBackupFile(
   }
 }
 
-/** A client sends no request, so the socket that it connects to says what it wants. */
+/** A client sends no request, so the socket that it connects to selects the kind of backup. */
 const socketName = (stale: boolean): string => (stale ? 'stale.sock' : 'backup.sock');
 const answers = { bytes: 1, error: 2 };
 
@@ -94,7 +94,7 @@ export async function serveBackups(
       open.delete(socket);
       gone.abort();
     });
-    // The reader is gone, so the error has no receiver.
+    // The reader has disconnected, so the error cannot be reported to it.
     socket.on('error', () => undefined);
     pipeline(Readable.from(answer(backup(gone.signal, stale))), socket).catch(() => undefined);
   };

@@ -97,7 +97,7 @@ export class ClusterClient extends PortableClient {
       });
     const tls = await loadTls(options.tls);
     const identity = identityIn(tls);
-    // With it, this process would take the name of that node, which then ends.
+    // With a node certificate, this process would take over that node's ID, and the node would fail.
     if (identity?.role === 'node')
       throw managerError(
         'MANAGER_CERTIFICATE_MISMATCH',

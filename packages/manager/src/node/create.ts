@@ -114,8 +114,8 @@ export class ClusterNetworkManager extends PortableManager {
   /** A node whose state machine is `{ apply, snapshot, restore }`. It is rebuilt from the Raft log at every start. */
   static create(options: SimpleCreateOptions, ports?: CreatePorts): Promise<ClusterNetworkManager>;
   /**
-   * Checks the configuration and the certificates; opens nothing yet. Without arguments: a node on loopback with free ports, a
-   * generated id, a certificate of this user's development authority, and a log in memory.
+   * Validates the configuration and the certificates; opens nothing yet. Without arguments: a node on loopback with free ports, a
+   * generated id, a certificate from this user's development CA, and an in-memory Raft log.
    * @throws ClusterError `MANAGER_CONFIG_INVALID`, `MANAGER_TLS_REQUIRED`, `MANAGER_CERTIFICATE_UNREADABLE`,
    * `MANAGER_AUTHORITY_UNREADABLE`, or of a section's package, e.g. `RAFT_CONFIG_INVALID`.
    */
@@ -209,7 +209,7 @@ export class ClusterNetworkManager extends PortableManager {
       utilization: eventLoopUtilization(),
       canStall: true,
       afterTurn: (run) => void setImmediate(run),
-      // A tick that is asked for in a microtask waits until there are no more microtasks.
+      // A tick that is scheduled from a microtask runs only once the microtask queue is empty.
       afterCallback: (run) => void Promise.resolve().then(() => process.nextTick(run)),
       asyncContext: <V>() => Object.assign(new AsyncLocalStorage<V>(), { detach: withoutAsyncContext }),
       markShared,
@@ -308,7 +308,7 @@ async function identify(config: ManagerConfig): Promise<Identity> {
   return { nodeId, tls, gossipKeys: config.gossipKeys ?? [gossipKey], load };
 }
 
-/** The id of a node without a configured one: that of its last start in this data folder, else a new one. */
+/** The id of a node without a configured one: that of its last start in this data directory, or else a new one. */
 async function formerId({ dataDir }: ManagerConfig): Promise<string> {
   const owner = dataDir === undefined ? null : await ownerOfFolder(dataDir);
   return owner?.nodeId ?? generatedId();

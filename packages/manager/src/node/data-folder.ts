@@ -24,7 +24,7 @@ const identitySchema = z.object({ format: z.int(), cluster: z.string(), node: z.
  * @throws ClusterError `MANAGER_DATA_UNREADABLE`, `MANAGER_DATA_LOCKED`, `MANAGER_DATA_FOREIGN`
  */
 export async function takeDataFolder(path: string, owner: FolderOwner): Promise<FolderLock> {
-  const lock = await lockDataFolder(path, owner.nodeId);
+  const lock = await lockDataDirectory(path, owner.nodeId);
   try {
     const before = await ownerOfFolder(path);
     if (before === null) await writeOwner(path, owner);
@@ -67,14 +67,14 @@ export async function ownerOfFolder(path: string): Promise<FolderOwner | null> {
 /** Whether the directory contains Raft log files, possibly of a node that is still waiting to be added. */
 export const holdsLog = (path: string): Promise<boolean> => holdsLogOn(fileDisk(path));
 
-const nameOfLogFolder = 'log';
+const logDirectoryName = 'log';
 
 /**
  * Resolves a directory that a user names to the one with the Raft log: that of `sqlite({ dir })` is in `<dir>/log`, and
  * commands accept either.
  */
 export async function dataFolderAt(path: string): Promise<string> {
-  const inner = join(path, nameOfLogFolder);
+  const inner = join(path, logDirectoryName);
   return !(await holdsLog(path)) && (await holdsLog(inner)) ? inner : path;
 }
 
@@ -85,14 +85,14 @@ export async function dataFolderAt(path: string): Promise<string> {
  */
 export async function folderBesideDatabase(logDir: string): Promise<string> {
   const folder = dirname(logDir);
-  if (basename(logDir) !== nameOfLogFolder || !(await holdsLog(folder))) return logDir;
+  if (basename(logDir) !== logDirectoryName || !(await holdsLog(folder))) return logDir;
   if (!(await holdsLog(logDir))) return folder;
   throw managerError('MANAGER_DATA_UNREADABLE', `Found two Raft logs, in ${folder} and in ${logDir}.`, {
     advice: `Keep one and move the other away: either ${join(folder, 'wal')} with the files beside it, or ${logDir}. Restore a backup into a new directory.`,
   });
 }
 
-async function lockDataFolder(path: string, nodeId: string): Promise<FolderLock> {
+async function lockDataDirectory(path: string, nodeId: string): Promise<FolderLock> {
   try {
     await promisify(makeFolder)(path);
     if (!(await stat(path)).isDirectory()) throw new Error('it is not a directory');

@@ -19,9 +19,9 @@ import { completeAddresses } from './short-addresses.ts';
 export interface SettingsSources {
   /** Default: that of this process. */
   readonly env?: Readonly<Record<string, string | undefined>>;
-  /** A file of JSON with settings of `create()`. Default: the one that `CLUSTER_CONFIG` names. */
+  /** A JSON file with settings for `create()`. Default: the one that `CLUSTER_CONFIG` names. */
   readonly file?: string | undefined;
-  /** Settings as text, by their keys, such as `transport.bind`. They count more than all others. */
+  /** Settings as strings, by key, such as `transport.bind`. They override all other sources. */
   readonly options?: Readonly<Record<string, string | undefined>>;
   /**
    * Further settings of your program, which are read in the same way and returned with the others: their types by key,
@@ -38,7 +38,7 @@ type Setting = Pick<ConfigEntry, 'key' | 'type'>;
 export interface GivenSetting {
   readonly key: string;
   readonly value: unknown;
-  /** The option, variable or file that says so. */
+  /** The option, environment variable or file that set it. */
   readonly from: string;
 }
 
@@ -46,10 +46,11 @@ const prefix = 'CLUSTER_';
 const fileVariable = `${prefix}CONFIG`;
 const ofFile = '_FILE';
 const secret = /(?:^gossipKeys|\.key|\.token|\.password)$/;
-/** What Kubernetes gives to every pod when a service is called `cluster`. */
-const ofService = /^CLUSTER_(.*_)?(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_\d+_(TCP|UDP|SCTP).*)?)$/;
+/** The environment variables that Kubernetes sets in every pod for a service named `cluster`. */
+const kubernetesServiceVariable =
+  /^CLUSTER_(.*_)?(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_\d+_(TCP|UDP|SCTP).*)?)$/;
 
-/** The variable of a setting. */
+/** The environment variable of a setting. */
 export const variableOf = (key: string): string =>
   key === 'clusterName'
     ? `${prefix}NAME`
@@ -59,8 +60,8 @@ export const variableOf = (key: string): string =>
         .toUpperCase()}`;
 
 /**
- * Gathers the settings of a node for `create()`.
- * @throws ClusterError `MANAGER_CONFIG_INVALID` for a variable that is misspelt, given twice or cannot be read.
+ * Gathers a node's settings for `create()`.
+ * @throws ClusterError `MANAGER_CONFIG_INVALID` for an environment variable that is misspelt, given twice or cannot be read.
  */
 export async function settings(sources: SettingsSources = {}): Promise<CreateOptions> {
   const gathered: Record<string, unknown> = {};
@@ -68,7 +69,7 @@ export async function settings(sources: SettingsSources = {}): Promise<CreateOpt
   return completeAddresses(gathered) as CreateOptions;
 }
 
-/** Each setting that is not left to its default, and who says so. The addresses are as they were written. */
+/** Each setting that is not left to its default, with its source. The addresses are as they were written. */
 export async function givenSettings({
   env = process.env,
   file = env[fileVariable],
@@ -99,7 +100,10 @@ export async function givenSettings({
   }
   const names = Object.keys(env).filter(
     (name) =>
-      name.startsWith(prefix) && name !== fileVariable && env[name] !== undefined && !ofService.test(name),
+      name.startsWith(prefix) &&
+      name !== fileVariable &&
+      env[name] !== undefined &&
+      !kubernetesServiceVariable.test(name),
   );
   const variables = new Map(own.map((entry) => [variableOf(entry.key), entry]));
   const plainName = (name: string): string =>

@@ -23,7 +23,7 @@ const calls = {
 
 type Part = 'database' | 'stateMachine' | 'replicas' | 'logger' | 'metrics';
 
-/** @throws ClusterError which names the part that cannot do its work. Parts that were not given are not needed. */
+/** @throws ClusterError that names the object that does not implement its interface. Objects that were not given are optional. */
 export function checkParts(
   call: keyof typeof calls,
   { database, ...others }: Readonly<Partial<Record<Part, unknown>>>,

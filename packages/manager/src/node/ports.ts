@@ -29,7 +29,7 @@ export interface NodePortsInput {
 }
 
 /** The in-memory substitute for a data directory. */
-const folderInMemory = (): NodeFolder => ({
+const inMemoryDirectory = (): NodeFolder => ({
   disk: memoryDisk(),
   openLogs: async () => ({
     ports: {
@@ -57,7 +57,7 @@ export function nodePorts({
 }: NodePortsInput): NodePorts {
   const { clusterName, dataDir } = config;
   const takeFolder = async (): Promise<NodeFolder> => {
-    if (dataDir === undefined) return folderInMemory();
+    if (dataDir === undefined) return inMemoryDirectory();
     const lock = await takeDataFolder(dataDir, { clusterName, nodeId });
     await admin.openIn(dataDir).catch((error: unknown) => {
       const problem = { error: describeError(error) };
@@ -79,7 +79,7 @@ export function nodePorts({
     wallClock: systemWallClock,
     seed: () => systemRandom.u32(),
     nextTurn: setImmediate,
-    // Consists of letters and digits, as an id requires.
+    // Alphanumeric, as an id requires.
     randomId: () =>
       BigInt(`0x${randomBytes(8).toString('hex')}`)
         .toString(36)
@@ -105,7 +105,7 @@ export function nodePorts({
       const none = async (): Promise<void> => undefined;
       if (dataDir === undefined) return none;
       return serveBackups(dataDir, backup).catch((error: unknown) => {
-        // Some file systems have no sockets. Then the node works, but the command cannot back it up.
+        // Some file systems do not support sockets. Then the node works, but the command cannot back it up.
         const problem = { error: describeError(error) };
         logger.log(
           'warn',

@@ -51,7 +51,7 @@ export class CertificateRenewal<Tls extends object> {
     this.#timer?.cancel();
   }
 
-  /** @throws ClusterError what is wrong with the new certificates; then the old ones stay in use. */
+  /** @throws ClusterError if the new certificates are invalid; the old ones then stay in use. */
   async renew(load: () => Promise<Tls> = this.#options.load): Promise<void> {
     const tls = await load();
     if (this.#use === null)

@@ -11,14 +11,14 @@ export async function seedsOf(join: readonly string[]): Promise<readonly string[
   );
   const outcomes = await Promise.allSettled(found);
   const seeds = outcomes.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-  // A name that DNS does not know yet keeps the other entries from nothing.
+  // A name that does not resolve yet does not block the other entries.
   if (seeds.length === 0) await Promise.all(found);
   return seeds;
 }
 
 async function recordsOf(name: string): Promise<readonly string[]> {
   try {
-    // An imported function would go on asking the servers from before a `setServers()` of the program.
+    // An imported function would keep querying the servers from before the program's `setServers()`.
     return (await dns.resolveSrv(name)).map(({ name: host, port }) => `${host}:${port}`);
   } catch (cause) {
     throw managerError(

@@ -8,7 +8,7 @@ const gossipPort = 7946;
 const transportPort = 7947;
 const adminPort = 7948;
 
-/** Those settings that are addresses, as text or as `{ host, port }`. */
+/** The settings that are addresses, as strings or as `{ host, port }`. */
 export interface AddressSettings {
   readonly bind?: unknown;
   readonly advertise?: unknown;
@@ -18,8 +18,8 @@ export interface AddressSettings {
 }
 
 /**
- * Completes the addresses. Where all addresses are bound, others dial the one that this machine has.
- * @param ownAddresses of this machine, by which others may reach it.
+ * Completes the addresses. A node that binds all interfaces advertises the only address of this machine.
+ * @param ownAddresses the addresses at which peers may reach this machine.
  * @throws ClusterError `MANAGER_CONFIG_INVALID` when it has several.
  */
 export function completeAddresses<Settings extends AddressSettings>(
@@ -27,20 +27,20 @@ export function completeAddresses<Settings extends AddressSettings>(
   ownAddresses: () => readonly string[] = addressesOfThisMachine,
 ): Settings {
   const { bind: given, advertise, join, transport, admin } = settings;
-  const bind = onAll(given, gossipPort);
+  const bind = onAllInterfaces(given, gossipPort);
   return {
     ...settings,
     ...present({
       bind,
       advertise: withPort(advertise, gossipPort) ?? reachable(bind, ownAddresses),
       join: Array.isArray(join) ? join.map(seed) : join,
-      // It is not opened to more of the network than gossip is.
+      // It is not exposed to more of the network than gossip is.
       transport: inside(
         transport,
         (address) => withPort(address, transportPort, hostOf(bind)),
         transportPort,
       ),
-      admin: inside(admin, (address) => onAll(address, adminPort), adminPort),
+      admin: inside(admin, (address) => onAllInterfaces(address, adminPort), adminPort),
     }),
   };
 }
@@ -62,18 +62,18 @@ function inside(section: unknown, bound: (address: unknown) => unknown, port: nu
 
 /** Expands a listen address: `:port` means all IPv4 interfaces, and a bare host gets the default port. */
 export const completeAddress = (address: string, defaultPort: number): string =>
-  onAll(address, defaultPort) as string;
+  onAllInterfaces(address, defaultPort) as string;
 
-/** `:7946` is that port on all addresses. */
-const onAll = (address: unknown, port: number): unknown => withPort(address, port, '0.0.0.0');
+/** `:7946` is that port on all interfaces. */
+const onAllInterfaces = (address: unknown, port: number): unknown => withPort(address, port, '0.0.0.0');
 
-/** `127.0.0.1` and `::1`, too. What is no text stays as it is. */
+/** Also handles `127.0.0.1` and `::1`. A value that is not a string is returned unchanged. */
 function withPort(address: unknown, port: number, host?: string): unknown {
   if (typeof address !== 'string') return address;
   if (host !== undefined && /^:\d+$/.test(address))
     return `${host.includes(':') ? `[${host}]` : host}${address}`;
   if (/^\[.*\]$/.test(address) || !address.includes(':')) return `${address}:${port}`;
-  // An IPv6 address without brackets has two colons at least, host:port has one.
+  // An IPv6 address without brackets has at least two colons; host:port has one.
   return address.split(':').length > 2 && !address.startsWith('[') ? `[${address}]:${port}` : address;
 }
 
@@ -95,11 +95,11 @@ function reachable(bind: unknown, ownAddresses: () => readonly string[]): string
   );
 }
 
-/** Those of IPv6 only where there are no others. */
+/** IPv6 addresses only if there are no others. */
 function addressesOfThisMachine(): readonly string[] {
   const all = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
-    // An address of one link says nothing to nodes on another.
+    // A link-local address is useless to nodes on another link.
     .filter(({ internal, address }) => !internal && !address.startsWith('fe80:'));
   const old = all.filter(({ family }) => family === 'IPv4');
   return (old.length > 0 ? old : all).map(({ address }) => address);

@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readTextFile } from '@cluster/core/node';
 import { managerError } from '../errors.ts';
 
-/** The authority, the certificate and its key: PEM text, or paths of PEM files. */
+/** The CA, the certificate and its key: PEM text, or paths of PEM files. */
 export interface TlsInput {
   readonly ca: string | readonly string[];
   readonly cert: string;
@@ -75,7 +75,7 @@ export function identityOfCertificate({
   const match = /URI:spiffe:\/\/([A-Za-z0-9._-]+)\/(node|client)\/([A-Za-z0-9._-]+)(?:,|$)/.exec(names);
   if (match !== null)
     return { clusterName: match[1] as string, role: match[2] as 'node' | 'client', id: match[3] as string };
-  // Some authorities issue no URIs. Then `<id>.node.<cluster>` means the same, if there is only one way to read it.
+  // Some CAs issue no URIs. Then `<id>.node.<cluster>` means the same, if it is unambiguous.
   for (const name of names.split(', ')) {
     const [id = '', role, rest = '', ...more] = name.replace(/^DNS:/, '').split(/\.(node|client)(?=\.)/);
     if (name.startsWith('DNS:') && (role === 'node' || role === 'client') && more.length === 0)

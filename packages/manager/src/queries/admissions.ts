@@ -19,7 +19,7 @@ export interface AdmittedWrite {
   readonly sql: string;
   readonly params: readonly SqlValue[];
   readonly actor: string;
-  /** Of a write from the network, whose sender retries it with this mark. */
+  /** Set for a write from the network, whose sender retries it with this session mark. */
   readonly retriedAs: SessionMark | undefined;
 }
 

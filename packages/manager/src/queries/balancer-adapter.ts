@@ -4,7 +4,7 @@ import type { BalancerComponent, Endpoint, PathQuality } from './ports.ts';
 
 /** How often the balancer gets the state of the paths, while there are queries. */
 const pathsEveryMs = 1000;
-/** The quality of a path to a node that answers pings but fails its work. */
+/** The quality of a path to a node that answers pings but fails requests. */
 const failingQuality = 0.1;
 
 const qualityOf = ({ score, work }: PathQuality): number | null =>
@@ -45,8 +45,8 @@ export function balancerComponent(
     isStrict: balancer.config.affinity.strict,
     setEndpoints: (endpoints) => {
       newEndpoints = endpoints;
-      // Until the first query there is no route and no session that could end with its node. So while a cluster starts, where the nodes
-      // change all the time, the balancer gets them only when somebody asks.
+      // Until the first query, no route or sticky session depends on a node. So while a cluster starts and its members keep
+      // changing, the balancer gets them only on demand.
       if (hasRouted) current();
     },
     get strategy() {

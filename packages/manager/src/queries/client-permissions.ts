@@ -55,7 +55,7 @@ export class ClientGuard {
         ).readOnly === true
       );
     } catch {
-      // It cannot be understood, and its error says why.
+      // The statement cannot be parsed, and its error says why.
       return true;
     }
   }

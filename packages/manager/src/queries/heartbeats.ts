@@ -29,7 +29,7 @@ export interface HeartbeatsOptions {
 
 export class Heartbeats {
   readonly #options: HeartbeatsOptions;
-  /** When to ask a node again; as many as there are nodes. */
+  /** When to poll each node again; one entry per node. */
   readonly #nextMs = new Map<string, number>();
   #timer: TimerHandle | null = null;
   #isUsed = false;
@@ -44,7 +44,7 @@ export class Heartbeats {
     if (this.#timer === null) this.#beat();
   }
 
-  /** Takes the heartbeat of another node. @returns that of this node. */
+  /** Handles another node's heartbeat. @returns this node's heartbeat. */
   receive(from: string, heartbeat: Heartbeat): Heartbeat {
     this.#record(from, heartbeat);
     return this.#options.read();

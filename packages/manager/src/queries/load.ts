@@ -10,7 +10,7 @@ export class LoadMeter {
   readonly #utilization: () => number;
   #inFlight = 0;
 
-  /** @param utilization share of the recent time in which the process was busy, 0 … 1. */
+  /** @param utilization recent event loop utilization, 0 … 1. */
   constructor(database: Database | null, utilization: () => number, logger?: Logger) {
     this.#logger = logger;
     this.#database = database;

@@ -107,7 +107,7 @@ export class LogWrites {
     const log = this.#options.replicas.logOf(0);
     const { clock, config } = this.#options.context;
     const timeoutMs = Math.min(Math.max(0, dueMs - clock.nowMs()), config.attemptTimeoutMs);
-    // Errors are ignored: the command is agreed on and has its result, even if this node does not apply it in time.
+    // Errors are ignored: the command is committed and has its result, even if this node does not apply it in time.
     await log?.barrier({ timeoutMs, signal }).catch(() => undefined);
   }
 }

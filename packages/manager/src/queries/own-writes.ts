@@ -5,7 +5,7 @@
  * have within a few milliseconds; one that has not waits. A transaction returns no index, so the first read after it is
  * linearizable, and returns one.
  */
-/** The requirements of a read for the replica that answers it. */
+/** What a read requires of the replica that serves it. */
 export interface ReadNeeds {
   readonly consistency: 'stale' | 'linearizable';
   readonly minIndex: number;
@@ -37,7 +37,7 @@ export class OwnWrites {
 
   /** Remembers the index of a write. @param before what `index` was when the write began. */
   written({ index }: WithIndex, before: number): void {
-    // A later write with a lower index is in another log: the cluster was restored from a backup.
+    // A later write with a lower index is in another Raft log: the cluster was restored from a backup.
     if (index !== null) this.#index = index > before ? Math.max(this.#index, index) : index;
   }
 

@@ -21,7 +21,7 @@ export interface Endpoint {
   readonly rack: string;
 }
 
-/** The queries that a node gets from all nodes. */
+/** The query load that a node receives from all nodes. */
 export interface Demand {
   readonly queriesPerSecond: number;
   /** The busiest keys. */
@@ -31,42 +31,42 @@ export interface Demand {
 /** The query that a node is chosen for. */
 export interface PickRequest {
   readonly key?: string;
-  /** Nodes that do not hold the data of the key can answer too, but less well. */
+  /** Nodes that are not replicas of the key can serve it too, but less well. */
   readonly prefersReplicas?: boolean;
   readonly readOnly?: boolean;
   readonly candidates?: readonly string[];
-  /** Preferred nodes. Others are chosen when these have far more to do. */
+  /** Preferred nodes. Others are chosen when these are far busier. */
   readonly preferred?: readonly string[];
   readonly exclude?: readonly string[];
   /** Queries of one session go to one node. */
   readonly sessionId?: string;
-  /** The text, for whose cost at each node the balancer may choose. */
+  /** The SQL statement. The balancer may choose by its cost on each node. */
   readonly statement?: string;
 }
 
 /** The balancer, as the manager uses it. */
 export interface BalancerComponent {
-  /** Whether the queries of a session go to its node even while that does not answer. */
+  /** Whether the queries of a session go to its node even while that node does not respond. */
   readonly isStrict?: boolean;
   setEndpoints(endpoints: readonly Endpoint[]): void;
   readonly strategy?: RoutingStrategy;
   setStrategy(name: RoutingStrategy): void;
-  /** Takes a load that a node has reported without a query. */
+  /** Records a load that a node has reported outside a query. */
   report?(nodeId: string, load: LoadReport): void;
   pick(request: PickRequest): Route | null;
   /** What `pick` would choose now, and why, in one line. */
   explain?(request: PickRequest): string | null;
   isHotKey?(key: string): boolean;
-  /** Counts a query that this node has answered, from whichever router. */
+  /** Counts a query that this node has served, from any router. */
   countServed?(key: string | undefined): void;
-  /** The queries that this node answers. */
+  /** The queries that this node serves. */
   demand?(): Demand;
   reportDemand?(nodeId: string, demand: Demand): void;
   /** Sends the request, or shares the pending response to an identical request for this hot key. */
   coalesce?<T>(key: string, question: string, ask: () => Promise<T>): Promise<T>;
   /**
-   * Asks the node `nodeId` and, when its answer is late, another one (null: there is none). The first answer counts, and the signal of the other
-   * request aborts.
+   * Hedged request: sends it to `nodeId` and, if the response is late, to another node (null: there is none). The first response
+   * wins, and the other request's signal aborts.
    */
   hedge?<T>(
     ask: (signal: AbortSignal) => Promise<T>,
@@ -80,7 +80,7 @@ export interface BalancerComponent {
   drain?(nodeId: string): void;
   resume?(nodeId: string): void;
   endpoints(): readonly { readonly nodeId: string; readonly state: string; readonly inFlight: number }[];
-  /** Why it has stopped by itself; null while it works. */
+  /** The error that stopped it; null while it is running. */
   failure?(): ClusterError | null;
   stop(): void;
   metrics(): Readonly<Record<string, number>>;

@@ -82,7 +82,7 @@ export interface QueryServiceOptions extends WritePipelineOptions {
   readonly ping: MessengerComponent['ping'];
 }
 
-/** Where a query comes from. It stays apart from the options, because to copy them takes longer than a short query. */
+/** Where a query comes from. It is separate from the options, because copying them takes longer than a short query. */
 interface Origin extends Pick<RouteRequest, 'ownerId'> {
   /** The identity for which it is executed. Default: this node. */
   readonly actor?: string | undefined;
@@ -90,7 +90,7 @@ interface Origin extends Pick<RouteRequest, 'ownerId'> {
   readonly isRouted?: boolean | undefined;
   /** The writes of the caller, which a read sees by default; absent: the caller checks that itself. */
   readonly own?: OwnWrites;
-  /** Of a query from the network. It takes the place of the timeout and the signal of the options. */
+  /** Set for a query from the network. It replaces the timeout and the signal in the options. */
   readonly deadline?: Deadline;
 }
 
@@ -103,7 +103,7 @@ interface LocalRead extends Pick<ReadRequest, 'sql' | 'params' | 'consistency' |
 }
 
 const applyPollMs = 2;
-/** The others spread queries over the replicas, whatever that costs. */
+/** The other strategies spread queries over the replicas, whatever that costs. */
 const seekQuickest: ReadonlySet<unknown> = new Set(['adaptive', 'locality-aware']);
 
 const overloaded = (why: string): Promise<never> => Promise.reject(managerError('MANAGER_OVERLOADED', why));
@@ -229,7 +229,7 @@ export class QueryService {
     }
   }
 
-  /** Answers a `Query` from the network. A failed statement is an answer like any other, and the answer carries the load. */
+  /** Serves a `Query` from the network. A failed statement is an ordinary response, and every response carries the load. */
   async serve(message: MessageOf<'Query'>, context: PeerContext): Promise<ClusterMessageInput> {
     const { clock, nodeId, load } = this.#options;
     try {
@@ -290,7 +290,7 @@ export class QueryService {
     return this.#choice.explain(request);
   }
 
-  /** Takes the progress that a replica has reported. */
+  /** Records the progress that a replica has reported. */
   reported(nodeId: string, report: ReplicaReport): void {
     this.#choice.reported(nodeId, report);
   }
@@ -414,7 +414,7 @@ export class QueryService {
     );
   }
 
-  /** Equal stale reads of a hot key that arrive together are executed once. */
+  /** Coalesces identical concurrent stale reads of a hot key. */
   async #readCoalesced(request: ReadRequest, deadline: Deadline): Promise<QueryResult> {
     const { balancer, clock, queryTimeoutMs } = this.#options;
     const { key, sql, params, consistency, minIndex, sessionId } = request;
@@ -423,7 +423,7 @@ export class QueryService {
       return this.#router.read(request, deadline);
     const question = JSON.stringify([minIndex, sql, ...params.map((one) => `${typeof one} ${String(one)}`)]);
     const answer = balancer.coalesce(key, question, () =>
-      // Other callers may wait for the same answer, so the signal of this caller must not end it.
+      // Other callers may wait for the same response, so this caller's signal must not cancel it.
       this.#router.read(request, new Deadline(clock, queryTimeoutMs, undefined).ofRead()),
     );
     const result = await deadline.limit(answer, 'MANAGER_QUERY_TIMEOUT');

@@ -21,7 +21,7 @@ export interface RemoteCall {
 
 export interface RemotePort {
   query(to: string, message: MessageOf<'Query'>, call: RemoteCall): Promise<MessageOf<'QueryResult'>>;
-  /** @param owner identity for which it is opened; null = this process itself. */
+  /** @param owner the identity for which it is opened; null = this process itself. */
   openWriter(to: string, owner: string | null, call: RemoteCall): Promise<number>;
 }
 
@@ -29,7 +29,7 @@ export interface QueryToSend {
   readonly sql: string;
   readonly params: readonly SqlValue[];
   readonly consistency: 'stale' | 'linearizable';
-  /** The identity for which this process asks; null = itself. */
+  /** The identity on whose behalf this process acts; null = itself. */
   readonly actor: string | null;
   readonly key: string | null;
   readonly minIndex: number;
@@ -73,7 +73,7 @@ export class RemoteQueries {
     this.#writer = new Writer(options.clock, (deadline) => this.openWriter(null, deadline));
   }
 
-  /** Executes any statement, exactly once. @param session default: the next mark of this process' own writer. */
+  /** Executes any statement, exactly once. @param session default: the next mark of this process's own client session. */
   async write(
     query: QueryToSend,
     session: SessionMark | undefined,
@@ -88,7 +88,7 @@ export class RemoteQueries {
     }
   }
 
-  /** Runs the work with the next mark of this process' own writer. */
+  /** Runs the work with the next mark of this process's own client session. */
   withMark<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
     return this.#writer.use(deadline, work);
   }
@@ -124,7 +124,7 @@ export class RemoteQueries {
         if (result.failure === null) return result;
         const failure = new ClusterError(result.failure);
         if (failure.code !== 'MANAGER_SESSION_EXPIRED' || attempt === 1) throw failure;
-        // An earlier attempt may have been executed before the writer was forgotten.
+        // An earlier attempt may have been executed before the client session expired.
         throw managerError('MANAGER_SESSION_EXPIRED', failure.message, { cause: failure, retry: 'unsafe' });
       },
     );

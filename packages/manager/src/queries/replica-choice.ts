@@ -1,13 +1,13 @@
 /**
- * Chooses the candidates for a query, among which the balancer then chooses a node:
+ * Selects the candidates for a query, among which the balancer then picks a node:
  *
- * - a query of a session goes to the node that serves the session, else to the one that the balancer remembers for it;
+ * - a session query goes to the session's owner, or else to the balancer's sticky node;
  * - a write goes to the leader;
- * - a read that must see an index of the log goes to a replica that has applied it, so that it need not wait. The leader has applied every
- *   acknowledged write; the progress of other replicas is known from answers and heartbeats. A replica where the read has to wait briefly
- *   is chosen when those have far more to do;
- * - any other read goes to a replica that is not behind, and preferably to one that holds the data of the key, unless that has far more to
- *   do than others.
+ * - a read that requires a log index goes to a replica that has applied it, so that it need not wait. The leader has applied every
+ *   acknowledged write; the progress of other replicas is known from responses and heartbeats. A replica where the read has to wait
+ *   briefly is chosen when those are far busier;
+ * - any other read goes to a replica that is not lagging, preferably one that holds the key's data, unless that one is far busier
+ *   than others.
  */
 import type { Clock } from '@cluster/core';
 import type { BalancerComponent, PickRequest, Route } from './ports.ts';
@@ -18,7 +18,7 @@ import { ReplicaPositions } from './replica-positions.ts';
 export interface ReplicaChoiceOptions {
   readonly nodeId: string;
   readonly clock: Clock;
-  /** Whether there is a database, which the replicas hold; else every node can take a query. */
+  /** Whether there is a database, which the replicas hold; otherwise every node can serve a query. */
   readonly hasDatabase: boolean;
   readonly log: LogComponent | null;
   readonly balancer: BalancerComponent;
@@ -31,7 +31,7 @@ export interface ReplicaChoiceOptions {
 
 export interface RouteRequest {
   readonly readOnly: boolean;
-  /** The text of a read. */
+  /** The SQL statement of a read. */
   readonly sql?: string | undefined;
   readonly key?: string | undefined;
   readonly sessionId?: string | undefined;
@@ -40,7 +40,7 @@ export interface RouteRequest {
   /** The log index that the read must see; 0 = none. */
   readonly minIndex?: number;
   readonly exclude?: readonly string[];
-  /** The log of the database, where that is not the main one. */
+  /** The database's Raft group, if it is not the main one. */
   readonly shard?: Pick<LogStatus, 'leaderId' | 'voters' | 'learners'> | undefined;
 }
 
@@ -49,7 +49,7 @@ const behindPauseMs = 500;
 
 export class ReplicaChoice {
   readonly #options: ReplicaChoiceOptions;
-  /** Replicas that are behind, and until when they get no queries; as many as there are replicas. */
+  /** Lagging replicas, and until when they get no queries; at most one entry per replica. */
   readonly #behind = new Map<string, number>();
   readonly #positions = new ReplicaPositions();
 
@@ -81,7 +81,7 @@ export class ReplicaChoice {
         readOnly,
         exclude,
         ...(sql === undefined || !readOnly ? {} : { statement: sql }),
-        // With a database, every replica has the data of every key. The map of replicas tells which have it at hand.
+        // With a database, every replica has the data of every key. The replica map only says which have it at hand.
         ...(isKeyed && key !== undefined ? { key, prefersReplicas: holders !== undefined } : {}),
         ...(preferred === undefined ? {} : { preferred }),
         ...(candidates === undefined ? {} : { candidates }),
@@ -100,7 +100,7 @@ export class ReplicaChoice {
     if (readOnly && holders !== undefined) {
       const fresh = holders.filter((id) => !this.#isBehind(id));
       if (fresh.length < holders.length) groups.unshift(fresh);
-      // The read of a session stays at the node of the session, and waits there.
+      // A session's read stays on the session's node, and waits there.
       if (minIndex > 0 && sessionId === undefined) {
         const route = choose(fresh, true, this.#withIndex(fresh, minIndex));
         if (route !== null) return route;
@@ -113,12 +113,12 @@ export class ReplicaChoice {
     return null;
   }
 
-  /** Takes the applied index from the answer of a node. */
+  /** Records the applied index from a node's response. */
   answered(id: string, appliedIndex: number): void {
     this.#positions.answered(id, appliedIndex, this.#options.clock.nowMs());
   }
 
-  /** Takes the progress that a replica has reported. */
+  /** Records the progress that a replica has reported. */
   reported(id: string, report: ReplicaReport): void {
     this.#positions.reported(id, report, this.#options.clock.nowMs());
   }
@@ -141,7 +141,7 @@ export class ReplicaChoice {
     const upToDate = ids.filter(hasApplied);
     if (upToDate.length === ids.length) return undefined;
     if (upToDate.length > 0) return upToDate;
-    // Asked last, because the status of the log costs more than the rest of the choice, and heartbeats usually tell the leader.
+    // Checked last, because the Raft status costs more than the rest of the choice, and heartbeats usually identify the leader.
     const leaderId = log?.status().leaderId ?? null;
     return leaderId !== null && ids.includes(leaderId) ? [leaderId] : undefined;
   }

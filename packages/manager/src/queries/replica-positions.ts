@@ -1,9 +1,9 @@
 /**
- * Tracks how far the other replicas are in the log, so that a read goes to one that need not wait for the index it must see.
+ * Tracks the applied index of the other replicas, so that a read goes to one that need not wait for the index it requires.
  *
- * Answers and heartbeats contain the applied index of a replica at that time. With these alone, every read after a write would go to the
- * leader: no other replica has reported the write yet, although most have it within a millisecond. So a replica also counts as up to date
- * when it keeps up, and the index has been known for longer than reads have recently had to wait at that replica.
+ * Responses and heartbeats contain a replica's applied index at that time. With these alone, every read after a write would go to
+ * the leader: no other replica has reported the write yet, although most have it within a millisecond. So a replica also counts as
+ * up to date when it keeps up, and the index has been known for longer than reads have recently had to wait at that replica.
  */
 import type { ReplicaReport } from '../messaging/control-schemas.ts';
 
@@ -11,8 +11,8 @@ import type { ReplicaReport } from '../messaging/control-schemas.ts';
 const waitMsDefault = 5;
 /** Factor on the reported wait, so that the next reads need not wait. */
 const margin = 2;
-/** The wait falls by this share with each heartbeat. So about one read in two hundred comes too early. */
-const forgottenShare = 0.005;
+/** The wait decays by this fraction with each heartbeat, so about one read in two hundred comes too early. */
+const decayRate = 0.005;
 /** A replica that lacks an index which has been known for longer than this does not keep up. */
 const keepsUpMs = 100;
 /** Number of log indexes whose first appearance is remembered. */
@@ -51,16 +51,16 @@ export class ReplicaPositions {
     if (this.#marks.length > marksMax) this.#marks.shift();
   }
 
-  /** Takes the applied index from the answer of a replica. */
+  /** Records the applied index from a replica's response. */
   answered(id: string, appliedIndex: number, nowMs: number): void {
     const { isLeader = false, waitMs = waitMsDefault } = this.#positions.get(id) ?? {};
     this.#set(id, { appliedIndex, isLeader, waitMs }, nowMs);
   }
 
-  /** Takes the progress that a replica has reported. */
+  /** Records the progress that a replica has reported. */
   reported(id: string, { appliedIndex, isLeader, waitedMs }: ReplicaReport, nowMs: number): void {
     const before = this.#positions.get(id)?.waitMs ?? waitMsDefault;
-    const waitMs = Math.max(margin * waitedMs, (1 - forgottenShare) * before);
+    const waitMs = Math.max(margin * waitedMs, (1 - decayRate) * before);
     this.#set(id, { appliedIndex, isLeader, waitMs }, nowMs);
   }
 

@@ -7,7 +7,7 @@ const slots = 10;
 const slotMs = windowMs / slots;
 
 export interface RetryBudgetOptions {
-  /** Retries per first try. */
+  /** Retries per first attempt. */
   readonly ratio: number;
   /** Further retries per second. */
   readonly perSecond: number;
@@ -26,7 +26,7 @@ export class RetryBudget {
     this.#balance.fill((options.perSecond * slotMs) / 1000);
   }
 
-  /** A first try. */
+  /** Records a first attempt. */
   deposit(nowMs: number): void {
     this.#advance(nowMs);
     this.#add(this.#options.ratio);

@@ -21,7 +21,7 @@ import { controlTypeIds } from '../messaging/control-messages.ts';
 
 /** Options of `rows()`. */
 export interface RowsOptions extends Pick<CallOptions, 'signal'> {
-  /** Values for `?`, as a list, or for `:name`, as an object. */
+  /** Positional parameters (`?`) as an array, or named parameters (`:name`) as an object. */
   readonly params?: SqlParams;
 }
 
@@ -35,7 +35,7 @@ const streamsMax = 64;
 /** How long a node may take for a page. */
 const pageTimeoutMs = 30_000;
 
-/** @param reader for whom it is, by the name in its certificate. */
+/** @param reader the reader, by the name in its certificate. */
 export type ReadRows = (sql: string, params: readonly SqlValue[], reader: string) => AsyncIterable<Row>;
 
 /** The streams that other processes read from this node. */
@@ -135,8 +135,8 @@ async function pageOf(
 }
 
 /**
- * Reads a result at the first of the nodes that answers.
- * @throws ClusterError `MANAGER_NO_ENDPOINT`, the error of the database, or `MANAGER_QUERY_FAILED` when the node fails meanwhile
+ * Streams a result from the first node that responds.
+ * @throws ClusterError `MANAGER_NO_ENDPOINT`, the database's error, or `MANAGER_QUERY_FAILED` when the node fails meanwhile
  */
 export async function* rowsOfNodes(
   messenger: Pick<MessengerComponent, 'request'>,

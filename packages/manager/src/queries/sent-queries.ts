@@ -21,7 +21,7 @@ export interface SentQueriesOptions {
     options: SendMessageOptions,
   ) => Promise<ClusterMessage | undefined>;
   readonly holdsData: (nodeId: string) => boolean;
-  /** Runs the work with the next mark of this node's own writer. */
+  /** Runs the work with the next mark of this node's own client session. */
   readonly withMark: <T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>) => Promise<T>;
 }
 
@@ -61,7 +61,7 @@ export class SentQueries {
       withMark(deadline, async (mark) => {
         const answered = await ask({ session: mark });
         const failure = answered.answer?.kind === 'QueryResult' ? answered.answer.failure : null;
-        // Thrown so that the writer is replaced.
+        // Thrown so that the client session is replaced.
         if (failure?.code === 'MANAGER_SESSION_EXPIRED') throw new ClusterError(failure);
         return answered;
       }),

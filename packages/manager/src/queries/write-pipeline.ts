@@ -31,7 +31,7 @@ export interface WritePipelineOptions {
   readonly remote: Pick<RemoteQueries, 'write'>;
   readonly metrics: ManagerMetrics;
   readonly attemptTimeoutMs: number;
-  /** Nodes that hold the data. */
+  /** The nodes with a replica. */
   readonly replicas: () => readonly string[];
   /** The error for a write when no voters are known. */
   readonly noVoters: (what: string) => ClusterError;

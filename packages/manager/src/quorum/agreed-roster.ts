@@ -9,10 +9,10 @@ import type { Roster, RosterChange, RosterPort } from '@cluster/swim';
 import type { LogComponent } from '../replication/ports.ts';
 import { asClusterError } from '../errors.ts';
 
-/** Epochs of a roster begin with 1. Indexes of the log begin with 0, which stands for the configuration. */
+/** Roster epochs start at 1. Log indexes start at 0, which stands for the configured members. */
 const epochAt = (index: number): number => index + 1;
 
-/** @param change requests a change of the members that were agreed on at `index`. */
+/** @param change requests a change of the configuration that was committed at `index`. */
 export function agreedRoster(
   log: Pick<LogComponent, 'status' | 'onEvent'>,
   change: (change: RosterChange, index: number) => Promise<void>,

@@ -30,7 +30,7 @@ export function leaseMachine(replica: LeaseReplica, onApplied: (index: number) =
 }
 
 function* install(replica: LeaseReplica, image: ByteSource): Task<void> {
-  // The checksum of the image was right, so another version wrote it, or this version has a bug.
+  // The snapshot's checksum was valid, so another version wrote it, or this version has a bug.
   if (!replica.install(yield* readImage(image)))
     throw managerError('MANAGER_INTERNAL', 'The quorum lease snapshot is corrupt.');
 }

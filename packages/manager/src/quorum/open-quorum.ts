@@ -27,7 +27,7 @@ export const quorumSettings = (nodeId: string, settings: Readonly<Record<string,
 
 /** A few small entries a second, and a state of some kilobytes. */
 const logSettings = { groupId: 1, snapshotEntries: 2000, logTailEntries: 500 };
-/** Time limit for a roster change that quorum itself proposes, in beats. */
+/** Timeout of a roster change that quorum itself proposes, in heartbeats. */
 const proposalBeats = 20;
 
 export interface QuorumParts {
@@ -38,7 +38,7 @@ export interface QuorumParts {
   readonly swim: Swim;
   readonly messenger: MessengerComponent;
   readonly logs: Pick<Logs, 'openSmall'>;
-  /** The log of the data, whose members follow the roster when that shrinks. */
+  /** The data group, whose members follow the roster when that shrinks. */
   readonly data: LogComponent | null;
   readonly logger: Logger;
   readonly metrics: Metrics;

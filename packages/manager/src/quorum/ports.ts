@@ -4,9 +4,9 @@ import type { QuorumChange } from '../types.ts';
 
 /** How a node sees a partition, and whether it may act for the cluster. */
 export interface QuorumView {
-  /** Whether it is so at this moment. It ends by the clock alone: ask again before every act. */
+  /** Whether this node holds quorum at this moment. It can expire by the clock alone: check it again before every action. */
   readonly holdsQuorum: boolean;
-  /** Give it with every act for the cluster: a node that has seen a higher one refuses. */
+  /** A fencing token. Pass it with every action on behalf of the cluster: a node that has seen a higher one refuses. */
   readonly epoch: number;
   /** `joining`, `rostered.whole`, `rostered.suspected.settling`, `rostered.upheld`, `downed`, … */
   readonly partition: string;
@@ -23,7 +23,7 @@ export interface QuorumView {
     | { readonly allowed: false; readonly reason: 'no_quorum' | 'too_stale' };
 }
 
-/** The decision which nodes may act for the cluster, as the manager uses it. */
+/** The quorum port: decides which nodes may act for the cluster. */
 export interface QuorumComponent {
   readonly view: QuorumView;
   /** Changes the roster, which consists of the voters of the coordinator's log. */

@@ -19,7 +19,7 @@ export class AppliedWatch {
   readonly #waiting = new Set<Waiting>();
   /** Cancels the next check. */
   #cancel: (() => void) | null = null;
-  #lookedMs = -Infinity;
+  #checkedMs = -Infinity;
 
   /**
    * @param everyMs the minimum interval between checks, so that a busy log does not cause one for each entry.
@@ -35,7 +35,7 @@ export class AppliedWatch {
   until(index: number, wake: () => void): () => void {
     const waiting = { index, wake };
     this.#waiting.add(waiting);
-    if (index <= this.#appliedIndex()) this.#lookIn(0);
+    if (index <= this.#appliedIndex()) this.#checkIn(0);
     else if (this.#cancel === null) this.#awaitProgress();
     return () => {
       this.#waiting.delete(waiting);
@@ -50,17 +50,17 @@ export class AppliedWatch {
 
   #awaitProgress(): void {
     this.#plan(this.#log()?.onProgress?.(this.#progressed) ?? null);
-    if (this.#cancel === null) this.#lookIn(this.#everyMs);
+    if (this.#cancel === null) this.#checkIn(this.#everyMs);
   }
 
   readonly #progressed = (): void => {
-    const leftMs = this.#lookedMs + this.#everyMs - this.#clock.nowMs();
-    if (leftMs > 0) this.#lookIn(leftMs);
-    else this.#look();
+    const leftMs = this.#checkedMs + this.#everyMs - this.#clock.nowMs();
+    if (leftMs > 0) this.#checkIn(leftMs);
+    else this.#check();
   };
 
-  #lookIn(delayMs: number): void {
-    const timer = this.#clock.setTimer(delayMs, this.#look);
+  #checkIn(delayMs: number): void {
+    const timer = this.#clock.setTimer(delayMs, this.#check);
     this.#plan(() => timer.cancel());
   }
 
@@ -69,8 +69,8 @@ export class AppliedWatch {
     this.#cancel = cancel;
   }
 
-  readonly #look = (): void => {
-    this.#lookedMs = this.#clock.nowMs();
+  readonly #check = (): void => {
+    this.#checkedMs = this.#clock.nowMs();
     this.#awaitProgress();
     const applied = this.#appliedIndex();
     // A waiter that is woken removes itself.

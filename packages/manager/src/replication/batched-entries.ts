@@ -14,12 +14,12 @@ import { asClusterError } from '../errors.ts';
 
 export interface EntryBatcherOptions {
   readonly clock: Clock;
-  /** Runs a function after this turn of the event loop. */
+  /** Runs a function after this event loop iteration. */
   readonly afterTurn: (run: () => void) => void;
   readonly sharing: WriteSharing;
-  /** Puts a command into the log, exactly once. */
+  /** Appends a command to the log, exactly once. */
   readonly propose: (command: Uint8Array, deadline: Deadline) => Promise<Committed>;
-  /** A later deadline for a write in the log whose time is up; null: it times out. */
+  /** A later deadline for a write in the log whose deadline has expired; null: it times out. */
   readonly renew?: (deadline: Deadline) => Deadline | null;
 }
 
@@ -27,7 +27,7 @@ export interface EntryBatcherOptions {
 const entriesMax = 4;
 const writesMax = 128;
 const bytesMax = 256 * 1024;
-/** Each result lets its caller go on, mostly with the next write. Timers and messages must not wait for hundreds of them. */
+/** Each result resumes its caller, usually with the next write. Timers and messages must not wait for hundreds of them. */
 const resultsPerTurn = 32;
 
 interface Write extends Due {
@@ -43,12 +43,12 @@ interface Write extends Due {
 
 export class EntryBatcher {
   readonly #options: EntryBatcherOptions;
-  /** Writes that are not sent yet. One that has ended meanwhile stays here until it is its turn, or its place is needed. */
+  /** Writes that are not sent yet. One that has ended meanwhile stays until it reaches the head of the queue, or its space is needed. */
   #waiting: Write[] = [];
   /** The writes that have not ended. */
   readonly #open: DueTimes<Write>;
-  #underWay = 0;
-  /** Results that wait for their turn of the event loop. */
+  #inFlight = 0;
+  /** Results that wait for a later event loop iteration. */
   readonly #results: (() => void)[] = [];
   #isNextTurnDue = false;
 
@@ -62,23 +62,23 @@ export class EntryBatcher {
     const { dueMs, signal } = deadline;
     if (!sharing.mayShare(command) || signal?.aborted === true) return propose(command, deadline);
     return new Promise((resolve, reject) => {
-      const stopListening = onAbort(signal, () => this.#giveUp(write));
+      const stopListening = onAbort(signal, () => this.#cancel(write));
       const write = { command, deadline, resolve, reject, stopListening, isSent: false, dueMs, place: -1 };
       this.#open.add(write);
-      // What else this turn brings comes along: the writes of an entry end together, and so do their next ones begin.
+      // Later writes in this iteration join the batch: the writes of an entry end together, so their successors start together.
       if (this.#waiting.push(write) % writesMax === 1) void Promise.resolve().then(() => this.#send());
     });
   }
 
   #expire(write: Write): void {
     const later = write.isSent ? this.#options.renew?.(write.deadline) : null;
-    if (later == null) return this.#giveUp(write);
+    if (later == null) return this.#cancel(write);
     write.dueMs = later.dueMs;
     this.#open.add(write);
   }
 
-  /** The time of a write is up, or its caller has gone. */
-  #giveUp(write: Write): void {
+  /** A write has timed out or was aborted. */
+  #cancel(write: Write): void {
     this.#stopWatching(write);
     if (this.#waiting.length > 2 * this.#open.size) this.#waiting = this.#waiting.filter(isOpen);
     const deadline = write.isSent ? write.deadline : write.deadline.with(notBegun);
@@ -92,21 +92,21 @@ export class EntryBatcher {
     if (this.#open.size === 0) this.#open.clear();
   }
 
-  /** Sends what waits once the entry has its result, or has failed. */
+  /** Sends the queued writes once the entry has its result, or has failed. */
   async #track<T>(entry: Promise<T>): Promise<T> {
-    this.#underWay++;
+    this.#inFlight++;
     try {
       return await entry;
     } finally {
-      this.#underWay--;
+      this.#inFlight--;
       this.#send();
     }
   }
 
   #send(): void {
-    // Those who get a result will probably write again. Each entry costs all nodes as much as dozens of writes.
+    // Callers that get a result will probably write again. Each entry costs all nodes as much as dozens of writes.
     const writesMin = this.#results.length > 0 ? writesMax : 1;
-    while (this.#underWay < entriesMax && this.#waiting.length >= writesMin) {
+    while (this.#inFlight < entriesMax && this.#waiting.length >= writesMin) {
       let count = 0;
       let bytes = 0;
       for (const { command } of this.#waiting) {
@@ -120,11 +120,11 @@ export class EntryBatcher {
     }
   }
 
-  #giveResults(): void {
+  #deliverResults(): void {
     const given = this.#results.splice(0, resultsPerTurn);
     for (const give of given) give();
     this.#isNextTurnDue = given.length === resultsPerTurn;
-    if (this.#isNextTurnDue) this.#options.afterTurn(() => this.#giveResults());
+    if (this.#isNextTurnDue) this.#options.afterTurn(() => this.#deliverResults());
     if (this.#results.length === 0 && this.#waiting.length > 0) this.#options.afterTurn(() => this.#send());
   }
 
@@ -134,7 +134,7 @@ export class EntryBatcher {
     const [first] = writes as readonly [Write];
     try {
       if (writes.length === 1) {
-        // Its entry ends with its deadline, and that error tells more, e.g. that no leader took it.
+        // Its entry ends at the same deadline, with a more specific error, e.g. that no leader accepted it.
         this.#stopWatching(first);
         return first.resolve(await propose(first.command, first.deadline));
       }
@@ -151,7 +151,7 @@ export class EntryBatcher {
         this.#stopWatching(write);
         this.#results.push(() => write.resolve({ index, term, result: results[at] ?? new Uint8Array(0) }));
       });
-      if (!this.#isNextTurnDue) this.#giveResults();
+      if (!this.#isNextTurnDue) this.#deliverResults();
     } catch (error) {
       const failure = asClusterError(error);
       // Each of them may be small enough.

@@ -5,9 +5,9 @@ import { mainParticipant } from '@cluster/transactions/database';
 import { managerError } from '../errors.ts';
 import { Shard } from './shard.ts';
 
-/** A replicated database in addition to the main one, with its own log and its own leader. */
+/** A replicated database in addition to the main one, with its own Raft group and its own leader. */
 export interface ShardInput {
-  /** Number of the shard's log, at least 3. It must be the same on every node, and must never change. */
+  /** The number of the shard's Raft group, at least 3. It must be the same on every node, and must never change. */
   readonly group: number;
   /** Name of the database in transactions. */
   readonly name: string;
@@ -16,13 +16,13 @@ export interface ShardInput {
 
 export interface DatabasesInput {
   readonly database?: Database | undefined;
-  /** Further replicated databases, each with a log of its own; the same on every voter. */
+  /** Further replicated databases, each with its own Raft group; the same on every voter. */
   readonly shards?: readonly ShardInput[] | undefined;
   /** Databases that this cluster does not replicate, by their names in transactions. */
   readonly participants?: Readonly<Record<string, Participant>> | undefined;
 }
 
-/** Numbers that shards may have. The manager uses the smaller numbers for its own logs. */
+/** The group numbers that shards may have. The manager uses the smaller numbers for its own Raft groups. */
 const groups = { first: 3, last: 65_535 };
 const namePattern = /^[A-Za-z0-9_-]{1,32}$/;
 const calls = ['work', 'prepare', 'finish', 'inDoubt'] as const;

@@ -70,7 +70,7 @@ export function followMembers(
     // Only committed configurations count: an uncommitted one may be overwritten.
     const isAgreed = from.membersIndex <= from.commitIndex && from.voters.length > 0;
     // If a change was refused or is late, the next check sees what is left to do.
-    if (to.role === 'leader' && from.standing === 'none') await handOver(from, to, follower);
+    if (to.role === 'leader' && from.standing === 'none') await transferLeadership(from, to, follower);
     else if (to.role === 'leader' && isAgreed) {
       const changes = changesOf(from, to, expectedVoters);
       if (changes.length > 0)
@@ -91,8 +91,8 @@ export function followMembers(
   };
 }
 
-/** Only a member of the data knows who else is one. */
-async function handOver(data: LogStatus, own: LogStatus, follower: LogComponent): Promise<void> {
+/** Only a member of the data group knows its current members. */
+async function transferLeadership(data: LogStatus, own: LogStatus, follower: LogComponent): Promise<void> {
   const others = own.voters.filter((node) => node !== own.leaderId);
   const to = others.find((node) => data.voters.includes(node)) ?? others[0];
   if (to !== undefined)

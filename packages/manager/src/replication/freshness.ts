@@ -30,7 +30,7 @@ export class Freshness {
   #isCaughtUp = false;
   #isCatchingUp = false;
   #isStopped = false;
-  /** When the last barrier began that is applied here. The data is not older than that. */
+  /** When the last barrier that is applied here began. The data is not older than that. */
   #provenMs = -Infinity;
   #timer: TimerHandle | null = null;
   /** When the last leader was lost; null while there is one. */
@@ -132,7 +132,7 @@ export class Freshness {
         if (log.status().standing !== 'learner') return;
         await new Promise<void>((wake) => void (this.#timer = clock.setTimer(maxStalenessMs / 3, wake)));
       } catch (error) {
-        // A former member gets no answer.
+        // A former member gets no response.
         if (log.status().standing === 'none') return;
         if (!ClusterError.is(error) || error.code === 'RAFT_STOPPED' || error.retry === 'useless') return;
         await new Promise<void>((wake) => void clock.setTimer(pauseMs, wake));

@@ -41,7 +41,7 @@ const noLog: LeadershipStatus = {
 };
 
 /** How often a waiting caller polls whether a partitioned leader has regained its quorum, since no event reports that. */
-const lookAgainMs = 50;
+const pollMs = 50;
 
 /** What a node knows while it is not in the Raft configuration. */
 interface Outside {
@@ -55,9 +55,9 @@ interface Outside {
 export class Leadership {
   readonly #clock: Clock;
   readonly #hub: EventHub<FailoverEvent | OverflowEvent>;
-  /** Throws while the manager does not run. */
+  /** Throws while the manager is not running. */
   readonly #assertOpen: (what: string) => void;
-  /** Null where there is no log, and while the manager does not run. */
+  /** Null if there is no Raft log, and while the manager is not running. */
   readonly #log: () => LogComponent | null;
 
   readonly #logFailure: () => ClusterError | null;
@@ -145,7 +145,7 @@ export class Leadership {
         const log = this.#log();
         const leaderId = log === null ? ((await askVoters?.()) ?? null) : leadershipOf(log).leaderId;
         if (leaderId !== null) return leaderId;
-        const event = await this.#newsOrPause(news);
+        const event = await this.#eventOrTimeout(news);
         if (event === null) continue;
         news = events.next();
         if (event.done !== true) continue;
@@ -162,10 +162,10 @@ export class Leadership {
     }
   }
 
-  /** @returns null after `lookAgainMs`, if there is no news until then. */
-  #newsOrPause<T>(news: Promise<T>): Promise<T | null> {
+  /** @returns null after the poll interval, if no event has arrived by then. */
+  #eventOrTimeout<T>(news: Promise<T>): Promise<T | null> {
     return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(lookAgainMs, () => resolve(null));
+      const timer = this.#clock.setTimer(pollMs, () => resolve(null));
       void news.then((event) => {
         timer.cancel();
         return resolve(event);

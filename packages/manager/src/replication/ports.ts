@@ -4,7 +4,7 @@ import type { AppliedEntry, SessionMark } from '@cluster/transactions';
 import type { Deadline } from '../deadline.ts';
 import type { RaftRole, StorageChange } from '../types.ts';
 
-/** A replicated log as this node sees it. */
+/** A Raft group as this node sees it. */
 export interface LogStatus {
   readonly role: RaftRole;
   readonly term: number;
@@ -12,7 +12,7 @@ export interface LogStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly lastIndex: number;
-  /** Members in effect here, agreed on or not. */
+  /** The voters in effect here, committed or not. */
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   /** In a joint configuration: the former voters, of which a majority is needed too. */
@@ -23,19 +23,19 @@ export interface LogStatus {
   readonly isReconfiguring?: boolean;
   /** How many calls of `changeMembers` have ended at this node. A failed one may have sent entries to a node that never became a member. */
   readonly reconfigurations?: number;
-  /** Index of the log entry with these members. They are agreed on once that is committed. 0 = they come from the configuration. */
+  /** Index of the log entry with this configuration, which may not be committed yet. 0 = the members come from the settings. */
   readonly membersIndex: number;
   /** The role of this node among the members, as far as it knows. */
   readonly standing: 'voter' | 'learner' | 'none';
-  /** Name of the log; null until its first leader has given it one. */
+  /** The log ID; null until the first leader has assigned it. */
   readonly log?: string | null;
-  /** This node leads, but no majority has answered it for an election timeout: the others may have another leader by now. */
+  /** This node is the leader, but no majority has responded for an election timeout: the other voters may have elected a new leader. */
   readonly isCutOff?: boolean;
-  /** `waiting`: the others know this node by a storage that it has lost, and have yet to admit it again. */
+  /** `waiting`: the other members know this node by a storage identity that it has lost, and have yet to readmit it. */
   readonly admission?: 'member' | 'waiting';
-  /** Members that have another log, and are ignored. Its name is null for an older release, whose logs have no names. */
+  /** Members from a different cluster, which are ignored. The log ID is null for an older release, which has no log IDs. */
   readonly strangers?: readonly { readonly nodeId: string; readonly log: string | null }[];
-  /** At the leader: members that returned with another storage, and have no vote yet. */
+  /** At the leader: members that returned with a wiped or replaced data directory, and have no vote yet. */
   readonly returning?: readonly string[];
   /** At the leader: the progress of each other member. */
   readonly followers?: readonly {
@@ -57,19 +57,19 @@ export interface LogStatus {
 
 export type LogPosition = Pick<LogStatus, 'appliedIndex' | 'commitIndex' | 'standing' | 'voters'>;
 
-/** An event of a replicated log. */
+/** An event of a Raft group. */
 export type LogChange =
   | { readonly type: 'LeaderChanged'; readonly leaderId: string | null; readonly term: number }
   | { readonly type: 'RoleChanged'; readonly role: RaftRole; readonly term: number }
   | { readonly type: 'Failed'; readonly error: ClusterError }
-  /** These members are agreed on, at `index` of the log. */
+  /** This configuration is committed, at log index `index`. */
   | {
       readonly type: 'MembersChanged';
       readonly voters: readonly string[];
       readonly learners: readonly string[];
       readonly index: number;
     }
-  /** The other members say that they have agreed on a configuration without this node. */
+  /** The other members report a committed configuration without this node. */
   | { readonly type: 'LeftOut'; readonly index: number }
   | StorageChange
   | { readonly type: 'SnapshotTaken' | 'SnapshotInstalled'; readonly index: number; readonly bytes: number }
@@ -86,26 +86,26 @@ export interface Committed {
   readonly result: Uint8Array;
 }
 
-/** The new role of a node in the log. */
+/** The new role of a node in the Raft group. */
 export interface MemberChange {
   readonly nodeId: string;
   /** `staged`: a learner that becomes a voter once it has caught up. */
   readonly becomes: 'staged' | 'learner' | 'removed';
 }
 
-/** A change of the members of a certain roster. */
+/** A membership change of a specific configuration. */
 export interface RosterChange extends MemberChange {
-  /** The roster that is to be changed, by its index in the log; null: the current one. */
+  /** The configuration that is to be changed, by its log index; null: the current one. */
   readonly epoch: number | null;
 }
 
-/** How long a change of the roster may take. */
+/** How long a membership change may take. */
 export interface RosterCall {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
-/** A replicated log, as the manager uses it. */
+/** A Raft group, as the manager uses it. */
 export interface LogComponent {
   propose(
     command: Uint8Array,
@@ -130,7 +130,7 @@ export interface LogComponent {
   sessionOwner(clientId: number): string | undefined;
   /** Resolves to an index once it is applied here. Everything that was acknowledged before the call is included. */
   barrier(options: {
-    /** `lease`: does not ask the other nodes where this node leads and has a lease. */
+    /** `lease`: skips the quorum round trip if this node is the leader and holds a lease. */
     readonly consistency?: 'linearizable' | 'lease';
     readonly timeoutMs: number;
     readonly signal?: AbortSignal | undefined;
@@ -138,19 +138,23 @@ export interface LogComponent {
   status(): LogStatus;
   /** The cheap part of the status, which every read needs. */
   position?(): LogPosition;
-  /** Says that somebody waits for `appliedIndex` to rise. */
+  /** Signals that a caller is waiting for `appliedIndex` to rise. */
   applyAtOnce?(): void;
-  /** Tells when `appliedIndex` has risen, and when the log stops. @returns a function that removes the listener; null: it cannot tell now. */
+  /**
+   * Calls the listener when `appliedIndex` has risen, and when the log stops. @returns a function that removes the listener; null if
+   * notifications are unavailable now.
+   */
   onProgress?(listener: () => void): (() => void) | null;
   /** Rejects the proposals and barriers that are waiting. A proposal may still be committed. */
   failCalls?(error: ClusterError): void;
-  /** Keeps the log from resting, so that a change of its leader is known as early as possible. */
+  /** Disables quiescence, so that a leader change is detected as early as possible. */
   stayAwake?(): void;
   /** How much later this node may notice a partition because the group is quiesced. */
   restMs?(): number;
   /**
-   * The commands that were applied from this index on, as many as are available and fit into an answer. `nextIndex`: where to continue.
-   * @throws ClusterError `RAFT_CHANGES_GONE` when the log begins later.
+   * The commands that were applied from this index on, as many as are available and fit into a response. `nextIndex`: where to
+   * continue.
+   * @throws ClusterError `RAFT_CHANGES_GONE` when the log starts after this index.
    */
   applied?(fromIndex: number): { readonly commands: readonly AppliedEntry[]; readonly nextIndex: number };
   /**
@@ -166,12 +170,12 @@ export interface LogComponent {
     readonly onPinned?: () => void;
     readonly signal?: AbortSignal | undefined;
   }): Promise<AsyncIterable<Uint8Array>>;
-  /** Works only where this node leads. Resolves when the change is agreed on. One change at a time. */
+  /** Works only on the leader. Resolves when the change is committed. One change at a time. */
   changeMembers(
     changes: readonly MemberChange[],
     options: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
   ): Promise<void>;
-  /** Works only where this node leads. Resolves when the other voter leads. */
+  /** Works only on the leader. Resolves when the other voter is the leader. */
   transferLeadership?(
     to: string,
     options: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
@@ -180,7 +184,7 @@ export interface LogComponent {
   stop(): Promise<void>;
 }
 
-/** Changes the members of a log, whichever node leads it. */
+/** Changes the members of a Raft group, whichever node is its leader. */
 export interface RosterComponent {
   add(nodeId: string, voter: boolean, deadline: Deadline): Promise<void>;
   remove(nodeId: string, deadline: Deadline): Promise<void>;

@@ -11,7 +11,7 @@ import type { MembershipComponent } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { tagNames } from '../membership/node-info.ts';
 
-const lookMs = 5000;
+const pollMs = 5000;
 const pauseMaxMs = 300_000;
 const timeoutMs = 2000;
 
@@ -31,15 +31,15 @@ export interface PreferredLeaderOptions {
 export class PreferredLeader {
   readonly #options: PreferredLeaderOptions;
   /** The eligible nodes at the last poll. */
-  #able: readonly string[] = [];
-  #pauseMs = lookMs;
+  #eligible: readonly string[] = [];
+  #pauseMs = pollMs;
   #attempts = 0;
   #isStopped = false;
   #timer: TimerHandle;
 
   constructor(options: PreferredLeaderOptions) {
     this.#options = options;
-    this.#timer = options.clock.setTimer(lookMs, () => void this.#look());
+    this.#timer = options.clock.setTimer(pollMs, () => void this.#poll());
   }
 
   stop(): void {
@@ -47,21 +47,23 @@ export class PreferredLeader {
     this.#timer.cancel();
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { clock, logs, nodeId } = this.#options;
-    const before = this.#able;
-    this.#able = this.#findAble();
+    const before = this.#eligible;
+    this.#eligible = this.#findEligible();
     // A node that is back may be gone again.
-    const lasting = this.#able.filter((id) => before.includes(id));
-    const isElsewhere = !this.#able.includes(nodeId);
+    const lasting = this.#eligible.filter((id) => before.includes(id));
+    const isElsewhere = !this.#eligible.includes(nodeId);
     const led = logs().filter((log) => log?.status().role === 'leader');
-    const results = isElsewhere ? await Promise.all(led.map((log) => this.#handOver(log, lasting))) : [];
-    this.#pauseMs = results.includes(false) ? Math.min(pauseMaxMs, 2 * this.#pauseMs) : lookMs;
-    if (!this.#isStopped) this.#timer = clock.setTimer(this.#pauseMs, () => void this.#look());
+    const results = isElsewhere
+      ? await Promise.all(led.map((log) => this.#transferLeadership(log, lasting)))
+      : [];
+    this.#pauseMs = results.includes(false) ? Math.min(pauseMaxMs, 2 * this.#pauseMs) : pollMs;
+    if (!this.#isStopped) this.#timer = clock.setTimer(this.#pauseMs, () => void this.#poll());
   }
 
-  /** The nodes of the preferred datacenter that no rolling restart takes down now. */
-  #findAble(): readonly string[] {
+  /** The nodes in the preferred datacenter that no rolling restart is taking down. */
+  #findEligible(): readonly string[] {
     const { balancer, membership, messenger, nodeId, prefer } = this.#options;
     const leaving = balancer.endpoints().filter(({ state }) => state === 'draining');
     return membership
@@ -73,7 +75,7 @@ export class PreferredLeader {
   }
 
   /** @returns false when it failed. */
-  async #handOver(log: LogComponent | null, able: readonly string[]): Promise<boolean> {
+  async #transferLeadership(log: LogComponent | null, able: readonly string[]): Promise<boolean> {
     const voters = log?.status().voters.filter((id) => able.includes(id)) ?? [];
     const to = voters[this.#attempts % Math.max(1, voters.length)];
     if (to === undefined) return true;

@@ -18,7 +18,7 @@ import { EntryBatcher } from './batched-entries.ts';
 const pauseMs = 20;
 const applyPollMs = 2;
 
-/** With these errors, no leader has taken the command. */
+/** With these errors, no leader has accepted the command. */
 const refusedBeforeLog: ReadonlySet<string> = new Set(['RAFT_NO_LEADER', 'RAFT_BUSY']);
 const notProposed: ManagerErrorDetails = {
   advice:
@@ -28,17 +28,17 @@ const notProposed: ManagerErrorDetails = {
 
 export interface ProposerOptions {
   readonly clock: Clock;
-  /** Runs a function after this turn of the event loop. Default: by a timer. */
+  /** Runs a function after this event loop iteration. Default: by a timer. */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
   readonly log: LogComponent;
-  /** A replica that is behind may take half of it to hear of the writer of a caller. */
+  /** A lagging replica may take half of it to learn of a caller's client session. */
   readonly attemptTimeoutMs: number;
-  /** The identity of this node: it owns the writers that it opens for itself. */
+  /** The identity of this node: it owns the client sessions that it opens for itself. */
   readonly self: string;
-  /** Of the database; absent: each command has an entry of its own. */
+  /** The database's write batching; absent: each command has its own entry. */
   readonly sharing?: WriteSharing | undefined;
   readonly longWrites?: Pick<LongWrites, 'isWorthWaiting'> | null | undefined;
-  /** Waits until no transaction holds the data. False: this node knows of none. */
+  /** Waits until no transaction holds the write lock. False: this node knows of none. */
   readonly released?: (deadline: Deadline) => Promise<boolean>;
   /** The path through another member, once the local replica is removed or detached. Calls in flight continue there with the same mark. */
   readonly detour?: (() => Detour | null) | undefined;
@@ -77,7 +77,7 @@ export class Proposer {
     this.#writer = new Writer(options.clock, (deadline) => this.openWriter(options.self, deadline));
   }
 
-  /** Proposes a command of this node's own writer, in an entry of its own. */
+  /** Proposes a command in this node's own client session, in its own entry. */
   propose(command: Uint8Array, deadline: Deadline): Promise<Committed> {
     return this.#writer.useOnce(deadline, (mark) => this.proposeAs(command, mark, deadline, false));
   }
@@ -118,12 +118,12 @@ export class Proposer {
     return untilFree(deadline, () => withCommand(source, propose), this.#options.released);
   }
 
-  /** Whether the log has given this id to a writer of this node. */
+  /** Whether Raft has assigned this id to a client session of this node. */
   isOwn(clientId: number): boolean {
     return this.#options.log.sessionOwner(clientId) === this.#options.self;
   }
 
-  /** Runs the work with the next mark of this node's own writer. */
+  /** Runs the work with the next mark of this node's own client session. */
   withMark<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
     return this.#writer.use(deadline, work);
   }
@@ -187,7 +187,7 @@ export class Proposer {
     }
   }
 
-  /** Lets only the owner of a writer use it, as the log knows the owner. @param actors one of them must be the owner. */
+  /** Lets only the owner of a client session, according to the Raft log, use it. @param actors one of them must be the owner. */
   async authorize(
     { clientId }: SessionMark,
     actors: string | readonly string[],
@@ -195,7 +195,8 @@ export class Proposer {
   ): Promise<void> {
     const { log, clock, attemptTimeoutMs } = this.#options;
     const giveUpMs = clock.nowMs() + attemptTimeoutMs / 2;
-    // The id of a writer is the index of its opening, so a replica that has not applied that index cannot know the writer.
+    // A client session's id is the index of the entry that opened it, so a replica that has not applied that index cannot know the
+    // session.
     for (;;) {
       const owner = log.sessionOwner(clientId);
       if (owner !== undefined) {
@@ -228,7 +229,7 @@ export class Proposer {
         return await (detour?.openWriter(owner, deadline) ??
           this.#options.log.openSession({ owner, ...callOf(deadline) }));
       } catch (error) {
-        // If the writer was opened and its id was lost, it only costs an entry, and is closed when enough others are newer.
+        // If the session was opened and its id was lost, it only costs an entry, and is evicted once enough newer ones exist.
         last = asClusterError(error);
         if (isFinal(last)) throw last;
         await deadline.sleep(pauseMs);

@@ -7,7 +7,7 @@ import type { Transport } from '@cluster/transport';
 import { controlTypeIds } from '../messaging/control-messages.ts';
 import type { IsFar } from '../messaging/ports.ts';
 
-/** @param isFar entries and snapshots for these nodes are compressed, where the transport finds that it pays. */
+/** @param isFar entries and snapshots for these nodes are compressed, if the transport finds it worthwhile. */
 export function raftChannel(
   transport: Pick<Transport, 'handle' | 'post' | 'onEvent'> & Partial<Pick<Transport, 'links'>>,
   isFar?: IsFar,

@@ -36,7 +36,7 @@ export interface NodeFolder {
   release(): Promise<void>;
 }
 
-/** The state machine of a database, and the number of its log. */
+/** The state machine of a database, and the number of its Raft group. */
 export interface ReplicatedMachine {
   readonly group: number;
   readonly stateMachine: StateMachine;
@@ -48,7 +48,7 @@ export interface LogsOptions {
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
   readonly tracer: Tracer | undefined;
-  /** The data has group 0. All others are shards. */
+  /** Group 0 is the data group. All others are shards. */
   readonly machines: readonly ReplicatedMachine[];
   readonly ports: { readonly clock: Clock; readonly seed: () => number };
   readonly folder: Pick<NodeFolder, 'openLogs'>;
@@ -72,7 +72,7 @@ const applyEveryMs = 10;
  * A quiescence period lasts 21 heartbeats. A group quiesces only if that is short enough for health checks and for
  * `maxStalenessMs`.
  */
-const resting = { heartbeatMsMax: 100, stalenessMsMin: 5000 } as const;
+const quiescence = { heartbeatMsMax: 100, stalenessMsMin: 5000 } as const;
 const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 * 1024 };
 
 /** Makes a new log start at a term, so that the terms that nodes report keep rising when a log is replaced. */
@@ -112,8 +112,8 @@ export class Logs {
   }
 
   /**
-   * Opens the logs of the databases, by their groups; none on a node without a log. The shards share one store on the disk, so that writes of
-   * the same turn need only one flush.
+   * Opens the databases' Raft logs, by group; none on a node without a log. The shards share one store on disk, so that writes in
+   * the same tick need only one flush.
    */
   async open(machines = this.#options.machines): Promise<ReadonlyMap<number, OpenLog>> {
     const { config, logger, onError } = this.#options;
@@ -135,7 +135,7 @@ export class Logs {
     }
   }
 
-  /** Opens a small log beside that of the data; null on a node without a log. */
+  /** Opens a small Raft group beside the data group; null on a node without a log. */
   async openSmall(name: string, settings: GroupSettings, stateMachine: StateMachine): Promise<Raft | null> {
     if (this.#voters === null) return null;
     return this.#start(
@@ -158,7 +158,7 @@ export class Logs {
     const { onError, ports } = this.#options;
     const logs = new Map<number, OpenLog>();
     if (shards.length === 0) return logs;
-    const opened = await this.#openFolder('shards', this.#wal);
+    const opened = await this.#openDirectory('shards', this.#wal);
     const open = new Set(shards.map(({ group }) => group));
     const closed = async (group: number): Promise<void> => {
       if (open.delete(group) && open.size === 0) await opened.close();
@@ -198,13 +198,13 @@ export class Logs {
     return isInitial && admission !== 'waiting' && voters.includes(nodeId) ? voters : (this.#voters ?? []);
   }
 
-  /** A database commits each batch. The small logs do not, and others wait for what they apply. */
+  /** A database commits each batch. The small groups do not, and other components wait for what they apply. */
   #dataSettings(groupId: number): GroupSettings {
     const { raft, maxStalenessMs } = this.#options.config;
     const given = raft as Partial<RaftConfigInput>;
     const isRestShort =
-      (given.heartbeatMs ?? 0) <= resting.heartbeatMsMax &&
-      (maxStalenessMs === 0 || maxStalenessMs >= resting.stalenessMsMin);
+      (given.heartbeatMs ?? 0) <= quiescence.heartbeatMsMax &&
+      (maxStalenessMs === 0 || maxStalenessMs >= quiescence.stalenessMsMin);
     const rests = isRestShort && given.rests !== false;
     return { groupId, applyEveryMs: given.applyEveryMs ?? applyEveryMs, rests };
   }
@@ -213,7 +213,7 @@ export class Logs {
     return this.#options.config.raft['wal'] as WalConfigInput | undefined;
   }
 
-  async #openFolder(name: string, wal: WalConfigInput | undefined): Promise<LogFolder> {
+  async #openDirectory(name: string, wal: WalConfigInput | undefined): Promise<LogFolder> {
     const { diskProblems, folder } = this.#options;
     const { ports, close } = await folder.openLogs(name, wal, diskProblems?.ofDirectory(name));
     return { ports: { ...ports, storage: diskProblems?.throttled(ports.storage) ?? ports.storage }, close };
@@ -227,7 +227,7 @@ export class Logs {
     wal = this.#wal,
     voters = this.#voters ?? [],
   ): Promise<Raft> {
-    const folder = await this.#openFolder(name, wal);
+    const folder = await this.#openDirectory(name, wal);
     try {
       return await this.#startIn(folder, settings, ports, folder.close, voters);
     } catch (error) {

@@ -22,16 +22,16 @@ export interface RosterOptions {
   readonly attemptTimeoutMs: number;
   /** Connects to the node, which proves its identity by its certificate. */
   readonly contact: (nodeId: string, deadline: Deadline) => Promise<unknown>;
-  /** Sends a change to the leader. Rejects with the reason when that refuses. */
+  /** Sends a change to the leader. Rejects with the reason if the leader refuses. */
   readonly forward: (to: string, change: RosterChange, call: RosterCall) => Promise<void>;
-  /** The logs that follow this one, as far as this node knows; null for one that is being opened. */
+  /** The Raft groups that follow this one, as far as this node knows; null for one that is opening. */
   readonly followers?: () => readonly (LogStatus | null)[];
 }
 
 /** Time within which all members learn of a new one. */
 const gossipMs = 3000;
 /** These errors are transient. While another change is in progress, possibly from an earlier attempt, this one waits. */
-const passing: ReadonlySet<string> = new Set([
+const transientCodes: ReadonlySet<string> = new Set([
   'MANAGER_NO_LEADER',
   'MANAGER_NOT_VOTER',
   'RAFT_NOT_LEADER',
@@ -39,11 +39,11 @@ const passing: ReadonlySet<string> = new Set([
   'RAFT_CHANGE_UNDER_WAY',
 ]);
 
-const isAgreed = ({ membersIndex, commitIndex }: LogStatus): boolean => membersIndex <= commitIndex;
+const isCommitted = ({ membersIndex, commitIndex }: LogStatus): boolean => membersIndex <= commitIndex;
 
 /** @throws ClusterError `MANAGER_ROSTER_CHANGED` unless the committed configuration is the expected one. */
 function checkEpoch(status: LogStatus, epoch: number | null): void {
-  if (epoch !== null && (epoch !== status.membersIndex || !isAgreed(status)))
+  if (epoch !== null && (epoch !== status.membersIndex || !isCommitted(status)))
     throw managerError(
       'MANAGER_ROSTER_CHANGED',
       `The Raft configuration is at index ${status.membersIndex}, not at the expected ${epoch}.`,
@@ -57,7 +57,7 @@ export class RosterChanges implements RosterComponent {
     this.#options = options;
   }
 
-  /** Resolves once it is agreed on that the node is a voter, or with `voter` false a learner. */
+  /** Resolves once a configuration is committed in which the node is a voter, or with `voter` false a learner. */
   async add(nodeId: string, voter: boolean, deadline: Deadline): Promise<void> {
     const { log, nodeId: self } = this.#options;
     if (nodeId !== self) await this.#reach(nodeId, deadline);
@@ -66,9 +66,9 @@ export class RosterChanges implements RosterComponent {
     for (let wasLearner = false; ;) {
       const status = log.status();
       const isVoter = status.voters.includes(nodeId);
-      if (isAgreed(status) && isVoter && this.#haveFollowed([nodeId])) return;
+      if (isCommitted(status) && isVoter && this.#haveFollowed([nodeId])) return;
       const isLearner = status.learners.includes(nodeId);
-      if (wasLearner && !isLearner && !isVoter && isAgreed(status))
+      if (wasLearner && !isLearner && !isVoter && isCommitted(status))
         throw managerError(
           'MANAGER_CHANGE_UNFINISHED',
           `${nodeId} was removed again before it had caught up.`,
@@ -95,12 +95,12 @@ export class RosterChanges implements RosterComponent {
     }
   }
 
-  /** Resolves once it is agreed on that the node is no member. */
+  /** Resolves once a configuration without the node is committed. */
   remove(nodeId: string, deadline: Deadline): Promise<void> {
     return this.change({ nodeId, becomes: 'removed', epoch: null }, deadline);
   }
 
-  /** Asks the leader, whichever node that is, until the change is agreed on. */
+  /** Retries at the current leader until the change is committed. */
   async change(change: RosterChange, deadline: Deadline): Promise<void> {
     let last: ClusterError | undefined;
     for (;;) {
@@ -120,7 +120,7 @@ export class RosterChanges implements RosterComponent {
     const { log } = this.#options;
     const { voters, role } = log.status();
     checkEpoch(log.status(), epoch);
-    // It has what it is to get.
+    // The node already has the requested role.
     if (role === 'leader' && becomes === 'staged' && voters.includes(nodeId)) return;
     if (becomes !== 'removed') return log.changeMembers([{ nodeId, becomes }], { timeoutMs, signal });
     const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
@@ -139,12 +139,12 @@ export class RosterChanges implements RosterComponent {
     }
   }
 
-  /** Whether all other logs have agreed on these members, and on leaving out a former one. */
+  /** Whether all other Raft groups have committed a configuration with these members, and without a former one. */
   #haveFollowed(members: readonly string[], former?: string): boolean {
     return (this.#options.followers?.() ?? []).every(
       (log) =>
         log !== null &&
-        isAgreed(log) &&
+        isCommitted(log) &&
         members.every((id) => log.voters.includes(id)) &&
         (former === undefined || !log.voters.includes(former)),
     );
@@ -163,6 +163,6 @@ export class RosterChanges implements RosterComponent {
   }
 }
 
-/** Whether a repetition would fail in the same way, or another component has to decide. */
+/** Whether a retry would fail in the same way, or another component has to decide. */
 const isFinal = ({ code, fault, retry }: ClusterError): boolean =>
-  !passing.has(code) && (fault === 'caller' || retry === 'useless' || code === 'RAFT_STOPPED');
+  !transientCodes.has(code) && (fault === 'caller' || retry === 'useless' || code === 'RAFT_STOPPED');

@@ -14,7 +14,7 @@ export class Sequencer {
   /** The lowest number in doubt; `#next` if there is none. */
   #oldest = 1;
 
-  /** @param window at most what the log remembers per writer. */
+  /** @param window at most the number of results that Raft caches per client session. */
   constructor(clientId: number, window = 256) {
     this.clientId = clientId;
     this.#window = window;

@@ -16,7 +16,7 @@ import type { Proposer } from './proposer.ts';
 export interface ShardOptions {
   /** Name of the database as a participant. */
   readonly name: string;
-  /** Number of its replicated log. */
+  /** The number of its Raft group. */
   readonly group: number;
   readonly database: Database;
   readonly clock: Clock;
@@ -55,7 +55,7 @@ export class Shard {
     };
   }
 
-  /** Waits until the transaction that holds the data now has ended, so that others may write. @returns whether there was one. */
+  /** Waits until the transaction that now holds the write lock has ended, so that others may write. @returns whether there was one. */
   async released(deadline: Deadline): Promise<boolean> {
     if (this.watch.holderId === null) return false;
     await toPromise<void>((done) => this.watch.released(Math.max(1, deadline.leftMs), done));
@@ -68,7 +68,7 @@ export class Shard {
     return toPromise<void>((done) => this.watch.decided(Math.max(1, deadline.leftMs), done));
   }
 
-  /** @param current returns the present log, and throws while this node takes no part in it. */
+  /** @param current returns the current Raft log, and throws while this node is not a member. */
   participant(
     current: () => ShardLog,
     {
@@ -77,7 +77,7 @@ export class Shard {
     }: { readonly callTimeoutMs: number; readonly decisionTimeoutMs: number },
   ): Participant {
     const { transactions } = this.database;
-    if (transactions === undefined) return unable(this.name);
+    if (transactions === undefined) return unsupportedParticipant(this.name);
     return new LogParticipant({
       transactions,
       watch: this.watch,
@@ -100,7 +100,7 @@ export class Shard {
 }
 
 /** The participant for a database without `transactions`. It refuses every call. The database works as usual otherwise. */
-function unable(name: string): Participant {
+function unsupportedParticipant(name: string): Participant {
   const error = managerError(
     'MANAGER_PARTICIPANT_UNKNOWN',
     `Database ${name} cannot take part in transactions: it does not implement \`transactions\`.`,

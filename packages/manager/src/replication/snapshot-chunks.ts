@@ -2,14 +2,14 @@
 import { type Task, wait } from '@cluster/core';
 import type { ByteSource } from '@cluster/transactions';
 
-const pieceBytes = 256 * 1024;
+const chunkBytes = 256 * 1024;
 
 export function piecesOf(bytes: Uint8Array): ByteSource {
   let at = 0;
   return {
     next: (done) => {
-      const piece = at < bytes.length ? bytes.subarray(at, at + pieceBytes) : null;
-      at += pieceBytes;
+      const piece = at < bytes.length ? bytes.subarray(at, at + chunkBytes) : null;
+      at += chunkBytes;
       done({ ok: true, value: piece });
     },
     close: () => undefined,

@@ -1,6 +1,6 @@
 /**
- * Decides about a replica whose pages could not be verified, because another program has changed its file. With a healthy voter it is
- * replaced by a snapshot. Without one it may be the last copy, so it is accepted.
+ * Decides about a replica whose pages could not be verified, because another program has changed its file. With a healthy voter it
+ * is replaced by a snapshot. Without one it may be the last replica, so it is accepted.
  */
 import { type PeerReport, replicaIn } from './fault-tolerance.ts';
 

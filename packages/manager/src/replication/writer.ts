@@ -32,7 +32,7 @@ export async function untilFree<T>(
   }
 }
 
-/** The sequences of one client id, and the writes that wait for one. */
+/** The sequence numbers of one client id, and the writes that wait for one. */
 export class Marks {
   readonly #sequencer: Sequencer;
   readonly #queue: WaitQueue<SessionMark>;
@@ -77,15 +77,18 @@ export class Writer {
     return this.#marks;
   }
 
-  /** Runs `work` with the next mark. When a transaction held the data, it runs again, because that refusal is the result of the first mark. */
+  /**
+   * Runs `work` with the next mark. If a transaction held the write lock, it runs again, because that refusal is the cached result
+   * of the first mark.
+   */
   use<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
     return untilFree(deadline, () => this.useOnce(deadline, work));
   }
 
   /**
-   * For work that is not refused because of a transaction. When the log has forgotten the client id, and `work` says that nothing can have happened
-   * (`retry: safe`), it runs once more with a new one.
-   * @param taken a mark that the caller has taken already. It is settled here.
+   * For work that is not refused because of a transaction. If the client session has expired, and `work` reports that nothing can
+   * have been applied (`retry: safe`), it runs once more with a new session.
+   * @param taken a mark that the caller has already taken. It is settled here.
    */
   async useOnce<T>(
     deadline: Deadline,

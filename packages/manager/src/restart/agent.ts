@@ -84,19 +84,19 @@ export class RestartAgent {
     const isLeaving = held !== undefined && isTurnOf(held.value, lease.id);
     if (isLeaving === this.#isLeaving) return;
     this.#isLeaving = isLeaving;
-    this.#handOver();
+    this.#transferLeadership();
   }
 
   #needLease(isNeeded: boolean): void {
     if (isNeeded === this.#needsLease) return;
-    // Set before the call, because taking a lease changes the records, which leads to this method again.
+    // Set before the call, because taking a lease changes the control store, which calls this method again.
     this.#needsLease = isNeeded;
     if (isNeeded) this.#need = this.#options.lease.need({});
     else this.#need?.cancel();
   }
 
   /** Repeated while it is this node's turn, because the voter that was asked to lead may have been unable to. */
-  #handOver(): void {
+  #transferLeadership(): void {
     this.#timer?.cancel();
     if (!this.#isLeaving) return;
     const { groups, nodeId, clock } = this.#options;
@@ -107,7 +107,7 @@ export class RestartAgent {
       const to = others[this.#attempts % Math.max(1, others.length)];
       if (isLeader && to !== undefined) group.transferLeadership(to);
     }
-    this.#timer = clock.setTimer(pauseMs, () => this.#handOver());
+    this.#timer = clock.setTimer(pauseMs, () => this.#transferLeadership());
   }
 }
 

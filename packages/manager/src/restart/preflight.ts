@@ -97,7 +97,7 @@ export function drainObstacle(node: string, lease: string, { reports, records }:
   const leads = report.groups.find(({ isLeader }) => isLeader);
   if (leads !== undefined) return `${node} still leads Raft group ${leads.name}`;
   if (report.transactions > 0) return `${node} still has ${report.transactions} open transactions`;
-  // Sessions that nobody else can serve end with the node.
+  // Sessions that no other node can serve end with the node.
   if (!canAnotherServe(records, lease)) return null;
   let named = 0;
   for (const { owner, copy, next } of slotsOf(records))
@@ -130,8 +130,8 @@ export function highestCommits(reports: Situation['reports']): ReadonlyMap<strin
 }
 
 /**
- * The order in which nodes are restarted: nodes outside the logs, followers, leaders, the lease controller, and last the caller's own node. So
- * leadership is handed over as late and as rarely as possible.
+ * The order in which nodes are restarted: nodes outside the Raft groups, followers, leaders, the lease controller, and last the
+ * caller's own node. So leadership is transferred as late and as rarely as possible.
  */
 export function restartOrder(
   reports: Situation['reports'],

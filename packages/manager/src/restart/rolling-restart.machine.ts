@@ -13,7 +13,7 @@ export type RollingRestartEvent =
   | { readonly type: 'RESUMED' }
   /** Nothing forbids the restart of the next node. */
   | { readonly type: 'READY' }
-  /** The node has given away what it held. */
+  /** The node has been drained. */
   | { readonly type: 'DRAINED' }
   /** The caller's hook has completed. */
   | { readonly type: 'RESTARTED' }
@@ -26,7 +26,7 @@ export type RollingRestartEvent =
 
 export interface RollingRestartInput {
   readonly delayMs: number;
-  /** How long a step waits for its obstacles to pass. */
+  /** How long a step waits for its obstacles to clear. */
   readonly patienceMs: number;
   /** How long a node may take to come back. */
   readonly returnMs: number;

@@ -106,8 +106,8 @@ export class RollingRestart {
   #healthySinceMs: number | null = null;
   #unhealthySinceMs: number | null = null;
   /** The lease with which the restarted node came back. Another lease means that the node has failed meanwhile. */
-  #soakedLife: string | null = null;
-  /** Changes of the record that wait for the change under way. */
+  #soakedLease: string | null = null;
+  /** Changes to the record that wait for the one in flight. */
   readonly #changes: (() => void)[] = [];
   #isWriting = false;
   #isOver = false;
@@ -213,7 +213,7 @@ export class RollingRestart {
   #enter(step: RestartStep): void {
     this.#step = step;
     this.#enteredMs = this.#parts.clock.nowMs();
-    this.#healthySinceMs = this.#unhealthySinceMs = this.#soakedLife = null;
+    this.#healthySinceMs = this.#unhealthySinceMs = this.#soakedLease = null;
     const change = (record: RestartRecord): RestartRecord => {
       const { node, order, done } = record;
       if (step === 'preflight')
@@ -263,7 +263,7 @@ export class RollingRestart {
     );
   }
 
-  /** Checks repeatedly whether the obstacles of this step have passed. */
+  /** Polls until the obstacles of this step have cleared. */
   #poll(step: RestartStep, pauseMs: number): void {
     this.#askNodes((situation) => {
       if (this.#step !== step) return;
@@ -314,8 +314,8 @@ export class RollingRestart {
   #soak(obstacle: string | null, left: number, lease: string | null): void {
     const { patienceMs, soakMs } = this.#plan;
     const nowMs = this.#parts.clock.nowMs();
-    this.#soakedLife ??= lease;
-    if (lease !== null && lease !== this.#soakedLife)
+    this.#soakedLease ??= lease;
+    if (lease !== null && lease !== this.#soakedLease)
       return this.#fail('the node restarted again during its soak time');
     if (obstacle === null) {
       this.#healthySinceMs ??= nowMs;
@@ -366,7 +366,8 @@ export class RollingRestart {
           });
         this.#checkWritten(commit.put[0]?.value ?? null, value, then);
       };
-      // A repetition of the first write may still be on its way. It must not begin another rolling restart, which nobody would carry out.
+      // A retry of the first write may still be in flight. It must not start another rolling restart, which would have no
+      // coordinator.
       this.#parts.lease.commit(commit, answer, { rewrite: value === null });
     });
     this.#writeNext();
@@ -387,7 +388,10 @@ export class RollingRestart {
     this.#writeNext();
   }
 
-  /** A refusal may come from an earlier attempt that was committed without an answer. In that case the record has the wanted value. */
+  /**
+   * A refusal may be due to an earlier attempt that was committed but whose response was lost. In that case the record has the
+   * wanted value.
+   */
   #checkWritten(wanted: string | null, value: RestartRecord | null, then: () => void): void {
     const { clock, controlStore } = this.#parts;
     controlStore.read([restartRecord.key()], (outcome) => {
@@ -452,8 +456,8 @@ export class RollingRestart {
     this.#driver.stop();
     this.#watch.cancel();
     this.#need.cancel();
-    // Another node may restart the cluster from now on, so a hook that is still at work has to stop. The restart of this node itself goes on:
-    // it is what has ended the lease, and whoever continues waits for its next one.
+    // Another node may take over the rolling restart from now on, so a hook that is still running must stop. The restart of this
+    // node itself continues: it is what ended the lease, and the next coordinator waits for the new lease.
     if (!outcome.ok && this.#record?.value.node !== this.#parts.nodeId) this.#hook.abort(outcome.error);
     this.#done(outcome);
   }

@@ -64,8 +64,8 @@ export function checkRestartOptions(options: RollingRestartOptions | undefined):
 }
 
 const soakMsDefault = 10_000;
-/** How long an obstacle may delay the restart of a node, and how long a node may take to give away what it holds. */
-const patienceMs = 60_000;
+/** How long an obstacle may delay the restart of a node, and how long a node may take to drain. */
+const stepTimeoutMs = 60_000;
 /** How long a node may take to come back if the caller gives no `timeoutMs`. */
 const returnMsDefault = 600_000;
 
@@ -88,7 +88,7 @@ export class RestartService {
         options.restart(node(id), context),
       delayMs,
       soakMs,
-      patienceMs,
+      patienceMs: stepTimeoutMs,
       returnMs: options.timeoutMs ?? returnMsDefault,
       onProgress: (progress: RestartProgress): void => {
         const halt = (error: unknown): void => restart.abort(`onProgress failed: ${describeError(error)}`);

@@ -13,7 +13,7 @@ import {
 import { type SessionEngine, slotRecord } from '@cluster/sessions';
 import { canServe, slotObstacle } from '../restart/preflight.ts';
 
-/** What the replacement of a node needs from outside. */
+/** Ports and settings of node replacement. */
 export interface NodeReplacementOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -28,7 +28,7 @@ export interface NodeReplacementOptions {
   readonly withoutRecordsMs: number;
 }
 
-/** What a node still served when its time to leave was up. */
+/** What a node still served when its leave timed out. */
 export interface LeftBehind {
   /** The number of its slots that had not gone to other nodes. */
   readonly slots: number;
@@ -38,13 +38,13 @@ export interface LeftBehind {
 
 const pollMs = 50;
 /** A node that has failed to renew its lease for this long stops waiting. */
-const powerlessMs = 10_000;
+const leaseLostMs = 10_000;
 
-/** Says when this node is ready, and when it can go. */
+/** Decides when this node is ready, and when it can leave. */
 export class NodeReplacement {
   readonly #options: NodeReplacementOptions;
   readonly #watch: Cancellable;
-  /** Every session was at two nodes since this node began to serve. */
+  /** Every session has had two replicas at some point since this node started serving. */
   #wasComplete = false;
   /** Since when the control store has not responded. */
   #unansweredMs: number | null = null;
@@ -52,7 +52,7 @@ export class NodeReplacement {
 
   constructor(options: NodeReplacementOptions) {
     this.#options = options;
-    // Learned as soon as it is true, and not when somebody asks, because it may not be true for long.
+    // Recorded as soon as it is true, rather than on demand, because it may not stay true for long.
     this.#watch = options.records.onChange(() => {
       if (this.#wasComplete) this.#watch.cancel();
       else this.awaits();
@@ -66,7 +66,7 @@ export class NodeReplacement {
    */
   awaits(): string | null {
     const { engine, isAlive, lease, nodeId, records } = this.#options;
-    if (this.#wasComplete || !engine.isServing || this.#isWithoutRecords()) return null;
+    if (this.#wasComplete || !engine.isServing || this.#lacksControlStore()) return null;
     const own = records.get(nodeLeaseRecord, nodeId)?.value;
     if (own === undefined || own.id !== lease.id || !own.sessions || !lease.isHeld())
       return 'this node cannot serve sessions yet';
@@ -95,14 +95,14 @@ export class NodeReplacement {
         return done(null);
       const nowMs = clock.nowMs();
       if (lease.isHeld()) heldMs = nowMs;
-      // Without a majority, no session can go anywhere.
-      if (nowMs >= untilMs || nowMs - heldMs > powerlessMs) return done(this.#leftBehind(own));
+      // Without a majority, no session can migrate.
+      if (nowMs >= untilMs || nowMs - heldMs > leaseLostMs) return done(this.#leftBehind(own));
       clock.setTimer(pollMs, look);
     };
     look();
   }
 
-  #isWithoutRecords(): boolean {
+  #lacksControlStore(): boolean {
     const { clock, records, withoutRecordsMs } = this.#options;
     this.#unansweredMs = records.isKnown ? null : (this.#unansweredMs ?? clock.nowMs());
     return this.#unansweredMs !== null && clock.nowMs() - this.#unansweredMs >= withoutRecordsMs;

@@ -47,15 +47,15 @@ export interface NodeSessionsOptions {
   readonly config: SessionsConfig;
   readonly lifeTtlMs: number;
   readonly withoutRecordsMs: NodeReplacementOptions['withoutRecordsMs'];
-  /** The deadline of calls that name none. */
+  /** The default timeout of a call. */
   readonly timeoutMs: number;
-  /** Counts a call that the node finishes before it goes. @returns what to call at its end. */
+  /** Counts a call that the node finishes before it leaves. @returns a function to call when it ends. */
   readonly beginCall: () => () => void;
   readonly members: () => readonly MemberView[];
   readonly node: (id: string) => NodeInfo;
   /** `''`: not known. */
   readonly datacenterOf?: ((id: string) => string) | undefined;
-  /** Replicated logs of this node. */
+  /** The Raft groups of this node. */
   readonly groups: () => readonly RestartGroup[];
   readonly transactions: () => { readonly count: number; readonly oldestMs: number };
   readonly onMoved: (move: SlotMove) => void;
@@ -67,7 +67,7 @@ export interface NodeSessionsOptions {
 }
 
 const reportTimeoutMs = 2000;
-/** How long the first distribution of slots waits for further nodes. How soon these start does not depend on how long a lease counts. */
+/** How long the initial slot assignment waits for more nodes. How soon they start does not depend on the lease TTL. */
 const gatherMs = 1000;
 
 export class NodeSessions {
@@ -88,7 +88,7 @@ export class NodeSessions {
     const datacenterOf = followCallers ? options.datacenterOf : undefined;
     const homes = datacenterOf && { datacenterOf, copyAt };
     const copySilenceMs = Math.max(100, lifeTtlMs / 8);
-    // Answers to all requests from one read of a socket are sent together.
+    // Responses to all requests from one socket read are sent together.
     const afterTurn = options.afterTurn ?? ((run: () => void) => void clock.setTimer(0, run));
     const channel = channelOver(messenger);
     this.#engine = new SessionEngine({
@@ -201,12 +201,12 @@ export class NodeSessions {
     return this.#engine.isServing;
   }
 
-  /** What a node that has just begun to serve sessions waits for before it is ready. Null: nothing. */
+  /** What a node that has just started serving sessions waits for before it is ready; null if nothing. */
   awaits(): string | null {
     return this.#replacement.awaits();
   }
 
-  /** Gives every session to other nodes. @returns what was left when the time was up, else null. */
+  /** Migrates every session to other nodes. @returns what remained at the timeout, or null. */
   drain(timeoutMs: number): Promise<LeftBehind | null> {
     this.#isLeaving = true;
     return new Promise((resolve) => this.#replacement.drain(timeoutMs, resolve));

@@ -44,7 +44,7 @@ const withoutRecordsMs = 5000;
 /** During these steps of its restart, a node gets no queries. */
 const downSteps: ReadonlySet<string> = new Set(['draining', 'restarting', 'returning']);
 
-/** Null if `coordination` is false, because then there are no records of who owns which slot. */
+/** Null if `coordination` is false, because then no control store records the slot owners. */
 export function openSessions(options: OpenSessionsOptions): NodeSessions | null {
   const { balancer, context, controlStore, events, members, metrics, replicas } = options;
   const { config, clock, nodeId, tracer, tracing, wallClock } = context;

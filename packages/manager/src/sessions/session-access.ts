@@ -17,8 +17,8 @@ export class SessionAccess implements Sessions {
   readonly #traced: Traced | undefined;
 
   /**
-   * @param running throws where sessions cannot be used now.
-   * @param traced makes a span of a call. Undefined: nothing is traced.
+   * @param running throws if sessions cannot be used now.
+   * @param traced wraps a call in a span. Undefined: nothing is traced.
    */
   constructor(running: (what: string) => SessionService, traced: Traced | undefined) {
     this.#running = running;
@@ -60,7 +60,10 @@ export class SessionAccess implements Sessions {
     return service.migrate(sessionId, toNodeId, options);
   }
 
-  /** The service checks the arguments of each call. Without the service they are checked here, because a wrong argument is told first. */
+  /**
+   * The service validates the arguments of each call. Without the service they are validated here, because an invalid argument is
+   * reported first.
+   */
   #service(
     what: string,
     values: Parameters<typeof sessionCalls.check>[1],

@@ -1,4 +1,4 @@
-/** The span of a statement, as the conventions for databases of OpenTelemetry want it. */
+/** The span of a statement, following OpenTelemetry's semantic conventions for databases. */
 import { sqlTokens } from '@cluster/transactions/database';
 import type { Span, SpanAttributes } from './tracing.ts';
 
@@ -7,7 +7,7 @@ const summaryMax = 255;
 const operations: ReadonlySet<string> = new Set(
   'SELECT INSERT UPDATE DELETE REPLACE CREATE ALTER DROP WITH PRAGMA EXPLAIN'.split(' '),
 );
-/** A name of a table follows them. */
+/** Keywords that are followed by a table name. */
 const beforeNames: ReadonlySet<string> = new Set('FROM INTO UPDATE JOIN TABLE INDEX VIEW TRIGGER'.split(' '));
 const betweenThem: ReadonlySet<string> = new Set(
   'IF NOT EXISTS OR IGNORE REPLACE ROLLBACK ABORT FAIL'.split(' '),
@@ -52,7 +52,7 @@ export function statementSpan(
   };
 }
 
-/** Notes in the span which node has answered. */
+/** Records in the span which node responded. */
 export async function withNodeId<T extends { readonly nodeId: string }>(
   span: Span,
   call: Promise<T>,

@@ -86,7 +86,7 @@ const traced: ReadonlyMap<number, string> = new Map([
 /** Propagates the trace context with each message, and runs its handler in a server span. */
 export const tracedMessenger = (messenger: MessengerComponent, tracing: Tracing): MessengerComponent => ({
   ...messenger,
-  // It would pass no span on.
+  // It would not propagate the span.
   direct: undefined,
   request: (to, typeId, bytes, options) =>
     messenger.request(

@@ -70,7 +70,7 @@ export interface NodeTransactionsOptions {
   /** The log of a replicated database. Null: this node has no usable replica now. */
   readonly logOf: (shard: Shard) => ShardLog | null;
   readonly locate: (group: number) => Pick<GroupLocator, 'candidates' | 'failed'>;
-  /** The default time limit of a transaction. */
+  /** The default timeout of a transaction. */
   readonly timeoutMs: number;
   readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
   readonly onBug: (error: unknown) => void;
@@ -81,10 +81,10 @@ const openMax = 10_000;
 const decisionTimeoutMs = 5000;
 /** How long one call may wait for a shard. Other calls of this node have to wait for it. */
 const shardCallMs = 5000;
-/** How long another node may take to carry out an outcome. */
+/** How long another node may take to apply an outcome. */
 const finishTimeoutMs = 5000;
-/** How often databases of the application are asked for their prepared transactions. */
-const lookMs = 5000;
+/** How often the application's databases are polled for their prepared transactions. */
+const pollMs = 5000;
 /** How long after its connection a node may take to declare its databases. It has to take a lease first. */
 const declaredMs = 3000;
 
@@ -146,7 +146,7 @@ export class NodeTransactions {
       ]),
       // Replicated databases are not asked, because `HolderSettling` watches them.
       lookFor: Object.keys(options.participants),
-      lookMs,
+      lookMs: pollMs,
       recordsName,
     });
     const router = new ParticipantRouter({

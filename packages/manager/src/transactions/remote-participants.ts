@@ -22,7 +22,7 @@ export interface TransportParticipantsOptions {
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly dispatcher: Pick<Dispatcher, 'send'>;
   readonly codec: MessageCodec;
-  /** How long another node may take to confirm that it has carried out an outcome. */
+  /** How long another node may take to confirm that it has applied an outcome. */
   readonly finishTimeoutMs: number;
   /** Called when a node is lost, or has no replica. Returns whether another node can act for the participant. */
   readonly onHostFailed: (participant: string, host: string) => boolean;
@@ -73,7 +73,7 @@ export class TransportParticipants implements RemoteParticipants {
         statements: [],
         timeoutMs: Math.ceil(timeoutMs),
       };
-      // The message has no answer with a value. A participant that votes no answers with an error.
+      // The response carries no value. A participant that votes no responds with an error.
       await dispatcher.send(to, message, { timeoutMs, failFast: true });
       return 'yes' as const;
     }, done);

@@ -28,7 +28,7 @@ export function parsePartName(name: string): PartKey | null {
 /** @throws ClusterError `MANAGER_CONFIG_INVALID` when the name of the coordinating node is too long. */
 export function encodeWork(codec: MessageCodec, { statement, timeoutMs, ...key }: WorkRequest): Uint8Array {
   const name = new TextEncoder().encode(partName(key));
-  // With a longer name the vote would fail, so the first statement fails already.
+  // With a longer name the vote would fail, so the first statement fails early.
   if (name.length > partNameMax)
     throw managerError(
       'MANAGER_CONFIG_INVALID',

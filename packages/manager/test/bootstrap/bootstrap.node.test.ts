@@ -48,7 +48,7 @@ async function until(what: string, isTrue: () => boolean | Promise<boolean>): Pr
   }
 }
 
-it('three nodes that join one another share one log, and others can be given the data', async () => {
+it('three nodes that join one another share one Raft group, and others can be added as replicas', async () => {
   const nodes = await Promise.all(['n2', 'n1', 'n3'].map((id) => start(id)));
   const seeds = nodes.map(at);
   await Promise.all(nodes.map((node) => node.joinCluster(seeds)));
@@ -70,11 +70,11 @@ it('three nodes that join one another share one log, and others can be given the
   expect([await read(n2, 'n1'), await read(n2, 'after')]).toEqual([1, 1]);
 });
 
-it('the log in which something was written stays, whoever joins whom', async () => {
+it('the Raft log that has writes is kept, whichever node joins the other', async () => {
   const [a, b] = [await start('a'), await start('b')];
   await b.query('SET key 1');
   await b.joinCluster(at(a));
-  // A call waits until the node has heard of the other log, has given up its own, and is connected.
+  // A call waits until the node has learned of the other log, has discarded its own, and is connected.
   await until('a has heard of the other log', () => !a.leadership.isLeader);
   expect((await a.query('GET key')).rows).toEqual([[1]]);
   expect([b.leadership.isLeader, a.leadership.isLeader]).toEqual([true, false]);
@@ -83,7 +83,7 @@ it('the log in which something was written stays, whoever joins whom', async () 
   expect(await read(c, 'key')).toBe(1);
 });
 
-it('two logs in which something was written are not put together, and both nodes say so', async () => {
+it('two Raft logs that both have writes are not merged, and both nodes report it', async () => {
   const [a, b] = [await start('a', { voters: ['a'] }), await start('b')];
   await Promise.all([a.query('SET key 1'), b.query('SET key 2')]);
   await expect(b.joinCluster(at(a))).rejects.toMatchObject({
@@ -97,7 +97,7 @@ it('two logs in which something was written are not put together, and both nodes
   }
 });
 
-it('a node with a folder takes writes at once, and one that has joined others waits for them after a restart', async () => {
+it('a node with a data directory accepts writes immediately, and one that has joined peers waits for them after a restart', async () => {
   const of = (id: string): CreateOptions => ({ dataDir: join(folder, id) });
   const first = await start('n1', of('n1'));
   expect(await first.joinCluster([])).toBe(0);
@@ -115,7 +115,7 @@ it('a node with a folder takes writes at once, and one that has joined others wa
   expect(await read(again, 'key')).toBe(1);
 });
 
-it('a node that knows no log is ready where it needs none, and not with a state machine or sessions', async () => {
+it('a node without a Raft group is ready unless it has a state machine or sessions', async () => {
   const options = { voters: [], logger: silentLogger };
   const [cache, replica, server] = (await Promise.all(
     [options, { ...options, stateMachine: new KvDatabase().stateMachine }, options].map((one) =>
@@ -129,7 +129,7 @@ it('a node that knows no log is ready where it needs none, and not with a state 
   for (const node of [replica, server]) expect((await failing(node))['log']).toMatch(/^none, .*addNode\(\)$/);
 });
 
-it('nodes that look for one another begin a log together, whichever comes first', async () => {
+it('nodes that discover one another bootstrap one cluster, in any start order', async () => {
   const ports = [17_946, 17_947, 17_948].map((port) => port + Math.floor(Math.random() * 10_000));
   const seeds = ports.map((port) => `127.0.0.1:${port}`);
   const startAt = (place: number): Promise<ClusterNetworkManager> =>
@@ -144,7 +144,7 @@ it('nodes that look for one another begin a log together, whichever comes first'
 });
 
 it.each(['the old node', 'the new node'])(
-  'everything moves from one node to another, removed at %s and stopped at once',
+  'all state moves to another node when the first is removed at %s and stopped immediately',
   async (place) => {
     const withShard = (): CreateOptions => ({
       shards: [{ name: 'orders', group: 3, database: new KvDatabase() }],
@@ -160,7 +160,7 @@ it.each(['the old node', 'the new node'])(
     await old.stop();
     expect(await read(next, 'key')).toBe(1);
     expect((await next.read('GET order', { group: 3 })).rows).toEqual([[1]]);
-    // The records have moved as well: the new fence comes after the old one.
+    // The control store has moved as well: the new fencing token is higher than the old one.
     expect((await next.leases.acquire('other', { timeoutMs: 20_000 })).fence).toBeGreaterThan(fence);
   },
 );

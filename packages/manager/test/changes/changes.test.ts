@@ -16,7 +16,7 @@ const change = (index: number): AppliedEntry => ({
   command: encode(`c${index}`),
 });
 
-/** A log that has applied up to `last`, and begins at `first`. */
+/** A log that starts at `first`, and has applied up to `last`. */
 function logOf(first: number, last: number): LogComponent & { last: number } {
   const log = Object.assign(new FakeLog(), { last });
   return Object.assign(log, {
@@ -57,8 +57,8 @@ function setUp(nodes: Readonly<Record<string, LogComponent>>, options: ChangeOpt
   return { clock, asked, dead, next, own, stop: () => (isOpen = false) };
 }
 
-describe('the changes of a log', () => {
-  it('come in order from the index that was asked for, and go on at another node when one dies', async () => {
+describe('the change feed', () => {
+  it('delivers in order from the requested index, and resumes on another node when one dies', async () => {
     const [a, b] = [logOf(1, 4), logOf(1, 6)];
     const { clock, asked, dead, next } = setUp({ a, b }, { fromIndex: 3 });
     expect([await next(), await next()]).toEqual(['3 c3', '4 c4']);
@@ -69,7 +69,7 @@ describe('the changes of a log', () => {
     expect(asked).toEqual(['a 3', 'a 5', 'b 5']);
   });
 
-  it('are waited for, and begin with what comes when no index is named', async () => {
+  it('waits for changes, and starts with the next one when no index is given', async () => {
     const log = logOf(1, 4);
     const { clock, asked, next } = setUp({ a: log }, {});
     const fifth = next();
@@ -80,7 +80,7 @@ describe('the changes of a log', () => {
     expect(asked).toEqual(['a 0', 'a 5', 'a 5']);
   });
 
-  it('start at the call, not at the first read, and later queries require the index of a change', async () => {
+  it('starts at the call, not at the first read, and later queries require the index of a change', async () => {
     const log = logOf(1, 4);
     const { next, own } = setUp({ a: log }, {});
     await settle();
@@ -89,7 +89,7 @@ describe('the changes of a log', () => {
     expect(own.needs(0).minIndex).toBe(5);
   });
 
-  it('end with the signal, and with the manager', async () => {
+  it('ends when the signal aborts or the manager stops', async () => {
     const abort = new AbortController();
     const given = setUp({ a: logOf(1, 0) }, { signal: abort.signal });
     const waiting = given.next();
@@ -105,7 +105,7 @@ describe('the changes of a log', () => {
     expect(await last).toBe('the end');
   });
 
-  it('that no node has any more are an error; one that has them is found', async () => {
+  it('finds a node that still has the changes, and fails if none does', async () => {
     const { clock, next } = setUp({ a: logOf(9, 10), b: logOf(2, 10) }, { fromIndex: 3 });
     const third = next();
     await clock.advance(200);
@@ -116,7 +116,7 @@ describe('the changes of a log', () => {
     expect(await never).toMatchObject({ code: 'MANAGER_CHANGES_GONE', retry: 'useless' });
   });
 
-  it('that cannot be read are asked for again, and none behind them is left out', async () => {
+  it('requests unreadable changes again, and skips none after them', async () => {
     const clock = new ManualClock();
     const answer = { kind: 'ReplicationLog', group: 0, term: 1, fromIndex: 4 } as const;
     const feed = followChanges(
@@ -140,7 +140,7 @@ describe('the changes of a log', () => {
     expect([(await feed.next()).value, (await feed.next()).value]).toEqual([change(2), change(3)]);
   });
 
-  it('are bytes and back, and what is none is refused', () => {
+  it('round-trips changes through the codec, and rejects invalid bytes', () => {
     for (const one of [change(1), change(2)]) expect(decodeChange(encodeChange(one))).toEqual(one);
     for (const bytes of [
       new Uint8Array(0),

@@ -23,7 +23,7 @@ async function pair() {
       return {};
     });
   await world.pass(2000);
-  /** Of both nodes, once they have calmed down. */
+  /** For both nodes, once they are idle. */
   const timersPerSecond = async (): Promise<number> => {
     await world.pass(20_000);
     fired = 0;
@@ -35,7 +35,7 @@ async function pair() {
 
 const nextChange = (manager: Manager) => manager.changes()[Symbol.asyncIterator]().next();
 
-it.each(['voter', 'other'] as const)('nobody polls while the %s waits for changes', async (reader) => {
+it.each(['voter', 'other'] as const)('no node polls while the %s waits for changes', async (reader) => {
   const nodes = await pair();
   const idle = await nodes.timersPerSecond();
   void nextChange(nodes[reader]);
@@ -46,8 +46,8 @@ it.each(['voter', 'other'] as const)('nobody polls while the %s waits for change
 it.each([
   ['changes', nextChange],
   ['news of the records', (manager: Manager) => manager.leases.acquire('job')],
-])('a node stops at once while another waits there for %s', async (_, wait) => {
-  // A question is repeated every few seconds, so it may happen to end just then.
+])('a node stops immediately while another node waits on it for %s', async (_, wait) => {
+  // The long poll is renewed every few seconds, so it may happen to end just then.
   for (const waitMs of [3000, 3700]) {
     const { world, voter, other } = await pair();
     void wait(other);
@@ -58,7 +58,7 @@ it.each([
   }
 });
 
-it('a reader ends at once with its own node', async () => {
+it('a reader ends immediately when its own node stops', async () => {
   const { world, voter } = await pair();
   const next = nextChange(voter);
   await world.pass(500);
@@ -68,7 +68,7 @@ it('a reader ends at once with its own node', async () => {
   expect(world.nowMs - stopMs).toBeLessThan(100);
 });
 
-it('a change after a pause reaches its reader as soon as its writer', async () => {
+it('a change after an idle period reaches the reader as quickly as the writer', async () => {
   const { world, voter } = await pair();
   // The first write also opens a session, so it follows no pause.
   await world.settle(voter.propose(Uint8Array.of(0)));

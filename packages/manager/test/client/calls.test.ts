@@ -19,7 +19,7 @@ test.each([
   ['a mistyped option', ['s', body, { timeoutMS: 5 }], 'timeoutMS'],
   ['a number for options', ['s', body, 5], 'options'],
   ['null for options', ['s', body, null], 'options'],
-])('%s is refused by name, and nothing is sent', (_, values, name) => {
+])('%s is rejected with an error that names it, and nothing is sent', (_, values, name) => {
   const sent: unknown[] = [];
   const calls = new SessionCalls({
     clock: new ManualClock(),
@@ -34,14 +34,14 @@ test.each([
   expect(() => calls.call(...(values as [string, Uint8Array, object]))).toThrow(
     expect.objectContaining({ code: 'MANAGER_ARGUMENT_INVALID', message: expect.stringContaining(name) }),
   );
-  // Its time is up before it has begun.
+  // It times out before it starts.
   expect(() => calls.call('s', body, { timeoutMs: 0 })).toThrow(
     expect.objectContaining({ code: 'MANAGER_SESSION_TIMEOUT', retry: 'safe' }),
   );
   expect(sent).toEqual([]);
 });
 
-test('a call that is answered at once leaves nothing on its signal', async () => {
+test('a call that is answered immediately leaves no listener on its signal', async () => {
   const calls = new SessionCalls({
     clock: new ManualClock(),
     caller: 7,
@@ -57,7 +57,7 @@ test('a call that is answered at once leaves nothing on its signal', async () =>
   expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
 
-test('a client that gives up tells the session, by the node that it has asked', async () => {
+test("a client's cancellation reaches the session through the node that it called", async () => {
   const sent: { readonly to: string; readonly isGivenUp: boolean; readonly number: number }[] = [];
   const sender = new ClientSender({
     clock: new ManualClock(),

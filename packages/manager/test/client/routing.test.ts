@@ -102,7 +102,7 @@ async function setUp({
   return { client, clock, nodes, queries, cancelled, run, readFor };
 }
 
-describe('the reads of a client', () => {
+describe('client reads', () => {
   it('go directly to the replicas, with the chosen strategy', async () => {
     const { client, queries, readFor } = await setUp({ settings: { strategy: 'round-robin' } });
     expect(await readFor(600)).toEqual({ a: 1 / 3, b: 1 / 3, c: 1 / 3 });
@@ -163,7 +163,7 @@ describe('the reads of a client', () => {
   it.each([
     ['its datacenter', { datacenter: 'east' }],
     ['measured latency', {}],
-  ])('stay near by %s, and fail back after a pause', async (_, settings) => {
+  ])('stay on nearby nodes by %s, and fail back after a pause', async (_, settings) => {
     const { nodes, readFor } = await setUp({ settings });
     nodes.b.roundTripMs = 60;
     nodes.c.roundTripMs = 80;
@@ -223,7 +223,7 @@ it('a write that does not look like one is sent again with a session mark, and r
   expect(queries.map(({ session }) => session?.sequence)).toEqual([undefined, 1, 2]);
 });
 
-describe('an error of the database', () => {
+describe('a database error', () => {
   it.each([
     [Object.assign(new Error('no such column'), { code: '42703' }), '42703', 1],
     [new Error('no such column'), 'MANAGER_QUERY_FAILED', 1],

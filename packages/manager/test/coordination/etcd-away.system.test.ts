@@ -1,4 +1,4 @@
-// Real sockets on loopback: what callers get while the etcd that keeps the records is away.
+// Real sockets on loopback: what callers get while the etcd that holds the control store is down.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,10 +21,10 @@ const billing: Participant = participant({
 });
 
 test.skipIf(!hasEtcd && !isCi)(
-  'sessions and transactions are refused until etcd is back, and go on then; plain queries never stop',
+  'sessions and transactions are refused until etcd is back, and then resume; plain queries never stop',
   async () => {
     const folder = await mkdtemp(join(tmpdir(), 'etcd-away-'));
-    // Where the development authority is kept.
+    // Where the development CA is stored.
     process.env['XDG_CACHE_HOME'] = folder;
     const etcd = await startEtcd(1);
     const [server] = etcd.servers;

@@ -38,7 +38,7 @@ async function told<T extends ClusterEvent['type']>(
 
 describe('a cluster in which every node has a lease', () => {
   test.skipIf(!hasEtcd && !isCi)(
-    'keeps its records in etcd where it is told so, with a lease controller of its own',
+    'uses etcd as its control store when so configured, with its own lease controller',
     async () => {
       etcd = await startEtcd(1);
       const endpoints = etcd.servers.map(({ url }) => url);

@@ -1,4 +1,4 @@
-// Whole nodes with their own records, in virtual time: how fast the machine is does not matter.
+// Whole nodes with their own control store, in virtual time, so the speed of the machine does not matter.
 import { World } from '@cluster/sim';
 import { expect, test } from 'vitest';
 import type { ClusterEvent } from '../../src/index.ts';
@@ -7,7 +7,7 @@ import { simulatedManager } from '../../src/simulated.ts';
 
 type Completed = Extract<ClusterEvent, { type: 'FailoverCompleted' }>;
 
-/** Nodes of which each has a lease, and what each was told about failovers that are done. */
+/** Nodes that each have a lease, and the completed failovers that each has reported. */
 class Cluster {
   readonly world = new World({ seed: 1 });
   readonly managers = new Map<string, ReturnType<typeof simulatedManager>>();
@@ -52,7 +52,7 @@ class Cluster {
     );
   }
 
-  /** The process ends without a word. */
+  /** The process crashes. */
   async kill(nodeId: string): Promise<void> {
     this.managers.delete(nodeId);
     this.world.crash(nodeId);
@@ -60,10 +60,10 @@ class Cluster {
   }
 }
 
-test('the lease of a leader that is gone ends once, and every node says so', async () => {
+test('the lease of a lost leader expires once, and every node reports it', async () => {
   const voters = ['n1', 'n2', 'n3'];
   const cluster = new Cluster({ voters });
-  // The last one votes nowhere, and asks the others for the records.
+  // The last node is a gateway, and uses the control store through the voters.
   for (const nodeId of [...voters, 'n4']) await cluster.add(nodeId);
   expect(await cluster.holdsLeases()).toBe(true);
   await cluster.world.settle(cluster.manager('n3').leave());
@@ -84,7 +84,7 @@ test('the lease of a leader that is gone ends once, and every node says so', asy
   expect(cluster.manager('n4').getAllMetrics().failover).toMatchObject({ failover_events: 1 });
 });
 
-test('a lease ends without voters, too: the records are where the first node keeps its log', async () => {
+test('a lease also expires without configured voters: the control store is on the node that bootstrapped', async () => {
   const cluster = new Cluster();
   for (const nodeId of ['a', 'b', 'c']) await cluster.add(nodeId);
   expect(await cluster.holdsLeases()).toBe(true);
@@ -95,7 +95,7 @@ test('a lease ends without voters, too: the records are where the first node kee
   ]);
 });
 
-test('a node that is alone gets a lease also when it needs its first one after a restart', async () => {
+test('a single node gets a lease even when it first needs one after a restart', async () => {
   const cluster = new Cluster({ coordination: { lives: 'needed' } });
   await cluster.add('a');
   await cluster.world.settle(cluster.manager('a').propose(Uint8Array.of(1)));

@@ -1,6 +1,6 @@
 /**
- * What fails under sessions and transactions, row by row: what their callers get, which events tell of it, and which numbers move. The guides on
- * sessions and on transactions promise it. The last row needs real logs, too: see `failures.node.test.ts`.
+ * The failure table of sessions and transactions, row by row: what callers get, which events are emitted, and which metrics change.
+ * The session and transaction guides promise it. The last row also needs real Raft logs: see `failures.node.test.ts`.
  */
 import { nodeOfLease } from '@cluster/leases';
 import { slotOf, slotRecord } from '@cluster/sessions';
@@ -13,7 +13,7 @@ import { messageTypeIds } from '../../src/messaging/messages.ts';
 import { inMemory, ManagerCluster } from '../manager-cluster.ts';
 
 let cluster: ManagerCluster;
-/** Where the callers are. It serves nothing, and nothing happens to it. */
+/** The callers' node. It serves no sessions, and never fails. */
 let a: PortableManager;
 beforeEach(() => {
   cluster = new ManagerCluster();
@@ -42,7 +42,7 @@ describe('a session, when', () => {
     return { answer: value, tookMs };
   }
 
-  test('its owner dies: calls wait 3.5 to 5.5 s, then the copy answers, and nothing is lost', async () => {
+  test('its owner dies: calls wait 3.5 to 5.5 s, then the backup replica responds, and nothing is lost', async () => {
     const { owner, copy } = await serve();
     await cluster.crash(owner);
     const { answer, tookMs } = await call();
@@ -56,14 +56,14 @@ describe('a session, when', () => {
     expect([failover('a')['failover_events'], failover(copy)['session_migrations']]).toEqual([1, 1]);
   });
 
-  test('its owner dies on a local network with short leases: calls wait less than a second', async () => {
+  test('its owner dies on a LAN with short leases: calls wait less than a second', async () => {
     const { owner } = await serve(300);
     await cluster.crash(owner);
     const { answer, tookMs } = await call();
     expect([answer, tookMs < 1000]).toEqual(['2', true]);
   });
 
-  test('its copy dies: calls wait half a second', async () => {
+  test('its backup replica dies: calls wait half a second', async () => {
     const { owner, copy } = await serve();
     await cluster.crash(copy);
     const { answer, tookMs } = await call();
@@ -71,7 +71,7 @@ describe('a session, when', () => {
     expect((await call()).tookMs).toBeLessThan(50);
     await cluster.clock.advance(8000);
     expect(cluster.told('a', 'FailoverCompleted')).toMatchObject([{ nodeId: copy, lost: 0 }]);
-    // There is another copy.
+    // There is a new backup replica.
     await cluster.crash(owner);
     expect((await call()).answer).toBe('4');
   });
@@ -104,7 +104,7 @@ describe('a transaction, when', () => {
       await transaction.query('add', [10], { participant: 'right' });
     });
 
-  test('its coordinator dies before the decision: nothing happens, and the databases are free after half a second', async () => {
+  test('its coordinator dies before the decision: it aborts, and the databases are unlocked after half a second', async () => {
     const x = await cluster.start('x');
     const prepare = right.prepare.bind(right);
     let crashed = Promise.resolve();
@@ -127,7 +127,7 @@ describe('a transaction, when', () => {
     ]);
   });
 
-  test('its coordinator dies after the decision: all of it happens', async () => {
+  test('its coordinator dies after the decision: it commits everywhere', async () => {
     const x = await cluster.start('x');
     cluster.onMessage = ({ from, typeId }) => {
       if (from !== 'x' || typeId !== messageTypeIds.TransactionCommit) return;
@@ -145,7 +145,7 @@ describe('a transaction, when', () => {
     expect(cluster.told('a', 'FailoverCompleted')).toMatchObject([{ nodeId: 'x', transactions: 1 }]);
   });
 
-  test('one of its databases is cut off: others go on, and that one shows what it waits for', async () => {
+  test('one of its databases is partitioned: the others continue, and that one reports what it waits for', async () => {
     const prepare = right.prepare.bind(right);
     right.prepare = (id, done) => {
       prepare(id, done);
@@ -170,7 +170,7 @@ describe('a transaction, when', () => {
   });
 });
 
-test('the store of the records is away for long: sessions and transactions are refused until it is back', async () => {
+test('the control store has a long outage: sessions and transactions are refused until it is back', async () => {
   a = await cluster.start('a');
   (await cluster.start('x')).sessions.serve(counter);
   const call = (timeoutMs: number): Promise<unknown> =>
@@ -182,7 +182,7 @@ test('the store of the records is away for long: sessions and transactions are r
     );
   expect((await cluster.ended(call(5000))).value).toBe('1');
   cluster.store.isUp = false;
-  // What was confirmed counts for a while.
+  // A confirmed lease stays valid for a while.
   await cluster.clock.advance(2000);
   expect((await cluster.ended(call(5000))).value).toBe('2');
   await cluster.clock.advance(3000);
@@ -191,6 +191,6 @@ test('the store of the records is away for long: sessions and transactions are r
   expect(refused.value).toEqual(['MANAGER_SESSION_TIMEOUT', 'MANAGER_LIFE_LOST']);
   cluster.store.isUp = true;
   expect((await cluster.ended(Promise.all([call(5000), begin(5000)]))).value).toEqual(['3', undefined]);
-  // Nobody has failed.
+  // No node has failed.
   expect(cluster.told('a', 'FailoverStarted')).toEqual([]);
 });

@@ -1,5 +1,5 @@
-// Real sockets and logs on loopback: what callers get when the nodes fail that sessions and transactions rest on. `failure-table.test.ts` has
-// every row, in virtual time.
+// Real sockets and Raft logs on loopback: what callers get when the nodes that sessions and transactions depend on fail.
+// `failure-table.test.ts` has every row, in virtual time.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ let folder: string;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'failures-'));
-  // Where the development authority is kept.
+  // Where the development CA is stored.
   process.env['XDG_CACHE_HOME'] = folder;
   for (const nodeId of ['v', 'w', 'x']) await start(nodeId);
   node('v').onEvent((event) => events.push(event));
@@ -37,7 +37,7 @@ async function start(nodeId: string): Promise<ClusterNetworkManager> {
     voters,
     dataDir: join(folder, nodeId),
     database: new KvDatabase(),
-    // A lease that lapses on a busy machine would take its copies along.
+    // A lease that lapses on a busy machine would lose its backup replicas.
     coordination: { lives: 'always', lifeTtlMs: 1500 },
     logger: silentLogger,
   });
@@ -47,7 +47,7 @@ async function start(nodeId: string): Promise<ClusterNetworkManager> {
   return node;
 }
 
-/** At once: its lease is left for the others to end. */
+/** Stops abruptly: its lease is left for the other nodes to expire. */
 async function crash(nodeId: string): Promise<void> {
   const crashed = node(nodeId);
   running.delete(nodeId);
@@ -69,8 +69,8 @@ async function told<T extends ClusterEvent['type']>(
 const call = async (id: string): Promise<string> =>
   decode(await node('v').sessions.call(id, encode('1'), { timeoutMs: 20_000 }));
 
-describe('when this fails', () => {
-  test("a session's owner: calls wait and go on at its copy, and nothing is lost", async () => {
+describe('the failure of', () => {
+  test("a session's owner: calls wait and resume on the backup replica, and nothing is lost", async () => {
     for (const nodeId of ['v', 'x']) node(nodeId).sessions.serve(counter);
     let id = 'cart';
     expect(await call(id)).toBe('1');
@@ -84,12 +84,12 @@ describe('when this fails', () => {
     expect([sessions > 0, lost]).toEqual([true, 0]);
   });
 
-  test("the store's majority: sessions and transactions are refused until it is back, and stale reads go on", async () => {
+  test("the control store's majority: sessions and transactions are refused until it is back, and stale reads continue", async () => {
     const v = node('v');
     await v.query('SET a 1');
     const leaderless = told('LeaderChanged', ({ leaderId, term }) => leaderId === null && term > 0);
     await crash('w');
-    // Its lease counts for a while still.
+    // Its lease stays valid for a while.
     while (v.getAllMetrics().failover['life_held'] === 1)
       await new Promise((resolve) => setTimeout(resolve, 20));
     const refused = await Promise.all([
@@ -105,7 +105,7 @@ describe('when this fails', () => {
   });
 });
 
-test('a node that nobody knows is an error that says so', async () => {
+test('an unknown node name gives an error that says so', async () => {
   const v = node('v');
   const options = { timeoutMs: 300 };
   const refused = await Promise.all([

@@ -7,13 +7,13 @@ const hourMs = 3_600_000;
 interface Cost {
   /** Messages between the nodes in an hour. */
   readonly messages: number;
-  /** Timers that wait at the end. */
+  /** Timers that are pending at the end. */
   readonly timers: number;
-  /** Logs of the records that were opened. */
+  /** Control store logs that were opened. */
   readonly logs: number;
 }
 
-/** Three nodes with a log, as they come, and nothing that needs coordination. */
+/** Three voters with default settings, and nothing that needs coordination. */
 async function idle(coordination: false | undefined): Promise<Cost> {
   const cluster = new ManagerCluster();
   let logs = 0;
@@ -35,6 +35,6 @@ async function idle(coordination: false | undefined): Promise<Cost> {
   return { messages: cluster.sent.length, timers: cluster.clock.waiting.size, logs };
 }
 
-test('an idle cluster sends, stores and waits for nothing more with coordination than without', async () => {
+test('coordination adds no messages, writes or timers to an idle cluster', async () => {
   expect(await idle(undefined)).toEqual({ ...(await idle(false)), logs: 0 });
 });

@@ -20,7 +20,7 @@ async function held(
   return { lease: value, tookMs };
 }
 
-test('a name goes to the next manager within the time of a failover when its holder dies', async () => {
+test('a lock passes to the next manager within the failover time when its holder dies', async () => {
   const first = await held(cluster.manager('b').leases.acquire('report'));
   const next = cluster.manager('c').leases.acquire('report');
   await cluster.clock.advance(100);

@@ -1,4 +1,7 @@
-/** A commit of the store takes 100 conditions and 100 writes. What a node's lease or the lease controller's record adds to a commit counts, too. */
+/**
+ * A control store commit allows 100 conditions and 100 writes, including those added for a node's lease or the lease controller's
+ * record.
+ */
 import { toPromise } from '@cluster/core';
 import { formatRecord } from '@cluster/leases';
 import { TestCluster } from '@cluster/leases/testing';
@@ -6,7 +9,7 @@ import { sessionReconcilers, slotRecord } from '@cluster/sessions';
 import { TransactionReconciler, transactionRecord } from '@cluster/transactions';
 import { expect, test } from 'vitest';
 
-test('the slots of many nodes that die together get new owners', async () => {
+test('the slots of many nodes that die simultaneously get new owners', async () => {
   const cluster = new TestCluster();
   const { clock, nodes } = cluster;
   const names = Array.from({ length: 24 }, (_, i) => `${i % 2 === 0 ? 'a' : 'b'}${i}`);
@@ -30,7 +33,7 @@ test('the slots of many nodes that die together get new owners', async () => {
   expect(cluster.told().filter((told) => told.endsWith('FailoverCompleted'))).toHaveLength(12);
 });
 
-test('the many decisions of a node that dies are carried out and removed, whoever is away', async () => {
+test('the many decisions of a dead coordinator are applied and removed, whichever node is down', async () => {
   const cluster = new TestCluster();
   const { clock, store } = cluster;
   const told = new Set<string>();

@@ -12,7 +12,7 @@ import { controlStoreStateMachine } from '../../src/coordination/control-store-s
 const members = ['n1', 'n2', 'n3'];
 const timings = leaseTimings();
 
-/** Three members, and a node beside them that asks one of them. */
+/** Three members, and a non-member that sends its requests to one of them. */
 async function raftGroup(): Promise<StoreHarness> {
   const world = new World({ seed: 7 });
   const stores = new Map<string, LogStore>();
@@ -113,6 +113,6 @@ async function raftGroup(): Promise<StoreHarness> {
   };
 }
 
-describe("the records in the cluster's own log", () => {
+describe("the control store in the cluster's own Raft group", () => {
   storeConformance(raftGroup);
 });

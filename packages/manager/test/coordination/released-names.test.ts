@@ -7,7 +7,7 @@ import { RestartAgent } from '../../src/restart/index.ts';
 import { SessionEngine, sessionDuties } from '../../src/sessions.ts';
 import { FinishingDuty, formatTransactionId, parseTransactionId } from '../../src/transactions.ts';
 
-it('a program with a store of its own goes on working with the names of the first release', async () => {
+it('a program with a custom store still works with the names of the first release', async () => {
   const clock = new ManualClock();
   const scans: string[] = [];
   const duty: Duty = {

@@ -9,7 +9,7 @@ const status = new FakeLog().state;
 const log = { status, isCaughtUp: true, leaderlessMs: null };
 const info = (id: string, state: 'Alive' | 'Suspect' | 'Dead') => toNodeInfo(member(id), state, 0);
 
-/** A voter of three that is well, but for what is said. */
+/** One of three voters, healthy except for the given overrides. */
 const assess = (input: Partial<HealthInput> = {}): HealthReport =>
   assessHealth({
     nodeId: 'n1',
@@ -70,7 +70,7 @@ it('a gateway whose listed voters have all been replaced says to update the list
 });
 
 describe('a node is ready', () => {
-  it('when nothing keeps it from its work', () => {
+  it('when nothing blocks its work', () => {
     expect(assess()).toMatchObject({ status: 'healthy', ready: true, reasons: [], nodeId: 'n1' });
   });
 
@@ -100,7 +100,7 @@ describe('a node is ready', () => {
       },
     ],
     ['it misses one voter of three', { isConnected: (id) => id === 'n2', members: [info('n3', 'Suspect')] }],
-  ])('also while %s, which is amiss', (_, input) => {
+  ])('even while %s, which is reported as a problem', (_, input) => {
     expect(assess(input)).toMatchObject({ status: 'degraded', ready: true, reasons: [] });
   });
 
@@ -122,7 +122,7 @@ describe('a node is ready', () => {
   });
 });
 
-describe('a node is not ready, and says why', () => {
+describe('a node is not ready, and reports why', () => {
   it.each<[string, Partial<HealthInput>, RegExp]>([
     ['it has not started', { lifecycle: 'created' }, /^lifecycle: created$/],
     ['it has failed', { lifecycle: 'failed', failure: broken }, /^lifecycle: failed: DISK_FAILED: /],
@@ -177,7 +177,7 @@ describe('a node is not ready, and says why', () => {
     expect(reasons[0]).toMatch(reason);
   });
 
-  it('with every reason that there is', () => {
+  it('with all reasons that apply', () => {
     const { reasons } = assess({ isConnected: () => false, log: { ...log, isCaughtUp: false } });
     expect(reasons.map((reason) => reason.split(':')[0])).toEqual(['replica', 'quorum']);
   });

@@ -1,4 +1,4 @@
-/** What nodes tell of their paths: each other, and in their metrics. */
+/** How nodes report their paths, to each other and in their metrics. */
 import { MetricsRegistry } from '@cluster/core';
 import { HealthMonitor } from '@cluster/health';
 import { VirtualClock } from '@cluster/sim';
@@ -13,7 +13,7 @@ interface Node {
   readonly messenger: FakeMessenger;
 }
 
-/** Nodes that measure each other, and are connected. @param old of a release that knows no reports. */
+/** Connected nodes that monitor each other. @param old those on a release without path reports. */
 function makeNodes(names: readonly string[], old: readonly string[] = []) {
   const clock = new VirtualClock();
   const nodes = new Map<string, Node>();
@@ -63,11 +63,11 @@ function makeNodes(names: readonly string[], old: readonly string[] = []) {
   return { nodes, asked, workOf, pass };
 }
 
-describe('nodes that see another one fail its work', () => {
-  it('tell each other, and then all know', async () => {
+describe('nodes that see requests to a peer fail', () => {
+  it('share their reports until all of them know', async () => {
     const { workOf, pass, asked } = makeNodes(['n1', 'n2', 'n3', 'n4']);
     await pass(3, []);
-    // A cluster that is well says nothing.
+    // A healthy cluster sends no reports.
     expect(asked).toEqual([]);
     await pass(4, ['n1']);
     expect([workOf('n1', 'n3'), workOf('n4', 'n3')]).toEqual(['doubted', 'doubted']);
@@ -79,7 +79,7 @@ describe('nodes that see another one fail its work', () => {
     ]);
   });
 
-  it('ask those of an earlier release once for each connection', async () => {
+  it('query peers of an earlier release once per connection', async () => {
     const { nodes, asked, pass } = makeNodes(['n1', 'n2', 'n3', 'n4'], ['n4']);
     await pass(6, ['n1']);
     expect(asked.filter((one) => one === 'n1 n2').length).toBeGreaterThan(2);
@@ -90,8 +90,8 @@ describe('nodes that see another one fail its work', () => {
   });
 });
 
-describe('the path of another node', () => {
-  it('is told to who asks, and what is no report is refused', async () => {
+describe("another node's path report", () => {
+  it('is returned on request, and an invalid report is rejected', async () => {
     const { nodes } = makeNodes(['n1', 'n2', 'n3']);
     const [n1, n2] = [nodes.get('n1') as Node, nodes.get('n2') as Node];
     expect((await n1.paths.ask('n2', {})).map(({ peer }) => peer)).toEqual(['n1', 'n3']);
@@ -103,7 +103,7 @@ describe('the path of another node', () => {
   });
 });
 
-it('each number of the paths in getAllMetrics() moves with them, as a total and by peer', () => {
+it('each path metric in getAllMetrics() tracks the paths, in total and per peer', () => {
   const [clock, registry] = [new VirtualClock(), new MetricsRegistry()];
   const down = new Set<string>();
   let bytes = 0;
@@ -159,7 +159,7 @@ it('each number of the paths in getAllMetrics() moves with them, as a total and 
   });
   expect(paths.metrics()['failed_health_checks{peer="n2"}']).toBeGreaterThanOrEqual(3);
   expect(paths.paths().find(({ peer }) => peer === 'n2')?.relay).toBe('n3');
-  // What has been counted stays when a peer has gone.
+  // Counters keep their values when a peer has gone.
   const { health_checks: checks } = paths.metrics();
   paths.unwatch('n2');
   expect(paths.metrics()['health_checks']).toBe(checks);

@@ -1,4 +1,4 @@
-/** Real nodes on loopback, with one link of them cut; the nemesis does it with five in networks of their own (`relay-link-5`). */
+/** Real nodes on loopback, with one link cut; the nemesis does the same with five nodes in separate networks (`relay-link-5`). */
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
@@ -48,7 +48,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-/** Stands before a node: who knows no other address of it cannot reach it while the link is cut. */
+/** A proxy in front of a node: a peer that knows no other address cannot reach the node while the link is cut. */
 class Link {
   readonly port: number;
   readonly #to: number;
@@ -117,8 +117,8 @@ async function start(nodeId: string, options: CreateOptions): Promise<ClusterNet
 const relayed = (manager: ClusterNetworkManager): number =>
   manager.getAllMetrics().communication['relayed_connections'] ?? 0;
 
-describe('three nodes, of which two do not reach each other any more', () => {
-  it('go on with their calls over a relay, and directly once they can; the matrix and the metrics tell of it', async () => {
+describe('three nodes, two of which can no longer reach each other', () => {
+  it('continue their calls over a relay, and directly once they can; the matrix and the metrics show it', async () => {
     const [portA, portC] = [await freePort(), await freePort()];
     const [linkA, linkC] = [await Link.before(portA), await Link.before(portC)];
     const behind = (port: number, link: Link): CreateOptions => ({
@@ -127,7 +127,7 @@ describe('three nodes, of which two do not reach each other any more', () => {
         advertise: `127.0.0.1:${link.port}`,
       },
     });
-    // The third knows a second way to both.
+    // The third node has a separate route to both.
     const peers = { a: `127.0.0.1:${portA}`, c: `127.0.0.1:${portC}` };
     const a = await start('a', behind(portA, linkA));
     const nodes = [a, await start('c', behind(portC, linkC))];
@@ -187,8 +187,8 @@ describe('three nodes, of which two do not reach each other any more', () => {
   });
 });
 
-describe('nodes that have nothing to say to each other', () => {
-  it('let their connections rest, are still measured, and answer the next call', async () => {
+describe('nodes with no traffic between them', () => {
+  it('close their idle connections, are still measured, and answer the next call', async () => {
     const options = {
       voters: [],
       relay: false,
@@ -207,7 +207,7 @@ describe('nodes that have nothing to say to each other', () => {
     await until(() => connections() === 0, 'all connections rest');
     const before = checks();
     await until(() => checks() > before + 6, 'the paths are measured all the same');
-    // A probe that was late on a busy machine may have made one anew.
+    // On a busy machine, a late probe may have reopened one.
     const isUp = (): boolean => a.getAllMetrics().health['paths_up'] === 3;
     await until(() => connections() === 0 && isUp(), 'they still rest, and the paths are up');
     expect(a.getAllMetrics()).toMatchObject({ loadBalancer: { endpoints: 4 } });

@@ -1,4 +1,4 @@
-/** What a node makes of the paths to others, and of what they tell. */
+/** How a node interprets its paths to peers, and their reports. */
 import type { Outcome } from '@cluster/core';
 import type { ProbeAnswer } from '@cluster/health';
 import { failure, ManualClock, settle } from '@cluster/sim/testing';
@@ -48,12 +48,12 @@ describe('a probe', () => {
     return outcomes;
   };
 
-  it('tells the median of its datagrams, and how many were answered', async () => {
+  it('reports the median round-trip time of its datagrams, and how many were answered', async () => {
     const value = { roundTripMs: 3, datagrams: { sent: 6, answered: 5 } };
     expect(await probe([1, 90, 2, 3, 4], true)).toEqual([{ ok: true, value }]);
   });
 
-  it('has the peer dialled if it is not connected, and leaves connections alone that rest', async () => {
+  it('dials a disconnected peer, but does not reopen idle connections', async () => {
     const messenger = new FakeMessenger();
     const pinged: string[] = [];
     messenger.connected.add('n2');
@@ -68,15 +68,15 @@ describe('a probe', () => {
     expect(pinged).toEqual(['n3']);
   });
 
-  it('goes over the connection where datagrams are kept out, unless that takes a relay', async () => {
+  it('uses the connection where datagrams are blocked, unless that needs a relay', async () => {
     expect(await probe([], true)).toEqual([{ ok: true, value: { roundTripMs: 7 } }]);
     expect(await probe([], false)).toMatchObject([{ ok: false, error: { code: 'MANAGER_PEER_LOST' } }]);
     expect(await probe(null, true)).toMatchObject([{ ok: false, error: { code: 'SWIM_MEMBER_UNKNOWN' } }]);
   });
 });
 
-describe('the matrix of all pairs', () => {
-  it('names who does not reach whom, and what works one way only', () => {
+describe('the connectivity matrix', () => {
+  it('lists unreachable pairs and one-way links', () => {
     const down = { state: 'down', heardMsAgo: 60_000 } as const;
     const matrix = pathMatrix(
       new Map([
@@ -108,15 +108,15 @@ describe('the matrix of all pairs', () => {
   });
 });
 
-describe('a report of paths', () => {
+describe('a path report', () => {
   const report = { paths: [{ ...path('n2'), roundTripMs: 1 }], doubted: ['n3'] };
 
-  it('arrives as it was told, without what a later release adds', () => {
+  it('round-trips, ignoring fields that a later release adds', () => {
     const later = { ...report, more: 1, paths: report.paths.map((one) => ({ ...one, colour: 'red' })) };
     expect(decodePathReport(encodePathReport(later))).toEqual(report);
   });
 
-  it('is refused when it is none', () => {
+  it('is rejected if malformed', () => {
     const [one] = report.paths;
     for (const wrong of [
       null,
@@ -142,7 +142,7 @@ describe('the relay to a node', () => {
     return { clock, relays };
   };
 
-  it('is preferred where it is better, and else there in case', () => {
+  it('is preferred when it is better, and is otherwise a fallback', () => {
     const relay = { through: 'n3', to: 'n9' };
     expect(setUp({ state: 'up', relay: 'n3' }, 'n2').relays.to('n9')).toEqual({
       ...relay,
@@ -152,11 +152,11 @@ describe('the relay to a node', () => {
       ...relay,
       isPreferred: false,
     });
-    // One that is not connected is none.
+    // A node that is not connected cannot be a relay.
     expect(setUp({ state: 'up', relay: 'n7' }, 'n7').relays.to('n9')).toMatchObject({ through: 'n2' });
   });
 
-  it('is another after one that failed, and the first again when all have', async () => {
+  it('changes after a failure, and returns to the first when all have failed', async () => {
     const { clock, relays } = setUp({ state: 'down', relay: null }, 'n2');
     const place = { host: '10.0.0.9', port: 1 };
     const relay = relays.to('n9');
@@ -179,7 +179,7 @@ describe('the relay to a node', () => {
     expect([relays.to('n8')?.through, relays.to('n9')]).toEqual(['n2', undefined]);
   });
 
-  it('is nobody for who is dead or unknown', () => {
+  it('does not exist for a dead or unknown node', () => {
     const { relays } = setUp({ state: 'down', relay: null }, 'n2');
     relays.memberChanged({ type: 'Dead', member: member('n9', { state: 'Dead' }) });
     expect([relays.to('n9'), relays.to('n8')]).toEqual([undefined, undefined]);

@@ -1,4 +1,4 @@
-// What a node says about itself is true: whole nodes in virtual time.
+// A node's reported readiness is accurate: whole nodes in virtual time.
 import { expect, it } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
@@ -33,7 +33,7 @@ it.each([
   expect((await world.settle(cluster.at('n3').leases.acquire('job'))).isHeld()).toBe(true);
 });
 
-it.each(names)('locks and shards survive the founder the moment that %s says so', async (asked) => {
+it.each(names)('locks and shards survive the loss of the founder as soon as %s says so', async (asked) => {
   const cluster = new SimulatedCluster(...names);
   const { world } = cluster;
   cluster.setLinks(10);

@@ -16,7 +16,7 @@ const without = (places: string): string =>
     .datacenters.flatMap(({ name, isSpare }) => (isSpare ? [name] : []))
     .join(' ');
 
-describe('the voters survive', () => {
+describe('voter fault tolerance', () => {
   it.each([
     ['-', 0, ''],
     ['- - -', 1, ''],
@@ -26,7 +26,7 @@ describe('the voters survive', () => {
     ['east east west west', 1, ''],
     ['east east west west north', 2, 'east north west'],
     ['east east west west! north', 1, 'north west'],
-  ])('%s: %d more losses, and those of the datacenters "%s"', (places, nodes, datacenters) => {
+  ])('%s: survives %d more failures, and the loss of the datacenters "%s"', (places, nodes, datacenters) => {
     expect([of(places).nodes, without(places)]).toEqual([nodes, datacenters]);
   });
 
@@ -46,7 +46,7 @@ describe('the voters survive', () => {
     expect(of(places).advice).toBe(advice);
   });
 
-  it('what the advice says helps', () => {
+  it('following the advice helps', () => {
     expect(of('east east west north north').advice).toBeNull();
     expect(of('a a a b b c c').advice).toBeNull();
   });

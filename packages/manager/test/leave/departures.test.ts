@@ -1,4 +1,4 @@
-// Whole nodes in virtual time. An orchestrator tells voters to go without looking at the others.
+// Whole nodes in virtual time. An orchestrator stops voters without checking the other voters.
 import { World } from '@cluster/sim';
 import { encode } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';
@@ -36,11 +36,11 @@ beforeEach(async () => {
       void made.start();
       return {};
     });
-  // A new leader lets nobody go for five seconds.
+  // A new leader grants no permits for five seconds.
   await world.pass(7000);
 });
 
-it('a voter that is told to go stays while another one is down', async () => {
+it('a voter that is asked to leave stays while another one is down', async () => {
   world.crash('n3');
   await world.pass(1000);
   tellToGo('n2');
@@ -56,7 +56,7 @@ it('a voter that is told to go stays while another one is down', async () => {
   await world.settle(manager('n3').query('ADD x 1'));
 });
 
-it('voters that are all told to go leave one after another, as long as they can wait', async () => {
+it('voters that are all asked to leave do so one at a time, as long as they can wait', async () => {
   for (const name of voters) tellToGo(name);
   await world.pass(3000);
   expect(gone).toHaveLength(1);
@@ -71,7 +71,7 @@ it('voters that are all told to go leave one after another, as long as they can 
   expect(new Set(gone)).toEqual(new Set(voters));
 });
 
-it('a voter goes at once where waiting is useless', async () => {
+it('a voter leaves immediately when waiting cannot help', async () => {
   world.crash('n2');
   world.crash('n3');
   await world.pass(2000);

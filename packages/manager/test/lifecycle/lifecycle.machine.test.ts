@@ -11,7 +11,7 @@ class Story {
   #nowMs = 0;
   readonly #out: Sink<LifecycleEffect> = { observer: null, emit: (effect) => void this.said.push(effect) };
 
-  /** What the events brought about, in short. */
+  /** A summary of the effects of the events. */
   tell(...events: LifecycleEvent['type'][]): string[] {
     this.said.length = 0;
     for (const type of events) this.core.handle({ type }, this.#nowMs++, this.#out);
@@ -50,14 +50,14 @@ class Story {
   }
 }
 
-describe('a manager that has been created', () => {
-  it('opens its components on start, and lets calls in only when they are open', () => {
+describe('a newly created manager', () => {
+  it('opens its components on start, and accepts calls only once they are open', () => {
     const story = new Story();
     expect(story.tell('START')).toEqual(['openComponents', 'now starting']);
     expect(story.tell('OPENED')).toEqual(['open the gate', 'now running.alone']);
   });
 
-  it('is simply over when it is stopped before it started', () => {
+  it('terminates directly when it is stopped before it started', () => {
     expect(new Story().tell('STOP')).toEqual(['now stopped']);
   });
 
@@ -66,8 +66,8 @@ describe('a manager that has been created', () => {
   });
 });
 
-describe('a manager that is starting', () => {
-  it('closes what it has opened when something could not be opened', () => {
+describe('a starting manager', () => {
+  it('closes the opened components when one fails to open', () => {
     expect(Story.at('START').tell('OPEN_FAILED')).toEqual(['closeComponents', 'now failed']);
   });
 
@@ -84,25 +84,25 @@ describe('a manager that is starting', () => {
   });
 });
 
-describe('a manager that runs', () => {
-  it('asks the seeds on join, and is a member when one has answered', () => {
+describe('a running manager', () => {
+  it('contacts the seeds on join, and is a member once one has responded', () => {
     const story = Story.at('START', 'OPENED');
     expect(story.tell('JOIN')).toEqual(['contactSeeds', 'now running.joining']);
     expect(story.tell('JOINED')).toEqual(['now running.member']);
   });
 
-  it('is alone again when no seed answered, and may try once more', () => {
+  it('is standalone again when no seed responded, and may retry', () => {
     const story = Story.at('START', 'OPENED', 'JOIN');
     expect(story.tell('JOIN_FAILED')).toEqual(['now running.alone']);
     expect(story.tell('JOIN')).toEqual(['contactSeeds', 'now running.joining']);
   });
 
-  it('joins once at a time', () => {
+  it('runs one join at a time', () => {
     const story = Story.at('START', 'OPENED', 'JOIN');
     expect(story.tell('JOIN')).toEqual(['refuse join in running.joining']);
   });
 
-  it('becomes a member when others join it, and may ask more seeds then', () => {
+  it('becomes a member when other nodes join it, and may then contact more seeds', () => {
     const story = Story.at('START', 'OPENED');
     expect(story.tell('MEMBER_SEEN')).toEqual(['now running.member']);
     expect(story.tell('JOIN')).toEqual(['contactSeeds']);
@@ -110,7 +110,7 @@ describe('a manager that runs', () => {
     expect(story.core.state).toBe('running.member');
   });
 
-  it('closes the gate and fails when a component is lost', () => {
+  it('stops accepting calls and fails when a component is lost', () => {
     expect(Story.at('START', 'OPENED').tell('COMPONENT_FAILED')).toEqual([
       'close the gate',
       'closeComponents',
@@ -118,7 +118,7 @@ describe('a manager that runs', () => {
     ]);
   });
 
-  it('closes at once on stop', () => {
+  it('closes immediately on stop', () => {
     expect(Story.at('START', 'OPENED', 'MEMBER_SEEN').tell('STOP')).toEqual([
       'close the gate',
       'closeComponents',
@@ -128,10 +128,10 @@ describe('a manager that runs', () => {
   });
 });
 
-describe('a manager that leaves', () => {
+describe('a leaving manager', () => {
   const leave = ['START', 'OPENED', 'MEMBER_SEEN', 'LEAVE'] as const;
 
-  it('takes no calls while it tells the others', () => {
+  it('accepts no calls while it announces the leave', () => {
     expect(Story.at('START', 'OPENED').tell('LEAVE')).toEqual([
       'close the gate',
       'announceLeave',
@@ -140,7 +140,7 @@ describe('a manager that leaves', () => {
     ]);
   });
 
-  it('has left when its word has spread, or when the time for that is up', () => {
+  it('has left once the announcement has spread or timed out', () => {
     const story = Story.at(...leave);
     expect(story.tell('LEFT')).toContain('now left');
     const impatient = new Story();
@@ -148,12 +148,12 @@ describe('a manager that leaves', () => {
     expect(impatient.fire()).toBe('left');
   });
 
-  it('can be stopped before its word has spread, and after', () => {
+  it('can be stopped before and after the announcement has spread', () => {
     expect(Story.at(...leave).tell('STOP')).toContain('now stopping');
     expect(Story.at(...leave, 'LEFT').tell('STOP')).toContain('now stopping');
   });
 
-  it('does not come back', () => {
+  it('does not rejoin', () => {
     expect(Story.at(...leave, 'LEFT').tell('START', 'JOIN', 'LEAVE')).toEqual([
       'refuse start in left',
       'refuse join in left',
@@ -162,8 +162,8 @@ describe('a manager that leaves', () => {
   });
 });
 
-describe('a manager that stops', () => {
-  it('has stopped when all is closed, or when the time for that is up', () => {
+describe('a stopping manager', () => {
+  it('has stopped once all components are closed or closing has timed out', () => {
     expect(Story.at('START', 'OPENED', 'STOP').tell('CLOSED')).toContain('now stopped');
     const impatient = new Story();
     impatient.tell('START', 'OPENED', 'STOP');
@@ -187,8 +187,8 @@ describe('a manager that stops', () => {
   });
 });
 
-describe('the life-cycle core', () => {
-  it('goes on from a checkpoint as if nothing had happened', () => {
+describe('the lifecycle core', () => {
+  it('resumes from a checkpoint with the same behaviour', () => {
     const story = Story.at('START', 'OPENED', 'JOIN');
     const copy = new LifecycleCore({ leaveTimeoutMs: 100, stopTimeoutMs: 200 });
     copy.restore(story.core.checkpoint());

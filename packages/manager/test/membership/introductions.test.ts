@@ -23,8 +23,8 @@ function setUp(plan: (to: string) => Promise<void> = async () => undefined) {
   return { introductions, membership, others, sent, lost, receive };
 }
 
-describe('a node that the others have at another address', () => {
-  it('tells each of them once where it gossips, and whoever turns up later', async () => {
+describe('a node that its peers know under another address', () => {
+  it('announces its gossip address once to each peer, including peers that appear later', async () => {
     const { introductions, membership, others, sent } = setUp();
     introductions.membersChanged();
     await introductions.settled();
@@ -39,7 +39,7 @@ describe('a node that the others have at another address', () => {
     expect(sent[2]).toBe(`n4 ${place}`);
   });
 
-  it('tells again whom it could not reach, and not who knows no introductions', async () => {
+  it('retries unreachable peers, but not those that do not support introductions', async () => {
     const codes: Record<string, string> = {
       n2: 'TRANSPORT_TIMEOUT',
       n3: 'TRANSPORT_REMOTE_ERROR',
@@ -55,7 +55,7 @@ describe('a node that the others have at another address', () => {
     expect(lost).toEqual([]);
   });
 
-  it('hears that its name is lost when another process has started since', async () => {
+  it('learns that its ID is taken when a newer process has started', async () => {
     const { membership, lost } = setUp(() => Promise.reject(failure('TRANSPORT_BOOT_ENDED', 'safe')));
     membership.knownElsewhere();
     await settle();
@@ -63,8 +63,8 @@ describe('a node that the others have at another address', () => {
   });
 });
 
-describe('a connection that was lost', () => {
-  it('may have been given to another process of the name: the peer is asked, unless the end was orderly', async () => {
+describe('a lost connection', () => {
+  it('may mean that another process took the node ID: the peer is asked, unless the close was graceful', async () => {
     const { introductions, sent, lost } = setUp(() =>
       Promise.reject(failure('TRANSPORT_BOOT_ENDED', 'safe')),
     );
@@ -78,7 +78,7 @@ describe('a connection that was lost', () => {
 });
 
 describe('an introduction', () => {
-  it('is believed of who sends it, and refused when it names no address', async () => {
+  it('is trusted for its sender, and rejected if it has no address', async () => {
     const { membership, receive } = setUp();
     await receive('{"host":"10.0.0.2","port":7000}');
     expect(membership.vouched).toEqual([['n2', { host: '10.0.0.2', port: 7000 }]]);

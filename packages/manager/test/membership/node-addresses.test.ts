@@ -13,7 +13,7 @@ const old = { host: '10.0.0.1', port: 1 };
 const moved = { host: '10.0.0.9', port: 9 };
 
 describe('a node', () => {
-  it('tells connected clients where all nodes are, once for what changes together, and only what is new', async () => {
+  it('pushes node addresses to connected clients, coalesces changes, and sends only what is new', async () => {
     const clock = new ManualClock();
     const nodes = new Map([['a', '10.0.0.1:1']]);
     const posted: [string, unknown][] = [];
@@ -37,7 +37,7 @@ describe('a node', () => {
     expect(posted).toEqual([]);
   });
 
-  it('tells a client that has asked in between of a change back to what others know', async () => {
+  it('notifies a client of a reverted change if that client fetched the list in between', async () => {
     const clock = new ManualClock();
     const nodes = new Map([['a', '10.0.0.9:9']]);
     const told: string[] = [];
@@ -58,13 +58,13 @@ describe('a node', () => {
   });
 
   it.each(['', '{', '{"nodes":[["a","nowhere"]]}', '{"nodes":[["a/b","h:1"]]}', '{"nodes":[["a","h:0"]]}'])(
-    'is refused the list %j',
+    'rejects the list %j',
     (text) => expect(() => decodeAddresses(encode(text))).toThrow('invalid node address list'),
   );
 });
 
 describe('a client', () => {
-  it('asks whichever node it reaches, and goes on where that knows no such question', async () => {
+  it('asks whichever node it reaches, and continues if that node does not support the request', async () => {
     const learned: unknown[] = [];
     const ask = async (nodeId: string): Promise<Uint8Array> => {
       if (nodeId === 'old') throw new Error('TRANSPORT_UNKNOWN_TYPE');
@@ -82,7 +82,7 @@ describe('a client', () => {
     expect(learned).toEqual([{ a: moved }]);
   });
 
-  it('keeps one connection at least, and tries less and less often while there is none', async () => {
+  it('keeps at least one connection, and retries with backoff while there is none', async () => {
     const clock = new ManualClock();
     const dialled: string[] = [];
     const follower = new AddressFollower({
@@ -108,7 +108,7 @@ describe('a client', () => {
     expect(dialled).toHaveLength(6);
   });
 
-  it('dials a node where it was told first, then where others say it is, and so on in turn', () => {
+  it('dials a node at its configured address first, then alternates with the address that peers report', () => {
     const directory = new MemberDirectory({ a: old }, true);
     directory.missed('a', old);
     expect(directory.lookup('a')).toEqual(old);
@@ -131,8 +131,8 @@ describe('a client', () => {
   });
 });
 
-describe('a node whose gossip names a wrong address of another', () => {
-  it('tries the configured one, and comes back to gossip when the other has moved', () => {
+describe('a node whose gossip has a wrong address for a peer', () => {
+  it('tries the configured address, and returns to the gossiped one when the peer has moved', () => {
     const directory = new MemberDirectory({ a: old });
     const learn = (ta: string): void =>
       directory.learn({ type: 'Updated', member: member('a', { tags: { ta } }) });

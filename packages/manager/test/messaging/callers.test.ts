@@ -3,7 +3,7 @@ import type { PeerContext } from '../../src/messaging/ports.ts';
 import { type Caller, Callers } from '../../src/messaging/callers.ts';
 import { querySchema } from '../../src/messaging/messages.ts';
 
-it('only a handler of the application runs in a context, which slows all promises of a process', () => {
+it('only application handlers run in an async context, which slows every promise in the process', () => {
   const entered: Caller[] = [];
   const callers = new Callers(
     'n1',

@@ -64,13 +64,13 @@ const refusal = (act: () => unknown): string => {
 };
 
 describe('the message codec', () => {
-  it.each(messageKinds)('brings %s back as it was, defaults filled in', (kind) => {
+  it.each(messageKinds)('round-trips %s, with defaults filled in', (kind) => {
     const expected = messageSchemas[kind].parse(examples[kind]);
     const decoded = codec.decode(kind, codec.encode(examples[kind]));
     expect(decoded).toEqual(expected);
   });
 
-  it('takes what the schemas take, and gives back what they give', () => {
+  it('accepts what the schemas accept, and returns what they return', () => {
     const texts = ['', 'a', 'n1', 'stale', 'Custom', 'x'.repeat(31), 'ü'.repeat(40), 'x'.repeat(300)];
     const others = [
       null,
@@ -116,13 +116,13 @@ describe('the message codec', () => {
     expect(Math.min(seen.yes, seen.no)).toBeGreaterThan(200);
   });
 
-  it('says a field name only where it is data', () => {
+  it('encodes a field name only where it is data', () => {
     const bytes = codec.encode({ kind: 'Custom', topic: 't', body: new Uint8Array(0) });
     // structure 8, the kind, the topic, empty bytes
     expect([...bytes]).toEqual([0x48, 0xa6, ...new TextEncoder().encode('Custom'), 0xa1, 0x74, 0xc4, 0]);
   });
 
-  it('refuses as much under a topic that it knows', () => {
+  it('validates just as strictly under a cached topic', () => {
     const known = { kind: 'Custom', topic: 'known', body: Uint8Array.of(1) } as const;
     const bytes = codec.encode(known);
     expect(codec.encode(known)).toEqual(bytes);
@@ -131,14 +131,14 @@ describe('the message codec', () => {
     expect(codec.decode('Custom', codec.encode({ kind: 'Custom', topic: 'known' })).body).toHaveLength(0);
   });
 
-  it('keeps no memory of what it decoded from', () => {
+  it('keeps no reference to the input buffer', () => {
     const bytes = codec.encode(examples.Custom);
     const { body } = codec.decode('Custom', bytes);
     bytes.fill(0);
     expect([...body]).toEqual([1, 2, 3]);
   });
 
-  it('gives a body of its own also from a Buffer', () => {
+  it('copies the body even from a Buffer', () => {
     const bytes = Buffer.from(codec.encode(examples.Custom));
     const { body } = codec.decode('Custom', bytes);
     bytes.fill(0);
@@ -150,7 +150,7 @@ describe('the message codec', () => {
     const released = new Packr({ structures, maxSharedStructures: structures.length });
     const topics = [
       ...[1, 31, 32, 255, 256].flatMap((length) => ['x'.repeat(length), 'ü'.padStart(length)]),
-      // More than it remembers.
+      // More than it caches.
       ...Array.from({ length: 300 }, (_, i) => `room/${i}`),
     ];
     for (const length of [0, 255, 256, 1024, 1025])
@@ -174,7 +174,7 @@ describe('the message codec', () => {
   });
 
   it.each<ClusterMessageInput>([{ kind: 'Custom', topic: 'grüße' }, examples.Query, examples.HeartBeat])(
-    'fills in the defaults of $kind without its schema, which takes long',
+    'fills in the defaults of $kind without its slow schema',
     (message) => {
       const parse = vi.spyOn(messageSchemas[message.kind] as z.ZodType, 'safeParse');
       onTestFinished(() => parse.mockRestore());
@@ -194,7 +194,7 @@ describe('the message codec', () => {
     expect(objects.decode('A', codec.decode('Custom', bytes).body)).toEqual(value);
   });
 
-  it('gives up a message that is far too large before it has copied it', () => {
+  it('rejects a message that is far too large before copying it', () => {
     const entry = new Uint8Array(1024 * 1024);
     const entries = Array.from({ length: 65_536 }, () => entry);
     const message = { kind: 'ReplicationLog', term: 1, fromIndex: 1, entries } as const;
@@ -207,7 +207,7 @@ describe('the message codec', () => {
     expect(messageCodecHash).toMatch(/^[0-9a-f]{16}$/);
   });
 
-  it('refuses to send what is no message', () => {
+  it('refuses to encode an invalid message', () => {
     expect(refusal(() => codec.encode({ kind: 'Query', sql: '' }))).toMatch(
       /^MANAGER_MESSAGE_INVALID: .*sql/,
     );

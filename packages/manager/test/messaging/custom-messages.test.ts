@@ -1,4 +1,4 @@
-// Whole nodes in virtual time. `Custom` messages take a short way, on which their bytes are only lent.
+// Whole nodes in virtual time. `Custom` messages take a fast path, on which their bytes are only borrowed.
 import { World } from '@cluster/sim';
 import { expect, it } from 'vitest';
 import type { MessageHandler } from '../../src/messaging/dispatcher.ts';
@@ -29,7 +29,7 @@ const handlers: Readonly<Record<string, MessageHandler<'Custom'>>> = {
 const ways = [undefined, { timeoutMs: 5000 }, { signal: new AbortController().signal }, { failFast: true }];
 
 it.each(Object.keys(handlers))(
-  'messages of one turn keep their bytes, if they are answered %s',
+  'messages sent in one tick keep their bytes, if they are answered %s',
   async (when) => {
     const { world, sender } = await pair(handlers[when] as MessageHandler<'Custom'>);
     const sent = [0, 1, 100, 100, 255, 256, 1024, 1025, 70_000].flatMap((length, at) =>
@@ -42,7 +42,7 @@ it.each(Object.keys(handlers))(
         const answers = await world.settle(
           Promise.all(sent.map((message) => sender.sendMessage(to, message, options))),
         );
-        // As text, which is compared much faster.
+        // As strings, which are compared much faster.
         expect(
           JSON.stringify(
             answers.map((answer) => answer?.kind === 'Custom' && [answer.topic, answer.body.join()]),
@@ -67,7 +67,7 @@ it('the sender learns why a handler has failed, and the node can leave afterward
     expect(await codeOf(to, 'rejects with nothing')).toBe('HANDLER_FAILED');
     expect(await codeOf(to, 'answers wrongly')).toBe('MANAGER_MESSAGE_INVALID');
   }
-  // It would wait for calls that still count as under way.
+  // It would wait for calls that still count as in flight.
   const beforeMs = world.nowMs;
   await world.settle(sender.stop());
   expect(world.nowMs - beforeMs).toBeLessThan(2000);

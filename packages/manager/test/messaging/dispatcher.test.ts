@@ -7,7 +7,7 @@ import { type BroadcastOutcome, Dispatcher } from '../../src/messaging/dispatche
 import { messageTypeIds } from '../../src/messaging/messages.ts';
 import { FakeMessenger } from '../fakes.ts';
 
-it('a result that is too large for a message is an answer that says so: the sender would ask every node for it', async () => {
+it('an oversized result gives an error response, so that the sender does not retry on every node', async () => {
   const codec = new MessageCodec({ bytesMax: 1000 });
   const dispatcher = new Dispatcher(codec, new ManualClock(), () => expect.unreachable());
   const messenger = new FakeMessenger();
@@ -23,7 +23,7 @@ it('a result that is too large for a message is an answer that says so: the send
   });
 });
 
-it('a broadcast has the deadline of any other message, unless its sender names another', async () => {
+it('a broadcast has the default message deadline, which the sender can override', async () => {
   const dispatcher = new Dispatcher(new MessageCodec(), new ManualClock(), () => expect.unreachable());
   const times: unknown[] = [];
   const request: MessengerComponent['request'] = async (_to, _typeId, _bytes, { timeoutMs }) => {
@@ -37,7 +37,7 @@ it('a broadcast has the deadline of any other message, unless its sender names a
   expect(times).toEqual([messenger.requestTimeoutMs, 90]);
 });
 
-it('a broadcast waits for a slow node until the time is up, and for a frozen one until a ping has no answer', async () => {
+it('a broadcast waits for a slow node until the deadline, and for a frozen one until a ping goes unanswered', async () => {
   const clock = new ManualClock();
   const dispatcher = new Dispatcher(new MessageCodec(), clock, () => expect.unreachable());
   const messenger = new FakeMessenger();
@@ -68,7 +68,7 @@ it('a broadcast waits for a slow node until the time is up, and for a frozen one
   expect((await frozen).failed).toMatchObject([{ nodeId: 'frozen', error: { code: 'MANAGER_PEER_LOST' } }]);
 });
 
-it('broadcasts that begin together share the pings of a frozen node, and a later one has its own two seconds', async () => {
+it('concurrent broadcasts share the pings to a frozen node, and a later one gets its own two seconds', async () => {
   const clock = new ManualClock();
   const dispatcher = new Dispatcher(new MessageCodec(), clock, () => expect.unreachable());
   const messenger = new FakeMessenger();

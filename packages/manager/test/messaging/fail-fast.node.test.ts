@@ -12,7 +12,7 @@ const host = '127.0.0.1';
 const nothing = new Uint8Array(0);
 
 it.each(['promise', 'callback'])(
-  'a request by %s ends when its caller gives up or, if it must fail fast, its peer is lost',
+  'a request by %s ends when its caller aborts or, if it must fail fast, its peer is lost',
   async (way) => {
     const authority = await createAuthority();
     const ports = new Map<string, number>();

@@ -2,7 +2,7 @@ import { settle } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import { FairScheduler } from '../../src/messaging/fair-scheduler.ts';
 
-it('clients take turns when one of them has more messages than a turn of the event loop should handle', async () => {
+it('clients are scheduled fairly when one has more messages than one event loop iteration should handle', async () => {
   let nowMs = 0;
   const later: (() => void)[] = [];
   const turns = new FairScheduler({ nowMs: () => nowMs }, (run) => void later.push(run));

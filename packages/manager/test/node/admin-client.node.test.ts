@@ -1,4 +1,4 @@
-// A rolling restart by another process than a node's, which is played here: its restart ends the conversation.
+// A rolling restart driven from outside the node's process. The node is faked here: its restart ends the connection.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -68,7 +68,7 @@ it('a command waits for a node that is starting', async () => {
   expect(restarted).toEqual(['a']);
 });
 
-it('goes on after the restart of the node that it asks', async () => {
+it('continues after the node that it queries has restarted', async () => {
   answers = [
     restarting(['b', 'c', 'a'], fails('MANAGER_RESTART_HALTED')),
     restarting([], fails('MANAGER_STOPPED')),
@@ -85,7 +85,7 @@ it('ends when another node did not come back', async () => {
   await expect(call).rejects.toMatchObject({ code: 'MANAGER_RESTART_HALTED' });
 });
 
-it('says why a node that starts or stops has no status yet', async () => {
+it('reports why a starting or stopping node has no status', async () => {
   status = fails('MANAGER_STOPPED') as never;
   await expect(askRunning(dataDir, '/status')).rejects.toMatchObject({ code: 'MANAGER_STOPPED' });
 });

@@ -35,7 +35,7 @@ const ask = (path: string, { body, ...more }: Call): Promise<Reply> =>
     call.on('error', reject).end(body);
   });
 
-describe('the HTTP server of a node', () => {
+describe('the admin HTTP server', () => {
   let dataDir: string;
   let node: ClusterNetworkManager;
   let port: number;
@@ -96,7 +96,7 @@ describe('the HTTP server of a node', () => {
   });
 
   it.skipIf(spawnSync('promtool', ['--version']).status !== 0)(
-    'writes metrics to which promtool has no objection',
+    'writes metrics that pass promtool',
     async () => {
       const { text: input } = await ask('/metrics', { port });
       const { stdout, stderr, status } = spawnSync('promtool', ['check', 'metrics'], {
@@ -107,13 +107,13 @@ describe('the HTTP server of a node', () => {
     },
   );
 
-  it('can only be read at its port', async () => {
+  it('is read-only on its TCP port', async () => {
     for (const path of ['/livez', '/add', '/sql'])
       expect(await ask(path, { port, method: 'POST', body: '{}' })).toMatchObject({ status: 405 });
     expect(await ask('/status', { port })).toMatchObject({ status: 404 });
   });
 
-  it('refuses web pages, and names that a forged answer of DNS leads here', async () => {
+  it('refuses requests from web pages, and DNS rebinding', async () => {
     const origin = { origin: 'http://example.org' };
     expect(await ask('/metrics', { port, headers: origin })).toMatchObject({ status: 403 });
     expect(await ask('/metrics', { port, headers: { host: 'example.org' } })).toMatchObject({ status: 403 });
@@ -122,7 +122,7 @@ describe('the HTTP server of a node', () => {
     });
   });
 
-  it('takes commands at the socket in its data folder, which only its user can open', async () => {
+  it('accepts commands on the socket in its data directory, which only its user can open', async () => {
     expect((await stat(socketPath)).mode & 0o777).toBe(0o600);
     const { text } = await ask('/status', { socketPath });
     expect(JSON.parse(text)).toMatchObject({
@@ -136,7 +136,7 @@ describe('the HTTP server of a node', () => {
   });
 
   it.each(['', '{', '[]', '{"id":7}', '{"id":"x","more":1}', `{"id":"${'x'.repeat(129)}"}`])(
-    'refuses the body %j of a command',
+    'rejects the command body %j',
     async (body) => {
       const { status, text } = await ask('/add', { socketPath, method: 'POST', body });
       expect(status).toBe(400);
@@ -144,13 +144,13 @@ describe('the HTTP server of a node', () => {
     },
   );
 
-  it('says which port is taken, and leaves nothing open', async () => {
+  it('reports which port is in use, and leaves nothing open', async () => {
     const second = await ClusterNetworkManager.create({ admin: { bind: { host: '127.0.0.1', port } } });
     await expect(second.start()).rejects.toMatchObject({ code: 'MANAGER_ADMIN_UNAVAILABLE' });
     await second.stop();
   });
 
-  it('warns of a port that is taken and not required, and starts without it', async () => {
+  it('warns when an optional port is in use, and starts without it', async () => {
     const warnings: string[] = [];
     await using second = await ClusterNetworkManager.create({
       admin: { bind: { host: '127.0.0.1', port }, required: false },

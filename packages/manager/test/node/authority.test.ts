@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '../../src/node/authority.ts';
 
-describe('the authority', () => {
-  it('issues a node certificate whose SAN says cluster, role and node, signed by it', async () => {
+describe('the certificate authority', () => {
+  it('issues and signs a node certificate whose SAN names cluster, role and node', async () => {
     const authority = await createAuthority();
     const { ca, cert, key } = await issueNodeCertificate(authority, {
       clusterName: 'prod',
@@ -20,7 +20,7 @@ describe('the authority', () => {
     expect(key).toMatch(/^-----BEGIN PRIVATE KEY-----\n/);
   });
 
-  it('issues a client certificate that cannot serve', async () => {
+  it('issues a client certificate that a server cannot use', async () => {
     const authority = await createAuthority();
     const { cert } = await issueClientCertificate(authority, { clusterName: 'prod', clientId: 'app' });
     const certificate = new X509Certificate(cert);
@@ -28,7 +28,7 @@ describe('the authority', () => {
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
   });
 
-  it('dates them as asked', async () => {
+  it('sets the requested validity period', async () => {
     const authority = await createAuthority();
     const notAfter = new Date('2020-01-02T00:00:00Z');
     const { cert } = await issueNodeCertificate(authority, {
@@ -40,7 +40,7 @@ describe('the authority', () => {
     expect(new Date(new X509Certificate(cert).validTo)).toEqual(notAfter);
   });
 
-  it('refuses an id that would change who the URI names', async () => {
+  it('refuses an id that would change the identity in the URI', async () => {
     const authority = await createAuthority();
     await expect(
       issueNodeCertificate(authority, { clusterName: 'prod', nodeId: '../client/x' }),

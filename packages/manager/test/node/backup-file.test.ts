@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { backupOfRunning, serveBackups, writeBackupFile } from '../../src/node/backup-file.ts';
 
-it('writes one of two backups under the same name whole', async () => {
+it('writes one complete file when two backups have the same name', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'backup-'));
   const path = join(folder, 'monday');
   const pieces = async function* (text: string) {
@@ -21,31 +21,34 @@ it('writes one of two backups under the same name whole', async () => {
   await rm(folder, { recursive: true });
 });
 
-it.skipIf(process.platform !== 'linux')('syncs the folder once the backup has its name', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'backup-'));
-  const synced: string[] = [];
-  const { fsync } = fs;
-  vi.spyOn(fs, 'fsync').mockImplementation((descriptor, done) => {
-    if (existsSync(join(folder, 'monday'))) synced.push(readlinkSync(`/proc/self/fd/${descriptor}`));
-    fsync(descriptor, done);
-  });
-  syncBuiltinESMExports();
-  try {
-    await writeBackupFile(
-      join(folder, 'monday'),
-      (async function* () {
-        yield Uint8Array.of(1);
-      })(),
-    );
-  } finally {
-    vi.restoreAllMocks();
+it.skipIf(process.platform !== 'linux')(
+  'syncs the directory once the backup has its final name',
+  async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'backup-'));
+    const synced: string[] = [];
+    const { fsync } = fs;
+    vi.spyOn(fs, 'fsync').mockImplementation((descriptor, done) => {
+      if (existsSync(join(folder, 'monday'))) synced.push(readlinkSync(`/proc/self/fd/${descriptor}`));
+      fsync(descriptor, done);
+    });
     syncBuiltinESMExports();
-  }
-  expect(synced).toEqual([await realpath(folder)]);
-  await rm(folder, { recursive: true });
-});
+    try {
+      await writeBackupFile(
+        join(folder, 'monday'),
+        (async function* () {
+          yield Uint8Array.of(1);
+        })(),
+      );
+    } finally {
+      vi.restoreAllMocks();
+      syncBuiltinESMExports();
+    }
+    expect(synced).toEqual([await realpath(folder)]);
+    await rm(folder, { recursive: true });
+  },
+);
 
-describe.skipIf(process.platform !== 'linux')('the socket for backups', () => {
+describe.skipIf(process.platform !== 'linux')('the backup socket', () => {
   let dataDir = '';
   beforeEach(async () => {
     // Too long for a socket's own path.
@@ -72,7 +75,7 @@ describe.skipIf(process.platform !== 'linux')('the socket for backups', () => {
     await close();
   });
 
-  it('leaves no folder open when it cannot be made', async () => {
+  it('leaves no directory open when it cannot be created', async () => {
     await mkdir(join(dataDir, 'backup.sock'));
     await expect(serveBackups(dataDir, async function* () {})).rejects.toThrow();
     const handles = await readdir('/proc/self/fd');

@@ -16,7 +16,7 @@ async function* twoMebibytes(): AsyncGenerator<Uint8Array> {
   yield* [new Uint8Array(2 ** 20), new Uint8Array(2 ** 20)];
 }
 
-it("leaves a node's disk the space for its writes, and may fill any other", async () => {
+it("leaves space for writes on the node's disk, and may fill any other disk", async () => {
   await expect(writeBackupFile(join(folder, 'a'), twoMebibytes(), folder)).rejects.toThrow(
     'less than 32 MiB',
   );

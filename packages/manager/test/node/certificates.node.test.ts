@@ -1,4 +1,4 @@
-/** Certificates as people have them: of authorities of their own, in files that editors and tools have written, renewed while a node runs. */
+/** Real-world certificates: from custom CAs, in files that editors and tools have written, and renewed while a node runs. */
 import 'reflect-metadata';
 import { createPrivateKey, generateKeyPairSync, webcrypto, X509Certificate } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -26,7 +26,7 @@ afterEach(() => rm(folder, { recursive: true, force: true }));
 
 const node = { clusterName: 'prod', nodeId: 'n1' };
 
-describe('an authority that people have', () => {
+describe('an existing CA', () => {
   it.each(['SEC 1, P-384', 'PKCS #8, P-256', 'PKCS #1, RSA'])('of %s signs certificates', async (kind) => {
     const isRsa = kind.endsWith('RSA');
     const algorithm = isRsa
@@ -59,7 +59,7 @@ describe('an authority that people have', () => {
     expect(issued.verify(new X509Certificate(cert).publicKey)).toBe(true);
   });
 
-  it('with a key that no certificate of TLS 1.3 can have is refused in words', async () => {
+  it('with a key type that TLS 1.3 does not allow is rejected with a clear message', async () => {
     const { cert } = await createAuthority();
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'secp256k1' });
     const key = String(privateKey.export({ format: 'pem', type: 'pkcs8' }));
@@ -68,7 +68,7 @@ describe('an authority that people have', () => {
 });
 
 describe('a certificate', () => {
-  it('names its node wherever it stands in its file, and by a DNS name alone', async () => {
+  it('identifies its node at any position in its file, and by a DNS name alone', async () => {
     const authority = await createAuthority();
     const { cert, key } = await issueNodeCertificate(authority, node);
     expect(identityIn({ cert: authority.cert + cert, key })).toEqual({
@@ -114,7 +114,7 @@ describe('a certificate', () => {
 });
 
 describe('the certificates of a running node', () => {
-  it('are taken when their files fit together again, with one word about it while they do not', async () => {
+  it('are reloaded once their files match again, with one log line while they do not', async () => {
     const clock = new ManualClock();
     const lines: string[] = [];
     const tls = (cert: string, key: string) => ({ ca: ['ca'], cert, key });
@@ -145,7 +145,7 @@ describe('the certificates of a running node', () => {
     files = tls('2', '2');
     await clock.advance(5000);
     expect([taken, lines.at(-1)]).toEqual([['2'], 'info reloaded the certificates of this node']);
-    // Read while it is written: half of the authorities would do, and cut off whom the others certify.
+    // Read during a write: half of the CA bundle would be accepted, and would lock out the peers that the other CAs certify.
     unfinished.push(tls('half', 'half'));
     files = tls('3', '3');
     await clock.advance(20_000);
@@ -193,7 +193,7 @@ describe('the certificates of a running node', () => {
     await client.rotate();
     await writeFile(join(folder, 'app.key'), 'nothing');
     expect(await rejection(client.rotate())).toMatchObject({ code: 'MANAGER_CERTIFICATE_UNREADABLE' });
-    // Otherwise both would go on reading the files, and keep the process alive.
+    // Otherwise both would keep reading the files, and keep the process alive.
     const ended = vi.spyOn(CertificateRenewal.prototype, 'stop');
     await client.stop();
     expect(ended).toHaveBeenCalledTimes(1);
@@ -201,7 +201,7 @@ describe('the certificates of a running node', () => {
     expect(ended).toHaveBeenCalledTimes(2);
   });
 
-  it('are shown to etcd on new connections, while what is under way goes on', async () => {
+  it('are presented to etcd on new connections, while requests in flight continue', async () => {
     const authority = await createAuthority();
     const [old, renewed] = [
       await issueNodeCertificate(authority, node),

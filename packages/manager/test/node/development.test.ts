@@ -21,7 +21,7 @@ it('reports an unusable development CA with the code of the manager', async () =
 });
 
 describe("the node's own certificate", () => {
-  it('is taken as text or as files, and says who it is', async () => {
+  it('is accepted as strings or as files, and identifies the node', async () => {
     const authority = await createAuthority();
     const issued = await issueNodeCertificate(authority, { clusterName: 'prod', nodeId: 'n1' });
     const cert = join(folder, 'cert.pem');
@@ -33,7 +33,7 @@ describe("the node's own certificate", () => {
     expect(identityIn(authority)).toBeNull();
   });
 
-  it('must be there, and be PEM', async () => {
+  it('must be present and in PEM format', async () => {
     const tls = { ca: join(folder, 'none.pem'), cert: '', key: '' };
     await expect(loadTls(tls)).rejects.toMatchObject({ code: 'MANAGER_CERTIFICATE_UNREADABLE' });
     await writeFile(tls.ca, 'hello');
@@ -41,10 +41,10 @@ describe("the node's own certificate", () => {
   });
 });
 
-describe('the data folder', () => {
+describe('the data directory', () => {
   const owner = { clusterName: 'c', nodeId: 'n' };
 
-  it('says whose it is from its first start on, and takes nobody else', async () => {
+  it('records its owner at the first start, and rejects any other node', async () => {
     const path = join(folder, 'owned');
     expect(await ownerOfFolder(path)).toBeNull();
     for (let start = 0; start < 2; start++) await (await takeDataFolder(path, owner)).release();
@@ -54,11 +54,11 @@ describe('the data folder', () => {
       { ...owner, clusterName: 'd' },
     ])
       await expect(takeDataFolder(path, other)).rejects.toMatchObject({ code: 'MANAGER_DATA_FOREIGN' });
-    // The refusals have let go of it.
+    // The failed attempts have released the lock.
     await (await takeDataFolder(path, owner)).release();
   });
 
-  it('is not touched when a later release has written it, or its file is damaged', async () => {
+  it('is not touched when a later release has written it, or its file is corrupt', async () => {
     const path = join(folder, 'later');
     await mkdir(path);
     for (const text of ['{"format":2,"cluster":"c","node":"n"}', '{"form']) {
@@ -68,7 +68,7 @@ describe('the data folder', () => {
     }
   });
 
-  it('is made when it is not there, and refused when it is a file', async () => {
+  it('is created if missing, and rejected if it is a file', async () => {
     const lock = await takeDataFolder(join(folder, 'a', 'b'), owner);
     await lock.release();
     expect((await stat(join(folder, 'a', 'b'))).isDirectory()).toBe(true);

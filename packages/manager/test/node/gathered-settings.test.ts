@@ -19,8 +19,8 @@ const refused = (message: string): object => ({
   message: expect.stringContaining(message) as string,
 });
 
-describe('the settings of a node', () => {
-  it('have a variable each, of its own', () => {
+describe('node settings', () => {
+  it('each have their own environment variable', () => {
     const names = describeConfig(managerConfigSchema).map(({ key }) => variableOf(key));
     expect(names).toContain('CLUSTER_TRANSPORT_BIND');
     expect(names).toContain('CLUSTER_NODE_ID');
@@ -28,7 +28,7 @@ describe('the settings of a node', () => {
     expect(new Set(names).size).toBe(names.length);
   });
 
-  it('come from options, then variables, then the file', async () => {
+  it('come from options, then environment variables, then the config file', async () => {
     const path = file('a.json', '{"nodeId":"file","rack":"file","datacenter":"file","trace":{"steps":7}}');
     const env = { CLUSTER_CONFIG: path, CLUSTER_NODE_ID: 'env', CLUSTER_RACK: 'env' };
     expect(await settings({ env, options: { nodeId: 'option' } })).toEqual({
@@ -46,7 +46,7 @@ describe('the settings of a node', () => {
     ]);
   });
 
-  it('are read by their types', async () => {
+  it('are parsed according to their types', async () => {
     const env = {
       CLUSTER_VOTERS: 'a, b,c',
       CLUSTER_RELAY: 'true',
@@ -80,7 +80,7 @@ describe('the settings of a node', () => {
     await expect(settings({ env: { ...env, CLUSTER_VOTERS: 'a' } })).rejects.toThrow('are both set');
   });
 
-  it('that are misspelt, given twice or unreadable are refused by name', async () => {
+  it('that are misspelt, duplicated or unparsable are rejected by name', async () => {
     await expect(settings({ env: { CLUSTER_NODEID: 'a', CLUSTER_VOTRES: 'b' } })).rejects.toMatchObject(
       refused('CLUSTER_NODEID is not a known setting. Did you mean CLUSTER_NODE_ID?'),
     );
@@ -97,7 +97,7 @@ describe('the settings of a node', () => {
     );
   });
 
-  it('may be written as people write them', async () => {
+  it('accept common notations', async () => {
     const [one, two] = [1, 2].map((fill) => Buffer.alloc(32, fill).toString('base64'));
     const env = {
       CLUSTER_CONFIG: file(
@@ -141,7 +141,7 @@ describe('the settings of a node', () => {
       );
   });
 
-  it('are not what Kubernetes says of a service called cluster', async () => {
+  it('ignore the variables that Kubernetes sets for a service named cluster', async () => {
     const env = {
       CLUSTER_SERVICE_HOST: '10.0.0.1',
       CLUSTER_SERVICE_PORT: '7946',
@@ -173,7 +173,7 @@ describe('an address', () => {
     });
   });
 
-  it('that others dial has to be chosen where a machine has several', () => {
+  it('to advertise must be configured on a machine that has several', () => {
     const two = (): readonly string[] => ['10.0.0.5', '192.0.2.1'];
     expect(() => completeAddresses({ bind: ':7946' }, two)).toThrow(
       'several addresses (10.0.0.5, 192.0.2.1)',
@@ -186,7 +186,7 @@ describe('an address', () => {
     });
   });
 
-  it('of messages is bound where gossip is, and that of metrics on all if one says so', () => {
+  it('for messages binds the gossip interface, and the one for metrics binds all interfaces if so configured', () => {
     const transport = { bind: ':7947', advertise: 'a.example:99' };
     expect(completeAddresses({ bind: '127.0.0.1', transport, admin: { bind: ':7948' } })).toEqual({
       bind: '127.0.0.1:7946',
@@ -198,7 +198,7 @@ describe('an address', () => {
     });
   });
 
-  it('to join has the port of gossip, unless DNS tells it', () => {
+  it('to join defaults to the gossip port, unless DNS supplies one', () => {
     const join = ['10.0.0.1', 'db:7000', 'dns:db', '::1', 'dns+srv:_gossip._tcp.db'];
     expect(completeAddresses({ join }).join).toEqual([
       '10.0.0.1:7946',

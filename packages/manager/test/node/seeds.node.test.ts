@@ -11,17 +11,17 @@ import { expect, it, vi } from 'vitest';
 import { ClusterNetworkManager } from '../../src/node.ts';
 import { seedsOf } from '../../src/node/seeds.ts';
 
-// Nobody answers there.
+// No DNS server listens there.
 dns.setServers(['127.0.0.1:1']);
 const service = 'dns+srv:_gossip._tcp.db.test';
 
-it('a name without an answer does not keep the other addresses back', async () => {
+it('a name that does not resolve does not delay the other addresses', async () => {
   expect(await seedsOf([service, '127.0.0.1:1', 'dns:db:2'])).toEqual(['127.0.0.1:1', 'db:2']);
   await expect(seedsOf([service])).rejects.toMatchObject({ code: 'MANAGER_JOIN_FAILED' });
 });
 
 it.skipIf(spawnSync('knotd', ['--version']).error !== undefined)(
-  'a node finds the others when DNS lists them, and stays when it does no more',
+  'a node finds its peers when DNS lists them, and stays when DNS no longer does',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'dns-'));
     const port = 20_000 + Math.floor(Math.random() * 10_000);

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { balancerComponent } from '../../src/queries/balancer-adapter.ts';
 import type { PathView } from '../../src/health/ports.ts';
 
-it('the paths that are measured count: fewer queries go over a bad one, and to a node that fails its work', async () => {
+it('path measurements affect routing: a bad path and a failing node get fewer queries', async () => {
   const clock = new ManualClock();
   const path = (peer: string, more: Partial<PathView> = {}): PathView => ({
     peer,
@@ -35,7 +35,7 @@ it('the paths that are measured count: fewer queries go over a bad one, and to a
   component.stop();
 });
 
-it('the balancer gets the nodes when somebody asks, and at once after the first query', () => {
+it('the balancer gets the node list lazily, and immediately after the first query', () => {
   const clock = new ManualClock();
   const balancer = new Balancer({}, { clock, seed: 1 });
   const component = balancerComponent(balancer, { paths: () => [] }, clock);

@@ -1,4 +1,4 @@
-/** Far more calls at once than may be under way: they wait in order, and each costs the same however many there are. */
+/** Far more concurrent calls than may be in flight: they wait in order, and each costs the same however many there are. */
 import { type ClusterError, complete, type Done, type TimerHandle, toPromise } from '@cluster/core';
 import { CountingClock, encode, failure, rejection, settle } from '@cluster/sim/testing';
 import type { SessionMark } from '@cluster/transactions';
@@ -38,7 +38,7 @@ describe('a wait queue', () => {
     return { clock, free, queue, wait };
   }
 
-  it('passes over those who have given up, and leaves no timer', async () => {
+  it('skips cancelled waiters, and leaves no timer', async () => {
     const { clock, free, queue, wait } = setUp();
     const abort = new AbortController();
     const gone = [wait(10), wait(1000, abort.signal), wait(0), wait(1000, AbortSignal.abort())].map(
@@ -59,7 +59,7 @@ describe('a wait queue', () => {
     expect([queue.takeNow(), clock.waiting.size]).toEqual(['b', 0]);
   });
 
-  it('lets nobody overtake a caller that is woken and has not run yet', async () => {
+  it('lets no caller overtake one that was woken and has not run yet', async () => {
     const { free, queue, wait } = setUp();
     const first = wait();
     free.push('a', 'b');
@@ -101,7 +101,7 @@ describe('proposals', () => {
   it.each([
     ['with the same mark after a change of the leader', 'RAFT_TIMEOUT', [100, 2]],
     ['with a new session when the log has forgotten the old one', 'RAFT_SESSION_EXPIRED', [200, 1]],
-  ])('that took the short way are repeated %s', async (_, code, second) => {
+  ])('on the fast path are retried %s', async (_, code, second) => {
     const { log, clock, propose } = await setUp();
     log.plan = async (command) => {
       if (log.proposed.length === 1) throw failure(code, 'unsafe');
@@ -116,7 +116,7 @@ describe('proposals', () => {
     ]);
   });
 
-  it('that took the short way end with their deadline, and give their marks back', async () => {
+  it('on the fast path end at their deadline, and release their session marks', async () => {
     const { log, clock, propose } = await setUp();
     const { plan } = log;
     log.plan = () => Promise.reject(failure('RAFT_NO_LEADER', 'safe'));
@@ -129,7 +129,7 @@ describe('proposals', () => {
   });
 });
 
-it('a client has 2,048 reads under way, and urgent ones besides', async () => {
+it('a client allows 2,048 reads in flight, plus urgent ones', async () => {
   const clock = new Clock();
   const asked: { readonly sql: string; readonly answer: () => void }[] = [];
   const result = queryResultSchema.parse({ kind: 'QueryResult', nodeId: 'n1' });
@@ -156,7 +156,7 @@ it('a client has 2,048 reads under way, and urgent ones besides', async () => {
   expect(asked.slice(2049).map(({ sql }) => sql)).toEqual(['SELECT 2048']);
 });
 
-it('a client has 4,096 calls of sessions under way, and one that is slow lets another go first', async () => {
+it('a client allows 4,096 session calls in flight, and a slow call yields its place to another', async () => {
   const clock = new Clock();
   const asked: string[] = [];
   const sender = new ClientSender({

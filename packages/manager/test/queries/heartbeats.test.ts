@@ -1,4 +1,4 @@
-/** What nodes with data tell those that send them queries. */
+/** What replicas report to the nodes that send them queries. */
 import { ManualClock, settle } from '@cluster/sim/testing';
 import { RemoteHandlerError } from '@cluster/transport';
 import { describe, expect, it } from 'vitest';
@@ -13,7 +13,7 @@ const heartbeat = (appliedIndex: number | null, queriesPerSecond = 0): Heartbeat
   demand: { queriesPerSecond, keys: [] },
 });
 
-/** Nodes that are connected; n1 and n2 hold the data. @param old of a release that knows no heartbeats. */
+/** Connected nodes; n1 and n2 are replicas. @param old those on a release without heartbeats. */
 function makeNodes(names: readonly string[], old: readonly string[] = []) {
   const clock = new ManualClock();
   const asked: string[] = [];
@@ -51,7 +51,7 @@ function makeNodes(names: readonly string[], old: readonly string[] = []) {
 }
 
 describe('heartbeats', () => {
-  it('go once a second from who routes queries to who holds the data, and both are told', async () => {
+  it('go once a second from nodes that route queries to replicas, and inform both sides', async () => {
     const { pass, heard } = makeNodes(['n1', 'n2', 'n3', 'n4']);
     expect(await pass(10, [])).toEqual([]);
     const asked = await pass(10, ['n4']);
@@ -60,7 +60,7 @@ describe('heartbeats', () => {
     expect(new Set(heard)).toEqual(new Set(['n4 n4 null', 'n4 n1 7', 'n4 n2 7', 'n1 n4 null', 'n2 n4 null']));
   });
 
-  it('end with the queries, so that connections rest', async () => {
+  it('stop with the queries, so that connections become idle', async () => {
     const { pass } = makeNodes(['n1', 'n2', 'n3']);
     await pass(3, ['n3']);
     await pass(2, []);
@@ -68,20 +68,20 @@ describe('heartbeats', () => {
     expect(await pass(0.5, ['n3'])).toHaveLength(2);
   });
 
-  it('are one for each pair of nodes that both hold the data', async () => {
+  it('are sent once per pair of replicas', async () => {
     const { pass } = makeNodes(['n1', 'n2']);
     const asked = await pass(20, ['n1', 'n2']);
     expect(asked.length).toBeGreaterThanOrEqual(19);
     expect(asked.length).toBeLessThanOrEqual(22);
   });
 
-  it('ask a node of an earlier release once a minute', async () => {
+  it('go to a node of an earlier release once a minute', async () => {
     const { pass } = makeNodes(['n1', 'n2', 'n3'], ['n2']);
     const asked = await pass(70, ['n3']);
     expect(asked.filter((one) => one === 'n3 n2')).toHaveLength(2);
   });
 
-  it('are refused when they are none', () => {
+  it('are rejected if malformed', () => {
     const good = body.encode(heartbeat(3, 5));
     expect(body.decode(good)).toEqual(heartbeat(3, 5));
     const bad = [{}, heartbeat(-1), heartbeat(0.5), heartbeat(3, -5), { replica: null, demand: { keys: 5 } }];

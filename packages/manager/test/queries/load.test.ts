@@ -5,7 +5,7 @@ import { LoadMeter } from '../../src/queries/load.ts';
 const meter = (load?: Database['load']) =>
   new LoadMeter((load === undefined ? {} : { load }) as Database, () => 0.25);
 
-it('shows the operations under way where the database says nothing of its queue', async () => {
+it('reports the operations in flight when the database reports no queue length', async () => {
   const load = meter();
   let finish: () => void = () => undefined;
   const operation = load.count(() => new Promise<void>((resolve) => (finish = resolve)));
@@ -15,7 +15,7 @@ it('shows the operations under way where the database says nothing of its queue'
   expect(load.report()).toEqual({ queueDepth: 0, inFlight: 0, utilization: 0.25 });
 });
 
-it('takes what the database says, and nothing that is no number', () => {
+it('uses the values that the database reports, and ignores non-numeric ones', () => {
   expect(meter(() => ({ queueDepth: 7, utilization: 0.9 })).report()).toMatchObject({
     queueDepth: 7,
     utilization: 0.9,

@@ -101,7 +101,7 @@ function setUp(
 }
 
 describe('a read', () => {
-  it('goes where the balancer says, marked as routed, and tells it how that went', async () => {
+  it('goes to the node that the balancer picks, marked as routed, and reports the outcome', async () => {
     const { service, sent, balancer } = setUp();
     const result = await service.query('read a', { params: [1], key: 'k' });
     expect(result).toMatchObject({ nodeId: 'n2', rows: [['remote']] });
@@ -116,7 +116,7 @@ describe('a read', () => {
     expect(balancer.outcomes).toEqual([{ nodeId: 'n2', ok: true }]);
   });
 
-  it('is executed here when this node is the one', async () => {
+  it('is executed locally when this node is picked', async () => {
     const { service, sent, balancer, database } = setUp();
     balancer.nodes = ['n1'];
     const result = await service.query('read a');
@@ -131,7 +131,7 @@ describe('a read', () => {
     expect([sent.length, database?.reads]).toEqual([0, 1]);
   });
 
-  it('is tried on another replica when one fails, never on the same', async () => {
+  it('is retried on another replica when one fails, never on the same one', async () => {
     const { service, sent, balancer, metrics } = setUp({
       answer: async (to) => {
         if (to === 'n2') throw failure('TRANSPORT_CONNECTION_LOST', 'unsafe');
@@ -147,7 +147,7 @@ describe('a read', () => {
     expect(metrics.value('queries_retried')).toBe(1);
   });
 
-  it('is not tried again beyond the budget', async () => {
+  it('is not retried beyond the retry budget', async () => {
     const { service, sent, metrics } = setUp({
       ratio: 0,
       answer: () => Promise.reject(failure('TRANSPORT_CONNECTION_LOST', 'unsafe')),
@@ -157,7 +157,7 @@ describe('a read', () => {
     expect(metrics.value('retries_refused')).toBe(1);
   });
 
-  it('that a leaving node has refused is tried elsewhere, whatever the budget', async () => {
+  it('that a leaving node has refused is retried elsewhere, regardless of the budget', async () => {
     const { service, sent } = setUp({
       ratio: 0,
       answer: async (to) => answerFrom(to, to === 'n2' ? { failure: failureOf(askAnother(to)) } : {}),
@@ -166,7 +166,7 @@ describe('a read', () => {
     expect(sent.map(({ to }) => to)).toEqual(['n2', 'n3']);
   });
 
-  it('that is wrong in itself fails at once, and is no mark against the node', async () => {
+  it('that is invalid fails immediately, and does not count against the node', async () => {
     const nothing = {
       code: 'SQL_NO_SUCH_TABLE',
       fault: 'caller',
@@ -186,7 +186,7 @@ describe('a read', () => {
     expect(balancer.outcomes).toEqual([{ nodeId: 'n2', ok: true }]);
   });
 
-  it('says that nobody can serve it', async () => {
+  it('reports that no node can serve it', async () => {
     const { service, balancer } = setUp();
     balancer.nodes = ['stranger'];
     await expect(service.query('read a')).rejects.toMatchObject({ code: 'MANAGER_NO_ENDPOINT' });
@@ -201,7 +201,7 @@ describe('a read', () => {
     expect(log.barriers).toBe(1);
   });
 
-  it('waits for the write it names, and gives up on a replica that is too far behind', async () => {
+  it('waits for the write that it names, and abandons a replica that lags too far', async () => {
     const { service, log, clock, balancer } = setUp();
     balancer.nodes = ['n1'];
     const read = service.query('read a', { minIndex: 3 });
@@ -217,8 +217,8 @@ describe('a read', () => {
   });
 });
 
-describe('a read after a write of the same caller', () => {
-  it('asks for what that has written, unless it wants less, and says no index that was not asked for', async () => {
+describe('a read after a write by the same caller', () => {
+  it('requires that write, unless it asks for weaker consistency, and returns no index unless requested', async () => {
     const { service, log, sent } = setUp({ answer: async (to) => answerFrom(to, { index: 8 }) });
     const own = new OwnWrites();
     log.plan = async (command) => ({ index: 7, term: 1, result: command });
@@ -232,7 +232,7 @@ describe('a read after a write of the same caller', () => {
     expect(sent.map(({ message }) => (message as { minIndex?: number }).minIndex)).toEqual([0, 7, 7, 0, 0]);
   });
 
-  it('learns from a linearizable one where a transaction was', async () => {
+  it('learns the log position of a transaction from a linearizable read', async () => {
     const { service, sent } = setUp({ answer: async (to) => answerFrom(to, { index: 9 }) });
     const own = new OwnWrites();
     own.transactionEnded();
@@ -243,7 +243,7 @@ describe('a read after a write of the same caller', () => {
     ]);
   });
 
-  it('does not ask for a point that another log had, once it has written to this one', async () => {
+  it('does not require an index from another Raft log once it has written to this one', async () => {
     const own = new OwnWrites();
     const write = (index: number) => own.write(async () => ({ index }));
     await Promise.all([write(90), write(89)]);
@@ -253,7 +253,7 @@ describe('a read after a write of the same caller', () => {
   });
 });
 
-describe('a replica that is behind', () => {
+describe('a lagging replica', () => {
   const behind = (nodeId: string) =>
     answerFrom(nodeId, {
       failure: {
@@ -266,7 +266,7 @@ describe('a replica that is behind', () => {
       },
     });
 
-  it('is left out of its own reads, and refuses those that others route to it', async () => {
+  it('is excluded from its own reads, and refuses those that other nodes route to it', async () => {
     const { service, state, balancer, database, query, metrics } = setUp();
     balancer.nodes = ['n1', 'n2'];
     state.fresh = false;
@@ -279,7 +279,7 @@ describe('a replica that is behind', () => {
     expect((await service.query('read a')).nodeId).toBe('n1');
   });
 
-  it('still serves what is to be linearizable, and refuses what names a point in the log', async () => {
+  it('still serves linearizable reads, and refuses reads that name a log index', async () => {
     const { service, state, log, query } = setUp();
     state.fresh = false;
     const ask = (more: object) => service.serve(query({ sql: 'read a', routed: true, ...more }), context);
@@ -288,7 +288,7 @@ describe('a replica that is behind', () => {
     expect(await ask({ minIndex: 1 })).toMatchObject({ failure: { code: 'MANAGER_REPLICA_BEHIND' } });
   });
 
-  it('costs no retry, counts neither for nor against the node, and is not asked again for a while', async () => {
+  it('costs no retry, counts neither for nor against the node, and is avoided for a while', async () => {
     const { service, sent, balancer, clock, metrics } = setUp({
       ratio: 0,
       answer: async (to) => (to === 'n2' ? behind('n2') : answerFrom(to)),
@@ -319,7 +319,7 @@ describe('a replica that is behind', () => {
 });
 
 describe('reads of a hot key', () => {
-  it('that are equal and arrive together are asked once, and each caller has an answer of its own', async () => {
+  it('that are identical and concurrent are coalesced, and each caller gets its own result', async () => {
     const { service, balancer, sent } = setUp();
     const shared = new Map<string, Promise<unknown>>();
     Object.assign(balancer, {
@@ -339,7 +339,7 @@ describe('reads of a hot key', () => {
     expect(sent).toHaveLength(4);
   });
 
-  it('outlive the caller who asked first', async () => {
+  it('outlive the first caller', async () => {
     const { service, balancer, clock } = setUp({
       answer: (to) => new Promise((resolve) => void clock.setTimer(50, () => resolve(answerFrom(to)))),
     });
@@ -357,7 +357,7 @@ describe('reads of a hot key', () => {
   });
 });
 
-describe('a read whose answer is late', () => {
+describe('a slow read', () => {
   const hedged = (ratio: number) => {
     const set = setUp({
       ratio,
@@ -383,7 +383,7 @@ describe('a read whose answer is late', () => {
     return { ...set, signal: () => signal, asked: () => asked };
   };
 
-  it('is asked of another replica, whose answer counts', async () => {
+  it('is hedged to another replica, whose response is used', async () => {
     const { service, sent, signal, asked } = hedged(1);
     expect((await service.query('read a')).nodeId).toBe('n3');
     expect(sent.map(({ to }) => to)).toEqual(['n2', 'n3']);
@@ -391,7 +391,7 @@ describe('a read whose answer is late', () => {
     expect(asked()).toBe('n2');
   });
 
-  it('is not, where the budget of retries is used up', async () => {
+  it('is not hedged when the retry budget is exhausted', async () => {
     const { service, sent, balancer } = hedged(0);
     expect(await service.query('read a')).toBe('none');
     expect(sent.map(({ to }) => to)).toEqual(['n2']);
@@ -401,7 +401,7 @@ describe('a read whose answer is late', () => {
 });
 
 describe('a write', () => {
-  it('is proposed in the session given, or in one of our own', async () => {
+  it("is proposed in the given session, or in this node's own", async () => {
     const { service, log } = setUp();
     log.owners.set(9, 'node/n1');
     await service.query('write a', { session: { clientId: 9, sequence: 4 } });
@@ -412,7 +412,7 @@ describe('a write', () => {
     ]);
   });
 
-  it('is refused while no copy can apply writes, and one in the log learns why it has no result', async () => {
+  it('is refused while no replica can apply writes, and one already in the log learns why it has no result', async () => {
     const { service, log, clock, database } = setUp();
     let obstacle: ClusterError | null = null;
     Object.assign(database ?? {}, { obstacle: () => obstacle });
@@ -427,7 +427,7 @@ describe('a write', () => {
     expect(await waiting).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', cause: obstacle });
   });
 
-  it('goes through a voter when this node is none', async () => {
+  it('goes through a voter when this node is not one', async () => {
     const { service, asked } = setUp({ voting: false });
     expect((await service.query('write a')).nodeId).toBe('n2');
     expect(asked).toMatchObject([
@@ -442,7 +442,7 @@ describe('the query service', () => {
     await expect(service.query('read a')).rejects.toMatchObject({ code: 'MANAGER_DATABASE_REQUIRED' });
   });
 
-  it('refuses more queries than it may have under way', async () => {
+  it('refuses queries beyond its in-flight limit', async () => {
     const { service, clock } = setUp({ answer: () => new Promise(() => undefined) });
     for (let i = 0; i < 4; i++) void service.query('read a').catch(() => undefined);
     await expect(service.query('read a')).rejects.toMatchObject({ code: 'MANAGER_OVERLOADED' });
@@ -450,7 +450,7 @@ describe('the query service', () => {
     await clock.advance(0);
   });
 
-  it('answers another node from here, whatever the balancer thinks, with its load and how far it is', async () => {
+  it('serves another node locally, regardless of the balancer, and reports its load and log position', async () => {
     const { service, sent, query, log } = setUp();
     log.state = { ...log.state, appliedIndex: 7 };
     const answer = await service.serve(query({ sql: 'read a', routed: true }), context);
@@ -463,7 +463,7 @@ describe('the query service', () => {
     expect(sent).toHaveLength(0);
   });
 
-  it('answers with the error of a statement, however much of it that quotes', async () => {
+  it('returns a statement error, however much of the statement it quotes', async () => {
     const database = new FakeDatabase();
     const { service, query } = setUp({ database });
     const message = 'near x'.repeat(5000);
@@ -485,7 +485,7 @@ describe('the query service', () => {
     expect(log.proposed).toEqual([{ text: 'write a', session: { clientId: 3, sequence: 1 } }]);
   });
 
-  it('lets a session serve its owner only, routed or not; a node may ask for another, a client may not', async () => {
+  it('lets only its owner use a session, routed or not; a node may act on behalf of another, a client may not', async () => {
     const { service, log, query } = setUp();
     log.owners.set(3, 'client/app');
     const ask = async (from: string, role: 'node' | 'client', more: object = {}): Promise<unknown> => {
@@ -511,7 +511,7 @@ describe('the query service', () => {
     });
   });
 
-  it('refuses a client that has more under way than its share, and serves another one', async () => {
+  it('refuses a client that exceeds its in-flight quota, and serves another one', async () => {
     const database = new FakeDatabase();
     const { service, query } = setUp({ database });
     let finish: () => void = () => undefined;
@@ -532,7 +532,7 @@ describe('the query service', () => {
     expect(await Promise.all([first, second, other])).toEqual(['ok', 'ok', 'ok']);
   });
 
-  it('passes on for whom it asks when it votes on nothing, and uses a session of its own as itself', async () => {
+  it("as a gateway, forwards the caller's identity, and uses its own session under its own identity", async () => {
     const { service, asked, query } = setUp({ voting: false });
     const client: PeerContext = { ...context, from: 'app', role: 'client' };
     await service.serve(query({ sql: 'write a', session: { clientId: 3, sequence: 1 } }), client);
@@ -540,7 +540,7 @@ describe('the query service', () => {
     expect(asked.map(({ message }) => message.actor)).toEqual(['client/app', null]);
   });
 
-  it('takes no write without a mark from the network: the sender could not repeat it safely', async () => {
+  it('accepts no remote write without a session mark: the sender could not retry it safely', async () => {
     const { service, log, query } = setUp();
     for (const routed of [true, false]) {
       const answer = await service.serve(query({ sql: 'write a', routed }), context);
@@ -550,7 +550,7 @@ describe('the query service', () => {
   });
 
   it.each(['TRANSPORT_CLOSED', 'RAFT_STOPPED', 'MANAGER_STOPPED'])(
-    'that it cannot finish because it stops is for another node: %s',
+    'redirects a query that it cannot finish because it is stopping: %s',
     async (code) => {
       const { service, database, query } = setUp();
       if (database !== null) database.readPlan = () => Promise.reject(failure(code, 'safe', 'caller'));
@@ -560,7 +560,7 @@ describe('the query service', () => {
     },
   );
 
-  it('gives a failed statement as an answer, with its fault', async () => {
+  it('returns a failed statement as a response, with its fault', async () => {
     const { service, query } = setUp();
     const answer = await service.serve(query({ sql: 'read nothing', routed: true }), context);
     expect(answer).toMatchObject({
@@ -608,13 +608,13 @@ describe('writes sent to other nodes', () => {
     failure: { code, fault: 'caller', message: 'm', advice: 'a', retry, stateChanged: false },
   });
 
-  it('run at the node that is asked where the caller wants it, also when another one leads', async () => {
+  it('run on the receiving node if the caller wants that, even when another node is the leader', async () => {
     const { ask, asked } = remoteWith(async (to) => answerFrom(to), 'n3');
     for (const routed of [false, false, true]) await ask('SET x 1', routed);
     expect(asked.map(({ to }) => to)).toEqual(['n3', 'n3', 'n1']);
   });
 
-  it('go to the next node with the same mark when one fails, and stay with the one that answered', async () => {
+  it('fail over to the next node with the same session mark, and stick to the node that responded', async () => {
     const { ask, asked } = remoteWith(async (to) => {
       if (to === 'n1') throw failure('TRANSPORT_CONNECTION_LOST', 'unsafe');
       return answerFrom(to);
@@ -629,7 +629,7 @@ describe('writes sent to other nodes', () => {
     ]);
   });
 
-  it('go straight to the leader if they are writes, and to another node when it does not answer', async () => {
+  it('go straight to the leader if they are writes, and to another node when it does not respond', async () => {
     let isDown = false;
     const { ask, asked } = remoteWith(async (to) => {
       if (isDown && to === 'n3') throw failure('TRANSPORT_CONNECTION_LOST', 'unsafe');
@@ -642,13 +642,13 @@ describe('writes sent to other nodes', () => {
     expect(asked.map(({ to }) => to)).toEqual(['n3', 'n3', 'n1', 'n1']);
   });
 
-  it('are not repeated elsewhere when the statement is at fault', async () => {
+  it('are not retried elsewhere when the statement is at fault', async () => {
     const { ask, asked } = remoteWith(async (to) => answerFrom(to, refusal('SQL_NONSENSE', 'useless')));
     await expect(ask('nonsense')).rejects.toMatchObject({ code: 'SQL_NONSENSE' });
     expect(asked).toHaveLength(1);
   });
 
-  it('end in doubt when the session was forgotten after a first attempt, in a new session when it was not', async () => {
+  it('end in doubt when the session expired after a first attempt, and otherwise use a new session', async () => {
     const expired = (retry: string) => refusal('MANAGER_SESSION_EXPIRED', retry) as never;
     const first = remoteWith(async (to, { session }) =>
       session?.clientId === 1 ? answerFrom(to, expired('safe')) : answerFrom(to),
@@ -665,7 +665,7 @@ describe('writes sent to other nodes', () => {
     });
   });
 
-  it('end with the deadline when nobody answers', async () => {
+  it('time out when no node responds', async () => {
     const { ask, clock, asked } = remoteWith(() =>
       Promise.reject(failure('TRANSPORT_CONNECT_FAILED', 'safe')),
     );

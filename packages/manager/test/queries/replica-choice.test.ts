@@ -30,8 +30,8 @@ function setUp(options: Partial<ReplicaChoiceOptions> = {}) {
   return { choice, to, log, asked, balancer, clock };
 }
 
-describe('a read that must see a point in the log', () => {
-  it('goes to a replica that is there: this one, the leader, or one that has said so', () => {
+describe('a read that requires a log index', () => {
+  it('goes to a replica that has reached it: this one, the leader, or one that has reported so', () => {
     const { to, choice } = setUp();
     expect(to({})).toBe('n3');
     expect(to({ minIndex: 5 })).toBe('n1');
@@ -41,7 +41,7 @@ describe('a read that must see a point in the log', () => {
     expect(to({ minIndex: 10 })).toBe('n2');
   });
 
-  it('goes to one that keeps up once the index has been known for longer than reads wait there', async () => {
+  it('goes to a replica that keeps up, once the index has been known for longer than reads wait there', async () => {
     const { to, choice, clock } = setUp();
     choice.reported('n3', { appliedIndex: 9, isLeader: false, waitedMs: 10 });
     expect(to({ minIndex: 10 })).toBe('n2');
@@ -49,7 +49,7 @@ describe('a read that must see a point in the log', () => {
     expect(to({ minIndex: 10 })).toBe('n2');
     await clock.advance(2);
     expect(to({ minIndex: 10 })).toBe('n3');
-    // It still lacks what has been known for long.
+    // It still lacks an index that has been known for a long time.
     await clock.advance(200);
     choice.reported('n3', { appliedIndex: 9, isLeader: false, waitedMs: 0 });
     expect(to({ minIndex: 10 })).toBe('n2');
@@ -57,13 +57,13 @@ describe('a read that must see a point in the log', () => {
     expect(to({ minIndex: 10 })).toBe('n3');
   });
 
-  it('goes to the leader also when only the leader itself has said who that is', () => {
+  it('goes to the leader even when only the leader itself has reported its leadership', () => {
     const { to, choice } = setUp({ log: null });
     choice.reported('n2', { appliedIndex: 5, isLeader: true, waitedMs: 0 });
     expect(to({ minIndex: 9 })).toBe('n2');
   });
 
-  it('goes to one that has to catch up when there is no other, or the others have far more to do', () => {
+  it('goes to a replica that has to catch up when there is no other, or the others are far busier', () => {
     const { to, choice, asked } = setUp();
     expect(to({ minIndex: 9, exclude: ['n2'] })).toBe('n3');
     choice.answered('n3', 9);
@@ -73,15 +73,15 @@ describe('a read that must see a point in the log', () => {
     expect(asked.at(-1)).toMatchObject({ candidates: ['n1', 'n2'], preferred: ['n1'] });
   });
 
-  it('stays at the node of its session', () => {
+  it('stays on the node of its session', () => {
     const { to, asked } = setUp();
     to({ minIndex: 9, sessionId: 's' });
     expect(asked[0]).not.toHaveProperty('preferred');
   });
 });
 
-describe('the query of a session', () => {
-  it('goes to the node that serves it, else where the balancer keeps it', () => {
+describe('a session query', () => {
+  it("goes to the session's owner, or else to the balancer's sticky node", () => {
     const { to, asked } = setUp();
     expect(to({ sessionId: 's', ownerId: 'n1' })).toBe('n1');
     expect(to({ sessionId: 's', ownerId: 'n1', readOnly: false })).toBe('n1');
@@ -93,7 +93,7 @@ describe('the query of a session', () => {
   });
 });
 
-describe('the query for a key', () => {
+describe('a keyed query', () => {
   it('may go to any replica of a database, and only to those of the map without one', () => {
     for (const hasDatabase of [true, false]) {
       const { to, asked } = setUp({ hasDatabase });
@@ -103,7 +103,7 @@ describe('the query for a key', () => {
   });
 });
 
-it('a query of a shard goes to a node that holds it, a write to its leader', () => {
+it('a shard query goes to a replica of that shard, and a write to its leader', () => {
   const { to } = setUp();
   const shard = { leaderId: 'n4', voters: ['n1', 'n4'], learners: [] };
   expect(to({ shard, exclude: ['n4'] })).toBe('n1');
@@ -111,7 +111,7 @@ it('a query of a shard goes to a node that holds it, a write to its leader', () 
   expect(to({ shard, exclude: ['n1', 'n4'] })).toBeUndefined();
 });
 
-it('a write goes to the leader, and to nobody else while one is known', () => {
+it('a write goes only to the leader while one is known', () => {
   const { to, log } = setUp();
   expect(to({ readOnly: false })).toBe('n2');
   expect(to({ readOnly: false, exclude: ['n2'] })).toBeUndefined();

@@ -32,7 +32,7 @@ const messenger = {
 const read = (count: number | null, nodes = ['n']): AsyncGenerator<readonly SqlValue[]> =>
   rowsOfNodes(messenger, nodes, { sql: 'SELECT', params: [count], signal: undefined });
 
-it('a result of any size arrives whole, in pages, from the first node that answers', async () => {
+it('a result of any size arrives complete, in pages, from the first node that responds', async () => {
   asked.length = 0;
   let sum = 0;
   for await (const [i] of read(5000, ['dead', 'n'])) sum += Number(i);
@@ -42,7 +42,7 @@ it('a result of any size arrives whole, in pages, from the first node that answe
   expect(closed).toBe(1);
 });
 
-it('a reader that stops closes the result at the node, and one that is silent loses it', async () => {
+it("a reader that stops closes the cursor on the node, and an idle reader's cursor expires", async () => {
   for await (const row of read(5000)) {
     expect(row[0]).toBe(0);
     break;
@@ -60,7 +60,7 @@ it('a reader that stops closes the result at the node, and one that is silent lo
   await expect(rest()).rejects.toThrow('closed after 60 s without a read');
 });
 
-it('an error of the statement is told at once, and no other node is asked', async () => {
+it('a statement error is reported immediately, and no other node is tried', async () => {
   asked.length = 0;
   const failure = await read(null, ['n', 'other'])
     .next()
@@ -69,7 +69,7 @@ it('an error of the statement is told at once, and no other node is asked', asyn
   expect(asked).toEqual(['n']);
 });
 
-it('one reader with many open results leaves room for another', async () => {
+it('one reader with many open cursors leaves room for another', async () => {
   const codec = new MessageCodec();
   const question = codec.encode({ kind: 'Query', sql: 'SELECT', params: [5000] });
   const open = async (reader: string): Promise<string> => {

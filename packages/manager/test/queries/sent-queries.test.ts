@@ -28,7 +28,7 @@ function setUp(answer: () => Partial<ClusterMessageInput> = () => ({})) {
 }
 
 describe('a query that an application sends to a node', () => {
-  it('is executed there when it holds the data, and may be passed on by a gateway', async () => {
+  it('is executed there if it is a replica, and may be forwarded by a gateway', async () => {
     const { send, sent } = setUp();
     await send('n2', {});
     await send('gateway', {});
@@ -41,12 +41,12 @@ describe('a query that an application sends to a node', () => {
     expect(sent[0]).not.toHaveProperty('session');
   });
 
-  it('has a mark of its own when it writes, unless the caller keeps one', async () => {
+  it('gets its own session mark when it writes, unless the caller supplies one', async () => {
     const { send, sent } = setUp();
     await send('n2', { sql: 'write a' });
     await send('n2', { sql: 'write b' });
     await send('n2', { sql: 'write c', session: { clientId: 7, sequence: 3 } });
-    // What cannot be understood is for the other node to say.
+    // An unparsable statement is left for the receiving node to report.
     await send('n2', { sql: 'nonsense' });
     expect(sent.map((message) => (message.kind === 'Query' ? message.session : null))).toEqual([
       { clientId: 100, sequence: 1 },
@@ -56,7 +56,7 @@ describe('a query that an application sends to a node', () => {
     ]);
   });
 
-  it('reads what was written before, unless it says how fresh it must be', async () => {
+  it('sees earlier writes, unless it specifies its own freshness', async () => {
     const { send, sent } = setUp(() => ({ index: 7 }));
     await send('n2', { sql: 'write a' });
     await send('n3', {});
@@ -69,7 +69,7 @@ describe('a query that an application sends to a node', () => {
     ]);
   });
 
-  it('is repeated in a new session when the log has closed the old one and nothing has happened', async () => {
+  it('is retried in a new session when the old one has expired and nothing was applied', async () => {
     const { code, fault, message, advice, retry, stateChanged } = failure('MANAGER_SESSION_EXPIRED', 'safe');
     const expired = { failure: { code, fault, message, advice, retry, stateChanged } };
     let attempts = 0;

@@ -4,7 +4,7 @@ import { Deadline } from '../../src/deadline.ts';
 import { WriteQueue } from '../../src/queries/write-queue.ts';
 import { FakeLog } from '../fakes.ts';
 
-/** A log that agrees on each write at once, and a database that takes `applyMs` for it. */
+/** A log that commits each write immediately, and a database that takes `applyMs` to apply it. */
 function openLine(applyMs: number) {
   const clock = new ManualClock();
   const log = new FakeLog();
@@ -23,7 +23,7 @@ function openLine(applyMs: number) {
   return { clock, write, done };
 }
 
-it('a client with many long writes does not hold up the write of another', async () => {
+it("a client with many long writes does not block another client's write", async () => {
   const { clock, write, done } = openLine(100);
   for (let i = 0; i < 100; i++) void write('client/greedy');
   await clock.advance(3000);
@@ -44,7 +44,7 @@ it('short writes do not wait for one another', async () => {
   expect(done).toHaveLength(100);
 });
 
-it('a write whose time is up while it waits was not begun, and takes nobody its turn', async () => {
+it('a write that times out in the queue never starts, and costs no other write its turn', async () => {
   const { clock, write, done } = openLine(100);
   for (let i = 0; i < 9; i++) void write('client/greedy');
   const late = rejection(write('client/other', 10));

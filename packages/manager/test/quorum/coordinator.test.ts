@@ -8,8 +8,8 @@ import { agreedRoster } from '../../src/quorum/agreed-roster.ts';
 import { leaseMachine } from '../../src/quorum/lease-state-machine.ts';
 import { FakeLog } from '../fakes.ts';
 
-describe('the roster that the log agrees on', () => {
-  it('is its voters as they are agreed on, under rising epochs, and nothing that may be lost again', () => {
+describe('the committed roster', () => {
+  it('is the committed set of voters, with increasing epochs, and never an uncommitted one', () => {
     const log = new FakeLog();
     const roster = agreedRoster(log, async () => undefined);
     const told: Roster[] = [];
@@ -27,13 +27,13 @@ describe('the roster that the log agrees on', () => {
     expect(told).toHaveLength(1);
   });
 
-  it('is nobody while what the log says first is not agreed on', () => {
+  it('is empty until the first configuration is committed', () => {
     const log = new FakeLog();
     log.state = { ...log.state, membersIndex: 4 };
     expect(agreedRoster(log, async () => undefined).current()).toEqual({ epoch: 0, members: [] });
   });
 
-  it('changes for the epoch that it was proposed for, and says what stands against it', async () => {
+  it('changes only in the epoch that it was proposed for, and reports why a change is refused', async () => {
     const log = new FakeLog();
     const asked: unknown[] = [];
     const roster = agreedRoster(log, async (change, index) => {
@@ -57,10 +57,10 @@ describe('the roster that the log agrees on', () => {
   });
 });
 
-describe('the lease as a state machine of the log', () => {
+describe('the lease as a Raft state machine', () => {
   const command = (node: string) => encode(JSON.stringify({ node, boot: '1', without: [], outlasted: 0 }));
 
-  it('answers each entry, says how far it is, and comes back from its image', () => {
+  it('responds to each entry, reports its applied index, and restores from its snapshot', () => {
     const applied: number[] = [];
     const machine = leaseMachine(new LeaseReplica(), (index) => applied.push(index));
     const entries = ['a', 'b'].map((node, i) => ({
@@ -94,7 +94,7 @@ describe('the lease as a state machine of the log', () => {
     again?.next((outcome) => expect(outcome).toEqual({ ok: true, value: replica.image() }));
   });
 
-  it('stops at an image that is none', () => {
+  it('stops on an invalid snapshot', () => {
     const machine = leaseMachine(new LeaseReplica(), () => undefined);
     const pieces = [encode('{"epoch"'), encode(':1}'), null];
     let closed = 0;

@@ -73,7 +73,7 @@ const isWhole = ({ manager }: Node): boolean =>
   manager.quorum?.partition === 'rostered.whole' && manager.quorum.holdsQuorum;
 
 describe('quorum under lease-majority, over the coordinator’s log', () => {
-  it('is held by all, outlives a member, shrinks by it, and follows who is added and removed', async () => {
+  it('is held by all nodes, survives the loss of a member, shrinks by it, and follows additions and removals', async () => {
     const voters = ['n1', 'n2', 'n3'];
     const first = await start('n1', undefined, { voters });
     const nodes = [first, await start('n2', first, { voters }), await start('n3', first, { voters })];
@@ -104,7 +104,7 @@ describe('quorum under lease-majority, over the coordinator’s log', () => {
     await until(() => third.manager.quorum?.partition === 'joining', 'the third counts no more');
     expect([first, second].map(votersOf)).toEqual(['n1,n2', 'n1,n2']);
 
-    // Without a majority nobody holds it for longer than the lease lasts.
+    // Without a majority, no node holds it for longer than the lease lasts.
     await (open.splice(1, 1)[0] as ClusterNetworkManager).stop();
     await until(() => first.manager.quorum?.holdsQuorum === false, 'quorum is lost');
     expect(first.manager.quorum?.permits('strict', 'write')).toEqual({ allowed: false, reason: 'no_quorum' });
@@ -115,7 +115,7 @@ describe('quorum under lease-majority, over the coordinator’s log', () => {
   });
 });
 
-it('the log of the quorum is closed when the quorum does not start', async () => {
+it("the quorum's Raft log is closed when the quorum fails to start", async () => {
   const dataDir = join(folder, 'n1');
   const config = parseManagerConfig({ dataDir, voters: ['n1'], quorum: {} });
   const parts = {

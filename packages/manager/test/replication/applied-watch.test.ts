@@ -5,7 +5,7 @@ import type { LogStatus } from '../../src/replication/ports.ts';
 
 const statusAt = (appliedIndex: number): LogStatus => ({ appliedIndex }) as LogStatus;
 
-it('one timer looks for all who wait, and each is woken when its index is applied', async () => {
+it('one timer polls for all waiters, and each is woken when its index is applied', async () => {
   const clock = new CountingClock();
   let applied = 3;
   const watch = new AppliedWatch(clock, 20, () => ({ status: () => statusAt(applied) }));
@@ -27,7 +27,7 @@ it('one timer looks for all who wait, and each is woken when its index is applie
   expect(clock.waiting.size).toBe(0);
 });
 
-it('a log that tells its progress needs a timer only while it is busy, or cannot tell', async () => {
+it('a log that reports its progress needs a timer only while it is busy or cannot report', async () => {
   const clock = new CountingClock();
   let applied = 3;
   let isRunning = true;

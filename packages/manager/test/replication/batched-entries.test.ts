@@ -36,7 +36,7 @@ function setUp() {
   return { clock, entries, write };
 }
 
-test('writes that come while entries are under way share the next one, and each gets its own result', async () => {
+test('writes that arrive while entries are in flight share the next entry, and each gets its own result', async () => {
   const { entries, write } = setUp();
   const first = write('a');
   await settle();
@@ -49,7 +49,7 @@ test('writes that come while entries are under way share the next one, and each 
   expect(await Promise.all([first, alone, ...others])).toEqual(['A', 'ALONE', 'B', 'C', 'D']);
 });
 
-test('writes that begin in the same turn share an entry, also when none is under way', async () => {
+test('writes that start in the same tick share an entry, even when none is in flight', async () => {
   const { entries, write } = setUp();
   const all = ['a', 'b', 'c'].map((text) => write(text));
   await settle();
@@ -58,7 +58,7 @@ test('writes that begin in the same turn share an entry, also when none is under
   expect(await Promise.all(all)).toEqual(['A', 'B', 'C']);
 });
 
-test('a write that goes alone ends with the error of its entry', async () => {
+test('an unbatched write fails with the error of its entry', async () => {
   const { clock, entries, write } = setUp();
   const lone = rejection(write('a', 50));
   await clock.advance(60);
@@ -66,7 +66,7 @@ test('a write that goes alone ends with the error of its entry', async () => {
   expect(await lone).toMatchObject({ code: 'RAFT_NO_LEADER' });
 });
 
-test('at most four entries are under way, and the next one takes up to 128 writes', async () => {
+test('at most four entries are in flight, and the next one takes up to 128 writes', async () => {
   const { clock, entries, write } = setUp();
   for (const text of ['a', 'b', 'c', 'd']) {
     void write(text);
@@ -85,7 +85,7 @@ test('at most four entries are under way, and the next one takes up to 128 write
   expect(await Promise.all(all)).toEqual(Array.from({ length: 200 }, (_, i) => `W${i}`));
 });
 
-test('each write keeps its deadline, and one that was not sent has not happened', async () => {
+test('each write keeps its deadline, and one that was never sent reports that it was not applied', async () => {
   const { clock, entries, write } = setUp();
   for (const text of ['a', 'b', 'c', 'd']) {
     void write(text);
@@ -108,7 +108,7 @@ test('each write keeps its deadline, and one that was not sent has not happened'
   expect(await Promise.all([long, other])).toEqual(['LONG', 'OTHER']);
 });
 
-test('writes that are too large together go alone', async () => {
+test('writes that are too large for one batch are sent separately', async () => {
   const { entries, write } = setUp();
   void write('a');
   await settle();
@@ -121,7 +121,7 @@ test('writes that are too large together go alone', async () => {
   expect(await Promise.all(both)).toEqual(['B', 'C']);
 });
 
-test('results that come together are given out in several turns, so that timers do not wait for all that follows', async () => {
+test('a burst of results is delivered over several event loop iterations, so that timers are not starved', async () => {
   const { clock, entries, write } = setUp();
   let ended = 0;
   const all = Array.from({ length: 100 }, async (_, i) => {
@@ -148,7 +148,7 @@ test('callers that write again at each result keep sharing one entry', async () 
   expect((await Promise.all(all)).at(-1)).toEqual(['A99', 'B99']);
 });
 
-test('a write is sent when those before it in the line have given up', async () => {
+test('a write is sent when those ahead of it in the queue were cancelled', async () => {
   const { clock, entries, write } = setUp();
   for (const text of ['a', 'b', 'c', 'd']) {
     void write(text);

@@ -42,7 +42,7 @@ const knows =
   async () =>
     encode(JSON.stringify({ rules, appliedIndex, more: 'of a later release' }));
 
-it('a node that is the only member raises the rules before its first write', () => {
+it('a sole member raises the command version before its first write', () => {
   const { log, rules, clock, messenger } = node({});
   log.state = { ...log.state, voters: ['n1'] };
   expect(rules.now).toBe(0);
@@ -58,7 +58,7 @@ it('a node that is the only member raises the rules before its first write', () 
   expect(rules.now).toBe(2);
 });
 
-it('the rules stay while one member is of an older release, is down or is no member yet, and then go as far as all can', async () => {
+it('the command version stays while a member runs an older release, is down or has not joined, then rises to the highest that all support', async () => {
   const answers: Record<string, () => Promise<Uint8Array>> = { n2: knows(9) };
   const { clock, log, rules, asked } = node(answers);
   await clock.advance(5000);
@@ -72,7 +72,7 @@ it('the rules stay while one member is of an older release, is down or is no mem
   await clock.advance(5000);
   expect(rules.now).toBe(0);
   answers['n4'] = knows(2);
-  // The members are not agreed on.
+  // The configuration is not committed.
   log.state = { ...log.state, membersIndex: 9 };
   await clock.advance(5000);
   expect(rules.now).toBe(0);
@@ -87,7 +87,7 @@ it('the rules stay while one member is of an older release, is down or is no mem
   expect(asked).toHaveLength(before);
 });
 
-it('a member that connects is asked at once, and none after the stop', async () => {
+it('a member that connects is queried immediately, and none is after the stop', async () => {
   const answers: Record<string, () => Promise<Uint8Array>> = { n2: knows(2) };
   const { clock, messenger, rules, stop } = node(answers);
   await clock.advance(0);
@@ -102,7 +102,7 @@ it('a member that connects is asked at once, and none after the stop', async () 
   expect(rules.now).toBe(0);
 });
 
-it('answers for each log, and with 0 for one that it does not have', async () => {
+it('responds for each Raft group, and with 0 for an unknown one', async () => {
   const { messenger } = node({});
   const [handler] = messenger.handlers.values();
   const ask = async (group: number): Promise<string> => {

@@ -46,11 +46,14 @@ async function started(scripts: Readonly<Record<string, Script>>) {
   return { world, verdicts, errors, ready };
 }
 
-it.each(voters)('without any write, a majority finds that the last rows of %s differ', async (wrong) => {
-  const { world, verdicts } = await started({ [wrong]: { parts: [1, 2] } });
-  await world.pass(24_000);
-  expect(verdicts).toEqual([`${wrong} repaired`]);
-});
+it.each(voters)(
+  'without any write, a majority detects that the last rows of %s have diverged',
+  async (wrong) => {
+    const { world, verdicts } = await started({ [wrong]: { parts: [1, 2] } });
+    await world.pass(24_000);
+    expect(verdicts).toEqual([`${wrong} repaired`]);
+  },
+);
 
 it('replicas without a majority are not ready and log once a minute, until they agree again', async () => {
   const b = { parts: [2, 1] };

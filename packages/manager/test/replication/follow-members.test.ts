@@ -10,7 +10,7 @@ const members = (voters: readonly string[], learners: readonly string[] = []) =>
   learners,
 });
 
-describe('a log that follows the members of another', () => {
+describe('a Raft group that follows the membership of another', () => {
   it.each([
     [['a', 'b', 'd'], ['a', 'b', 'c'], { nodeId: 'd', becomes: 'staged' }],
     [['a', 'b'], ['a', 'b', 'c'], { nodeId: 'c', becomes: 'removed' }],
@@ -19,7 +19,7 @@ describe('a log that follows the members of another', () => {
     expect(nextChange(members(data), members(own))).toEqual(change);
   });
 
-  it('keeps learners as they are there', () => {
+  it('mirrors the learners', () => {
     expect(nextChange(members(['a'], ['b']), members(['a']))).toEqual({ nodeId: 'b', becomes: 'learner' });
     expect(nextChange(members(['a', 'b']), members(['a'], ['b']))).toEqual({
       nodeId: 'b',
@@ -27,7 +27,7 @@ describe('a log that follows the members of another', () => {
     });
   });
 
-  it('changes one at a time while its leader is here, and only by what is agreed on', async () => {
+  it('changes one member at a time while this node leads, and follows only committed configurations', async () => {
     const [clock, data, own] = [new ManualClock(), new FakeLog(), new FakeLog()];
     const changes: MemberChange[] = [];
     own.changePlan = async ([change]) => {
@@ -53,7 +53,7 @@ describe('a log that follows the members of another', () => {
     expect(changes).toHaveLength(2);
   });
 
-  it('is handed to a member of the data by a leader that is none any more', async () => {
+  it('has its leadership transferred to a member of the data group when its leader is no longer one', async () => {
     const [clock, data, own] = [new ManualClock(), new FakeLog(), new FakeLog()];
     const asked: string[] = [];
     own.transferPlan = async (to) => void asked.push(to);

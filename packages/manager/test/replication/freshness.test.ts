@@ -9,7 +9,7 @@ const setUp = (maxStalenessMs = 1000) => {
 };
 
 describe('a replica', () => {
-  it('is behind from its start until a point of the log taken then is applied', async () => {
+  it('is stale from its start until it has applied a read index taken at that time', async () => {
     const { log, make } = setUp();
     let applied: (index: number) => void = () => undefined;
     log.barrierPlan = () => new Promise((resolve) => (applied = resolve));
@@ -22,7 +22,7 @@ describe('a replica', () => {
     expect(log.barriers).toBe(1);
   });
 
-  it('asks again while there is no leader, and no more once its log has stopped', async () => {
+  it('retries while there is no leader, and stops once its log has stopped', async () => {
     const { clock, log, make } = setUp();
     log.barrierPlan = () => Promise.reject(failure('RAFT_NO_LEADER', 'safe'));
     const freshness = make();
@@ -34,7 +34,7 @@ describe('a replica', () => {
     expect(freshness.isFresh).toBe(false);
   });
 
-  it('without a leader for too long is behind, until it has caught up with the next', async () => {
+  it('is stale after too long without a leader, until it has caught up with the next one', async () => {
     const { clock, log, make } = setUp();
     const freshness = make();
     await settle();
@@ -53,7 +53,7 @@ describe('a replica', () => {
     expect(freshness.isFresh).toBe(true);
   });
 
-  it('takes a short election for nothing', async () => {
+  it('ignores a short election', async () => {
     const { clock, log, make } = setUp();
     const freshness = make();
     await settle();
@@ -65,7 +65,7 @@ describe('a replica', () => {
     expect([freshness.isFresh, log.barriers]).toEqual([true, 1]);
   });
 
-  it('that does not get on with applying what is committed is behind; one that always trails a little is not', async () => {
+  it('is stale if it stalls in applying committed entries, but not if it always lags a little', async () => {
     const { clock, log, make } = setUp();
     const freshness = make();
     await settle();
@@ -83,7 +83,7 @@ describe('a replica', () => {
     expect(freshness.isFresh).toBe(true);
   });
 
-  it('without a vote is fresh as long as it has proof of that, and says so when it gets no more', async () => {
+  it('that is a learner is fresh as long as it has proof of that, and reports when the proof stops', async () => {
     const { clock, log, make } = setUp();
     log.state = { ...log.state, standing: 'learner' };
     const freshness = make();
@@ -97,7 +97,7 @@ describe('a replica', () => {
     expect(freshness.isFresh).toBe(true);
   });
 
-  it('is always fresh enough, and costs the log nothing, where any age is allowed', async () => {
+  it('is always fresh, and makes no Raft requests, when staleness is unbounded', async () => {
     const { log, make } = setUp(0);
     log.barrierPlan = () => Promise.reject(failure('RAFT_NO_LEADER', 'safe'));
     expect(make().isFresh).toBe(true);

@@ -34,7 +34,7 @@ function setUp() {
   return { asked, connected, endpoints, leader, log, pass };
 }
 
-it('a leader elsewhere hands over to a voter of the preferred datacenter that has been there for a while', async () => {
+it('a leader elsewhere transfers leadership to a voter in the preferred datacenter that has been up for a while', async () => {
   const { asked, connected, leader, log, pass } = setUp();
   connected.delete('n3');
   await pass(6);
@@ -47,7 +47,7 @@ it('a leader elsewhere hands over to a voter of the preferred datacenter that ha
   leader.stop();
 });
 
-it('asks nobody whom a rolling restart takes down, and waits longer after each failure', async () => {
+it('skips nodes that a rolling restart takes down, and backs off after each failure', async () => {
   const { asked, connected, endpoints, leader, log, pass } = setUp();
   endpoints.splice(0, 1, { nodeId: 'n2', state: 'draining', inFlight: 0 });
   log.transferPlan = async (to) => {

@@ -27,7 +27,7 @@ describe('a proposal', () => {
     );
   });
 
-  it('may have happened when the log stops meanwhile: only who has its mark may repeat it', async () => {
+  it('has an unknown outcome if the log stops meanwhile: it may be retried only with its session mark', async () => {
     const { log, proposer, deadline } = setUp();
     log.plan = async () => Promise.reject(failure('RAFT_STOPPED', 'safe'));
     expect(await rejection(proposer.propose(encode('a'), deadline))).toMatchObject({
@@ -39,7 +39,7 @@ describe('a proposal', () => {
     expect(await rejection(own)).toMatchObject({ code: 'RAFT_STOPPED', retry: 'safe' });
   });
 
-  it('is repeated with the same mark until it has its result', async () => {
+  it('is retried with the same session mark until it has a result', async () => {
     const { log, clock, proposer, deadline } = setUp();
     let failures = 2;
     log.plan = async (command) => {
@@ -53,7 +53,7 @@ describe('a proposal', () => {
     expect(log.proposed).toHaveLength(3);
   });
 
-  it('stays with the replica when another node leads, because the replica gives it to the new leader', async () => {
+  it('is not retried after a leader change, because the replica forwards it to the new leader', async () => {
     const { log, clock, proposer, deadline } = setUp();
     let answer = (): void => undefined;
     log.plan = (command) =>
@@ -78,24 +78,21 @@ describe('a proposal', () => {
       'unsafe',
       /may have been applied/,
     ],
-  ] as const)(
-    'ends with its deadline, naming what stood in the way, and %s',
-    async (_, codes, retry, advice) => {
-      const { log, clock, proposer, deadline } = setUp();
-      let attempts = 0;
-      log.plan = () => Promise.reject(failure(codes[Math.min(attempts++, codes.length - 1)] ?? '', 'safe'));
-      const outcome = rejection(proposer.propose(encode('a'), deadline));
-      await clock.advance(6000);
-      expect(await outcome).toMatchObject({
-        code: 'MANAGER_QUERY_TIMEOUT',
-        retry,
-        advice: expect.stringMatching(advice),
-        cause: expect.objectContaining({ code: 'RAFT_NO_LEADER' }),
-      });
-    },
-  );
+  ] as const)('ends at its deadline, naming what blocked it, and %s', async (_, codes, retry, advice) => {
+    const { log, clock, proposer, deadline } = setUp();
+    let attempts = 0;
+    log.plan = () => Promise.reject(failure(codes[Math.min(attempts++, codes.length - 1)] ?? '', 'safe'));
+    const outcome = rejection(proposer.propose(encode('a'), deadline));
+    await clock.advance(6000);
+    expect(await outcome).toMatchObject({
+      code: 'MANAGER_QUERY_TIMEOUT',
+      retry,
+      advice: expect.stringMatching(advice),
+      cause: expect.objectContaining({ code: 'RAFT_NO_LEADER' }),
+    });
+  });
 
-  it('takes a new session when the log forgot the old one, but only if it was never tried before', async () => {
+  it('opens a new session when the old one has expired, but only on its first attempt', async () => {
     const { log, clock, proposer, deadline } = setUp();
     log.plan = async (command, session) => {
       if (session?.clientId === 100) throw failure('RAFT_SESSION_EXPIRED', 'useless');
@@ -132,7 +129,7 @@ describe('a proposal', () => {
     });
   });
 
-  it('waits while 256 are in doubt, which is all the log remembers', async () => {
+  it('waits while 256 are in doubt, which is the size of the deduplication window', async () => {
     const { log, clock, proposer, deadline } = setUp();
     const waiting: (() => void)[] = [];
     log.plan = (command) =>
@@ -157,7 +154,7 @@ describe('a proposal', () => {
 });
 
 describe('the sequencer', () => {
-  it('hands out no number that the log might have forgotten', () => {
+  it('issues no sequence number that might fall outside the deduplication window', () => {
     const sequencer = new Sequencer(1, 3);
     expect([sequencer.take(), sequencer.take(), sequencer.take(), sequencer.take()]).toEqual([1, 2, 3, null]);
     sequencer.settle(2);
@@ -169,7 +166,7 @@ describe('the sequencer', () => {
 });
 
 describe('the retry budget', () => {
-  it('allows a fifth of the first tries and ten a second, of the last ten seconds', () => {
+  it('allows a fifth of the first attempts plus ten per second, over the last ten seconds', () => {
     const budget = new RetryBudget({ ratio: 0.2, perSecond: 10 }, 0);
     let allowed = 0;
     while (budget.withdraw(0)) allowed++;
@@ -200,7 +197,7 @@ describe('a session', () => {
   const code = async (work: Promise<unknown>): Promise<unknown> =>
     ((await rejection(work)) as { code?: unknown }).code;
 
-  it('that this node opens is its own, another is whose name it was opened in', async () => {
+  it('is owned by this node if it opened it for itself, and otherwise by the caller that it was opened for', async () => {
     const { log, proposer, deadline } = setUp();
     await proposer.propose(encode('a'), deadline);
     const clientId = await proposer.openWriter('client/app', deadline);
@@ -208,7 +205,7 @@ describe('a session', () => {
     await proposer.authorize({ clientId, sequence: 1 }, 'client/app', deadline);
   });
 
-  it('is refused to everybody else, a node of the same name included', async () => {
+  it('is refused to any other caller, including a node with the same name', async () => {
     const { proposer, deadline } = setUp();
     const mark = { clientId: await proposer.openWriter('client/app', deadline), sequence: 1 };
     for (const actor of ['client/other', 'node/app', 'app', '', 'client/app ']) {
@@ -216,7 +213,7 @@ describe('a session', () => {
     }
   });
 
-  it('whose owner the state machine has forgotten serves nobody', async () => {
+  it('whose owner the state machine has forgotten serves no caller', async () => {
     const { log, proposer, deadline } = setUp();
     log.owners.set(7, '');
     expect(await code(proposer.authorize({ clientId: 7, sequence: 1 }, 'client/app', deadline))).toBe(
@@ -224,7 +221,7 @@ describe('a session', () => {
     );
   });
 
-  it('that was opened behind what this replica has applied is waited for, though not for ever', async () => {
+  it("that was opened beyond this replica's applied index is awaited, with a timeout", async () => {
     const { log, clock, proposer, deadline } = setUp();
     const mark = { clientId: 50, sequence: 1 };
     const soon = proposer.authorize(mark, 'client/app', deadline);
@@ -238,7 +235,7 @@ describe('a session', () => {
     expect(await never).toBe('MANAGER_REPLICA_BEHIND');
   });
 
-  it('that the log has closed is told so', async () => {
+  it('that the log has closed is reported as closed', async () => {
     const { log, proposer, deadline } = setUp();
     log.state = { ...log.state, appliedIndex: 50 };
     expect(
@@ -251,7 +248,7 @@ describe('a session', () => {
 });
 
 describe('a token bucket', () => {
-  it('allows a burst, then a rate, to each name by itself', () => {
+  it('allows a burst, then a steady rate, per name', () => {
     const buckets = new TokenBuckets({ perSecond: 2, burst: 3 }, 10);
     const taken = (name: string, nowMs: number): number =>
       [1, 2, 3, 4, 5].filter(() => buckets.take(name, nowMs)).length;
@@ -262,7 +259,7 @@ describe('a token bucket', () => {
     expect(taken('a', 1_000_000)).toBe(3);
   });
 
-  it('remembers a bounded number of names, and forgets the one unused for the longest', () => {
+  it('remembers a bounded number of names, and evicts the least recently used', () => {
     const buckets = new TokenBuckets({ perSecond: 1, burst: 1 }, 2);
     for (const name of ['a', 'b', 'a', 'c']) buckets.take(name, 0);
     expect(buckets.size).toBe(2);

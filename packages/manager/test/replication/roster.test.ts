@@ -49,7 +49,7 @@ function setUp() {
 const underWay = failure('RAFT_CHANGE_UNDER_WAY', 'safe', 'caller');
 
 describe('a node that is added', () => {
-  it('is contacted first, gets the log, and is a voter once that is agreed on', async () => {
+  it('is contacted first, receives the log, and is a voter once that is committed', async () => {
     const { clock, log, roster, asked, plans, within, agree } = setUp();
     const order: string[] = [];
     plans.contact = async (id) => void order.push(`contacted ${id}`);
@@ -61,7 +61,7 @@ describe('a node that is added', () => {
     expect(asked).toEqual([{ nodeId: 'n4', becomes: 'staged' }]);
     agree(['n1', 'n2', 'n3'], ['n4']);
     await clock.advance(30);
-    // In its log, and not agreed on yet.
+    // In its log, but not committed yet.
     log.state = { ...log.state, voters: ['n1', 'n2', 'n3', 'n4'], learners: [], membersIndex: 9 };
     await clock.advance(30);
     expect(isAdded).toBe(false);
@@ -71,13 +71,13 @@ describe('a node that is added', () => {
     expect(asked).toHaveLength(1);
   });
 
-  it('without a vote is a learner as soon as that is agreed on', async () => {
+  it('without a vote is a learner as soon as that is committed', async () => {
     const { roster, asked, within } = setUp();
     await roster.add('n4', false, within());
     expect(asked).toEqual([{ nodeId: 'n4', becomes: 'learner' }]);
   });
 
-  it('and has just joined is waited for until gossip has told of it', async () => {
+  it('and has just joined is awaited until gossip reports it', async () => {
     const { roster, asked, plans, within, clock } = setUp();
     let tries = 0;
     plans.contact = () =>
@@ -92,7 +92,7 @@ describe('a node that is added', () => {
     expect(await refused).toMatchObject({ code: 'TRANSPORT_PEER_UNKNOWN' });
   });
 
-  it('and cannot be reached is not asked for', async () => {
+  it('and is unreachable is not proposed', async () => {
     const { roster, asked, plans, within } = setUp();
     plans.contact = () => Promise.reject(failure('TRANSPORT_UNREACHABLE', 'safe'));
     expect(await rejection(roster.add('n4', true, within()))).toMatchObject({
@@ -107,7 +107,7 @@ describe('a node that is added', () => {
     expect(asked).toEqual([]);
   });
 
-  it('and never catches up is unfinished when the time is up, and so is one that is taken off meanwhile', async () => {
+  it('and never catches up is reported as unfinished at the timeout, as is one that is removed meanwhile', async () => {
     const { clock, roster, within, agree } = setUp();
     const slow = rejection(roster.add('n4', true, within(1000)));
     agree(['n1', 'n2', 'n3'], ['n4']);
@@ -121,14 +121,14 @@ describe('a node that is added', () => {
   });
 });
 
-describe('a change', () => {
-  it('is passed on to the leader, and again to the next one when that fails', async () => {
+describe('a membership change', () => {
+  it('is forwarded to the leader, and to the next leader when that fails', async () => {
     const { clock, log, roster, forwarded, plans, within } = setUp();
     log.state = { ...log.state, role: 'follower', leaderId: 'n2' };
     plans.forward = async (to) => {
       log.state = { ...log.state, leaderId: 'n3' };
       if (to === 'n2') throw failure('MANAGER_PEER_LOST', 'unsafe');
-      // What it asked n2 for may be what is under way.
+      // The change in progress may be the one that it forwarded to n2.
       if (forwarded.length === 2) throw underWay;
     };
     const removing = roster.remove('n2', within());
@@ -141,7 +141,7 @@ describe('a change', () => {
     ]);
   });
 
-  it('waits for a leader, and for one that has committed something, until the time is up', async () => {
+  it('waits for a leader that has committed an entry, until the timeout', async () => {
     const { clock, log, roster, plans, asked, within } = setUp();
     log.state = { ...log.state, leaderId: null };
     const vain = rejection(roster.remove('n2', within(300)));
@@ -160,7 +160,7 @@ describe('a change', () => {
     expect(asked).toHaveLength(3);
   });
 
-  it('waits for its turn while another one is under way', async () => {
+  it('waits while another one is in progress', async () => {
     const { clock, roster, plans, within } = setUp();
     plans.change = () => Promise.reject(underWay);
     const removing = roster.remove('n2', within());
@@ -170,7 +170,7 @@ describe('a change', () => {
     expect(await removing).toBeUndefined();
   });
 
-  it('that leaves nobody to vote is refused at once', async () => {
+  it('that would leave no voter is refused immediately', async () => {
     const { roster, plans, within } = setUp();
     const last = failure('RAFT_CHANGE_INVALID', 'useless', 'caller');
     plans.change = () => Promise.reject(last);
@@ -183,7 +183,7 @@ describe('a change', () => {
     const change = (epoch: number): Promise<void> =>
       roster.change({ nodeId: 'n3', becomes: 'removed', epoch }, within());
     expect(await rejection(change(0))).toMatchObject({ code: 'MANAGER_ROSTER_CHANGED' });
-    // One that is not agreed on is nobody's to build upon.
+    // No change may build on an uncommitted configuration.
     log.state = { ...log.state, membersIndex: 5 };
     expect(await rejection(change(5))).toMatchObject({ code: 'MANAGER_ROSTER_CHANGED' });
     expect(asked).toEqual([]);
@@ -194,7 +194,7 @@ describe('a change', () => {
 });
 
 describe('a removal', () => {
-  it('begins when the other logs have those who stay, and ends when they have left out the node', async () => {
+  it('starts when the other Raft groups include the remaining nodes, and ends when they have dropped the node', async () => {
     const { clock, roster, asked, within, follow } = setUp();
     follow(null);
     let isRemoved = false;
@@ -212,7 +212,7 @@ describe('a removal', () => {
   });
 });
 
-describe('the wire', () => {
+describe('the wire format', () => {
   const { roster } = controlMessages;
   const encodeRosterAnswer = (error: ClusterError | null): Uint8Array =>
     roster.response.encode({ failure: error && failureOf(error) });
@@ -220,7 +220,7 @@ describe('the wire', () => {
   const request = (more: object): string =>
     JSON.stringify({ log: 'data', change: { nodeId: 'a', becomes: 'staged', epoch: null, ...more } });
 
-  it('carries a change, and what stands against it with its advice', () => {
+  it('carries a change, and a refusal with its advice', () => {
     const request = {
       log: 'coordinator',
       change: { nodeId: 'n4', becomes: 'staged', epoch: 7 },
@@ -247,7 +247,7 @@ describe('the wire', () => {
     );
   });
 
-  it('hands a change to a node, and fails with what that says against it', async () => {
+  it("sends a change to a node, and fails with that node's refusal", async () => {
     const messenger = new FakeMessenger();
     const asked: unknown[] = [];
     messenger.requestPlan = async (to, _typeId, bytes) => {

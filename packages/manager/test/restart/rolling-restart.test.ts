@@ -53,7 +53,7 @@ class Fleet {
   readonly store = new MemoryStore();
   readonly nodes = new Map<string, Node>();
   readonly down: string[] = [];
-  /** What must not happen and did. */
+  /** Invariant violations. */
   readonly wrong: string[] = [];
   readonly order: string[] = [];
   readonly epochs: number[] = [];
@@ -62,7 +62,7 @@ class Fleet {
   leader = 'b';
   isDurable = true;
   voters: readonly string[] = [];
-  /** Each commit is taken, its answer is lost, and its repetition is refused. */
+  /** Each commit is applied, its response is lost, and its retry is refused. */
   losesAnswers = false;
 
   constructor(names: readonly string[]) {
@@ -184,12 +184,12 @@ describe('a rolling restart', () => {
     if (fleet.wrong.length > 0) throw new Error(fleet.wrong.join('; '));
   });
 
-  test('takes followers, leaders and last its own node; another one ends what that began', async () => {
+  test('restarts followers, then leaders, then its own node; another node finishes the run', async () => {
     const first = fleet.begin('c');
     await fleet.clock.advance(20_000);
     expect(fleet.order).toEqual(['a', 'd', 'b', 'c']);
     expect(fleet.epochs).toEqual(fleet.epochs.toSorted((x, y) => x - y));
-    // With its node the call has ended, and nothing of it is taken any more.
+    // The call has ended with its node, and none of its writes is accepted any more.
     expect(first.code()).toBe('MANAGER_RESTART_HALTED');
     expect(fleet.record).toMatchObject({ node: 'c', done: ['a', 'd', 'b'] });
     const second = fleet.begin('a');
@@ -239,7 +239,7 @@ describe('a rolling restart', () => {
     });
   });
 
-  test('goes on when the answers to its writes are lost', async () => {
+  test('continues when the responses to its writes are lost', async () => {
     fleet.losesAnswers = true;
     const { code } = fleet.begin('a', {
       restart: async (name) => (name === 'a' ? undefined : fleet.restart(name, { epoch: 0 })),
@@ -249,7 +249,7 @@ describe('a rolling restart', () => {
     expect(fleet.order).toEqual(['c', 'd', 'b']);
   });
 
-  test('halts at the first failure, says why, and goes on with that node when it is called again', async () => {
+  test('halts at the first failure, reports why, and resumes with that node when it is called again', async () => {
     const first = fleet.begin('c', { restart: () => Promise.reject(new Error('no such unit')) });
     await fleet.clock.advance(3000);
     expect(first.code()).toBe('MANAGER_RESTART_HALTED');
@@ -261,7 +261,7 @@ describe('a rolling restart', () => {
     expect(fleet.order[0]).toBe('a');
   });
 
-  test('halts before it has begun when the records cannot be reached', async () => {
+  test('halts before it starts when the control store is unreachable', async () => {
     const { lease } = fleet.node('a');
     lease.take();
     lease.lapse();
@@ -275,7 +275,7 @@ describe('a rolling restart', () => {
     ]);
   });
 
-  test('waits with its hook while its node does not count on its lease', async () => {
+  test('delays its hook while its node lease is in doubt', async () => {
     const { lease } = fleet.node('c');
     const onProgress = ({ step, nodeId }: RestartProgress): void => {
       if (step !== 'restarting' || nodeId !== 'a') return;
@@ -290,7 +290,7 @@ describe('a rolling restart', () => {
     expect(code()).toBeUndefined();
   });
 
-  test('is refused while another one is under way', async () => {
+  test('is refused while another one is in progress', async () => {
     fleet.begin('c');
     await fleet.clock.advance(1000);
     const second = fleet.begin('d');
@@ -299,7 +299,7 @@ describe('a rolling restart', () => {
     expect(fleet.record?.by).toBe(fleet.node('c').lease.id);
   });
 
-  test('halts when the caller fails to hear how far it is, and harms nobody else', async () => {
+  test("halts when the caller's progress callback fails, with no other effect", async () => {
     const service = new RestartService({
       ...fleet.parts('c'),
       node: (id) => ({ id }) as NodeInfo,
@@ -322,14 +322,14 @@ describe('a rolling restart', () => {
   test.each([
     ['waits for a node', 1500, 1],
     ['writes the record', 6, 0],
-  ])('stops when its caller has had enough while it %s', async (_, afterMs, restarted) => {
+  ])('stops when its caller aborts while it %s', async (_, afterMs, restarted) => {
     const { restart, code, message } = fleet.begin('c');
     await fleet.clock.advance(afterMs);
     restart.abort('the caller aborted it');
     await fleet.clock.advance(100);
     expect(code()).toBe('MANAGER_RESTART_HALTED');
     expect(message()).toContain('the caller aborted it');
-    // Where no node has gone there is nothing to go on with.
+    // If no node was stopped, there is nothing to resume.
     expect(fleet.record === null).toBe(restarted === 0);
     await fleet.clock.advance(20_000);
     expect(fleet.order).toHaveLength(restarted);
@@ -361,7 +361,7 @@ describe('a rolling restart', () => {
   test.each([
     ['a log is kept in memory', () => void (fleet.isDurable = false), 'give it a dataDir'],
     ['a log has two voters', () => void (fleet.voters = ['a', 'b']), 'has 2 voters'],
-  ])('halts at once, before any node goes, when %s', async (_, spoil, reason) => {
+  ])('halts immediately, before any node stops, when %s', async (_, spoil, reason) => {
     await fleet.clock.advance(10);
     spoil();
     const { code, message } = fleet.begin('c');
@@ -372,7 +372,7 @@ describe('a rolling restart', () => {
     expect(fleet.record).toBeNull();
   });
 
-  test('is not begun once more by a repeated write that arrives after its end', async () => {
+  test('is not started again by a retried write that arrives after its end', async () => {
     fleet.isDurable = false;
     fleet.begin('c');
     const { records } = fleet.store;
@@ -390,7 +390,7 @@ describe('a rolling restart', () => {
   test.each([
     ['loses its lease', () => fleet.node('c').lease.end()],
     ['stops', (restart: RollingRestart) => restart.stop()],
-  ])('ends its hook when its node %s, since another node may go on', async (_, lose) => {
+  ])('aborts its hook when its node %s, since another node may take over', async (_, lose) => {
     const signals: AbortSignal[] = [];
     const { restart, code } = fleet.begin('c', {
       restart: (_name, { signal }) => {
@@ -421,7 +421,7 @@ describe('a rolling restart', () => {
     expect(signals.get('c')?.aborted).toBe(false);
   });
 
-  test('halts when a node does not come back, or comes back and goes again', async () => {
+  test('halts when a node does not come back, or comes back and goes down again', async () => {
     const never = fleet.begin('c', {
       restart: async (name) => fleet.kill(name),
       returnMs: 3000,
@@ -431,7 +431,7 @@ describe('a rolling restart', () => {
     fleet.boot('a');
     const again = fleet.begin('c', { soakMs: 60_000 });
     await fleet.clock.advance(5000);
-    // It was restarted by the hook that nobody waited for: that is not done twice.
+    // The hook that was no longer awaited has restarted it, so it is not restarted again.
     expect(fleet.order).toEqual([]);
     fleet.kill('a');
     fleet.boot('a');

@@ -40,7 +40,7 @@ beforeEach(() => {
 });
 afterEach(() => Promise.all([...cluster.nodes.values()].map(({ manager }) => manager.stop())));
 
-test('a circle of calls is an error at once, which names it', async () => {
+test('a call cycle fails immediately with an error that names it', async () => {
   await serve(false);
   expect(decode((await call('x y z')).value)).toBe('x+ y+ z+ ');
   const beganMs = cluster.clock.nowMs();
@@ -49,11 +49,11 @@ test('a circle of calls is an error at once, which names it', async () => {
     message: 'Session calls form a cycle and would deadlock: v → w → v.',
   });
   expect(cluster.clock.nowMs() - beganMs).toBeLessThan(200);
-  // Calls side by side are no circle.
+  // Concurrent calls are not a cycle.
   expect(await Promise.all(['v', 'v w', 'w'].map(call))).toHaveLength(3);
 });
 
-test('a call that nobody waits for makes no circle', async () => {
+test('a call that is not awaited creates no cycle', async () => {
   const { sessions } = await cluster.start('a');
   const heard: string[] = [];
   sessions.serve((id) => ({
@@ -72,13 +72,13 @@ test('a call that nobody waits for makes no circle', async () => {
   expect(heard).toEqual(['w']);
 });
 
-test('a reentrant session answers inside of the request that waits, and saves both together', async () => {
+test('a reentrant session handles a call inside the waiting request, and saves both together', async () => {
   await serve(true);
   expect(decode((await call('v w v')).value)).toBe('v++ w+ v++ ');
   expect(decode((await call('v')).value)).toBe('v+++ ');
 });
 
-test('a node that has long seen no call of a handler misses one circle, and names the next', async () => {
+test('a node that has seen no call from a handler for a long time misses one cycle, and detects the next', async () => {
   await serve(false);
   for (let i = 0; i < 21; i++) await Promise.all(Array.from({ length: 50 }, () => call('v')));
   await expect(call('v w v')).rejects.toMatchObject({ code: 'MANAGER_SESSION_TIMEOUT' });
@@ -86,13 +86,13 @@ test('a node that has long seen no call of a handler misses one circle, and name
   await expect(call('v w v')).rejects.toMatchObject({ code: 'MANAGER_SESSION_CIRCLE' });
 });
 
-test('a reentrant session answers inside of its request, however long it has called nobody', async () => {
+test('a reentrant session handles a call inside its request, however long it has made no calls', async () => {
   await serve(true);
   for (let i = 0; i < 21; i++) await Promise.all(Array.from({ length: 50 }, () => call('v')));
   expect(decode((await call('v w v')).value).replaceAll('+', '')).toBe('v w v ');
 });
 
-test('a node that has stopped follows no promises any more', async () => {
+test('a stopped node no longer tracks promises', async () => {
   const run = vi.spyOn(AsyncLocalStorage.prototype, 'run');
   await serve(true);
   await call('x y z');
@@ -104,7 +104,7 @@ test('a node that has stopped follows no promises any more', async () => {
   expect([used.size > 0, left]).toEqual([true, []]);
 });
 
-test('a node of an older release gets calls of sessions in the form that it knows, and cannot end sessions', async () => {
+test('a node of an older release gets session calls in the old format, and cannot end sessions', async () => {
   await serve(false);
   const refuse = (): Promise<never> => Promise.reject(failure('TRANSPORT_UNKNOWN_TYPE', 'safe', 'caller'));
   for (const { messenger } of cluster.nodes.values())

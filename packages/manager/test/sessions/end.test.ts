@@ -1,4 +1,4 @@
-// Sessions that end because somebody says so.
+// Sessions that are ended explicitly.
 import type { OpenSession } from '@cluster/sessions';
 import { decode, encode } from '@cluster/sim/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -8,7 +8,7 @@ const nodes = ['a', 'b', 'c'];
 const closed: string[] = [];
 let cluster: ManagerCluster;
 
-/** Counts its requests; `bye` ends it, and `fail` fails after it has said so. */
+/** Counts its requests; `bye` ends it, and `fail` fails after it has asked to end. */
 const open: OpenSession = (id, state) => {
   let count = state === null ? 0 : Number(decode(state));
   return {
@@ -37,7 +37,7 @@ beforeEach(async () => {
 afterEach(() => Promise.all([...cluster.nodes.values()].map(({ manager }) => manager.stop())));
 
 describe('a session ends', () => {
-  test('when any node says so, and the next call opens a new one', async () => {
+  test('when any node ends it, and the next call opens a new one', async () => {
     expect([await call('a', 's'), await call('b', 's')]).toEqual(['1', '2']);
     await end('c', 's');
     expect(closed).toEqual(['s']);
@@ -48,7 +48,7 @@ describe('a session ends', () => {
     await end('a', 'none');
   });
 
-  test('when its handler says so, unless that request fails', async () => {
+  test('when its handler ends it, unless that request fails', async () => {
     expect(await call('a', 's')).toBe('1');
     await expect(call('a', 's', 'fail')).rejects.toMatchObject({ code: 'MANAGER_SESSION_FAILED' });
     expect(await call('a', 's')).toBe('2');
@@ -56,7 +56,7 @@ describe('a session ends', () => {
     expect(await call('a', 's')).toBe('1');
   });
 
-  test('also at the node with the copy, so its state does not come back when the owner dies', async () => {
+  test('on the backup replica too, so its state does not come back when the owner dies', async () => {
     expect(await call('a', 's')).toBe('1');
     const { value } = await cluster.ended(cluster.manager('a').sessions.get('s'));
     const owner = value?.ownerId as string;

@@ -1,4 +1,4 @@
-// Nodes that are replaced by others with new names: what they own goes to two nodes before they go.
+// Nodes that are replaced by others with new names: their sessions get two replicas elsewhere before they leave.
 import { counter } from '@cluster/sessions/testing';
 import { decode, encode } from '@cluster/sim/testing';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -41,7 +41,7 @@ async function replace(old: string, fresh: string): Promise<void> {
 afterEach(() => Promise.all([...cluster.nodes.values()].map(({ manager }) => manager.stop())));
 
 describe('a node that leaves', () => {
-  test('gives its sessions away first, however long it takes, so that new names lose nothing', async () => {
+  test('hands off its sessions first, however long it takes, so that replacing node IDs loses nothing', async () => {
     cluster = new ManagerCluster();
     for (const id of ['old-1', 'old-2', 'old-3']) await serve(id);
     await cluster.start('caller');
@@ -59,7 +59,7 @@ describe('a node that leaves', () => {
     }
   });
 
-  test('delays no call for longer than two commits of records', async () => {
+  test('delays no call for longer than two control store commits', async () => {
     cluster = new ManagerCluster();
     for (const id of ['old-1', 'old-2', 'old-3']) await serve(id);
     const { sessions } = await cluster.start('caller');
@@ -82,11 +82,11 @@ describe('a node that leaves', () => {
     expect(Math.max(...took)).toBeLessThan(130);
   });
 
-  test('says which sessions are lost when its time is up', async () => {
+  test('reports which sessions are lost when it times out', async () => {
     cluster = new ManagerCluster();
     const only = await serve('only', 1000);
     expect(await count('only')).toEqual(['1']);
-    // The copies never arrive.
+    // The replication messages never arrive.
     cluster.delayMs = ({ typeId }) => (typeId === controlTypeIds.sessionCopy ? 1e6 : 1);
     await serve('other');
     await cluster.clock.advance(1500);
@@ -98,7 +98,7 @@ describe('a node that leaves', () => {
     expect(cluster.told('only', 'LeaveCutShort')).toHaveLength(1);
   });
 
-  test('goes when no other node can take its sessions', async () => {
+  test('leaves even when no other node can take its sessions', async () => {
     cluster = new ManagerCluster();
     const only = await serve('only');
     expect(await count('only')).toEqual(['1']);
@@ -123,7 +123,7 @@ describe('a node that leaves', () => {
   });
 });
 
-test('a node that has just begun to serve is ready when every session is at two nodes again, and the others stay ready', async () => {
+test('a node that has just started to serve is ready once every session has a backup replica again, and its peers stay ready', async () => {
   cluster = new ManagerCluster();
   for (const id of ['a', 'b', 'c']) await serve(id);
   expect(await count('a')).toEqual(['1']);

@@ -1,4 +1,4 @@
-// Sessions that speak, and those who listen to them.
+// Sessions that emit events, and their listeners.
 import { decodeSessionRequest, type OpenSession, type SessionEvent } from '@cluster/sessions';
 import { decode, encode } from '@cluster/sim/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -8,7 +8,7 @@ import { ManagerCluster } from '../manager-cluster.ts';
 
 let cluster: ManagerCluster;
 
-/** Tells all what it is told, word by word, and answers the number of the last event. */
+/** Emits each word of a request as an event, and responds with the number of the last event. */
 const room: OpenSession = () => ({
   handle: (request, session) => {
     const numbers = decode(request)
@@ -44,7 +44,7 @@ beforeEach(async () => {
 afterEach(() => Promise.all([...cluster.nodes.values()].map(({ manager }) => manager.stop())));
 
 describe('a listener', () => {
-  test('hears each event once and in order, at any node, from now on or from a number on', async () => {
+  test('receives each event once and in order, on any node, from now or from a sequence number', async () => {
     const early = hear('outside');
     await cluster.clock.advance(100);
     const first = await say('a', 'one');
@@ -59,7 +59,7 @@ describe('a listener', () => {
     expect(rest.heard.map((event) => event.number - first)).toEqual([1, 2, 3]);
   });
 
-  test('goes on when the session moves, and when its node dies', async () => {
+  test('continues when the session moves, and when its node dies', async () => {
     const { heard } = hear('outside', 0);
     const words: string[] = [];
     const { sessions } = cluster.manager('outside');
@@ -79,7 +79,7 @@ describe('a listener', () => {
     expect(texts(heard)).toEqual(words);
   });
 
-  test('that is slow gets one Overflow and then what is kept, and delays nobody', async () => {
+  test('that is slow gets one Overflow and then the retained events, and delays no other caller', async () => {
     const events = cluster.manager('b').sessions.listen('room', { after: 0 });
     await say('a', 'first');
     expect((await cluster.ended(events.next())).value).toMatchObject({ value: { type: 'Emitted' } });
@@ -95,7 +95,7 @@ describe('a listener', () => {
     expect(heard[0]?.number).toBe((heard[1]?.number ?? 0) - 1);
   });
 
-  test('is told that it missed something when the session has begun anew', async () => {
+  test('is notified of missed events when the session has restarted', async () => {
     const number = await say('a', 'old');
     await cluster.ended(cluster.manager('a').sessions.end('room'));
     await cluster.clock.advance(100_000);
@@ -105,7 +105,7 @@ describe('a listener', () => {
     expect(texts(heard)).toEqual(['Overflow', 'new']);
   });
 
-  test('costs no messages of its own while it is idle, and hears an event immediately', async () => {
+  test('costs no messages of its own while it is idle, and receives an event immediately', async () => {
     const { sessions } = cluster.manager('outside');
     const heard: number[] = [];
     for (let i = 0; i < 2000; i++)

@@ -8,7 +8,7 @@ import { Deadline } from '../../src/deadline.ts';
 import { Replica } from '../../src/replication/replica.ts';
 import { FakeLog } from '../fakes.ts';
 
-/** A database whose log is applied at once, and remembers the result of every mark as the real one does. */
+/** A database whose log is applied immediately, and caches the result of every session mark as the real one does. */
 function setUp() {
   const clock = new ManualClock();
   const database = new KvDatabase();
@@ -53,8 +53,8 @@ beforeEach(() => {
   rig = setUp();
 });
 
-describe('a write to data that a transaction holds', () => {
-  test('waits for the outcome, and happens once', async () => {
+describe('a write to data that a transaction has locked', () => {
+  test('waits for the outcome, and is applied exactly once', async () => {
     const { replica, database, deadline, clock, log } = rig;
     await rig.hold();
     const write = replica.propose(encode('ADD a 1'), deadline());
@@ -65,7 +65,7 @@ describe('a write to data that a transaction holds', () => {
     expect([database.values.get('a'), log.proposed.length]).toEqual([1, 1]);
   });
 
-  test('that was on its way already is refused for certain, and repeated as another', async () => {
+  test('that was already in flight is definitely refused, and retried as a new write', async () => {
     const { proposer, database, deadline, clock, log } = rig;
     await rig.hold();
     const write = proposer.proposeFor(encode('ADD a 1'), deadline(), ({ result }) =>
@@ -80,7 +80,7 @@ describe('a write to data that a transaction holds', () => {
     expect(sequences.length).toBeGreaterThan(1);
   });
 
-  test('is given up when its time is up: nothing was written', async () => {
+  test('times out, and reports that nothing was written', async () => {
     const { replica, database, deadline, clock } = rig;
     await rig.hold();
     const waiting = rejection(replica.propose(encode('ADD a 1'), deadline(100)));

@@ -1,4 +1,4 @@
-/** Nodes whose messages reach one another at once, with everything about transactions as in production. */
+/** Nodes whose messages arrive immediately, with all transaction code as in production. */
 import { type Reconciler, formatRecord, MemoryStore, RecordsView } from '@cluster/leases';
 import { FakeLease } from '@cluster/leases/testing';
 import { ManualClock, settle } from '@cluster/sim/testing';
@@ -26,7 +26,7 @@ export class Network {
   readonly clock = new ManualClock();
   readonly store = new MemoryStore();
   readonly nodes = new Map<string, NetworkNode>();
-  /** Nodes that nobody reaches. */
+  /** Unreachable nodes. */
   readonly cut = new Set<string>();
 
   constructor() {
@@ -96,7 +96,7 @@ export class Network {
     return made;
   }
 
-  /** The process is gone, and everybody notices that the connection to it is. */
+  /** The process is gone, and every node notices the lost connection. */
   crash(name: string): void {
     this.cut.add(name);
     this.nodes.get(name)?.node.stop();

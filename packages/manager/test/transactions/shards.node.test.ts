@@ -11,7 +11,7 @@ import { ClusterClient, ClusterNetworkManager } from '../../src/node.ts';
 let folder: string;
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'manager-shards-'));
-  // Where the development authority is kept.
+  // Where the development CA is stored.
   process.env['XDG_CACHE_HOME'] = folder;
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
@@ -19,7 +19,7 @@ afterAll(() => rm(folder, { recursive: true, force: true }));
 const shard = (group: number, name: string, database = new KvDatabase()) => ({ group, name, database });
 
 describe('a node with several replicated databases', () => {
-  it('takes commands and reads for each of them', async () => {
+  it('accepts commands and reads for each of them', async () => {
     const [main, orders, stock] = [new KvDatabase(), new KvDatabase(), new KvDatabase()];
     const shards = [shard(3, 'orders', orders), shard(4, 'stock', stock)];
     await using manager = await ClusterNetworkManager.create({
@@ -40,7 +40,7 @@ describe('a node with several replicated databases', () => {
     });
   });
 
-  it('gives a client the database that a rule allows it', async () => {
+  it('gives a client the database that an access rule allows', async () => {
     const [main, orders] = [new KvDatabase(), new KvDatabase()];
     const authority = await createAuthority();
     const clusterName = 'shards';
@@ -70,7 +70,7 @@ describe('a node with several replicated databases', () => {
     expect(rows).toEqual([[4]]);
   });
 
-  it('runs transactions over all of them, and is free again afterwards', async () => {
+  it('runs transactions across all of them, and releases its locks afterwards', async () => {
     const [main, orders, stock] = [new KvDatabase(), new KvDatabase(), new KvDatabase()];
     const shards = [shard(3, 'orders', orders), shard(4, 'stock', stock)];
     await using manager = await ClusterNetworkManager.create({
@@ -112,7 +112,7 @@ describe('a node with several replicated databases', () => {
     });
   });
 
-  it('refuses one database for two logs, and a participant without its calls', async () => {
+  it('refuses one database for two Raft groups, and a participant that lacks its methods', async () => {
     const database = new KvDatabase();
     const invalid = { code: 'MANAGER_CONFIG_INVALID' };
     const twice = ClusterNetworkManager.create({ database, shards: [shard(3, 'orders', database)] });

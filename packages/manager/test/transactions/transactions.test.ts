@@ -32,7 +32,7 @@ beforeEach(async () => {
   await network.add('c', { right });
 });
 
-/** A row in a database that refuses whoever has read an older value. */
+/** A row in a database that refuses a transaction which has read an older value. */
 class Row implements Participant {
   value = 0;
   #prepared: string | null = null;
@@ -84,13 +84,13 @@ const reconcile = (): Promise<PassReport> =>
 const records = (): number => network.store.records.read([transactionRecord.prefix]).entries.length;
 
 describe('transactions.run', () => {
-  test('commits what its body has done in databases at other nodes', async () => {
+  test('commits what its callback did in databases on other nodes', async () => {
     expect(await a.transactions.run(move(10))).toBe(110);
     await network.clock.advance(200);
     expect([balances(), records()]).toEqual([[90, 110], 0]);
   });
 
-  test('aborts when its body fails, and passes that on', async () => {
+  test('aborts and rethrows when its callback fails', async () => {
     const failed = a.transactions.run(async (transaction) => {
       await move(10)(transaction);
       throw new Error('changed my mind');
@@ -100,7 +100,7 @@ describe('transactions.run', () => {
     expect([balances(), left.prepared.size]).toEqual([[100, 100], 0]);
   });
 
-  test('repeats the body while a refusal is harmless', async () => {
+  test('retries the callback while the error is safe to retry', async () => {
     let attempts = 0;
     right.prepared.set('somebody', 0);
     const done = a.transactions.run((transaction) => {
@@ -113,7 +113,7 @@ describe('transactions.run', () => {
     expect([attempts, balances()]).toEqual([3, [90, 110]]);
   });
 
-  test('lets refused ones wait in line, so that many that change one row all get through', async () => {
+  test('queues conflicting transactions, so that many updates of one row all succeed', async () => {
     const row = new Row();
     const c = await network.add('d', { row });
     let attempts = 0;
@@ -126,11 +126,11 @@ describe('transactions.run', () => {
     for (let i = 0; i < 40; i++) await network.clock.advance(100);
     await Promise.all(all);
     expect(row.value).toBe(12);
-    // At least one gets through at once, and each of the others in its turn.
+    // At least one succeeds immediately, and the rest one after another.
     expect(attempts).toBeLessThanOrEqual(23);
   });
 
-  test('is not held up for long by one in the line that hangs', async () => {
+  test('is not blocked for long by a queued transaction that hangs', async () => {
     right.prepared.set('somebody', 0);
     let attempts = 0;
     const hangs = rejection(
@@ -150,7 +150,7 @@ describe('transactions.run', () => {
     expect(await hangs).toMatchObject({ code: 'MANAGER_TRANSACTION_REFUSED' });
   });
 
-  test('gives up with the refusal when its time is up', async () => {
+  test('fails with the last refusal when it times out', async () => {
     right.prepared.set('somebody', 0);
     const refused = rejection(a.transactions.run(move(10), { timeoutMs: 300 }));
     await network.clock.advance(400);
@@ -158,7 +158,7 @@ describe('transactions.run', () => {
     expect(balances()).toEqual([100, 100]);
   });
 
-  test('ends with its time or its signal when the body hangs', async () => {
+  test('ends on timeout or abort when the callback hangs', async () => {
     const stop = new AbortController();
     const hang = async (transaction: Transaction): Promise<void> => {
       await move(10)(transaction);
@@ -177,7 +177,7 @@ describe('transactions.run', () => {
     expect([balances(), a.node.metrics()['transactions_open']]).toEqual([[100, 100], 0]);
   });
 
-  test('does not repeat a statement that is wrong', async () => {
+  test('does not retry an invalid statement', async () => {
     let attempts = 0;
     const failed = a.transactions.run((transaction) => {
       attempts++;
@@ -237,7 +237,7 @@ test('a lease controller that is replaced keeps nothing of the transactions that
 });
 
 describe('a transaction', () => {
-  test('is over after its commit, its abort, its time and its signal', async () => {
+  test('is closed after commit, abort, timeout or its signal', async () => {
     const { transactions } = a;
     const controller = new AbortController();
     const [committed, aborted, late, given] = [
@@ -263,7 +263,7 @@ describe('a transaction', () => {
     expect([balances(), a.node.metrics()['transactions_open']]).toEqual([[90, 110], 0]);
   });
 
-  test('tells its caller that a result is too large for a message, and still ends at the participant', async () => {
+  test('reports a result that is too large for a message, and still ends on the participant', async () => {
     const ended: string[] = [];
     const row = [new Uint8Array(17 * 2 ** 20)];
     await network.add('d', {
@@ -282,7 +282,7 @@ describe('a transaction', () => {
     expect(ended).toEqual(['aborted']);
   });
 
-  test('names a database that nobody has, or none, and goes on', async () => {
+  test('stays usable after naming an unknown database, or none', async () => {
     const transaction = await a.transactions.begin();
     const unknown = { code: 'MANAGER_PARTICIPANT_UNKNOWN' };
     await expect(transaction.query('add', [1], { participant: 'middle' })).rejects.toMatchObject(unknown);
@@ -302,7 +302,7 @@ describe('a transaction', () => {
     expect(await unknown).toMatchObject({ code: 'MANAGER_PARTICIPANT_UNKNOWN' });
   });
 
-  test('does not begin for a caller that gave up while it waited for the lease of the node', async () => {
+  test('does not begin if the caller aborted while waiting for the node lease', async () => {
     await (await a.transactions.begin()).abort();
     a.lease.lapse();
     const controller = new AbortController();
@@ -313,12 +313,12 @@ describe('a transaction', () => {
     expect(await begun).toMatchObject({ code: 'MANAGER_ABORTED' });
   });
 
-  test('of a node whose name is too long for the messages says so, and is not repeated', async () => {
+  test('from a node whose name is too long for the messages reports that, and is not retried', async () => {
     const { transactions } = await network.add('n'.repeat(120));
     await expect(transactions.run(move(1))).rejects.toMatchObject({ code: 'MANAGER_CONFIG_INVALID' });
   });
 
-  test('runs its statements one after the other, and the commit behind them', async () => {
+  test('runs its statements sequentially, and the commit after them', async () => {
     const transaction = await a.transactions.begin();
     const sums = [1, 2, 3].map((amount) => transaction.query('add', [amount], { participant: 'left' }));
     await transaction.commit();
@@ -336,7 +336,7 @@ describe('a transaction', () => {
     expect([(await added).rows, main.balance]).toEqual([[[101]], 101]);
   });
 
-  test('of a caller that waits no longer is aborted before the decision, and unknown after it', async () => {
+  test('whose caller stops waiting is aborted before the decision, and has an unknown outcome after it', async () => {
     const undecided = await a.transactions.begin();
     await move(10)(undecided);
     network.store.isUp = false;
@@ -349,8 +349,8 @@ describe('a transaction', () => {
   });
 });
 
-describe('a node that stops', () => {
-  test('undoes what has not voted, and refuses what is left of its transactions', async () => {
+describe('a stopping node', () => {
+  test('rolls back what has not voted, and refuses the rest of its transactions', async () => {
     const own = new Bank();
     const d = await network.add('d', { own });
     const transaction = await d.transactions.begin();
@@ -368,7 +368,7 @@ describe('a node that stops', () => {
     expect([own.balance, own.prepared.size]).toEqual([100, 0]);
   });
 
-  test('is asked for no vote any more, so the transaction can be repeated elsewhere', async () => {
+  test('is no longer asked to vote, so the transaction can be retried elsewhere', async () => {
     const transaction = await a.transactions.begin();
     await transaction.query('add', [5], { participant: 'left' });
     // Its connections are still open.
@@ -378,7 +378,7 @@ describe('a node that stops', () => {
   });
 });
 
-describe('the options of a statement', () => {
+describe('statement options', () => {
   const seen: unknown[] = [];
   beforeEach(async () => {
     seen.length = 0;
@@ -418,8 +418,8 @@ describe('the options of a statement', () => {
   });
 });
 
-describe('wrong arguments', () => {
-  test('are named, and nothing has begun', async () => {
+describe('invalid arguments', () => {
+  test('are named in the error, and no transaction has begun', async () => {
     const { transactions, node } = a;
     const wrong = [
       transactions.begin({ timeoutMs: 'soon' } as never),
@@ -447,7 +447,7 @@ describe('wrong arguments', () => {
 });
 
 describe('when a node dies', () => {
-  test('the databases of its transactions are free again after half a second', async () => {
+  test('the databases of its transactions are unlocked after half a second', async () => {
     const transaction = await a.transactions.begin();
     await move(10)(transaction);
     network.store.isUp = false;
@@ -463,7 +463,7 @@ describe('when a node dies', () => {
     expect(network.nodes.get('b')?.settled).toEqual(['left aborted']);
   });
 
-  test('they are free too when its next lease is known together with the end of the last one', async () => {
+  test('they are also unlocked when its new lease is seen together with the expiry of the old one', async () => {
     const transaction = await a.transactions.begin();
     await move(10)(transaction);
     network.store.isUp = false;
@@ -479,7 +479,7 @@ describe('when a node dies', () => {
     expect([left.prepared.size, right.prepared.size]).toEqual([0, 0]);
   });
 
-  test('the lease controller repeats its commits, and removes what is finished', async () => {
+  test('the lease controller retries its commits, and removes finished decisions', async () => {
     const id = `1700000000.${a.lease.id ?? a.lease.take()}.1`;
     left.prepared.set(id, -10);
     right.prepared.set(id, 10);
@@ -496,8 +496,8 @@ describe('when a node dies', () => {
     expect([balances(), records()]).toEqual([[90, 110], 0]);
   });
 
-  test('the lease controller leaves the decisions of a living coordinator alone, though it has not heard of that lease', async () => {
-    // What it is told of changes may be late, and its reads are not.
+  test('the lease controller leaves the decisions of a live coordinator alone, even if it has not seen that lease', async () => {
+    // Its watch may lag, but its reads do not.
     network.nodes.get('b')?.records.stop();
     const id = `1700000000.${a.lease.take()}.1`;
     const put = [transactionRecord.put(id, { outcome: 'aborted' })];
@@ -510,7 +510,7 @@ describe('when a node dies', () => {
 describe('transactions.force', () => {
   const lost = '1600000000.z.life0001.7';
 
-  test('decides what the records know nothing of, and the databases obey', async () => {
+  test('decides a transaction that the control store does not know, and the databases apply the decision', async () => {
     left.prepared.set(lost, -10);
     await network.clock.advance(20_000);
     expect(left.prepared.size).toBe(1);
@@ -524,7 +524,7 @@ describe('transactions.force', () => {
     });
   });
 
-  test('ends what looks like the transaction of another cluster, because the records that it names were lost', async () => {
+  test('ends a transaction that appears to be from another cluster because its control store was lost', async () => {
     const id = '1600000000.z.life0001.0123457';
     left.prepared.set(id, -10);
     await network.clock.advance(20_000);
@@ -534,7 +534,7 @@ describe('transactions.force', () => {
     expect([left.prepared.size, left.balance]).toEqual([0, 100]);
   });
 
-  test('cannot contradict a decision, and wants an id and a reason', async () => {
+  test('cannot contradict a decision, and requires an id and a reason', async () => {
     const transaction = await a.transactions.begin();
     await move(10)(transaction);
     await transaction.commit();

@@ -151,7 +151,7 @@ export class LongWrites {
   #blockingEntry(): Applying | null {
     const { own, reports, isStopped } = this.progress;
     if (isStopped) return null;
-    // Every write asks, and the status of the log costs as much as the rest of its path.
+    // Every write calls this, and the Raft status costs as much as the rest of the write path.
     if (own.applying === null && ![...reports.values()].some(({ applying }) => applying !== null))
       return null;
     const leader = reports.get(this.#options.log.status().leaderId ?? '');

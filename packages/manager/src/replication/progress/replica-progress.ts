@@ -52,18 +52,18 @@ export class ReplicaProgress {
   isStopped = false;
   readonly #options: ReplicaProgressOptions;
   readonly #driver: Driver<ProgressEvent, Effect>;
-  /** As many as there are members. */
+  /** At most one entry per member. */
   readonly #reports = new Map<string, ReceivedReport>();
   readonly #tickListeners: (() => void)[] = [];
   #nextPoll: PollListener[] = [];
   /** Null: no poll is in flight. */
   #thisPoll: PollListener[] | null = null;
   #polledMs = -Infinity;
-  /** Whether the others have last heard of long work here. */
+  /** Whether this replica's last report announced long work. */
   #hasAnnounced = false;
   /** The epoch of the barrier that is in flight or has passed. */
   #enteredEpoch: string | null = null;
-  /** Of the Raft log, when that barrier began. */
+  /** The Raft log's count when that barrier began. */
   #reconfigurations: number | undefined;
   #syncedEpoch: string | null = null;
   /** The end of the leader's log when the epoch began. A node that was removed may learn later that these entries are committed. */
