@@ -1,4 +1,4 @@
-/** @packageDocumentation Benchmarks: ours beside the raw limit and the peers, interleaved in one run. */
+/** @packageDocumentation Benchmarks: ours against the raw baseline and the peers, interleaved in one run. */
 export { type Contender, measure, type MeasureOptions } from './measure.ts';
 export { withTable, writeBenchPage } from './page.ts';
 export { type BenchResult, type BenchRow, type Expectation, ratioToLimit, renderBench } from './result.ts';

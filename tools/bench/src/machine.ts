@@ -1,6 +1,6 @@
 import { availableParallelism, cpus, loadavg } from 'node:os';
 
-/** Where figures were taken; a load near or above the number of cores says that others were at work too. */
+/** Describes the machine; a load average near or above the number of cores means that other processes were running too. */
 export const machine = (): Readonly<Record<string, unknown>> => ({
   node: process.versions.node,
   platform: `${process.platform} ${process.arch}`,

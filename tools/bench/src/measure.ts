@@ -1,6 +1,6 @@
 /**
- * Measuring contenders beside one another: in every round each runs for the same time, in an order that turns from round to
- * round, so that a neighbour on the machine disturbs all of them alike. What counts is the median of the rounds.
+ * Measures contenders side by side: in every round each runs for the same time, in an order that rotates between rounds, so that a
+ * noisy neighbour disturbs all of them equally. The result is the median of the rounds.
  */
 import { type Measurement, summarize } from './statistics.ts';
 
@@ -16,11 +16,11 @@ export interface MeasureOptions {
 
 const batch = 256;
 
-/** Who goes first changes from round to round. */
+/** Rotates the order from round to round. */
 export const inTurn = <T>(contenders: readonly T[], round: number): T[] =>
   contenders.map((_, i) => contenders[(i + round) % contenders.length] as T);
 
-/** Microseconds of processor time per event, by contender. One round is run first and thrown away. */
+/** Microseconds of CPU time per event, by contender. One warm-up round is discarded. */
 export function measure(
   contenders: ReadonlyMap<string, Contender>,
   { rounds, roundMs }: MeasureOptions,
@@ -36,7 +36,7 @@ export function measure(
   return new Map([...samples].map(([name, values]) => [name, summarize(values)]));
 }
 
-/** Of this process: what a busy machine gives to others does not count. */
+/** CPU time of this process: other load on the machine does not count. */
 function processorMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
@@ -55,8 +55,9 @@ function usPerEvent(contender: Contender, forMs: number): number {
 }
 
 /**
- * One round of several contenders, which take short turns. So a machine whose speed changes from second to second treats them alike.
- * @returns the mean of each figure over the turns, by contender.
+ * One round of several contenders, interleaved in short time slices, so that a machine whose speed varies from second to second
+ * treats them equally.
+ * @returns the mean of each figure over the slices, by contender.
  */
 export async function inShortTurns<Name, Figures extends Record<keyof Figures, number>>(
   names: readonly Name[],

@@ -35,7 +35,7 @@ export function writeBenchPage(
   return file;
 }
 
-/** The page with a new table in the place of the one of the same command, or at the end. What else the page says stays. */
+/** The page with a new table that replaces the one of the same command, or is appended. The rest of the page is unchanged. */
 export function withTable(page: string, command: string, facts: string, table: string): string {
   const block = `\`${command}\`, ${facts}:\n\n${table}\n`;
   const typed = command.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');

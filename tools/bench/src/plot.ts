@@ -6,7 +6,7 @@ const width = 760;
 const bar = { left: 150, widthMax: 500, height: 14, step: 18 };
 const colors = { ours: '#d50000', limit: '#555555', peer: '#0072b2' };
 
-/** Null where no rate was measured beside anything. */
+/** Null if no rate has anything to compare with. */
 export function plotBench({ name, rows, limitName = 'baseline' }: BenchResult): string | null {
   const compared = rows.filter(
     ({ higherIsBetter, limit, peers }) => higherIsBetter && (limit !== null || Object.keys(peers).length > 0),

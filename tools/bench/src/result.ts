@@ -1,4 +1,4 @@
-/** What a benchmark says: the same shape for all, for people as a table, for machines as one line of JSON. */
+/** A benchmark's result: the same shape for all, as a table for people and as one line of JSON for programs. */
 import { type Interval, pairedRatio, quartiles, type Ratio, summarize } from './statistics.ts';
 
 export interface BenchRow {
@@ -6,20 +6,23 @@ export interface BenchRow {
   readonly unit: string;
   readonly higherIsBetter: boolean;
   readonly ours: number;
-  /** What the bare means would give: the least work that does the job. Null where nothing bare could be measured. */
+  /** The baseline: the least work that does the job. Null if no baseline could be measured. */
   readonly limit: number | null;
   readonly peers: Readonly<Record<string, number>>;
   /** Where ours and a peer were measured in pairs: how many times as good ours is, with the quartiles. */
   readonly peerRatios?: Readonly<Record<string, Ratio>>;
-  /** How much of the limit ours reaches; 1 = at the limit, whichever direction is better. */
+  /** Fraction of the baseline that ours reaches; 1 = equal, whichever direction is better. */
   readonly ratioToLimit: number | null;
-  /** Where ours and the limit were measured in pairs: the quartiles of the ratio; beside another checkout, the interval of its median. */
+  /**
+   * If ours and the baseline were measured in pairs: the quartiles of the ratio; against another checkout, the confidence interval
+   * of its median.
+   */
   readonly ratioInterval?: readonly [number, number];
   /** Interquartile range of the rounds of ours, as a share of its median. */
   readonly spread: number;
 }
 
-/** Something that has to be so, whatever the machine's speed: completion and safety, never a time. */
+/** A condition that must hold whatever the machine's speed: completion and safety, never a time. */
 export interface Expectation {
   readonly what: string;
   readonly held: boolean;
@@ -29,7 +32,7 @@ export interface BenchResult {
   readonly name: string;
   readonly config: Readonly<Record<string, unknown>>;
   readonly rows: readonly BenchRow[];
-  /** What the columns of the limit are called when it is something else, such as ours of another checkout. */
+  /** The heading of the baseline columns when the baseline is something else, such as another checkout. */
   readonly limitName?: string;
   /** What a reader has to know besides, e.g. which peers are not installed here. */
   readonly notes?: readonly string[];
@@ -43,10 +46,10 @@ export interface CaseRuns {
   readonly unit: string;
   readonly higherIsBetter: boolean;
   readonly ours: readonly number[];
-  /** One for each of ours; none where nothing was measured beside it. */
+  /** One per run of ours; empty if there is no baseline. */
   readonly limit: readonly number[];
   readonly peers?: Readonly<Record<string, readonly number[]>>;
-  /** What is said of the ratio besides its median. */
+  /** The interval reported with the median ratio. */
   readonly interval?: Interval;
 }
 
@@ -71,7 +74,7 @@ export function pairedRow({ ours, limit, peers = {}, interval = quartiles, ...na
   };
 }
 
-/** What a table beside another checkout is read for. @param rows with the interval of the median. */
+/** The rows that are slower than in the other checkout. @param rows with the confidence interval of the median. */
 export function slowerThanBefore(rows: readonly BenchRow[]): string {
   const slower = rows.filter(({ ratioInterval }) => ratioInterval !== undefined && ratioInterval[1] < 1);
   if (slower.length === 0) return 'No row is significantly slower than before.';
@@ -108,7 +111,7 @@ export function benchTable({ rows, limitName = 'baseline' }: BenchResult): strin
     .join('\n');
 }
 
-/** All that a benchmark says, for people. */
+/** The full result in human-readable form. */
 export function renderBench(result: BenchResult): string {
   const { name, config, notes = [], expectations = [] } = result;
   return [

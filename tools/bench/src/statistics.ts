@@ -1,7 +1,7 @@
-/** What is said of the rounds of a measurement. */
+/** Statistics over the rounds of a measurement. */
 export interface Measurement {
   readonly median: number;
-  /** Interquartile range of the rounds, as a share of the median; 0 where nothing differs, be it from nothing. */
+  /** Interquartile range of the rounds, as a fraction of the median; 0 if they do not differ, even if the median is 0. */
   readonly spread: number;
 }
 
@@ -22,8 +22,8 @@ export function summarize(values: readonly number[]): Measurement {
 }
 
 /**
- * How much of the limit ours reaches, pair by pair: the two of a pair ran one right after the other, so what a neighbour on the
- * machine did to one of them it most likely did to both.
+ * The fraction of the baseline that ours reaches, pair by pair: the two runs of a pair are consecutive, so a noisy neighbour most
+ * likely affected both.
  */
 export function pairedRatio(
   ours: readonly number[],
@@ -40,7 +40,7 @@ export function pairedRatio(
   return { median: quantile(sorted, 0.5), interval: interval(sorted) };
 }
 
-/** How far single runs are apart: half of them lie between the ends. */
+/** The spread of single runs: half of them lie within the interval. */
 export const quartiles: Interval = (sorted) => [quantile(sorted, 0.25), quantile(sorted, 0.75)];
 
 /**
@@ -63,7 +63,7 @@ export const medianInterval: Interval = (sorted) => {
 
 export const ascending = (values: readonly number[]): number[] => values.toSorted((a, b) => a - b);
 
-/** Linear between the neighbours. */
+/** Interpolates linearly between neighbouring values. */
 export function quantile(sorted: readonly number[], share: number): number {
   const at = (sorted.length - 1) * share;
   const low = sorted[Math.floor(at)] ?? Number.NaN;

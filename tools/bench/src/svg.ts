@@ -1,4 +1,4 @@
-/** What the pictures of benchmarks share. */
+/** Shared SVG helpers for benchmark plots. */
 export const svg = (width: number, height: number, parts: readonly string[]): string =>
   [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#222222">`,

@@ -17,7 +17,7 @@ describe('bench balancer', () => {
   const result = run(5, 4000, 12_000);
   const p99s = result.rows.filter((row) => row.case.endsWith(': p99'));
 
-  it('has adaptive beside its rivals and the oracle in every scenario', () => {
+  it('compares adaptive with the other strategies and the oracle in every scenario', () => {
     expect(p99s).toHaveLength(9);
     for (const { ours, limit, peers } of p99s) {
       expect(Object.keys(peers)).toEqual(
@@ -27,17 +27,17 @@ describe('bench balancer', () => {
     }
   });
 
-  it('shows that an unequal pool breaks who does not look at latencies, and not adaptive', () => {
+  it('shows that a heterogeneous pool breaks strategies that ignore latency, but not adaptive', () => {
     const unequal = p99s.find((row) => row.case.startsWith('unequal'));
     expect(unequal?.peers['weighted-round-robin']).toBeGreaterThan(2 * Number(unequal?.ours));
     expect(Number(unequal?.limit)).toBeLessThanOrEqual(Number(unequal?.ours));
   });
 
-  it('shows that hedged requests make up for a server that hangs, at little cost', () => {
+  it('shows that hedged requests compensate for a hung server, at little cost', () => {
     const row = result.rows.find((one) => one.case.includes('hedged requests'));
     const [without = Number.NaN, afterPercentile = Number.NaN] = Object.values(row?.peers ?? {});
     expect(row?.ours).toBeLessThan(without / 2);
-    // It spends its requests on large questions before an answer hangs.
+    // It spends its hedging budget on large queries before a response hangs.
     expect(row?.ours).toBeLessThan(afterPercentile / 2);
     const about = result.expectations?.filter(
       ({ what }) => what.includes('hangs') || what.includes('more requests'),
@@ -45,16 +45,16 @@ describe('bench balancer', () => {
     expect(about?.map(({ held }) => held)).toEqual([true, true, true]);
   });
 
-  it('shows that every server gets requests when there are few, also after an error', () => {
+  it('shows that every server gets requests under low load, even after an error', () => {
     const rows = result.rows.filter((row) => row.case.includes('requests a second'));
     expect(rows).toHaveLength(4);
-    // Errors keep requests away for as long as they last in the average.
+    // Errors keep requests away for as long as they affect the moving average.
     expect(rows[1]?.peers['peak EWMA']).toBeGreaterThan(2 * Number(rows[1]?.ours));
     const about = result.expectations?.filter(({ what }) => /at low load|one error/.test(what));
     expect(about?.map(({ held }) => held)).toEqual([true, true]);
   });
 
-  it('shows what the texts of statements bring where nodes have different indexes', () => {
+  it('shows the benefit of routing by SQL text when nodes have different indexes', () => {
     const scenarios = statementScenarios.filter(({ name }) => name === 'index, 3 servers');
     const { rows, note } = compareLearning([5], 60, undefined, scenarios);
     const [row] = rows;
@@ -62,7 +62,7 @@ describe('bench balancer', () => {
     expect(note).toContain('index, 3 servers 0.');
   });
 
-  it('says what one pick costs at 10, 100 and 1000 endpoints', () => {
+  it('reports the cost of one pick at 10, 100 and 1000 endpoints', () => {
     expect(result.rows.filter(({ unit }) => unit === 'µs').map((row) => row.case)).toEqual(
       [
         '10 endpoints',
@@ -74,14 +74,14 @@ describe('bench balancer', () => {
     );
   });
 
-  it('draws it, and says where', () => {
+  it('draws the results and prints the path', () => {
     const file = join(folder, 'bench-balancer.svg');
     const picture = readFileSync(file, 'utf8');
     expect(renderBench(result)).toContain(file);
     for (const { case: name } of p99s) expect(picture).toContain(`>${name.split(',')[0]}</text>`);
   });
 
-  it('gives the same figures for the same seed, and others for another', () => {
+  it('gives the same figures for the same seed, and different ones for another seed', () => {
     const [once, again, other] = [run(5, 500), run(5, 500), run(6, 500)].map(({ rows }) =>
       rows.filter(({ unit }) => unit === 'ms').map(({ ours }) => ours),
     );

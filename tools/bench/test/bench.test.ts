@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { benchStepper, measure, ratioToLimit, renderBench, summarize } from '@cluster/bench';
 
 describe('a measurement', () => {
-  it('is the median of the rounds, and how far their middle half spreads', () => {
+  it('is the median of the rounds and their interquartile spread', () => {
     expect(summarize([5, 1, 3, 2, 4])).toEqual({ median: 3, spread: 2 / 3 });
     expect(summarize([1, 1, 1, 100])).toEqual({ median: 1, spread: 24.75 });
     expect(summarize([0, 0])).toEqual({ median: 0, spread: 0 });
   });
 
-  it('runs the contenders in turns, each equally often', () => {
+  it('interleaves the contenders and runs each equally often', () => {
     const turns: string[] = [];
     const contender = (name: string) => ({
       run: () => {
@@ -23,7 +23,7 @@ describe('a measurement', () => {
       ]),
       { rounds: 3, roundMs: 1 },
     );
-    // The thrown-away round, then a b, b a, a b; neighbours of a kind melt together.
+    // The discarded round, then a b, b a, a b; adjacent equal entries are merged.
     expect(turns.join('')).toBe('ababab');
     expect([...measured.keys()]).toEqual(['a', 'b']);
   });

@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
 import { expectedPeriods, paperPeriods } from '../src/sim/first-detection.ts';
 
-describe('mean first detection', () => {
-  test('tends to two periods by our schedule; the paper counts e/(e - 1)', () => {
+describe('mean time to first detection', () => {
+  test('tends to two periods with our probe schedule; the paper gives e/(e - 1)', () => {
     expect(expectedPeriods(1000)).toBeCloseTo(2, 2);
     expect(paperPeriods).toBeCloseTo(1.58, 2);
   });
 
-  test('takes longer where fewer are left to probe, in proportion in a large pool', () => {
+  test('grows as fewer members are left to probe, proportionally in a large pool', () => {
     expect((expectedPeriods(1000, 51) - 1) / (expectedPeriods(1000) - 1)).toBeCloseTo(1 / 0.95, 2);
   });
 
-  test('is what a draw of the schedule gives', () => {
+  test('matches a random sample of the probe schedule', () => {
     // The schedule itself, without any protocol: positions in two shuffled rounds, and a phase.
     let state = 1;
     const random = (): number => (state = (state * 48_271) % 2_147_483_647) / 2_147_483_647;

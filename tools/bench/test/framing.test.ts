@@ -21,12 +21,12 @@ async function written(frames: readonly Uint8Array[]): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-describe('the frames of the limit', () => {
+describe("the baseline's framing", () => {
   const sizes = [0, 1, 3, 255, 16_380, 16_381, 65_531, 65_532, 65_536, 200_000, 5];
   const frames = sizes.map((size, i) => Buffer.alloc(size, i + 1));
 
   it.each([1, 3, 7, 1000, 16_384, 1_000_000])(
-    'come out as they went in, read %i bytes at a time',
+    'round-trips frames when read %i bytes at a time',
     async (step) => {
       const bytes = await written(frames);
       const read: Buffer[] = [];
@@ -37,7 +37,7 @@ describe('the frames of the limit', () => {
     },
   );
 
-  it('stand in memory that is filled again once the stream has let go of it, and not before', async () => {
+  it('reuses a buffer only after the stream has released it', async () => {
     const given: { readonly bytes: Uint8Array; readonly copy: Buffer; readonly done: () => void }[] = [];
     const writer = new FrameWriter(
       {
@@ -53,7 +53,7 @@ describe('the frames of the limit', () => {
     const push = frameReader((frame) => read.push(frame.length, frame[0] ?? 0), true);
     for (let i = 0; i < 40; i++) {
       writer.push(Buffer.alloc(65_536, i));
-      // Two are under way at any time.
+      // Two are in flight at any time.
       if (given.length < 3) continue;
       const [oldest] = given.splice(0, 1);
       if (oldest === undefined) continue;
@@ -66,7 +66,7 @@ describe('the frames of the limit', () => {
     expect(read).toEqual(Array.from({ length: 38 }, (_, i) => [65_536, i]).flat());
   });
 
-  it('are not taken while too much of them waits for the stream', () => {
+  it('rejects frames while too much data is queued for the stream', () => {
     const writer = new FrameWriter({
       write: () => undefined,
       together: (writes) => writes(),
@@ -83,8 +83,8 @@ describe('the frames of the limit', () => {
   });
 });
 
-describe('the codec of the benchmark', () => {
-  it('gives back what it was given', () => {
+describe('the benchmark codec', () => {
+  it('round-trips its input', () => {
     const message = { t: kinds.post, id: 7, k: 'orders:1', p: Uint8Array.of(1, 2, 3) };
     const { t, id, k, p } = decode(encode(message));
     expect([t, id, k, [...p]]).toEqual([1, 7, 'orders:1', [1, 2, 3]]);

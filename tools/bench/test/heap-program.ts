@@ -1,7 +1,7 @@
-/** Prints how many bytes of V8's heap a transport takes for good. */
+/** Prints how many bytes of V8's heap a transport retains. */
 import { getHeapSpaceStatistics } from 'node:v8';
 
-/** Without young objects. */
+/** Excludes the young generation. */
 function longLivedBytes(): number {
   globalThis.gc?.();
   globalThis.gc?.();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { KeyValues, putCommand } from '../src/raft/key-value.ts';
 
-it('what was put last under a key is what is read', () => {
+it('a read returns the last value put under the key', () => {
   const values = new KeyValues();
   const results: number[] = [];
   const command = (key: string, ...bytes: number[]) => putCommand(key, Uint8Array.of(...bytes));

@@ -20,18 +20,18 @@ What it measures.
 | other |
 `;
 
-it('a new table replaces that of the same command, and leaves what people wrote', () => {
+it('a new table replaces the table of the same command, and keeps the surrounding text', () => {
   const after = withTable(page, 'pnpm bench raft', 'today', '| new |');
   expect(after).toBe(page.replace(/one day[^`]*1 {3}\|\n/, 'today:\n\n| new |\n'));
   expect(withTable(after, 'pnpm bench raft', 'today', '| new |')).toBe(after);
 });
 
-it('the table of another command comes at the end', () => {
+it('the table of another command is appended', () => {
   const after = withTable(page, 'pnpm bench raft --restart 7', 'today', '| new |');
   expect(after).toBe(`${page}\n\`pnpm bench raft --restart 7\`, today:\n\n| new |\n`);
 });
 
-it('a paragraph on a command that has no table below it stays', () => {
+it('a paragraph about a command is kept if it has no table below it', () => {
   const text = '`pnpm bench sim`, one day.\n\nMore.\n\n| old |\n';
   expect(withTable(text, 'pnpm bench sim', 'today', '| new |')).toBe(
     `${text}\n\`pnpm bench sim\`, today:\n\n| new |\n`,

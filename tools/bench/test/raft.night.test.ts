@@ -1,4 +1,4 @@
-/** Real servers, for a moment: whether `bench raft` runs and says what it should, never how fast. */
+/** A smoke test with real servers: checks that `bench raft` runs and reports correctly, never its speed. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-it('bench raft loads ours as shipped beside the limit and etcd, in every row', async () => {
+it('bench raft loads our default configuration, the baseline and etcd, in every row', async () => {
   const options = { ...raftQuick, clients: [1], warmMs: 50, runMs: 100, folder };
   const { name, config, rows, notes = [], expectations } = await benchRaft(options);
   expect(name).toBe('raft');
@@ -37,7 +37,7 @@ it('bench raft loads ours as shipped beside the limit and etcd, in every row', a
   expect(readdirSync(folder)).toEqual([]);
 }, 240_000);
 
-it('bench raft starts one again from a long log, and brings one back that was away, by a snapshot', async () => {
+it('bench raft restarts a node from a long log, and catches up a node that was down from a snapshot', async () => {
   const { rows, config, expectations } = await benchRaft({
     ...raftDefaults,
     rounds: 1,

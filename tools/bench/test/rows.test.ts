@@ -18,7 +18,7 @@ const result = (perSecond: number) => ({
 });
 
 describe('the rows of bench raft', () => {
-  it('set puts beside the bare loop and etcd, and reads beside etcd alone', () => {
+  it('compare puts with the bare loop and etcd, and reads with etcd only', () => {
     const samples: RaftSamples = new Map([
       ['ours put 8', [result(100), result(300), result(200)]],
       ['bare put 8', [result(200), result(600), result(400)]],
@@ -46,7 +46,7 @@ describe('the rows of bench raft', () => {
     expect(rows[5]).toMatchObject({ ours: 10, limit: null, ratioToLimit: null, peers: { etcd: 20 } });
   });
 
-  it('set puts and reads beside those of another checkout, in pairs', () => {
+  it('compare puts and reads with those of another checkout, in pairs', () => {
     const samples: RaftSamples = new Map(
       ['put 1', 'read 1', 'first'].flatMap((load) => [
         [`ours ${load}`, [result(90), result(300), result(200)]],
@@ -55,12 +55,12 @@ describe('the rows of bench raft', () => {
     );
     const [puts, ...others] = loadRows(samples, [1], 'new servers', 'beside');
     expect(puts).toMatchObject({ ours: 200, limit: 200, ratioToLimit: 1, peers: {} });
-    // Three runs show no more of the median than their range.
+    // With three runs, the median's confidence interval is their whole range.
     expect(puts?.ratioInterval).toEqual([0.9, 1.5]);
     expect(others.every(({ ratioToLimit }) => ratioToLimit !== null)).toBe(true);
   });
 
-  it('come with the expectation that ours refuses nothing, in any round; of the others that is not asked', () => {
+  it('expect our implementation to reject no request in any round, but not the other contenders', () => {
     const refused = { ...result(100), failed: 1 };
     const held = (samples: RaftSamples): boolean[] => loadExpectations(samples).map((one) => one.held);
     expect(
@@ -86,7 +86,7 @@ describe('the rows of bench raft', () => {
     ).toBe(true);
   });
 
-  it('tell median and ninetieth percentile of the failovers, and nothing when there were none', () => {
+  it('report the median and p90 failover time, and nothing if there was no failover', () => {
     const stores = new Map<StoreName, readonly number[]>([
       ['ours', [300, 100, 200]],
       ['etcd', [400, 500, 600]],

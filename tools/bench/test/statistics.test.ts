@@ -3,8 +3,8 @@ import { pairedRatio, quantile, renderBench, summarize } from '@cluster/bench';
 import { pairedRow, slowerThanBefore } from '../src/result.ts';
 import { medianInterval } from '../src/statistics.ts';
 
-describe('a ratio of pairs', () => {
-  it('is the median of the pairs, not the ratio of the medians: a neighbour who slows a pair down does not change it', () => {
+describe('a paired ratio', () => {
+  it('is the median of the ratios, not the ratio of the medians, so a noisy neighbour that slows one pair does not change it', () => {
     // The machine was half as fast in the second pair, and a third as fast in the last.
     const { median, interval } = pairedRatio([90, 45, 90, 30], [100, 50, 100, 33.3], true);
     expect(median).toBeCloseTo(0.9, 3);
@@ -16,12 +16,12 @@ describe('a ratio of pairs', () => {
     expect(pairedRatio([2, 2, 2], [1, 1, 1], false)).toEqual({ median: 0.5, interval: [0.5, 0.5] });
   });
 
-  it('is of pairs only', () => {
+  it('rejects samples of unequal length', () => {
     expect(() => pairedRatio([1, 2], [1], true)).toThrow(RangeError);
   });
 });
 
-describe('the interval of a median', () => {
+describe('the confidence interval of a median', () => {
   // For 95 %, by the binomial distribution: the second of 10 (97.9 %), the third of 12 (96.1 %), the sixth of 20 (95.9 %).
   it.each([
     [3, 1, 3],
@@ -31,11 +31,11 @@ describe('the interval of a median', () => {
     [10, 2, 9],
     [12, 3, 10],
     [20, 6, 15],
-  ])('of %i runs goes from the %i. to the %i.', (count, from, to) => {
+  ])('of %i runs spans ranks %i to %i', (count, from, to) => {
     expect(medianInterval(Array.from({ length: count }, (_, i) => i + 1))).toEqual([from, to]);
   });
 
-  it('of nothing is not a number', () => {
+  it('of an empty sample is NaN', () => {
     expect(medianInterval([])).toEqual([Number.NaN, Number.NaN]);
   });
 });
@@ -50,7 +50,7 @@ describe('a quantile', () => {
     expect(quantile(sorted, share)).toBeCloseTo(expected, 10);
   });
 
-  it('of nothing is not a number, and so is what is said of it', () => {
+  it('of an empty sample is NaN, and so is its summary', () => {
     expect(quantile([], 0.5)).toBeNaN();
     expect(summarize([]).median).toBeNaN();
   });
@@ -65,7 +65,7 @@ const cellsOf = (line: string): readonly string[] =>
 describe('a table', () => {
   const row = { case: 'puts', unit: 'puts/s', higherIsBetter: true, ours: 1234.5, spread: 0.1 } as const;
 
-  it('shows the quartiles of the ratio, and what a peer makes of the case', () => {
+  it("shows the quartiles of the ratio, and a peer's result for the case", () => {
     const text = renderBench({
       name: 'raft',
       config: {},
@@ -93,7 +93,7 @@ describe('a table', () => {
     ]);
   });
 
-  it('pairs the rounds of a peer with ours, unless it has left some out or has measured nothing', () => {
+  it("pairs a peer's rounds with ours, unless it skipped some or measured nothing", () => {
     const peers = { all: [10, 40, 10], fewer: [5], nothing: [0, 0, 0] };
     const rows = [pairedRow({ ...row, ours: [10, 20, 30], limit: [], peers })];
     const line = renderBench({ name: 'raft', config: {}, rows })
@@ -102,7 +102,7 @@ describe('a table', () => {
     expect(cellsOf(line ?? '').slice(-3)).toEqual(['10 (ours 1.00x, 0.75-2.00)', '5 (ours 4.0x)', '0']);
   });
 
-  it('beside another checkout names that, and says which rows are slower: those whose whole interval is below 1', () => {
+  it('names the other checkout, and marks rows as slower if their entire interval is below 1', () => {
     const of = (name: string, ratioToLimit: number, ratioInterval: readonly [number, number]) => ({
       ...row,
       case: name,
@@ -120,7 +120,7 @@ describe('a table', () => {
     expect(slowerThanBefore(rows.slice(1))).toContain('No row is significantly slower');
   });
 
-  it('has a dash where there is no limit, nothing where a peer lacks the case, and the notes at the end', () => {
+  it('has a dash where there is no baseline, a blank where a peer lacks the case, and the notes at the end', () => {
     const text = renderBench({
       name: 'raft',
       config: {},

@@ -1,4 +1,4 @@
-/** Both pools on real sockets, for a moment: whether nobody is wronged and all find one another, never how fast. */
+/** A smoke test of both pools on real sockets: checks convergence and the absence of false positives, never speed. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { whyNoNamespaces } from '@cluster/nemesis';
 const folder = mkdtempSync(join(tmpdir(), 'bench-test-'));
 const noNetwork = whyNoNamespaces();
 
-// What is left behind there is this test's own.
+// Anything left in this directory belongs to this test.
 beforeEach(() => vi.stubEnv('TMPDIR', folder));
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -17,12 +17,12 @@ afterEach(() => {
 });
 
 it.skipIf(noNetwork !== null && !process.env['CI'])(
-  'bench swim watches pools of ours and of Serf through a kill and a partition',
+  "bench swim observes our pools and Serf's through a kill and a partition",
   async () => {
     const lines: string[] = [];
     const slice = { ...swimQuick, nodes: 6, settleSeconds: 10, idleSeconds: 3, cutSeconds: 12 };
     const { rows, expectations = [] } = await benchSwim(slice, (line) => lines.push(line));
-    // What is sent in three seconds depends on which of them they are.
+    // The traffic in a three-second window depends on when the window falls.
     const safe = expectations.filter(({ what }) => !what.startsWith('idle payload'));
     expect(safe.filter(({ held }) => !held)).toEqual([]);
     expect(safe.length).toBeGreaterThanOrEqual(6);

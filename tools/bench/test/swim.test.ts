@@ -15,8 +15,8 @@ const counters = (datagrams: number, segments: number, opens: number, octets: nu
     '',
   ].join('\n');
 
-describe('traffic, by the counters of the kernel', () => {
-  it('is payload where the headers have been taken off', () => {
+describe('traffic measured by kernel counters', () => {
+  it('counts the payload without headers', () => {
     // 10 datagrams of 100 bytes; 1 connection of 6 segments, two of them SYNs, that carry 500 bytes.
     const octets = 10 * (28 + 100) + 6 * 40 + 2 * 4 + 500;
     const traffic = parseTraffic(counters(10, 6, 1, octets));
@@ -26,14 +26,14 @@ describe('traffic, by the counters of the kernel', () => {
   });
 });
 
-describe('sightings', () => {
+describe('membership observations', () => {
   const seen = (...all: (readonly [string, SightingKind, string, number])[]): Sightings => {
     const sightings = new Sightings();
     for (const [observer, kind, member, atMs] of all) sightings.add({ observer, kind, member, atMs });
     return sightings;
   };
 
-  it('time a death from the first suspicion to the last survivor, and not before all have seen it', () => {
+  it("time a death from the first suspicion to the last survivor's detection, only once all have detected it", () => {
     const sightings = seen(['a', 'suspect', 'x', 1500], ['a', 'dead', 'x', 3000]);
     expect(sightings.detection('x', ['a', 'b'], 1000)).toEqual({
       firstSuspectMs: 500,
@@ -45,7 +45,7 @@ describe('sightings', () => {
     expect(sightings.detection('x', ['a', 'b'], 3200).allDeadMs).toBeNull();
   });
 
-  it('say whether all members see each other alive, and how many pairs do not', () => {
+  it('report whether all members see each other alive, and how many pairs do not', () => {
     const sightings = seen(['a', 'alive', 'b', 1], ['b', 'alive', 'a', 2], ['a', 'suspect', 'b', 3]);
     expect(sightings.agreeAlive(['a', 'b'], ['a', 'b'])).toBe(true);
     sightings.add({ observer: 'a', kind: 'dead', member: 'b', atMs: 4 });
@@ -55,7 +55,7 @@ describe('sightings', () => {
     expect(sightings.missing(['a', 'b'], ['a', 'b'])).toBe(2);
   });
 
-  it('are read from the log of an agent', () => {
+  it("are parsed from an agent's log", () => {
     const of = (line: string) => sightingOf('n1', `    2026/11/28 15:07:28 ${line}`, 5)?.kind;
     expect(of('[INFO] serf: EventMemberJoin: n2 10.1.0.2')).toBe('alive');
     expect(of('[INFO] memberlist: Suspect n2 has failed, no acks received')).toBe('suspect');
@@ -65,7 +65,7 @@ describe('sightings', () => {
   });
 });
 
-describe('what bench swim says', () => {
+describe('the report of bench swim', () => {
   const run = { nodes: 10, kills: 1, cutSeconds: 40 };
   const figures = (payloadBytes: number): PoolFigures => ({
     idle: {
@@ -89,14 +89,14 @@ describe('what bench swim says', () => {
       .filter(({ held }) => !held)
       .map(({ what }) => what);
 
-  it('sets ours beside Serf, by the member', () => {
+  it('compares ours with Serf, per member', () => {
     const rows = swimRows(figures(22_000), figures(20_000), run);
     const payload = rows.find((row) => row.case === 'idle, payload sent by a member');
     expect(payload).toMatchObject({ ours: 220, peers: { serf: 200 }, higherIsBetter: false });
     expect(swimRows(figures(1), null, run).every(({ peers }) => Object.keys(peers).length === 0)).toBe(true);
   });
 
-  it('expects completion, safety and thrift, each of which can fail; never speed', () => {
+  it('checks completion, safety and efficiency, each of which can fail, but never speed', () => {
     expect(failing(figures(22_000), figures(20_000))).toEqual([]);
     expect(failing(figures(22_100), figures(20_000))[0]).toMatch(/idle payload/);
     const good = figures(20_000);

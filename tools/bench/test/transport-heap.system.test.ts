@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { bundle } from '@cluster/programs';
 import { Workplace } from '../src/process/workplace.ts';
 
-it('a transport leaves a small process below the heap above which large messages cost twice as much', async () => {
+it('a transport keeps a small process below the heap size at which large messages cost twice as much', async () => {
   const said = await Workplace.use(async ({ folder }) => {
     const program = fileURLToPath(new URL('heap-program.ts', import.meta.url));
     const programs = await bundle({ programs: { program }, outdir: folder });

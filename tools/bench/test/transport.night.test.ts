@@ -1,4 +1,4 @@
-/** Real processes: whether every contender does the work and the shape is right, never how fast. */
+/** Real processes: checks that every contender does the work and the result has the right shape, never speed. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,12 +9,12 @@ import { benchTransport, transportQuick } from '@cluster/bench';
 const folder = mkdtempSync(join(tmpdir(), 'bench-test-'));
 const peers = ['http2', 'grpc-js', 'yamux'];
 
-// What is left behind there is this test's own.
+// Anything left in this directory belongs to this test.
 beforeEach(() => vi.stubEnv('TMPDIR', folder));
 afterEach(() => void vi.unstubAllEnvs());
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-it('bench transport measures ours, the limit and the peers in processes of their own, and leaves nothing behind', async () => {
+it('bench transport measures ours, the baseline and the peers in separate processes, and cleans up', async () => {
   const lines: string[] = [];
   const result = await benchTransport(
     {
@@ -47,7 +47,7 @@ it('bench transport measures ours, the limit and the peers in processes of their
     expect(spread).toBe(0);
   }
   expect(stopped).toEqual([true, true, true]);
-  // As `bench transport --json` prints it: nothing is lost on the way, such as a figure that is no number.
+  // As `bench transport --json` prints it: serialization must lose nothing, such as a NaN figure.
   const printed = JSON.parse(JSON.stringify(result)) as typeof result;
   expect(printed).toEqual(result);
   const keys = [
@@ -75,7 +75,7 @@ it('bench transport measures ours, the limit and the peers in processes of their
   expect(readdirSync(folder).filter((name) => name.startsWith('cluster-bench-'))).toEqual([]);
 }, 240_000);
 
-it('bench transport gives ours with ObjectCodec rows of its own, beside the same baseline', async () => {
+it('bench transport reports ObjectCodec in separate rows, against the same baseline', async () => {
   const options = { ...transportQuick, rounds: 1, compileMs: 60, runMs: 20, cases: ['in-flight-1'] };
   const { rows } = await benchTransport({ ...options, peers: ['ours-objects', 'tls-objects'] });
   expect(rows.map((row) => [row.case, row.ours > 0, row.limit, Object.keys(row.peers)])).toEqual([
@@ -84,7 +84,7 @@ it('bench transport gives ours with ObjectCodec rows of its own, beside the same
   ]);
 }, 240_000);
 
-it('bench transport compares with the packages of another checkout in pairs, in place of the limit and the peers', async () => {
+it('bench transport compares with another checkout in pairs, instead of the baseline and the peers', async () => {
   const root = fileURLToPath(new URL('../../..', import.meta.url));
   const options = { ...transportQuick, rounds: 1, compileMs: 60, runMs: 20, idleConnections: 5, peers };
   const cases = ['in-flight-1', 'idle'];

@@ -55,7 +55,7 @@ function readStored(root: string): readonly StoredChart[] {
   try {
     return JSON.parse(readFileSync(join(root, folder, file), 'utf8')) as readonly StoredChart[];
   } catch {
-    // The file is missing, or was damaged by a merge: all layouts are computed again.
+    // The file is missing, or was corrupted by a merge: all layouts are computed again.
     return [];
   }
 }

@@ -1,4 +1,4 @@
-/** Programs compare codes, and editors complete them: each that a package throws is in its list, and nothing else is. */
+/** Programs compare error codes, and editors complete them: a package's list must have exactly the codes that it throws. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';

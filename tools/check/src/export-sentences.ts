@@ -1,4 +1,4 @@
-/** An editor shows the comment of a name when it is typed: each that a package exports has one. */
+/** Every exported name must have a doc comment, which editors show. */
 import { apiEntries } from './reference/api-exports.ts';
 import { workspacePackages } from './workspace.ts';
 

@@ -24,7 +24,7 @@ export async function compareGenerated(
   return differences(root, generated, await generated.render(root));
 }
 
-/** Writes what differs and removes what nothing asks for. */
+/** Writes changed files and removes orphaned ones. */
 export async function writeGenerated(
   root: string,
   generated: GeneratedFolder,

@@ -24,7 +24,7 @@ export type ImportRule =
   | 'self-import'
   | 'sibling';
 
-/** What is wrong, said so that a reader knows where the import belongs. */
+/** The message for each violation, worded to show where the import belongs. */
 export const importRules: Readonly<Record<ImportRule, string>> = {
   'builtin-outside-node': 'Only src/node.ts and src/node/** may use Node: declare a port, bind it there.',
   'computed-import': 'Import specifiers must be literals: a computed import bypasses these rules.',
@@ -57,7 +57,7 @@ export interface Place {
 
 const builtins = new Set(builtinModules);
 const protocols = new Set(['swim', 'transport', 'raft', 'balancer', 'health']);
-/** What each package above the protocols may know besides core. The manager joins everything. */
+/** What each package above the protocols may import besides core. The manager composes everything. */
 const known: Readonly<Record<string, readonly string[]>> = {
   lab: [],
   leases: [],
@@ -135,7 +135,7 @@ function mayKnow(place: Place, name: string): boolean {
   if (name === 'core') return true;
   if (name === 'sim') return !isSource(place);
   if (known[place.package]?.includes(name) === true) return true;
-  // Tests of the database use it as people do.
+  // The database's tests use it through the manager, as users do.
   if (place.package === 'sql' && name === 'manager') return !isSource(place);
   if (place.package !== 'manager' || !protocols.has(name)) return false;
   return !isSource(place) || joinsSiblings(place);

@@ -17,10 +17,10 @@ const isMachine = (value: unknown): value is AnyStateMachine =>
 export const machinesFile = (folder: string): string => join(folder, 'src/machines.ts');
 
 /**
- * Every machine of every package, in the order of their names: what is generated from them must not depend on luck. The manager also exports
- * the machines of packages that it is made of; they are theirs.
+ * Every machine of every package, sorted by name so that generated files are deterministic. The manager also exports the machines of
+ * its component packages; they are attributed to those packages.
  *
- * @param isWanted Packages to look at. Default: all.
+ * @param isWanted Packages to include. Default: all.
  */
 export async function exportedMachines(
   root: string,

@@ -14,7 +14,7 @@ export interface Declared {
   readonly type: 'declared';
   readonly module: Module;
   readonly node: Declaration;
-  /** Of the statement, before which the comment stands. */
+  /** Start of the statement that the comment precedes. */
   readonly start: number;
 }
 

@@ -9,7 +9,7 @@ import * as z from 'zod';
 import type { GeneratedFolder } from './generated.ts';
 import { workspacePackages } from './workspace.ts';
 
-/** What this needs of JSON's schemas, with the notes of core's `ConfigMeta`. */
+/** The part of JSON Schema that is needed here, with the annotations of core's `ConfigMeta`. */
 interface Setting {
   readonly type?: string;
   readonly properties?: Readonly<Record<string, Setting>>;

@@ -146,7 +146,7 @@ const violations: Violation[] = [
 ];
 
 describe('check', () => {
-  // All of a step are planted at once, because starting a tool costs more than running it.
+  // All violations of a step are injected together, because starting a tool costs more than running it.
   const steps = [...new Set(violations.map(({ step }) => step))].map((step) => {
     const planted = violations.filter((violation) => violation.step === step);
     return { step, planted, what: planted.map(({ what }) => what).join(', ') };
@@ -184,7 +184,7 @@ describe('check', () => {
     expect(printed.join('\n')).toContain('to fix it: pnpm run format');
   });
 
-  it('fails a step that cannot look', async () => {
+  it('fails a step that cannot parse a file', async () => {
     const { root, plant } = plantedWorkspace();
     plant(inCore, 'import {');
     const [report] = await runCheck({ root, only: ['imports'], print: () => {} });
@@ -192,7 +192,7 @@ describe('check', () => {
     expect(report?.output).toContain('agent.ts');
   });
 
-  it('refuses a step that does not exist', async () => {
+  it('rejects an unknown step', async () => {
     await expect(runCheck({ only: ['speling'] })).rejects.toThrow(`unknown step 'speling'`);
   });
 });

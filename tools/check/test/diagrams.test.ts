@@ -11,7 +11,7 @@ const machinesFile = 'packages/swim/src/machines.ts';
 const xstate = `import { createMachine } from 'xstate';\n`;
 
 describe('diagrams', () => {
-  it('are written, and then are as the machines are', async () => {
+  it('match the machines once written', async () => {
     const { root, plant } = plantedWorkspace();
     plant(machinesFile, xstate + machine('swim.probe', 'waits') + machine('member', 'lives'));
     expect(await compareGenerated(root, diagrams)).toEqual([
@@ -23,7 +23,7 @@ describe('diagrams', () => {
     expect(readFileSync(join(root, diagrams.folder, 'swim.probe.svg'), 'utf8')).toContain('waits');
   });
 
-  it('are stale when the machine says otherwise, and orphaned when it is gone', async () => {
+  it('are stale when the machine changes, and orphaned when it is removed', async () => {
     const { root, plant } = plantedWorkspace();
     plant(machinesFile, xstate + machine('probe', 'waits'));
     plant(join(diagrams.folder, 'swim.probe.svg'), '<svg/>\n');
@@ -45,7 +45,7 @@ describe('diagrams', () => {
     await expect(compareGenerated(root, diagrams)).rejects.toThrow('src/machines.ts does not load');
   });
 
-  it('refuse two machines with one name', async () => {
+  it('reject two machines with the same name', async () => {
     const { root, plant } = plantedWorkspace();
     plant(machinesFile, xstate + machine('probe', 'a') + machine('swim.probe', 'b'));
     await expect(compareGenerated(root, diagrams)).rejects.toThrow('swim.probe.svg');

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { checkErrorCodes } from '../src/error-codes.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
 
-it('a code that is thrown and not listed is found, and one that is listed and not thrown', async () => {
+it('finds codes that are thrown but not listed, and codes that are listed but never thrown', async () => {
   const { root, plant } = plantedWorkspace();
   plant(
     'packages/swim/src/error-codes.ts',

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { checkExportSentences } from '../src/export-sentences.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
 
-it('an exported name without a comment is found where it is declared, unless it is deprecated', () => {
+it('reports an undocumented export at its declaration, unless it is deprecated', () => {
   const { root, plant } = plantedWorkspace();
   for (const name of ['core', 'sim'])
     plant(`packages/${name}/src/index.ts`, '/** It is. */\nexport const a = 1;\n');

@@ -40,7 +40,10 @@ const examples = ['README.md', 'packages/swim/TWO-POOLS.md', ...guides].flatMap(
 /** The examples on the pages of the main classes are one program. */
 const classes: Example = exampleOf(classExamples, readFileSync(join(root, classExamples), 'utf8'));
 
-/** The first of each, but for the transport, which takes certificates from its reader, and the simulator, which nothing here depends on. */
+/**
+ * The first example of each package, except the transport, whose example needs the reader's certificates, and the simulator, which
+ * nothing here depends on.
+ */
 const firstExamples = readdirSync(join(root, 'packages'))
   .filter((name) => name !== 'transport' && name !== 'sim')
   .flatMap((name) => examplesOf(`packages/${name}/README.md`).slice(0, 1));
@@ -115,7 +118,7 @@ describe('the examples of README and guides', () => {
   );
 });
 
-it('the examples of the reference run, and its page of metrics has all that their node tells', async () => {
+it('the reference examples run, and the metrics page lists every metric that their node exposes', async () => {
   const { exposition } = (await expectToPrint('classes', classes)) as { readonly exposition: string };
   const page = readFileSync(join(root, 'docs/reference/metrics.md'), 'utf8');
   const told = [...exposition.matchAll(/^# TYPE (\w+)/gm)].map(([, name = '']) => name);
@@ -123,7 +126,7 @@ it('the examples of the reference run, and its page of metrics has all that thei
   expect(told.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });
 
-it('each example that is only a part of a program runs in parts.ts, as it stands', async () => {
+it('each example that is a program fragment runs unchanged in parts.ts', async () => {
   const file = 'tools/check/examples/parts.ts';
   const code = readFileSync(join(root, file), 'utf8');
   // The formatter may break lines elsewhere.
@@ -136,7 +139,7 @@ it('each example that is only a part of a program runs in parts.ts, as it stands
   await expectToPrint('parts', exampleOf(file, code));
 });
 
-it('the program for several machines makes a cluster of them', async () => {
+it('the multi-machine example forms a cluster', async () => {
   vi.spyOn(process.stderr, 'write').mockImplementation(() => true);
   const [, program = ''] =
     /```js\n(.*?)```/s.exec(readFileSync(join(root, 'docs/guides/start.md'), 'utf8')) ?? [];

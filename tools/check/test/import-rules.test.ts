@@ -81,7 +81,7 @@ describe('import rules', () => {
     expect(judge(file, specifier)).toBeUndefined();
   });
 
-  it('see every way to name a module, types included', () => {
+  it('detect every form of import, including type imports', () => {
     const text = [
       `import a from 'a';`,
       `import type { B } from 'b';`,
@@ -102,11 +102,11 @@ describe('import rules', () => {
     );
   });
 
-  it('refuse a file they cannot read', () => {
+  it('reject a file they cannot read', () => {
     expect(() => scanImports('x.ts', 'import {')).toThrow('x.ts');
   });
 
-  it('find a planted breach by file and line', () => {
+  it('report an injected violation by file and line', () => {
     const root = mkdtempSync(join(tmpdir(), 'import-rules-'));
     onTestFinished(() => rmSync(root, { recursive: true }));
     const plant = (path: string, text: string): void => {

@@ -32,7 +32,7 @@ const anchorsOf = (path: string): readonly string[] =>
     anchorOf(heading),
   );
 
-it('no link of a page is broken', () => {
+it('no page has a broken link', () => {
   const broken = pages.flatMap((page) =>
     [...withoutCode(readFileSync(join(root, page), 'utf8')).matchAll(/\]\(([^)\s]+)\)/g)]
       .map(([, link = '']) => link)

@@ -42,7 +42,7 @@ function workspace(tests: string, others: Readonly<Record<string, string>> = {})
 }
 
 describe('mutants', () => {
-  it('delete and redirect every transition, and leave alone what is ignored on purpose', () => {
+  it('delete and redirect every transition, except for deliberately ignored events', () => {
     expect(mutantsOf('swim', everything).map(({ id }) => id.replace('swim/swim.everything#', ''))).toEqual([
       'on.STOP.0#delete',
       'on.STOP.0#redirect:idle',
@@ -70,7 +70,7 @@ describe('mutants', () => {
     ]);
   });
 
-  it('differ from the machine in their own transition only', () => {
+  it('differ from the machine only in the mutated transition', () => {
     const before = JSON.stringify(everything.config);
     const configs = mutantsOf('swim', everything).map((mutant) =>
       JSON.stringify(applyMutant(everything.config as never, mutant)),
@@ -92,7 +92,7 @@ const justified = (ids: readonly string[]): Record<string, string> => ({
 });
 
 describe('the mutation run', { timeout: 240_000 }, () => {
-  it('names the transition nobody would miss, and justifications that are out of date', async () => {
+  it('reports the untested transition, and outdated justifications', async () => {
     const stale = ['closed.on.OPEN.0#delete', 'gone.on.OPEN.0#delete'];
     const notes = justified(['open.after.closing.0#delete', ...stale]);
     const result = await runMutation({ root: workspace(doorTests, notes), workers: 1 });
@@ -105,7 +105,7 @@ describe('the mutation run', { timeout: 240_000 }, () => {
     expect(reportLines(result)).toContain('SURVIVED  swim/swim.door#open.after.closing.0#redirect:locked');
   });
 
-  it('kills every mutant where the tests know the machine, also one that loops for ever', async () => {
+  it('kills every mutant of a fully tested machine, including one that loops forever', async () => {
     const untilOpen = `it('opens at last', () => {
   let state = closed;
   while (state.value !== 'open') [state] = transition(door, state, { type: 'OPEN' });
@@ -116,7 +116,7 @@ describe('the mutation run', { timeout: 240_000 }, () => {
     expect(result).toMatchObject({ mutants: 6, killed: 6, survivors: [], ok: true });
   });
 
-  it('is content when each survivor is justified, and nothing else is', () => {
+  it('passes when every survivor is justified and there are no other justifications', () => {
     const mutants = mutantsOf('swim', everything);
     const [first, second] = mutants.map(({ id }) => id) as [string, string];
     const { root, plant } = plantedWorkspace();
@@ -126,12 +126,12 @@ describe('the mutation run', { timeout: 240_000 }, () => {
     expect(judge(root, mutants, new Set(), true)).toMatchObject({ outdated: [first], ok: false });
   });
 
-  it('does not start from failing tests', async () => {
+  it('does not start if the tests already fail', async () => {
     const root = workspace(`${doorTests}it('is wrong', () => expect(1).toBe(2));\n`);
     await expect(runMutation({ root, workers: 1 })).rejects.toThrow('door.test.ts fails without any mutant');
   });
 
-  it('refuses a machine nobody exports', async () => {
+  it('rejects a machine that is not exported', async () => {
     await expect(runMutation({ root: workspace(doorTests), only: ['raft'] })).rejects.toThrow('no machine');
   });
 });

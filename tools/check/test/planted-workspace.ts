@@ -12,7 +12,7 @@ import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { workspaceRoot } from '../src/workspace.ts';
 
-/** A small copy of this workspace, with its settings and its dependencies, to plant violations in. */
+/** A small copy of this workspace, with its settings and its dependencies, to inject violations into. */
 export interface PlantedWorkspace {
   readonly root: string;
   readonly plant: (path: string, text: string) => void;

@@ -15,7 +15,7 @@ export const swimConfigSchema = z.strictObject({
 export const presets = { lan: {} };
 `;
 
-it('the reference tells each setting as one types it, with default, meaning, advice and range, and the index names it', async () => {
+it('the reference lists each setting as it is typed, with default, meaning, advice and range, and the index lists it', async () => {
   const { root, plant } = plantedWorkspace();
   plant(configFile, config(1000));
   await writeGenerated(root, reference);
@@ -26,7 +26,7 @@ it('the reference tells each setting as one types it, with default, meaning, adv
   expect(page('README.md')).toContain('- [swim.periodMs](settings.md#membership)');
 });
 
-it('a page is stale when the schema says otherwise', async () => {
+it('a page is stale when it differs from the schema', async () => {
   const { root, plant } = plantedWorkspace();
   plant(configFile, config(1000));
   await writeGenerated(root, reference);
@@ -37,7 +37,7 @@ it('a page is stale when the schema says otherwise', async () => {
   ]);
 });
 
-it('a setting that a manager gives another default shows both', () => {
+it('a setting whose default the manager overrides shows both defaults', () => {
   const page = readFileSync(join(workspaceRoot(), reference.folder, 'settings.md'), 'utf8');
   expect(page).toMatch(/`raft\.commandBytesMax` \| `8388608` in a manager, `1048576` alone/);
 });

@@ -32,13 +32,13 @@ async function run(files: Readonly<Record<string, string>>, options: TestOptions
 }
 
 describe('test', () => {
-  it('ends with the count of what passed', async () => {
+  it('ends with the number of passed tests', async () => {
     const { last, counts } = await run({ passing });
     expect(last).toBe('1 passed, 0 failed');
     expect(counts.failed).toBe(0);
   });
 
-  it('counts failures, failing files, failing hooks, stray rejections and skips, each once', async () => {
+  it('counts failures, failing files, failing hooks, unhandled rejections and skips, each once', async () => {
     const { last, printed } = await run({
       passing,
       failing: `${imports}it('fails', () => expect(1).toBe(2));\nit.skip('is skipped', () => {});\n`,
@@ -85,7 +85,7 @@ describe('test', () => {
     expect(await ran('all')).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('runs only the files asked for', async () => {
+  it('runs only the requested files', async () => {
     const { last } = await run({ passing, other: passing }, { check: false, files: ['other'] });
     expect(last).toBe('1 passed, 0 failed');
   });

@@ -12,7 +12,7 @@ export interface NightOptions {
   readonly seeds: number;
   /** Of each scenario of the nemesis. */
   readonly seconds: number;
-  /** Moments at which SIGKILL strikes, half of them on three nodes and half on five. */
+  /** Number of SIGKILLs, half of them on three nodes and half on five. */
   readonly kills: number;
 }
 
@@ -28,7 +28,7 @@ export interface NightResult {
   readonly command: string;
   readonly ok: boolean;
   readonly seconds: number;
-  /** What it said, its last line of JSON included. */
+  /** Its output, including its last line of JSON. */
   readonly log: string;
 }
 
@@ -100,11 +100,11 @@ export const runAsThis: RunCommand = (args, log) =>
     child.stdout.pipe(file, { end: false });
     child.stderr.pipe(file, { end: false });
     child.once('error', reject);
-    // A signal is no success either.
+    // Termination by a signal is a failure too.
     child.once('close', (code) => file.end(() => resolve(code ?? 1)));
   });
 
-/** All of them, also after one has failed: those that have to be alone one after the other, the others `jobs` at a time. */
+/** Runs all commands, even after a failure: the exclusive ones sequentially, the others `jobs` at a time. */
 export async function runNight(
   commands: readonly NightCommand[],
   { out, jobs, run, say }: { out: string; jobs: number; run: RunCommand; say: (line: string) => void },

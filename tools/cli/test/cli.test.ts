@@ -49,7 +49,7 @@ describe('the command', () => {
     ['an unknown machine to export', ['diagrams', 'no.such', '--format', 'json'], 'no.such'],
     ['an unknown format', ['diagrams', '--format', 'pdf'], 'scxml'],
     ['machines without a format', ['diagrams', 'raft.role'], '--format'],
-  ])('answers %s with one line that names it, and exit code 2', async (_, args, named) => {
+  ])('rejects %s with one line that names it, and exit code 2', async (_, args, named) => {
     const { code, out, err } = await cluster(...args);
     expect(err).toMatch(oneLine);
     expect(err).toContain('CLI_USAGE');
@@ -57,14 +57,14 @@ describe('the command', () => {
     expect([code, out]).toEqual([2, '']);
   });
 
-  it('exports a machine to a folder', async () => {
+  it('exports a machine to a directory', async () => {
     const { code, out } = await cluster('diagrams', 'raft.role', '--format', 'json', '--out', folder);
     expect([code, out]).toEqual([0, `${join(folder, 'raft.role.json')}\n`]);
     const { states } = JSON.parse(readFileSync(join(folder, 'raft.role.json'), 'utf8')) as { states: object };
     expect(Object.keys(states)).toContain('preCandidate');
   });
 
-  it('writes no lab for live nodes that are elsewhere, or that it cannot join with a file', async () => {
+  it('writes no lab for live nodes that are remote, or that are combined with a file', async () => {
     const elsewhere = await cluster('lab', '--live', 'http://pages.example/steps');
     expect(elsewhere).toMatchObject({ code: 2, out: '' });
     expect(elsewhere.err).toContain('its address must begin with http://127.0.0.1');
@@ -73,7 +73,7 @@ describe('the command', () => {
     expect(both.err).toContain('not both');
   });
 
-  it('writes no lab with a trace that is none', async () => {
+  it('writes no lab for an invalid trace', async () => {
     const { code, out, err } = await cluster('lab', 'package.json');
     expect(err).toMatch(oneLine);
     expect(err).toContain('LAB_TRACE_REFUSED');
@@ -112,7 +112,7 @@ describe('the command', () => {
     }
   });
 
-  it('prints a benchmark as JSON in its last line, with the table aside', async () => {
+  it('prints benchmark results as JSON on the last line, and the table separately', async () => {
     const { code, out, err } = await cluster('bench', 'stepper', '--json', '--rounds', '1');
     expect(err).toContain('role, stepper');
     expect(Object.keys(JSON.parse(out.trimEnd().split('\n').at(-1) ?? '') as object)).toEqual([
@@ -123,7 +123,7 @@ describe('the command', () => {
     expect(code).toBe(0);
   });
 
-  it('prints what came of hostile bytes as JSON in its last line, with the kinds of frames aside', async () => {
+  it('prints fuzzing results as JSON on the last line, and the frame kinds separately', async () => {
     const { code, out, err } = await cluster('fuzz', 'transport', '--json', '--inputs', '300');
     expect(err).toContain('transport: 300 inputs');
     expect(JSON.parse(out)).toMatchObject({
@@ -135,7 +135,7 @@ describe('the command', () => {
     expect(code).toBe(0);
   });
 
-  it('prints what came of messages over connections that are cut as JSON, with its progress aside', async () => {
+  it('prints the results of messaging over interrupted connections as JSON, and the progress separately', async () => {
     const args = ['--json', '--messages', '2000', '--reconnects', '3'];
     const { code, out, err } = await cluster('soak', ...args);
     expect(err).not.toBe('');

@@ -1,4 +1,4 @@
-/** One hostile name through every command: what others have named is shown and never obeyed. */
+/** Passes one hostile name through every command: untrusted names are displayed, and their control sequences never take effect. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,9 +10,9 @@ import { eventText } from '@cluster/manager/internal';
 import { runCli } from '../src/program.ts';
 import { toyTrace } from '@cluster/lab/testing';
 
-/** Clears the screen, sets a title, forges a line, goes back over it, and turns the direction of what follows. */
+/** Clears the screen, sets a title, forges a line, overwrites it, and reverses the text direction. */
 const hostile = 'n1\u001b[2J\u001b]0;title\u0007\r\nforged line\u009b1A\u007f\u2028\u202edetrever\u2066';
-/** Controls but line breaks, separators of lines, and marks of direction. */
+/** Control characters other than line breaks, line separators, and bidi marks. */
 const isObeyed = (code: number): boolean =>
   (code < 32 && code !== 10) ||
   (code >= 0x7f && code < 0xa0) ||
@@ -32,7 +32,7 @@ async function say(...args: string[]): Promise<string> {
   return said;
 }
 
-it('as an option of each', async () => {
+it('as an option of each command', async () => {
   const commands = [...(await say('--help')).matchAll(/^ {2}([a-z][a-z-]*) /gm)].map(([, name = '']) => name);
   expect(commands.length).toBeGreaterThan(15);
   const obeying: string[] = [];
@@ -61,7 +61,7 @@ it('as a path', async () => {
   }
 });
 
-it('of a node that says how good its paths are', () => {
+it('of a node that reports its path quality', () => {
   const pair = [{ from: hostile, to: 'n2' }];
   const shown = matrixText({
     nodes: [hostile, 'n2'],

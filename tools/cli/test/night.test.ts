@@ -12,7 +12,7 @@ afterEach(() => rmSync(out, { recursive: true }));
 
 const say = (): void => undefined;
 
-describe('a night', () => {
+describe('the nightly run', () => {
   it('runs every seed once, then all scenarios, then the kills on three nodes and on five', () => {
     const lines = nightCommands({ seeds: 2500, seconds: 60, kills: 501 }, 'o').map(({ args }) =>
       args.join(' '),
@@ -38,7 +38,7 @@ describe('a night', () => {
     ]);
   });
 
-  it('goes on after a command that failed, and says which', async () => {
+  it('continues after a failed command, and reports which one failed', async () => {
     const commands = nightCommands({ seeds: 2000, seconds: 5, kills: 2 }, out);
     const results = await runNight(commands, {
       out,
@@ -51,7 +51,7 @@ describe('a night', () => {
     );
   });
 
-  it('runs simulations beside one another, and nothing beside real processes', async () => {
+  it('runs simulations in parallel, and nothing in parallel with real processes', async () => {
     const running = new Set<string>();
     const beside: string[] = [];
     await runNight(nightCommands({ seeds: 4000, seconds: 5, kills: 2 }, out), {

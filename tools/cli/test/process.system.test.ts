@@ -24,14 +24,14 @@ function run(...args: string[]) {
 }
 
 describe('the cluster process', () => {
-  it('exits with 2 after one line on standard error, without a stack trace, when the call is wrong', () => {
+  it('exits with 2 after one line on standard error, without a stack trace, on a usage error', () => {
     const { status, stdout, stderr } = run('demo', '--frob');
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr.trimEnd().split('\n')).toHaveLength(1);
     expect(stderr).toMatch(/^CLI_USAGE: Unknown option '--frob'/);
   });
 
-  it('prints plainly, without colours, where there is no terminal', () => {
+  it('prints without colours when there is no TTY', () => {
     const trace = join(folder, 'toy.cltrace');
     writeFileSync(trace, toyTrace());
     const { status, stdout, stderr } = run('step', trace, '--at', '3');
@@ -40,7 +40,7 @@ describe('the cluster process', () => {
     expect(stdout).not.toContain('\u001b');
   });
 
-  it('ends quietly when its reader has seen enough', () => {
+  it('exits quietly when its reader closes the pipe', () => {
     const trace = join(folder, 'long.cltrace');
     const [header = '', ...lines] = toyTrace().trimEnd().split('\n');
     writeFileSync(trace, [header, ...Array.from({ length: 2000 }, () => lines).flat(), ''].join('\n'));

@@ -1,8 +1,8 @@
 /**
- * The load: a process of its own that speaks to the cluster over the network only, with a certificate of role `client`.
+ * The load generator: a separate process that reaches the cluster only over the network, with a certificate of role `client`.
  *
- * Open loop: writes and reads start at a fixed rate whatever the cluster does, with a bound on what is under way; a client that waits
- * for its answers would fall silent during the very interruption it should measure.
+ * Open loop: writes and reads start at a fixed rate whatever the cluster does, with a limit on requests in flight; a closed-loop
+ * client would stop sending during the very interruption it should measure.
  */
 import { readFileSync } from 'node:fs';
 import { ClusterError, describeError } from '@cluster/core';
@@ -19,7 +19,7 @@ import { SessionLoad } from './rolling/session-load.ts';
 const inFlightMax = 128;
 const tickMs = 10;
 const reportMs = 200;
-/** As long as a busy machine may need: times are told, and decide nothing. */
+/** Generous enough for a busy machine: times are only reported, and never fail the demo. */
 const callTimeoutMs = 30_000;
 
 const tell = (message: FromClient): void => {

@@ -1,4 +1,4 @@
-/** What the demo knows of the cluster, folded from what its processes tell. */
+/** The demo's view of the cluster, built from the reports of its processes. */
 import type { AcknowledgedWrite, FromClient, FromNode, NodeStatus } from './protocol.ts';
 import type { SessionLoadReport } from './rolling/session-load.ts';
 
@@ -63,7 +63,7 @@ export class ClusterState {
     this.#rates.delete(node);
   }
 
-  /** The node most of the living follow; null while there is none or they differ. */
+  /** The leader that most live nodes follow; null while there is none or they disagree. */
   get leader(): string | null {
     const leaders = [...this.status.values()].filter((status) => status.role === 'leader');
     const newest = leaders.sort((a, b) => b.term - a.term)[0];

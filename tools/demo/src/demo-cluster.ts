@@ -1,7 +1,7 @@
 /**
- * The cluster that every story of the demo is played on: makes certificates, starts a process for each node, kills and restarts them.
+ * The cluster on which every demo story runs: creates certificates, starts a process for each node, kills and restarts them.
  *
- * Whoever waits for something names it and gives a generous bound; passing the bound is a failure of completion.
+ * Every wait has a description and a generous timeout; a timeout is a completion failure.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
@@ -26,7 +26,7 @@ export interface DemoClusterOptions {
   readonly fleet: Fleet;
   readonly view: View;
   readonly signal: AbortSignal;
-  /** Where the cluster keeps its records; absent: in its own log. */
+  /** The etcd that serves as the control store; absent: the cluster's own Raft log does. */
   readonly etcdEndpoints?: readonly string[] | undefined;
 }
 
@@ -65,7 +65,7 @@ export class DemoCluster {
     return this.state.nodeIds;
   }
 
-  /** What was waited for in vain, or met on the way. */
+  /** Waits that timed out, and other errors. */
   get failures(): readonly string[] {
     return this.#failures;
   }
@@ -75,12 +75,12 @@ export class DemoCluster {
     return this.#programs;
   }
 
-  /** What the nodes say over their private channels. */
+  /** Subscribes to the nodes' IPC messages. */
   onMessage(listener: (nodeId: string, message: FromNode) => void): void {
     this.#listeners.push(listener);
   }
 
-  /** Certificates, a gossip key, processes; done when all see all alive and one leads. */
+  /** Creates certificates, a gossip key and processes; resolves when all nodes see each other alive and there is a leader. */
   async assemble(): Promise<void> {
     const { etcdEndpoints, folder, view } = this.#options;
     const { nodeIds } = this;
@@ -115,7 +115,7 @@ export class DemoCluster {
         };
       }),
     );
-    // All start at the same time: the others ask the first one until it listens.
+    // All start concurrently: the other nodes retry until the first one listens.
     const [port = 0] = await freePorts(1);
     const bind = { host: '127.0.0.1', port };
     await Promise.all(
@@ -151,7 +151,7 @@ export class DemoCluster {
       if ((nodeId === undefined || nodeId === id) && process.running) process.send(message);
   }
 
-  /** At once, with SIGKILL. */
+  /** Immediately, with SIGKILL. */
   kill(nodeId: string, why: string): void {
     this.#options.view.act(`killing ${why} ${nodeId} with SIGKILL`);
     this.#nodes.get(nodeId)?.process.kill('SIGKILL');
@@ -177,7 +177,7 @@ export class DemoCluster {
     return Math.round(wallNowMs() - restartedMs);
   }
 
-  /** Stops a node in order, and starts it again where it was, as a supervisor of services does. Resolves when it runs. */
+  /** Stops a node gracefully and restarts it in place, as a service supervisor does. Resolves when it runs. */
   async cycle(nodeId: string): Promise<void> {
     const process = this.#nodes.get(nodeId)?.process;
     process?.expectExit();
@@ -198,17 +198,17 @@ export class DemoCluster {
     await this.#start({ ...old.config, bind, seeds, ...(transport === undefined ? {} : { transport }) });
   }
 
-  /** Starts a program. When it ends by itself, so does the story. */
+  /** Starts a program. If it exits unexpectedly, the story ends. */
   startBeside<In, Out>(name: string, program: string, args: readonly string[]): FleetProcess<In, Out> {
     return this.#options.fleet.start<In, Out>(name, program, args, (line) => this.fail(line));
   }
 
-  /** Ends whatever is waited for. */
+  /** Aborts all pending waits. */
   fail(line: string): void {
     this.#died ??= line;
   }
 
-  /** Runs an act of the story; what does not hold goes to {@link failures}. */
+  /** Runs an act of the story; failed checks go to {@link failures}. */
   async attempt(act: () => Promise<void>): Promise<void> {
     try {
       await act();

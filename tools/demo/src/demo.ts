@@ -1,4 +1,4 @@
-/** The `demo` command: a folder of its own, the story, the summary, and nothing left behind. */
+/** The `demo` command: creates a temporary directory, runs the story, prints the summary, and cleans up. */
 import { rmSync } from 'node:fs';
 import { mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -29,7 +29,7 @@ export interface DemoOptions {
   readonly verbose?: boolean;
   /** One JSON object on standard output at the end; all else goes to standard error. */
   readonly json?: boolean;
-  /** The cluster keeps its records in three servers of etcd that are started beside it. */
+  /** Use three etcd servers, started alongside the cluster, as its control store. */
   readonly etcd?: boolean;
 }
 
@@ -67,7 +67,7 @@ export async function runDemo({
     view.close();
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   };
-  // A shell, npx and a loader may each pass Ctrl-C on: what comes after the first is the same wish.
+  // A shell, npx and a loader may each forward Ctrl-C: signals after the first are duplicates.
   const interrupt = (): void => abort.abort(new Error('interrupted'));
   process.on('exit', cleanUp);
   process.on('SIGINT', interrupt).on('SIGTERM', interrupt).on('SIGHUP', interrupt);

@@ -1,4 +1,4 @@
-/** Three servers of etcd on this machine, for a demo whose cluster keeps its records there. */
+/** Three local etcd servers, for a demo that uses etcd as its control store. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { freePorts } from '@cluster/programs';
@@ -39,7 +39,7 @@ export class EtcdServers {
     return new EtcdServers(clientUrls, children);
   }
 
-  /** At once. Safe in an exit handler. */
+  /** Immediately. Safe in an exit handler. */
   kill(): void {
     for (const child of this.#children) child.kill('SIGKILL');
   }

@@ -42,7 +42,7 @@ export class Fleet {
   }
 }
 
-/** Linux tells in pages; elsewhere only our own process is known. */
+/** Linux reports pages; elsewhere only our own process is known. */
 function residentBytes(pid: number): number {
   try {
     const pages = Number(readFileSync(`/proc/${pid}/statm`, 'utf8').split(' ')[1]);
@@ -52,7 +52,7 @@ function residentBytes(pid: number): number {
   }
 }
 
-/** Waits until `ready` says so, looking every 20 ms. @throws ClusterError `DEMO_TOO_SLOW` naming what was waited for. */
+/** Polls `ready` every 20 ms until it returns true. @throws ClusterError `DEMO_TOO_SLOW` naming what was waited for. */
 export async function until(
   what: string,
   ready: () => boolean,

@@ -1,4 +1,4 @@
-/** The process that queries the cluster, as the stories see it: started, stopped, and what it was told compared with what the nodes hold. */
+/** The stories' handle on the load generator: starts and stops it, and compares its acknowledged writes with what the nodes hold. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DemoCluster } from './demo-cluster.ts';

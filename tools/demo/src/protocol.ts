@@ -1,4 +1,4 @@
-/** What the demo's processes tell each other over their private channel (never over the cluster's network). */
+/** The IPC messages between the demo's processes (never sent over the cluster's network). */
 import type { Address } from '@cluster/core';
 import type { RestartProgress } from '@cluster/manager';
 import type { CreateOptions } from '@cluster/manager/node';
@@ -27,7 +27,7 @@ export interface NodeConfig {
   readonly etcdEndpoints: readonly string[] | null;
   /** Has the databases of the bank instead of the ledger. */
   readonly bank?: boolean;
-  /** Serves sessions that count. */
+  /** Serves counter sessions. */
   readonly sessions?: boolean;
   /** Where it listened before a restart: clients find it there. */
   readonly transport?: Address;
@@ -85,7 +85,7 @@ export type ToNode =
   | { readonly kind: 'awaitLease' }
   | { readonly kind: 'rollingRestart'; readonly soakMs: number }
   | { readonly kind: 'restarted'; readonly nodeId: string }
-  /** `found`: makes the accounts. `open` and `close`: for its tellers. `count`: adds up what is here. */
+  /** `found`: creates the accounts. `open` and `close`: start and stop its tellers. `count`: adds up the local balances. */
   | { readonly kind: 'bank'; readonly act: 'found' | 'open' | 'close' | 'count' };
 
 /** A write the cluster has acknowledged. */
@@ -103,7 +103,7 @@ export type FromClient =
       readonly reads: number;
       readonly failed: number;
       readonly lastError: string | null;
-      /** The longest time that a query took which succeeded. */
+      /** The highest latency of a successful query. */
       readonly longestMs: number;
       readonly sessions: SessionLoadReport | null;
     }

@@ -5,7 +5,7 @@ export interface Summary {
   readonly nodes: number;
   /** From the kill to the first suspicion anywhere; null when there was none. Milliseconds, like all the times. */
   readonly firstSuspicionMs: number | null;
-  /** From the kill until every survivor held the node dead. */
+  /** From the kill until every survivor considered the node dead. */
   readonly allAgreeMs: number | null;
   /** From the kill to the first acknowledgement of a write begun after it. */
   readonly firstWriteMs: number | null;
@@ -20,17 +20,17 @@ export interface Summary {
   readonly queriesServed: number;
   readonly queriesFailed: number;
   readonly peakMemoryMb: number;
-  /** What did not hold, in words; empty when ok. */
+  /** Descriptions of the failed checks; empty when ok. */
   readonly failures: readonly string[];
 }
 
 export type Observed = Omit<Summary, 'ok' | 'failures'> & {
-  /** What the story waited for in vain, or met on the way. */
+  /** Waits that timed out, and other errors. */
   readonly failures: readonly string[];
   readonly lastError: string | null;
 };
 
-/** Safety and completion decide; no time does. */
+/** Only safety and completion decide, never a time. */
 export function judge({ failures, lastError, ...observed }: Observed): Summary {
   const all = [...failures];
   if (observed.acknowledgedWritesLost > 0)

@@ -20,8 +20,8 @@ const held: BankObserved = {
   lastError: null,
 };
 
-describe('the summary of the bank', () => {
-  it('is ok when the money is all there and nothing is in doubt, whatever the times', () => {
+describe('the bank summary', () => {
+  it('is ok when the total balance is preserved and no transaction is in doubt, whatever the timings', () => {
     const summary = judgeBank({ ...held, longestInterruptionMs: 60_000 });
     expect(summary).toMatchObject({ ok: true, failures: [] });
     expect(renderBankSummary(summary)).toContain('24,000.00');

@@ -64,7 +64,7 @@ function processesLeft(): number[] {
 }
 
 describe('the demo', () => {
-  it('replaces two killed voters, loses no acknowledged write, reports that briefly, and leaves nothing behind', async () => {
+  it('replaces two killed voters, loses no acknowledged write, prints a short report, and cleans up', async () => {
     const { ended } = startDemo(['--seconds', '10', '--json']);
     const { code, stdout, stderr } = await ended;
     const summary = JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '') as Record<string, unknown>;
@@ -96,7 +96,7 @@ describe('the demo', () => {
     expect(processesLeft()).toEqual([]);
   }, 600_000);
 
-  it('ends at Ctrl-C without leaving a process or a folder', async () => {
+  it('exits on Ctrl-C without leaving a process or a directory', async () => {
     const { child, ended } = startDemo(['--nodes', '3', '--json']);
     const began = performance.now();
     while (processesLeft().length < 4 && performance.now() - began < 30_000) {

@@ -13,7 +13,7 @@ function loadedBytes(program: string, seen = new Set<string>()): number {
   return imported.reduce((sum, name) => sum + loadedBytes(join(dirname(program), name), seen), text.length);
 }
 
-test('the threads of a database do not load the manager, because each of them would hold a copy', async () => {
+test('database worker threads do not load the manager, because each would hold its own copy', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'demo-programs-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const { node, sqlWorker } = await bundlePrograms(folder);

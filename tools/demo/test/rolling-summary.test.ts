@@ -27,7 +27,7 @@ const held: RollingObserved = {
 };
 
 describe('the summary of a rolling restart', () => {
-  it('is ok when all nodes were restarted and nobody noticed more than a wait', () => {
+  it('is ok when all nodes were restarted and clients saw nothing worse than a delay', () => {
     const summary = judgeRolling(held);
     expect(summary).toMatchObject({ ok: true, failures: [], sessions: 100, sessionCalls: 900 });
     expect(renderRollingSummary(summary)).toContain('5 of 5');

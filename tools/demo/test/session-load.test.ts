@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { decodeNumber, encodeNumber } from '../src/rolling/counter.ts';
 import { SessionLoad } from '../src/rolling/session-load.ts';
 
-test('sums that are asked for while the sessions are still being opened do not count as wrong', async () => {
+test('sums requested while the sessions are still being opened do not count as wrong', async () => {
   const sums = new Map<string, number>();
   const load = new SessionLoad(
     {

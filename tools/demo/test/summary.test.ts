@@ -18,7 +18,7 @@ const held: Observed = {
   lastError: null,
 };
 
-it('no time and no memory figure makes the demo fail', () => {
+it('timing and memory figures never fail the demo', () => {
   expect(judge(held)).toMatchObject({ ok: true, failures: [] });
   expect(renderSummary(judge(held))).toContain('All checks passed');
 });

@@ -8,9 +8,7 @@ export interface ChartTransition {
   readonly name: string;
   /** The text on the arrow: `EVENT [guard]`. */
   readonly label: string;
-  /**
-   * The actions are shown only when somebody points at the arrow: as a part of the label they would make most charts too wide.
-   */
+  /** The actions are shown only on hover: as a part of the label they would make most charts too wide. */
   readonly actions: readonly string[];
 }
 
@@ -60,7 +58,7 @@ export const chartMetrics = {
   /** Of the lines of an arrow's label. */
   lineHeight: 12,
   padding: 10,
-  /** Of the letters on an arrow and in a state. */
+  /** Of the text on an arrow and in a state. */
   fontSize: 10.5,
   titleSize: 12.5,
 } as const;

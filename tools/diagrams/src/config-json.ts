@@ -16,8 +16,8 @@ export function configJsonOf(machine: AnyStateMachine): string {
   const delays = machine.implementations.delays as Config;
 
   /**
-   * xstate takes a delay that it does not know for none at all, and a machine that waits in a circle would never come to
-   * rest. So a computed delay becomes an event: whoever runs the machine sends `after electionTimeout`.
+   * xstate treats an unknown delay as zero, so a machine with a cycle of delays would never settle. A computed delay therefore
+   * becomes an event: the code that runs the machine sends `after electionTimeout`.
    */
   const withoutComputedDelays = ({ after, ...state }: Config): Config => {
     const known: Record<string, unknown> = {};

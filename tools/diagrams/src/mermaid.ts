@@ -112,7 +112,7 @@ const transitionsOf = (node: AnyStateNode): AnyTransitionDefinition[] => [
   ...(node.always ?? []),
 ];
 
-/** Ids hold letters, digits and underscores; the path keeps nested states apart. */
+/** Ids hold letters, digits and underscores; the path distinguishes nested states. */
 function idOf(path: readonly string[]): string {
   const id = path.map((key) => key.replaceAll(/\W/g, '_')).join('__');
   return reserved.has(id) ? `${id}_` : id;

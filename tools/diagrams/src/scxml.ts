@@ -1,7 +1,7 @@
 /**
- * A machine as SCXML, the W3C's format for statecharts. SCXML has no names for guards, delays and actions. So a guard is
- * a condition, and a delay an expression, over data of that name, which whoever runs the document provides. An action is
- * a log entry with its name, which every engine can run.
+ * A machine as SCXML, the W3C's format for statecharts. SCXML has no names for guards, delays and actions. So a guard is a
+ * condition, and a delay an expression, over data of that name, which the host must provide. An action is a log entry with its name,
+ * which every engine can run.
  */
 import { actionNames, guardName } from '@cluster/core';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
@@ -56,7 +56,7 @@ function transitionOf(transition: AnyTransitionDefinition): string[] {
   const { source, guard, reenter, eventType } = transition;
   const targets = (transition.target ?? []).flatMap((target) => {
     if (target !== source || reenter) return [target];
-    // In xstate, a state that is its own target is not left; what is inside it begins anew.
+    // In xstate, a self-transition does not exit the state; its children are re-entered.
     return source.type === 'compound' ? initialOf(source) : [];
   });
   const isInternal = !reenter && targets.length > 0 && targets.every((target) => isInside(target, source));

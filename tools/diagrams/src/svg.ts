@@ -106,7 +106,7 @@ export function svgOf(chart: Chart): string {
 }
 
 interface Placed {
-  /** What is said of the states, in columns. */
+  /** The state descriptions, in columns. */
   readonly key: readonly (readonly Block[])[];
   readonly x: number;
   readonly y: number;
@@ -153,7 +153,7 @@ const drawLine = ({ points }: ChartArrow): string =>
 const drawLabel = (arrow: ChartArrow): string[] =>
   labelLines(arrow).map((line, row) => text(...linePlace(arrow, row), line.text, 'label'));
 
-/** What is said of one state below the drawing. */
+/** The description of one state below the drawing. */
 interface Block {
   readonly title: string;
   readonly lines: readonly string[];

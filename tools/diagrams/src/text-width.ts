@@ -3,7 +3,7 @@
  * Liberation Sans, Arimo), which nearly every machine has.
  */
 
-/** In thousandths of the font size, for the letters from space to `~`. */
+/** In thousandths of the font size, for the characters from space to `~`. */
 const widths = [
   278, 278, 355, 556, 556, 889, 667, 191, 333, 333, 389, 584, 278, 333, 278, 278, 556, 556, 556, 556, 556,
   556, 556, 556, 556, 556, 278, 278, 584, 584, 584, 556, 1015, 667, 667, 722, 722, 667, 611, 778, 722, 278,

@@ -12,7 +12,7 @@ const words = (machine: AnyStateMachine): unknown => {
 };
 
 describe('a machine', () => {
-  it('as Mermaid shows states, descriptions, guards, actions, delays, regions and what every state does', async () => {
+  it('as Mermaid shows states, descriptions, guards, actions, delays, regions and the handlers common to all states', async () => {
     await expect(mermaidOf(everything)).toMatchFileSnapshot('everything.mmd');
   });
 
@@ -20,7 +20,7 @@ describe('a machine', () => {
     await expect(scxmlOf(everything)).toMatchFileSnapshot('everything.scxml');
   });
 
-  it('as JSON is taken by createMachine, has the same states and transitions, and names what is missing', () => {
+  it('as JSON is accepted by createMachine, has the same states and transitions, and lists what is missing', () => {
     const again = createMachine(JSON.parse(configJsonOf(everything)) as object);
     const inNumbers = JSON.stringify(words(everything)).replace('after doorTimeout', 'after 100 ms');
     expect(words(again)).toEqual(JSON.parse(inNumbers));
@@ -33,7 +33,7 @@ describe('a machine', () => {
     });
   });
 
-  it('as SVG says everything that it does', async () => {
+  it('as SVG shows all of its behaviour', async () => {
     const svg = svgOf(await layoutOutline('swim', everything.id, outlineOf(everything)));
     const text = [...svg.matchAll(/<text[^>]*>([^<]*)</g)].map(([, line]) => line).join(' ');
     for (const shown of [

@@ -1,4 +1,4 @@
-/** Claims as whoever is believed could forge them: incarnations at the ends of their range, versions nobody speaks. */
+/** Membership claims as a trusted sender could forge them: extreme incarnations, and unsupported protocol versions. */
 type Value = number | string | Uint8Array;
 type Claim = readonly [type: number, fields: Readonly<Record<string, Value>>];
 

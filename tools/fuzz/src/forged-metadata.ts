@@ -1,4 +1,4 @@
-/** Metadata as whoever is believed could forge it: versions at the ends of their ranges, names nobody has, deletions of what never was. */
+/** Metadata as a trusted sender could forge it: extreme versions, unknown names, and deletions of keys that never existed. */
 import type { Prng } from '@cluster/core';
 
 const userType = 8;
@@ -6,7 +6,7 @@ const metadataType = 0x6d;
 const kinds = 5;
 const nil = 0xc0;
 const encoder = new TextEncoder();
-// Ends of ranges, and what is beyond them: a life is 32 bits, a count of writes 53.
+// Boundary values and beyond: a `life` is 32 bits, a write count 53.
 const lives = [0, 1, 2, 1 << 24, (1 << 24) + 1, 0x7fff_ffff, 0xffff_fffe, 0xffff_ffff, 2 ** 32, 2 ** 53];
 const counts = [0, 1, 2, 3, 4, 100, 0xffff_ffff, 2 ** 32, 2 ** 53 - 1, 2 ** 53, 2 ** 63];
 const names = ['', 'nobody', '__proto__', 'liar', 'x'.repeat(300), '\u0000', 'a b', '../../x'];
@@ -56,7 +56,7 @@ function fields(prng: Prng, kind: number, members: readonly string[]): number[] 
 }
 
 function delta(prng: Prng, owner: number[]): number[] {
-  // Half of them fit together: such are believed, or refused for what they say.
+  // Half of them are consistent: those are accepted, or rejected for their content.
   const fits = prng.chance(0.5);
   const count = prng.below(4);
   const upTo = fits ? count + pick(prng, [0, 1, 2 ** 32]) : pick(prng, counts);

@@ -1,11 +1,11 @@
-/** Hostile bytes: noise, and what is nearly right. */
+/** Hostile bytes: random noise, and nearly valid input. */
 import type { Prng } from '@cluster/core';
 
-// Bytes at which decoders branch: ends of ranges, and the markers of long things in msgpack.
+// Bytes at which decoders branch: boundary values, and msgpack's markers for long values.
 const telling = [
   0, 1, 0x7f, 0x80, 0x8f, 0x9f, 0xbf, 0xc0, 0xc1, 0xc6, 0xc7, 0xcf, 0xd4, 0xdb, 0xdd, 0xdf, 0xff,
 ];
-// Lengths that claim more than anybody has: 4 GB, 2 GB, a sign bit, and a few off by one.
+// Oversized lengths: 4 GB, 2 GB, a sign bit, and a few off by one.
 const lengths = [0xffff_ffff, 0x7fff_ffff, 0x8000_0000, 0xffff, 0x10_000, 0x100_0000, 0xff];
 
 export const noise = (prng: Prng, bytesMax: number): Uint8Array =>
@@ -60,14 +60,14 @@ export function join(...parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** In pieces, as a network would. */
+/** Splits bytes into chunks, as a network would. */
 export function pieces(prng: Prng, bytes: Uint8Array): readonly Uint8Array[] {
   const cut: Uint8Array[] = [];
-  // A few hundred pieces at most: cutting is not what is tested.
+  // A few hundred chunks at most: splitting is not what is tested.
   const many = prng.chance(0.3) && bytes.length < 4000;
   for (let at = 0; at < bytes.length;) {
     const length = many ? prng.between(1, 40) : prng.between(1, 65_536);
-    // A chunk of its own: what comes from a socket is not the sender's array.
+    // A copy: data from a socket does not share the sender's buffer.
     cut.push(bytes.slice(at, at + length));
     at += length;
   }

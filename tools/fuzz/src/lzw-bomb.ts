@@ -1,4 +1,7 @@
-/** A compressed memberlist message of zeros (LZW, least significant bit first): each twelve bits unfold to nearly four kilobytes. */
+/**
+ * A compressed memberlist message of zeros (LZW, least significant bit first): every twelve bits decompress to nearly four
+ * kilobytes.
+ */
 const compressType = 9;
 const clearCode = 256;
 const endCode = 257;

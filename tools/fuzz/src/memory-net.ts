@@ -1,4 +1,4 @@
-/** Datagrams and streams between engines of one process, in virtual time; whatever is said is kept as a sample. */
+/** Datagrams and streams between engines of one process, in virtual time; everything sent is kept as a sample. */
 import type {
   Address,
   Clock,
@@ -14,7 +14,7 @@ import { networkError } from '@cluster/core';
 const samplesMax = 2000;
 const silence: DuplexHandlers = { onData: () => undefined, onEnd: () => undefined, onClose: () => undefined };
 
-/** An end of a stream that only listens: what an engine says to it is counted and forgotten. */
+/** A stream end that never responds: what an engine writes to it is counted and discarded. */
 export class DeafStream implements Duplex {
   readonly remote: Address;
   handlers: DuplexHandlers = silence;
@@ -41,7 +41,7 @@ export class DeafStream implements Duplex {
 
 class PairedStream extends DeafStream {
   other: PairedStream | null = null;
-  /** Everything this end has said. */
+  /** Everything this end has written. */
   readonly said: Uint8Array[] = [];
   readonly #clock: Clock;
 
@@ -78,7 +78,7 @@ class PairedStream extends DeafStream {
 
 export class MemoryNet {
   readonly packets: Uint8Array[] = [];
-  /** The streams there were; each end's bytes joined are a sample. */
+  /** All streams so far; each end's concatenated bytes are a sample. */
   readonly ends: PairedStream[] = [];
   readonly receivers = new Map<string, DatagramHandlers>();
   readonly listeners = new Map<string, (stream: Duplex) => void>();

@@ -14,7 +14,7 @@ export interface FuzzOptions {
   readonly inputMsMax?: number;
   /** Memory of the process beyond which the run fails. Default 1,024 MB. */
   readonly memoryMbMax?: number;
-  /** Failures after which a target is given up. Default 10. */
+  /** Failures after which a target is abandoned. Default: 10. */
   readonly failuresMax?: number;
   readonly progress?: (target: string, inputs: number) => void;
 }
@@ -75,13 +75,13 @@ export async function runFuzz(targets: readonly FuzzTarget[], options: FuzzOptio
           if ((typeof verdict === 'string' ? verdict : await verdict) === 'rejected') row.rejected++;
         } catch (error) {
           fail(describeError(error));
-          // What it has become is of no further interest.
+          // Its state after the failure is of no further use.
           await subject.close?.();
           subject = await target.make(seed);
         }
         row.inputs++;
         if (row.inputs % lookEvery !== 0 && row.inputs !== inputs) continue;
-        // What lies outside of JavaScript's heap, e.g. a closed database, is given back between two turns of the loop.
+        // Off-heap memory, e.g. of a closed database, is released between event loop turns.
         await new Promise((resolve) => void setImmediate(resolve));
         const memoryMb = Math.ceil(process.memoryUsage.rss() / megabyte);
         peakMemoryMb = Math.max(peakMemoryMb, memoryMb);

@@ -24,7 +24,7 @@ const schema = `
 const pay = "UPDATE accounts SET balance = balance - 1 WHERE name = 'paid'";
 const receive = "UPDATE accounts SET balance = balance + 1 WHERE name = 'received'";
 
-/** What the programs were told about their transfers, by name. */
+/** The transfer outcomes reported to the programs, by name. */
 interface Outcomes {
   readonly committed: Set<string>;
   /** They were rolled back, or their program died before the commit. */
@@ -91,7 +91,7 @@ async function speculate(world: World, manager: Manager, name: string, told: Out
   counters.add('scriptsCommitted');
 }
 
-/** Null when the copies are equal, and right. */
+/** Null when the replicas are identical and correct. */
 async function problemOf({ databases }: SqlNodes, told: Outcomes): Promise<string | null> {
   const texts = new Set<string>();
   for (const [node, database] of databases) {

@@ -1,29 +1,29 @@
 import type { Prng } from '@cluster/core';
 
-/** What came of one input. */
+/** The outcome of one input. */
 export type Verdict = 'rejected' | 'taken';
 
-/** Something that takes bytes from strangers. */
+/** A component that accepts untrusted bytes. */
 export interface FuzzSubject {
   /**
-   * Makes one hostile input of this randomness and feeds it. Throws when something happened that no bytes may bring about; what
-   * it is meant to refuse it refuses.
+   * Generates one hostile input from the PRNG and feeds it. Throws on an effect that no input may cause; an intended rejection is
+   * not a failure.
    */
   feed(prng: Prng): Verdict | Promise<Verdict>;
-  /** How often what was reached, from the beginning. */
+  /** Coverage counters since the start. */
   reached?(): Readonly<Record<string, number>>;
-  /** Gives back what it has on the disk. */
+  /** Removes its files. */
   close?(): Promise<void>;
 }
 
 export interface FuzzTarget {
   readonly name: string;
-  /** What a run of a hundred thousand inputs or more has to reach, or it fails: of `reached`. */
+  /** Keys of `reached` that a run of a hundred thousand inputs or more must cover, or it fails. */
   readonly mustReach?: readonly string[];
   make(seed: number): FuzzSubject | Promise<FuzzSubject>;
 }
 
-/** No bytes may bring this about. */
+/** Asserts an invariant that no input may violate. */
 export function demand(claim: boolean, what: string): asserts claim {
   if (!claim) throw new Error(what);
 }

@@ -1,10 +1,10 @@
 /**
- * Ends the process when one input takes too long. A thread of its own looks at a shared clock, because whoever hangs cannot look at
- * one; it says which input it was, and kills.
+ * Kills the process when one input takes too long. A separate thread polls a shared clock, because a hung thread cannot; it reports
+ * the input before the kill.
  */
 import { Worker } from 'node:worker_threads';
 
-// [the input under way, when it began in ms (0 = resting)]
+// [the current input, when it began in ms (0 = idle)]
 const inputAt = 0;
 const startedAt = 1;
 

@@ -1,4 +1,4 @@
-// Long results of the last release, read while memory is collected.
+// Reads long results with the last release while the GC runs.
 import { runFuzz } from '@cluster/fuzz';
 import { sqlTargetWith } from '../src/targets/sql.ts';
 import { releasedVersion, today } from '../src/targets/sql-version.ts';

@@ -28,19 +28,19 @@ const slices: Readonly<Record<string, number>> = {
 // The SQL targets have their own test files.
 const targets = fuzzTargets.filter(({ name }) => !name.startsWith('sql'));
 describe.each(targets.map((target) => [target.name, target] as const))('%s', (name, target) => {
-  it('takes thousands of hostile inputs: nothing throws, hangs, grows or changes', async () => {
+  it('survives thousands of hostile inputs without an exception, hang, memory growth or state change', async () => {
     const inputs = slices[name] ?? 0;
     const report = await runFuzz([target], { inputs, seed: 2026 });
     expect(report.failures).toEqual([]);
     expect(report).toMatchObject({ inputs, crashes: 0, seed: 2026 });
-    // Hostile, and yet not noise alone: much is refused, something gets through.
+    // Not just noise: much is rejected, but some input is accepted.
     expect(report.rejected).toBeGreaterThan(inputs / 4);
     expect(report.rejected).toBeLessThan(inputs);
   });
 });
 
 describe('a fuzz run', () => {
-  it('finds a planted crash, says at which input, and finds it there again', async () => {
+  it('finds an injected crash, reports the input, and reproduces it', async () => {
     const crash = (): void => {
       throw new RangeError('Offset is outside the bounds of the DataView');
     };
@@ -53,7 +53,7 @@ describe('a fuzz run', () => {
     expect(await run(2)).not.toEqual(first.failures);
   });
 
-  it('finds a planted change of state, and a memory beyond its bound', async () => {
+  it('finds an injected state change, and memory use above its bound', async () => {
     const changed = planted(() => demand(false, 'without the key nothing changes'));
     expect((await runFuzz([changed], { inputs: 20_000, seed: 1 })).failures[0]?.problem).toBe(
       'without the key nothing changes',
@@ -62,7 +62,7 @@ describe('a fuzz run', () => {
     expect(small.failures[0]?.problem).toContain('the limit is 1 MB');
   });
 
-  it('fails when a long one has never reached what it has to', async () => {
+  it('fails when a long run misses required coverage', async () => {
     const target: FuzzTarget = {
       name: 'shallow',
       mustReach: ['surface', 'depth'],
@@ -74,7 +74,7 @@ describe('a fuzz run', () => {
     expect(await problems(1000)).toEqual([]);
   });
 
-  it('gives a target up after a number of failures, and goes on with the next', async () => {
+  it('abandons a target after a number of failures, and continues with the next', async () => {
     const always: FuzzTarget = {
       name: 'always',
       make: () => ({
@@ -92,7 +92,7 @@ describe('a fuzz run', () => {
     expect(report.targets.map(({ inputs }) => inputs)).toEqual([3, 1000]);
   });
 
-  it('ends the process when an input does not end, and says which one it was', () => {
+  it('terminates the process when an input hangs, and reports the input', () => {
     const flags = ['--conditions=@cluster/source', '--import', 'tsx'];
     const { signal, stderr } = spawnSync(process.execPath, [...flags, join(import.meta.dirname, 'hang.ts')], {
       encoding: 'utf8',
@@ -104,7 +104,7 @@ describe('a fuzz run', () => {
 });
 
 describe('hostile bytes', () => {
-  it('are the same for the same seed, and cut and put together again in any pieces', () => {
+  it('are deterministic for a seed, and can be split into arbitrary chunks and reassembled', () => {
     const samples = [new Uint8Array(100).fill(1), Uint8Array.of(9, 9)];
     const make = (seed: number): Uint8Array[] => {
       const prng = Prng.fromSeed(seed);

@@ -1,4 +1,4 @@
-// A decoder that never comes back from its third input.
+// A decoder that hangs on its third input.
 import { runFuzz } from '@cluster/fuzz';
 
 let inputs = 0;

@@ -5,7 +5,7 @@ import concurrentSqlWorld, { serialInvariant } from '../src/concurrent/world.ts'
 
 afterEach(() => void vi.restoreAllMocks());
 
-it('what concurrent clients see fits one serial order, while leaders fail', async () => {
+it('the history of concurrent clients is serializable while leaders fail', async () => {
   const world = new World({ seed: 3 });
   await concurrentSqlWorld.run(world);
   expect(world.broke).toBeNull();

@@ -7,7 +7,7 @@ import { sqlGuardsTarget } from '../src/targets/sql-guards.ts';
 
 const options = { inputs: 150, seed: 2026, inputMsMax: 50_000 };
 
-it('no statement gets around the authorizer, or stops or splits the replicas', async () => {
+it('no statement bypasses the authorizer, halts the replicas or makes them diverge', async () => {
   const { failures, targets } = await runFuzz([sqlGuardsTarget], options);
   expect(failures).toEqual([]);
   expect(Object.values(targets[0]?.reached ?? {})).not.toContain(0);

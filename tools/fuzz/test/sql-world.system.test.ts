@@ -2,7 +2,7 @@ import { World } from '@cluster/sim';
 import { expect, it } from 'vitest';
 import { sqlWorld } from '../src/sql-world.ts';
 
-it('interactive transactions happen whole or not at all, on equal copies, while programs and nodes die', async () => {
+it('interactive transactions are atomic and replicas stay identical while programs and nodes crash', async () => {
   const world = new World({ seed: 1 });
   await sqlWorld().run(world);
   expect(world.broke).toBeNull();

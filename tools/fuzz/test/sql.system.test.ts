@@ -1,4 +1,4 @@
-// Random statements find no difference today, and each fault of the last release when it is put back.
+// Random statements find no difference in the current code, and find each bug of the last release when it is reintroduced.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { runFuzz } from '@cluster/fuzz';
@@ -10,7 +10,7 @@ const released = await releasedVersion();
 if (released === null)
   console.warn('skipped: the history here does not have the release whose faults are put back');
 
-it('copies stay equal, and what is read back is what was given', async () => {
+it('replicas stay identical, and values round-trip', async () => {
   const report = await runFuzz([sqlTarget], { inputs: 1000, seed: 2026 });
   expect(report.failures).toEqual([]);
   expect(report.rejected).toBeGreaterThan(50);
@@ -28,7 +28,7 @@ async function found(
   return failures.map(({ problem }) => problem).join('\n');
 }
 
-it.skipIf(released === null)('values that are stored as others', async () => {
+it.skipIf(released === null)('values that change when stored', async () => {
   const problems = await found(['withNumbers', 'sqlite', 'SqlEngine'], { checkValues: 1 }, 150);
   expect(problems).toMatch(/^the text of 4937380689 became string '4937380689.0'$/m);
   expect(problems).toMatch(/^(5e-324|1e-16|1.602176634e-19) became number 0$/m);
@@ -40,29 +40,32 @@ it.skipIf(released === null)('an infinite number that no client can read', async
   expect(await found(['MessageCodec'], { checkValues: 1 }, 100)).toMatch(/Infinity.* were refused: /);
 });
 
-it.skipIf(released === null)('writes whose result differs between copies', async () => {
+it.skipIf(released === null)('writes whose result differs between replicas', async () => {
   const problems = await found(['sqlite'], { refuseWrite: 1 }, 20);
   for (const part of ['percentile', 'USING rtree', 'FROM sqlite_schema', 'VALUES (?1, ?2)'])
     expect(problems).toContain(part);
 });
 
-it.skipIf(released === null)('files that grow without end, or are made by two threads together', async () => {
-  expect(await found(['SqlEngine'], { readForLong: 1 }, 1)).toMatch(/^the write-ahead file keeps \d+ MiB$/);
-  expect(await found(['sqlite'], { startFirst: 1 }, 1)).toBe('two threads make a new file together');
-});
+it.skipIf(released === null)(
+  'files that grow without bound, or are created by two threads concurrently',
+  async () => {
+    expect(await found(['SqlEngine'], { readForLong: 1 }, 1)).toMatch(/^the write-ahead file keeps \d+ MiB$/);
+    expect(await found(['sqlite'], { startFirst: 1 }, 1)).toBe('two threads make a new file together');
+  },
+);
 
-it.skipIf(released === null)('a write that never ends', async () => {
+it.skipIf(released === null)('a write that never terminates', async () => {
   expect(await found(['sqlite'], { noticeEndless: 1 }, 1)).toContain('a write that never ends is accepted');
 });
 
-it.skipIf(released === null)('a fault of one node that becomes a result', async () => {
+it.skipIf(released === null)('a node-local failure that becomes a result', async () => {
   expect(await found(['SqlEngine'], { runOutOfFiles: 1 }, 1)).toMatch(
     /results of UPDATE large .* differ: .*unable to open database file/,
   );
 });
 
 it.skipIf(released === null)(
-  'changes of the schema that empty other tables, or are not known in another form',
+  'schema changes that empty other tables, or are not recognized in another form',
   async () => {
     const problems = await found(['migrate'], { migrate: 1 }, 40);
     expect(problems).toMatch(/\(rebuild\) changed rows: 3,3,2,2,3 to 3,0,0,0,0/);
@@ -71,7 +74,7 @@ it.skipIf(released === null)(
 );
 
 it.skipIf(released === null)(
-  'a statement that is collected while its rows are read, which ends the process',
+  'a statement that is garbage-collected while its rows are read, which crashes the process',
   () => {
     const flags = ['--conditions=@cluster/source', '--import', 'tsx'];
     const program = join(import.meta.dirname, 'collected-statement.ts');

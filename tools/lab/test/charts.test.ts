@@ -14,7 +14,7 @@ const transitionsOf = ({ states, arrows }: Chart): Set<string> =>
 
 const charts = await machineCharts(workspaceRoot());
 
-test('a drawing has each transition that a run takes, under the name that the trace gives it', () => {
+test('a chart has every transition that a run takes, under its name in the trace', () => {
   const known = new Map(charts.map((chart) => [chart.id, transitionsOf(chart)]));
   const run = openRun({ world: 'raft', seed: 1, faults: true });
   run.advance({ untilMs: 3000 });
@@ -60,7 +60,7 @@ const boxesOf = ({ states, arrows }: Chart): Box[] => [
   }),
 ];
 
-test('no label of a drawing lies on a state or on another label', () => {
+test('no chart label overlaps a state or another label', () => {
   const covered = charts.flatMap((chart) => {
     const boxes = boxesOf(chart);
     return boxes.flatMap((box, at) =>
@@ -72,7 +72,7 @@ test('no label of a drawing lies on a state or on another label', () => {
   expect(covered).toEqual([]);
 });
 
-test('createMachine takes the JSON of every machine, gives the same states and transitions, and runs it', async () => {
+test('createMachine accepts the JSON of every machine, gives the same states and transitions, and runs it', async () => {
   const drawn = (machine: AnyStateMachine): unknown => {
     const { root, arrows } = outlineOf(machine);
     // The JSON has the value of a constant delay in place of its name.

@@ -20,7 +20,7 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** Without them it looks for hosts of its maker. */
+/** Without these flags, it contacts its vendor's hosts. */
 const quiet = [
   '--disable-gpu',
   '--disable-quic',

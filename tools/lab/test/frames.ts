@@ -100,7 +100,7 @@ const drive = (page: Page, count: number): Promise<unknown> => page.evaluate(`dr
 async function measureTrace(page: Page, stepsMin: number): Promise<void> {
   const trace = join(folder, 'steps.cltrace');
   const steps = writeLongTrace(trace, stepsMin);
-  // A locator would look less and less often.
+  // A locator would poll with increasing backoff.
   const shows = async (text: string): Promise<void> => {
     while (!(await page.locator('output').allTextContents()).join().includes(text))
       await page.waitForTimeout(50);

@@ -6,7 +6,7 @@ import { World } from '@cluster/sim';
 
 export const secret = 'hush-hush-hush';
 
-/** Answers each command with itself. */
+/** Echoes each command. */
 const echo: StateMachine = {
   restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
   apply: ({ entries }, done) => done({ ok: true, value: entries.map(({ command }) => command.slice()) }),

@@ -32,7 +32,7 @@ function viewOf(run: OpenRun, node: string, core = 'raft:0'): Readonly<Record<st
 
 const reality = viewOf(new OpenRun('live', log), others[0] as string);
 
-test('the checkpoints of live nodes have nothing of the application', () => {
+test('checkpoints of live nodes contain no application data', () => {
   expect(log.states).toHaveLength(6);
   for (const { state } of log.states) {
     const text = new TextDecoder().decode(state);
@@ -42,7 +42,7 @@ test('the checkpoints of live nodes have nothing of the application', () => {
   }
 });
 
-test('a fork in which the leader dies as it did has an election, too', () => {
+test("a fork that replays the leader's crash also has an election", () => {
   const run = fork(Infinity);
   run.advance(8000);
   expect(reality['term']).toBe(2);
@@ -52,7 +52,7 @@ test('a fork in which the leader dies as it did has an election, too', () => {
   }
 });
 
-test('had the leader not died, it would still lead, and all would have the later writes', () => {
+test('in a fork without the crash, the leader keeps leading and all nodes have the later writes', () => {
   const run = fork(Infinity, leader);
   run.advance(8000);
   const { commit } = viewOf(run, leader);
@@ -67,7 +67,7 @@ test.each([
   ['after', 0],
   ['before', Infinity],
 ])(
-  'no entry is lost where the checkpoint of the leader was made %s the others, and it crashes at once',
+  "no entry is lost when the leader's checkpoint was taken %s the others, and it crashes immediately",
   (_, untilMs) => {
     const run = fork(untilMs, leader, { writes: [] });
     const committed = Math.max(...run.log.nodes.map((node) => Number(viewOf(run, node)['commit'])));
@@ -86,7 +86,7 @@ test.each([
   },
 );
 
-test('a node that was down in a fork catches up by a snapshot, and is a member again', () => {
+test('a node that was down in a fork catches up from a snapshot, and rejoins', () => {
   const [down = '', up = ''] = others;
   const run = fork(0, leader);
   run.choose({ type: 'crash', node: down });

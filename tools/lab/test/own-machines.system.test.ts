@@ -86,7 +86,7 @@ describe.skipIf(executablePath === undefined)('own machines (skipped without Chr
     expect(await page.innerText('.details h3')).toBe('new ring');
   });
 
-  test('a bare trace is drawn, and says why it cannot be forked', async () => {
+  test('a bare trace is drawn, with the reason why it cannot be forked', async () => {
     lab.write({ 'locks.ts': example('locks.ts') });
     await expect(lab.run('cluster-sim', './locks.ts', '--seeds', '2')).rejects.toThrow('FAILED locks');
     const page = await lab.open(failure);
@@ -97,7 +97,7 @@ describe.skipIf(executablePath === undefined)('own machines (skipped without Chr
     await lab.screenshot(page, 'bare');
   });
 
-  test('with the file of its world, it has futures, a turning point and forks', async () => {
+  test('with its world file, a trace has futures, a turning point and forks', async () => {
     const page = await lab.open('./locks.ts', failure);
     await expect.poll(() => areEnabled(page), patiently).toEqual([true, true, true]);
     await page.getByRole('button', { name: 'Futures' }).click();

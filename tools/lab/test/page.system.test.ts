@@ -135,7 +135,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
 
   const details = (): Promise<string> => page.innerText('.details');
 
-  test('the first picture needs few bytes', () => {
+  test('the first render needs few bytes', () => {
     const [head = ''] = html.split('<script type="text/plain" id="simulator">');
     expect(gzipSync(head).length).toBeLessThan(200_000);
   });
@@ -149,7 +149,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
   });
 
   // What a failing `pnpm sim` names is the file. Each line is one action.
-  test('from the trace of a voter that votes twice to the vote that it forgets', async () => {
+  test('navigates from the trace of a double vote to the forgotten vote', async () => {
     await openTrace('votes.cltrace', traceWithBug('raft', 'voteNotPersisted', 1));
     expect(await page.innerText('.banner')).toContain('n5: term 1 and vote n3 were durable');
     expect(await page.getByRole('list', { name: 'Faults' }).innerText()).toContain('n5 crashes');
@@ -157,7 +157,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     expect(await details()).toContain('n5 vote request from n3');
   });
 
-  test('a click on a value tells who wrote it, and what that came from', async () => {
+  test('clicking a value shows the step that wrote it, and its cause', async () => {
     const wrote = (): Promise<string> => page.innerText('.steps .why');
     await page.locator('.nodes tr', { hasText: 'n5' }).getByText('n3', { exact: true }).click();
     expect(await wrote()).toMatch(
@@ -167,7 +167,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     expect(await wrote()).toMatch(/n5 is follower since [^]*✎ n5 start/);
   });
 
-  test('many futures of a run show when it became inevitable', async () => {
+  test('sampling many futures of a run shows when the failure became inevitable', async () => {
     await page.getByRole('button', { name: 'Futures' }).click();
     await page.getByRole('button', { name: /Stop: [1-9]\d* futures/ }).click();
     const verdict = page.getByText(
@@ -177,7 +177,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     expect(await verdict.count()).toBe(1);
   });
 
-  test('from the trace of a member that ignores refutations to the refutation', async () => {
+  test('navigates from the trace of a member that ignores refutations to the refutation', async () => {
     await openTrace('refutations.cltrace', traceWithBug('swim', 'refutationsIgnored', 1));
     const [, observer] =
       /(\S+) suspects .* goes on after hearing that it is alive/.exec(await page.innerText('.banner')) ?? [];
@@ -194,7 +194,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await other.getByLabel('Close').click();
   });
 
-  test('from the trace of a participant that forgets a decision to where it says that it has obeyed', async () => {
+  test('navigates from the trace of a participant that forgets a decision to its acknowledgement of it', async () => {
     await openTrace('decision.cltrace', traceWithBug('manager', 'acknowledgedTooEarly', 4));
     // The commit and the abort that contradict one another.
     for (const state of ['committing', 'aborting']) {
@@ -208,7 +208,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await expect.poll(listed).toBeGreaterThan(10 * ofTransaction);
   });
 
-  test('a node crashes in a run of its own, and the other goes on as it was', async () => {
+  test('crashing a node forks the run, and leaves the original run unchanged', async () => {
     await page.selectOption('[aria-label=Scenario]', 'An election');
     await page.getByRole('button', { name: 'Pause' }).click();
     await page.fill('[aria-label=Time]', '300');
@@ -221,7 +221,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await expect.poll(details).toBe(before);
   });
 
-  test('a click on a transition tells which guard has stopped it, what that saw, and where it is written', async () => {
+  test('clicking a transition shows the guard that blocked it, its inputs and its source location', async () => {
     await page.selectOption('[aria-label=Scenario]', 'An election');
     await page.getByRole('button', { name: 'Pause' }).click();
     await page.fill('[aria-label=Time]', '900');
@@ -298,7 +298,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     },
   );
 
-  test('a machine from anywhere is stepped by hand', async () => {
+  test('an arbitrary machine can be stepped manually', async () => {
     await page.selectOption('[aria-label=World]', 'lamp');
     await page.getByRole('button', { name: 'Run', exact: true }).click();
     await page.getByRole('button', { name: 'PRESS' }).click();
@@ -307,7 +307,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     expect(await details()).toContain('lamp on → off');
   });
 
-  test('a world of a user can be repeated otherwise, like ours', async () => {
+  test('a user-defined world can be forked like a built-in one', async () => {
     await page.selectOption('[aria-label=World]', 'locks');
     await page.fill('.seed', '2');
     await page.getByRole('checkbox', { name: 'faults' }).check();
@@ -319,7 +319,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     expect(await page.innerText('.forks .current')).toContain('crashes');
   });
 
-  test('from the traces of live nodes to what would have happened had the leader not died', async () => {
+  test("forks the traces of live nodes to show the run without the leader's crash", async () => {
     const { traces, leader } = await recordCluster();
     for (const [name, records] of traces) writeFileSync(join(folder, name), encodeTrace(records));
     await page.setInputFiles(
@@ -371,7 +371,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await chooser;
   });
 
-  test('names in a trace are text, and what was sought before does not hide them', async () => {
+  test('names in a trace are rendered as text, and an earlier search does not hide them', async () => {
     const name = '<img src=x onerror=alert(1)>';
     const step = { seq: 1, t: 0, node: name, core: name, cause: null, machines: [], effects: [] };
     const trace: readonly TraceRecord[] = [
@@ -386,12 +386,12 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     expect(await page.locator('.log [role=option]').count()).toBe(1);
   });
 
-  test('the page has asked nobody for anything, and nothing has gone wrong in it', () => {
+  test('the page has made no network requests and has had no errors', () => {
     expect(requests.filter((url) => !/^(file|data|blob):/.test(url))).toEqual([]);
     expect(errors).toEqual([]);
   });
 
-  test('live nodes become one run that goes on, and whatever else answers is refused', async () => {
+  test('live nodes merge into one ongoing run, and any other server is rejected', async () => {
     const node = async (name: string): Promise<ServerResponse[]> => {
       const readers: ServerResponse[] = [];
       const server = createServer((_, response) => {
@@ -418,7 +418,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     const message = { type: 'voteRequest', term: 4 };
     a[0]?.write(encodeTrace([liveStep('a', 7, 1, { type: 'TIMER' }, [{ type: 'send', to: 'b', message }])]));
     b[0]?.write(encodeTrace([liveStep('b', 1, 2, { type: 'MESSAGE', from: 'a', message })]));
-    // What one node has told waits until the other has come as far.
+    // One node's steps are held back until the other node has reached the same time.
     a[0]?.write(encodeTrace([liveStep('a', 8, 3, { type: 'READ' })]));
     await expect.poll(details).toContain('vote request from a');
     b[0]?.write(encodeTrace([liveStep('b', 2, 4, { type: 'CONFIRMED' })]));
@@ -434,7 +434,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await page.locator('.breakpoints .hit').waitFor();
     expect(await details()).toContain('a stall');
     await page.press('body', 'End');
-    // A node that was killed does not go on looking like what it was.
+    // A killed node must not keep showing its last status.
     for (const reader of a) reader.destroy();
     b[0]?.write(encodeTrace([liveStep('b', 4, 6, { type: 'CONFIRMED' })]));
     const table = (): Promise<string> => page.innerText('.nodes');

@@ -32,7 +32,7 @@ test.each([
 test.each([
   ['a file', text.slice(0, -2000)],
   ['a packed file', gzipSync(text).subarray(0, -2000)],
-])('%s that is cut off opens up to there', async (_, content) => {
+])('%s that is truncated opens up to the truncation', async (_, content) => {
   const cut = await readTraceFile(new File([content], 'a.cltrace'));
   expect(cut.isCutOff).toBe(true);
   const { steps } = readTrace('a.cltrace', text).log;
@@ -40,18 +40,18 @@ test.each([
   expect(cut.log.steps).toEqual(steps.slice(0, cut.log.length));
 });
 
-test('a trace of the first format opens, with the states of its machines and what caused what', () => {
+test('a trace in the first format version opens, with machine states and causal links', () => {
   const { log, moments } = readTrace('a', readFileSync(join(import.meta.dirname, firstFormat), 'utf8'));
   expect(log.nodes).toEqual(['n2', 'n3', 'n5']);
   const vote = log.steps.findIndex(({ seq }) => seq === 38);
   const { machines } = moments.after(vote).nodes.get('n3') ?? {};
   expect([...(machines?.values() ?? [])].map(({ state }) => state)).toContain('candidate');
-  // The answer of n2, on whose way the trace has no message.
+  // The response of n2, for which the trace has no message record.
   expect(log.steps[log.causeOf(vote)]).toMatchObject({ node: 'n2', seq: 36 });
   expect(log.messageOf(vote)).toMatchObject({ from: 'n2', to: 'n3', about: 'voteResponse' });
 });
 
-test('bytes are read as their number, and what only looks like them stays', () => {
+test('byte arrays are read as their length, and lookalike values are unchanged', () => {
   const input = {
     type: 'IN',
     bytes: [0, 1, 2, 3].map((n) => new Uint8Array(n)),

@@ -133,7 +133,7 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
     await page.close();
   });
 
-  test('so it is in the merged traces, which still show it as the leader before', async () => {
+  test('the same holds in the merged traces, which still show it as the leader before the kill', async () => {
     for (const name of children.keys())
       if (name !== killed) traces.push(...(await ask<readonly string[]>(name, 'dump')));
     for (const child of children.values()) child.kill('SIGKILL');

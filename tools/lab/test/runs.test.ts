@@ -29,7 +29,7 @@ const run = open();
 const prng = Prng.fromSeed(1, 'steps');
 const somewhere = (): number => prng.below(run.log.length);
 
-test('a step looks the same however one comes to it', () => {
+test('a step looks the same however it is reached', () => {
   expect(run.log.length).toBeGreaterThan(300);
   const jumping = new Moments(run.log);
   const walking = new Moments(run.log);
@@ -40,7 +40,7 @@ test('a step looks the same however one comes to it', () => {
   }
 });
 
-test('a step looks the same when the run is repeated up to it', () => {
+test('a step looks the same when the run is replayed up to it', () => {
   for (const index of [0, somewhere(), somewhere(), somewhere()]) {
     const { seq } = run.log.steps[index] as (typeof run.log.steps)[number];
     const again = new OpenRun('again', lab.openRun(spec));
@@ -49,7 +49,7 @@ test('a step looks the same when the run is repeated up to it', () => {
   }
 });
 
-test('another choice makes another run, and leaves the one that was as it is', () => {
+test('a different choice forks a new run, and leaves the original unchanged', () => {
   const index = Math.floor(run.log.length / 2);
   const { seq } = run.log.steps[index] as (typeof run.log.steps)[number];
   const fork = new OpenRun('fork', lab.openRun(spec), { from: run, after: index });
@@ -67,7 +67,7 @@ test('another choice makes another run, and leaves the one that was as it is', (
   expect(pairs.some(([left, right]) => left !== -1 && right > left)).toBe(true);
 });
 
-test('a transition that did not happen names what it lacked, and a guard what it saw', () => {
+test('a transition that was not taken shows what it lacked, and a guard shows its inputs', () => {
   const elections = new OpenRun('elections', lab.openRun({ world: 'raft', seed: 1, nodes: 3 }));
   elections.advance(1000);
   const path = join(import.meta.dirname, '../../diagrams/layouts/charts.json');
@@ -102,7 +102,7 @@ test('a transition that did not happen names what it lacked, and a guard what it
   );
 });
 
-test('the traces of live nodes become one, with the causes that lead from node to node', () => {
+test('the traces of live nodes are merged, with causal links between nodes', () => {
   const live = new OpenRun('live', lab.openRun({ world: 'raft', seed: 1, nodes: 3 }));
   live.advance(700);
   const { steps } = live.log;
@@ -132,7 +132,7 @@ test('the traces of live nodes become one, with the causes that lead from node t
   expect(causes(joined)).toEqual(causes(live.log));
 });
 
-test('a heartbeat is not taken for an earlier one that arrived before the trace begins, or in a gap', () => {
+test('a heartbeat is not mistaken for an earlier one that arrived before the trace begins, or in a gap', () => {
   const message = { type: 'append', term: 1 };
   const step = (node: string, at: number, input: object, effects: object[] = []): TraceStep =>
     ({

@@ -6,6 +6,6 @@ import { useSimulator } from '../src/page/simulator.ts';
 
 useSimulator(lab);
 
-test.each(scenarios)('$name is seen with the seed that the page takes', ({ name, spec, play }) => {
+test.each(scenarios)('$name occurs with the seed that the page uses', ({ name, spec, play }) => {
   expect(play(new Director(name, spec))).toBe(true);
 });

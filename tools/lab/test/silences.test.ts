@@ -79,7 +79,7 @@ test('a quiescent leader is not silent between its timers', () => {
   expect(statusOfA(merged({ ...leader([0, 5000]), everyMs: 2500 }, survivor), 2400)).toBe('leader');
 });
 
-test('nothing is known of a node before its trace begins', () => {
+test("a node's state is unknown before its trace begins", () => {
   expect(statusOfA(merged(leader([3000, 5000]), survivor), 1000)).toBe('silent');
 });
 

@@ -1,15 +1,16 @@
-/** Whether all replicas hold the same, once they have applied the same log. */
+/** Whether all replicas hold the same state, once they have applied the same log. */
 interface Replica {
-  /** What it last said by itself. */
+  /** Its last unsolicited status report. */
   readonly status: { readonly appliedIndex: number } | null;
   readonly digest: { readonly appliedIndex: number; readonly digest: string } | null;
-  /** Asked, and not answered yet. */
+  /** A digest request is pending. */
   asked: boolean;
 }
 
 /**
- * Null while it is not known; then asks those whose digest is missing or old. A digest is of everything that a replica holds and takes
- * longer than a look here: one that is asked again before it has answered has no time left for its peers, and never becomes level.
+ * Null while unknown; it then requests digests that are missing or outdated. A digest covers a replica's entire state and takes
+ * longer than the polling interval: a replica that is asked again before it has responded has no time left for its peers, and never
+ * catches up.
  */
 export function agreement<R extends Replica>(
   replicas: readonly R[],

@@ -1,4 +1,4 @@
-/** A cluster of real processes, and what can be done to it. */
+/** A cluster of real processes, and the faults that can be injected into it. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Address } from '@cluster/core';
@@ -32,7 +32,7 @@ export interface ClusterOptions {
   readonly processes: Supervisor;
   /** Null: everything is on loopback. */
   readonly network: Network | null;
-  /** Whether leaders may answer from a lease, and half of the clients ask them to. */
+  /** Whether leaders may serve lease reads, and half of the clients request them. */
   readonly leaseReads: boolean;
   readonly bug: PlantedBug | null;
   readonly say: (text: string) => void;
@@ -45,7 +45,7 @@ interface StoreNode extends RunningNode<ToNode, FromNode> {
   address: Address | null;
   status: NodeStatus | null;
   digest: Extract<FromNode, { kind: 'digest' }> | null;
-  /** For its digest, and has not answered. */
+  /** A digest request is pending. */
   asked: boolean;
 }
 
@@ -83,7 +83,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
     this.#options.say(text);
   }
 
-  /** Starts all nodes; done when one leads. */
+  /** Starts all nodes; resolves when there is a leader. */
   async assemble(): Promise<void> {
     const authority = await createAuthority({ name: 'nemesis authority' });
     this.#authority = authority;
@@ -101,7 +101,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
         tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
         leaseReads,
         bug,
-        // One node keeps the default; the others go on to new segments all the time.
+        // One node keeps the default; the others rotate segments constantly.
         wal: nodeId === this.nodeIds[0] ? {} : { segmentBytes: 256 * 1024, growthBytes: 64 * 1024 },
       };
       await writeFile(this.#configFile(nodeId), JSON.stringify(config), { mode: 0o600 });
@@ -110,7 +110,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
     await this.leader();
   }
 
-  /** Starts the clients; done when the first write is acknowledged. */
+  /** Starts the clients; resolves when the first write is acknowledged. */
   async startLoad(load: Load): Promise<void> {
     const { folder, processes, programs, network, leaseReads } = this.#options;
     const authority = this.#authority;
@@ -140,7 +140,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
     await this.writesGoOn();
   }
 
-  /** Starts a node on whatever its folder holds; done when it listens. */
+  /** Starts a node on its existing data directory; resolves when it listens. */
   async start(nodeId: string): Promise<void> {
     this.launch(nodeId);
     await this.#listens(nodeId);
@@ -155,7 +155,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
     );
   }
 
-  /** Starts a node, and leaves it to itself. */
+  /** Starts a node without waiting for it. */
   launch(nodeId: string): void {
     const { processes, programs, network } = this.#options;
     const process = processes.startNode<ToNode, FromNode>(nodeId, [programs.node, this.#configFile(nodeId)], {
@@ -188,7 +188,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
     });
   }
 
-  /** The leader by its own word, of the highest term; waits until there is one. */
+  /** The self-reported leader with the highest term; waits until there is one. */
   async leader(): Promise<string> {
     const find = (): string | undefined => {
       let found: { readonly nodeId: string; readonly term: number } | undefined;
@@ -202,7 +202,7 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
     return find() ?? '';
   }
 
-  /** Ends every fault; done when all nodes listen again. */
+  /** Heals every fault; resolves when all nodes listen again. */
   async mend(): Promise<void> {
     await this.network?.heal();
     for (const [nodeId, { process, paused }] of this.nodes) {
@@ -212,19 +212,19 @@ export class Cluster extends RunningNodes<ToNode, FromNode, StoreNode> {
     await Promise.all(this.nodeIds.map((nodeId) => this.#listens(nodeId)));
   }
 
-  /** Done when one more write has been acknowledged. */
+  /** Resolves when one more write has been acknowledged. */
   async writesGoOn(): Promise<void> {
     const before = this.#acknowledged;
     await this.until('a write is acknowledged', () => this.#acknowledged > before, boundsMs.write);
   }
 
-  /** The clients end what is under way, and read everything once more. */
+  /** The clients finish their in-flight operations, and read everything once more. */
   async finishLoad(): Promise<void> {
     this.#client?.send({ kind: 'finish' });
     await this.until('the clients have finished their final reads', () => this.#finished, boundsMs.finish);
   }
 
-  /** Done when all have applied the same log; says whether all hold the same. */
+  /** Resolves when all replicas have applied the same log; returns whether their states are equal. */
   async replicasAgree(): Promise<boolean> {
     const nodes = [...this.nodes.values()];
     let agreed: boolean | null = null;

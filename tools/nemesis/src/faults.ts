@@ -1,4 +1,4 @@
-/** What is done to a cluster, one round at a time: break something, wait, mend it, let it recover. */
+/** The faults, one round at a time: inject a fault, wait, heal it, let the cluster recover. */
 import type { Prng } from '@cluster/core';
 import type { Network } from './network.ts';
 
@@ -25,15 +25,15 @@ export interface FaultContext<Target = FaultTarget> {
   readonly round: number;
 }
 
-/** Done to a cluster of bare replicas or of SQL nodes. What is done to a cluster of managers is in `managers/manager-faults.ts`. */
+/** A fault for a cluster of bare replicas or of SQL nodes. Faults for a cluster of managers are in `managers/manager-faults.ts`. */
 export interface Fault {
   readonly kind?: undefined;
   readonly description: string;
-  /** Whether it cuts links, which takes a network of our own. */
+  /** Whether it cuts links, which needs a private network. */
   readonly needsNetwork: boolean;
   /** Whether each round kills, so that kills can be counted up to a number. */
   readonly kills?: boolean;
-  /** Whether half of the clients read by the leader's lease, which rests on time that passes for all alike. */
+  /** Whether half of the clients use lease reads, which assume that time passes equally on all nodes. */
   readonly leaseReads?: boolean;
   round(context: FaultContext): Promise<void>;
 }
@@ -132,7 +132,7 @@ const killRandom: Fault = {
     const victims = shuffled(prng, cluster.nodeIds).slice(0, size);
     cluster.say(`SIGKILL ${victims.join(', ')}`);
     await cluster.kill(...victims);
-    // Mostly under full load again; else the next one strikes while they find together, or start.
+    // Usually wait for full load again; otherwise the next kill comes while the nodes are rejoining or starting.
     const next = prng.below(8);
     if (next === 0) for (const victim of victims) await cluster.launch(victim);
     else await Promise.all(victims.map((victim) => cluster.start(victim)));
@@ -200,7 +200,7 @@ const partition: Fault = {
     for (const a of few) for (const b of many) await Promise.all([network.cut(a, b), network.cut(b, a)]);
     return `partition: ${few.join(', ')} | ${many.join(', ')}`;
   }),
-  // Clients go on asking a leader that is cut off.
+  // Clients keep sending requests to a partitioned leader.
   leaseReads: true,
 };
 

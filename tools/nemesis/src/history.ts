@@ -1,4 +1,4 @@
-/** @packageDocumentation What clients saw of a key-value store, as a text and judged: nothing here starts a process. */
+/** @packageDocumentation Client histories of a key-value store, their text format and their checker: nothing here starts a process. */
 export {
   checkHistory,
   type HistoryBounds,

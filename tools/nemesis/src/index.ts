@@ -1,4 +1,4 @@
-/** @packageDocumentation Real processes under kills, stops and partitions, and a checker of what their clients saw. */
+/** @packageDocumentation Real processes under kills, pauses and partitions, and a checker for their clients' histories. */
 export { type NemesisOptions, runNemesis } from './nemesis.ts';
 export {
   inNamespace,

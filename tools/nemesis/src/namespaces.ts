@@ -7,7 +7,7 @@ import { ClusterError, describeError } from '@cluster/core';
 const run = promisify(execFile);
 const folder = '/var/run/netns';
 
-/** A hardware address that belongs to nobody: the second lowest bit of its first byte says that it was made up. */
+/** An unused MAC address: the second lowest bit of its first byte marks it as locally administered. */
 export const nowhere = '02:00:00:00:ff:ff';
 
 /** @param kind what the network is for, such as `nemesis`. */
@@ -19,15 +19,15 @@ export async function ip(command: string): Promise<void> {
   await run('ip', command.split(' '));
 }
 
-/** The command to put before a program so that it runs in the namespace; the program takes its place. */
+/** The command prefix that runs a program in the namespace; it execs the program. */
 export const inNamespace = (name: string): readonly string[] => ['ip', 'netns', 'exec', name];
 
-/** Now, and safe in an exit handler. */
+/** Synchronous, and safe in an exit handler. */
 export function removeNamespace(name: string): void {
   spawnSync('ip', ['netns', 'del', name], { stdio: 'ignore' });
 }
 
-/** Removes what runs of that kind have left whose process is gone. */
+/** Removes namespaces of that kind whose owning process is gone. */
 export function sweepNamespaces(kind: string): void {
   if (!existsSync(folder)) return;
   const ours = new RegExp(String.raw`^cluster-${kind}-(\d+)-`);
@@ -37,7 +37,7 @@ export function sweepNamespaces(kind: string): void {
   }
 }
 
-/** Why there can be no namespaces here; null when there can. */
+/** Why namespaces are unavailable here; null if they are available. */
 export function whyNoNamespaces(): string | null {
   if (process.platform !== 'linux') return 'network namespaces require Linux';
   if (process.getuid?.() !== 0) return 'network namespaces need root';

@@ -1,4 +1,4 @@
-/** The `nemesis` command: scenarios one after the other, a verdict on each from its file, and nothing left behind. */
+/** The `nemesis` command: runs scenarios sequentially, checks each from its history file, and cleans up. */
 import { rmSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -16,17 +16,17 @@ import { chooseKilling, chooseScenarios, type Scenario } from './scenario.ts';
 export interface NemesisOptions {
   /** Names of scenarios, with or without a number of nodes; none: all. */
   readonly scenarios: readonly string[];
-  /** How long faults go on in each. Default 20. */
+  /** How long faults are injected in each. Default: 20. */
   readonly seconds?: number;
-  /** In place of a time: until SIGKILL has struck at so many moments in each; without names all scenarios that kill. */
+  /** Instead of a duration: run each until this many SIGKILLs; without names, all scenarios that kill. */
   readonly kills?: number;
-  /** A greedy client stands beside an ordinary one, in the scenarios of the manager; without names in all of them. */
+  /** Run a greedy client beside an ordinary one, in the manager's scenarios; without names, in all of them. */
   readonly greedy?: boolean;
   /** Where histories go. Default `.cluster/nemesis`. */
   readonly out?: string;
-  /** Which faults come when; real processes make no two runs alike even so. Default: drawn. */
+  /** Determines the fault schedule; with real processes, no two runs are alike even so. Default: random. */
   readonly seed?: number;
-  /** Judge these histories instead of making one. */
+  /** Check these histories instead of generating one. */
   readonly check?: readonly string[];
   /** One JSON object on standard output at the end; all else goes to standard error. */
   readonly json?: boolean;
@@ -58,7 +58,7 @@ export async function runNemesis(options: NemesisOptions): Promise<number> {
     network?.remove();
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   };
-  // A shell, npx and a loader may each pass Ctrl-C on: what comes after the first is the same wish.
+  // A shell, npx and a loader may each forward Ctrl-C: signals after the first are duplicates.
   const interrupt = (): void => abort.abort(new Error('interrupted'));
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
   process.on('exit', cleanUp);

@@ -1,13 +1,13 @@
 /**
- * Networks of our own, one namespace per process: partitions that are real and silent, and touch nothing else on the machine.
+ * Private networks, one namespace per process: partitions are real and silent, and affect nothing else on the machine.
  *
  *     n1 ──┐
  *     n2 ──┼── bridge in a namespace of its own ── client
  *     n3 ──┘
  *
- * Nothing leads out, not even to this machine. Every address has its hardware address set by hand, so that a direction is cut by
- * pointing it at a card that does not exist: the sender notices nothing, its packets just do not arrive. (A filter would do the same,
- * but needs a tool that is often absent; taking a link down is noticed by its owner.)
+ * There is no route to the outside, not even to this machine. Every address has a static MAC address entry, so a direction is cut by
+ * pointing it at a network card that does not exist: the sender notices nothing, and its packets are lost. (A packet filter would do
+ * the same, but needs a tool that is often absent; taking a link down is noticed by its owner.)
  */
 import {
   inNamespace,
@@ -27,16 +27,16 @@ export interface Network {
   /** The command to put before a program so that it runs in the network of that member. */
   prefix(member: string): readonly string[];
   host(member: string): string;
-  /** Loses everything on its way from one node to another, until healed. */
+  /** Drops all packets from one node to another, until healed. */
   cut(from: string, to: string): Promise<void>;
-  /** Takes the node's link down: nobody reaches it, the client included. */
+  /** Takes the node's link down: it is unreachable, even for the client. */
   unplug(nodeId: string): Promise<void>;
   heal(): Promise<void>;
   /** Removes the namespaces, now. Safe in an exit handler. */
   remove(): void;
 }
 
-/** Removes what runs have left whose process is gone. */
+/** Removes networks whose owning process is gone. */
 export const sweepNetworks = (): void => sweepNamespaces(kind);
 
 /** @throws ClusterError `NETWORK_SETUP_FAILED`; nothing is left of it then. */

@@ -1,4 +1,4 @@
-/** Starts the program that judges a history, as a process of its own. */
+/** Starts the history checker as a separate process. */
 import { execFile } from 'node:child_process';
 import { ClusterError } from '@cluster/core';
 import type { HistoryReport } from './history/report.ts';

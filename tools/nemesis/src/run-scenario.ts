@@ -18,10 +18,10 @@ import type { Scenario } from './scenario.ts';
 import { SqlCluster } from './sql/sql-cluster.ts';
 
 export interface ScenarioOptions {
-  /** How long faults go on, or until SIGKILL has struck at so many moments. */
+  /** How long faults are injected, or the number of SIGKILLs to reach. */
   readonly until: { readonly seconds: number } | { readonly kills: number };
   readonly seed: number;
-  /** For what is thrown away. */
+  /** For temporary files. */
   readonly folder: string;
   /** For histories. */
   readonly out: string;
@@ -29,11 +29,11 @@ export interface ScenarioOptions {
   readonly processes: Supervisor;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
-  /** Whether a greedy client stands beside an ordinary one, in a cluster of managers. Default: no. */
+  /** Whether a greedy client runs beside an ordinary one, in a cluster of managers. Default: no. */
   readonly greedy?: boolean | undefined;
   /** For tests of the verdict. */
   readonly bug?: PlantedBug;
-  /** Told of the network as soon as there is one, so that it can be removed whatever happens. */
+  /** Receives the network as soon as it exists, so that it can be removed whatever happens. */
   readonly onNetwork: (network: Network) => void;
 }
 
@@ -49,7 +49,7 @@ export interface ScenarioResult {
   readonly history: string;
   readonly seed: number;
   readonly faults: number;
-  /** Moments at which SIGKILL struck, and the processes that it ended. */
+  /** Number of SIGKILL events, and of processes that they killed. */
   readonly kills: number;
   readonly nodesKilled: number;
   readonly leaseReads: number;
@@ -64,7 +64,7 @@ export interface ScenarioResult {
   readonly sessionsLost?: number;
   /** With a greedy client. */
   readonly greed?: GreedReport;
-  /** What did not hold, in words; empty when ok. */
+  /** Descriptions of the failed checks; empty when ok. */
   readonly failures: readonly string[];
 }
 
@@ -187,14 +187,14 @@ export async function runScenario(
   };
 }
 
-/** What speaks against the run goes to `failures`. */
+/** Violations are added to `failures`. */
 async function judge(
   programs: Programs,
   files: readonly string[],
   signal: AbortSignal,
   failures: string[],
 ): Promise<HistoryReport | null> {
-  // Each stands behind the one before: where one is missing, so are those after it.
+  // The files are positional: if one is missing, so are those after it.
   const missing = files.findIndex((file) => !existsSync(file));
   if (missing === 0) {
     failures.push('there is no history');

@@ -1,4 +1,4 @@
-/** The nodes of a cluster as processes: what every fault can do to them, and how whoever waits for something learns that it will not come. */
+/** The nodes of a cluster as processes: the operations that faults need, and aborting pending waits after a failure. */
 import { ClusterError } from '@cluster/core';
 import type { Child } from '@cluster/programs';
 
@@ -21,17 +21,17 @@ export abstract class RunningNodes<In, Out, Node extends RunningNode<In, Out>> {
     this.#signal = signal;
   }
 
-  /** Moments at which SIGKILL has struck. */
+  /** Number of SIGKILL events. */
   get kills(): number {
     return this.#kills;
   }
 
-  /** Processes that it has ended: several may die at the same moment. */
+  /** Number of processes killed: one event may kill several. */
   get nodesKilled(): number {
     return this.#nodesKilled;
   }
 
-  /** Ends them at once, without a chance to say or write anything; done when they are gone. */
+  /** Kills them immediately, with no chance to send or write anything; resolves when they have exited. */
   async kill(...nodeIds: readonly string[]): Promise<void> {
     const running = nodeIds.flatMap((nodeId) => {
       const process = this.nodes.get(nodeId)?.process;
@@ -57,7 +57,7 @@ export abstract class RunningNodes<In, Out, Node extends RunningNode<In, Out>> {
     node.paused = false;
   }
 
-  /** Waits, unless something dies meanwhile that should not. */
+  /** Waits, unless a process exits unexpectedly in the meantime. */
   async sleep(ms: number): Promise<void> {
     const end = performance.now() + ms;
     await this.until('time passes', () => performance.now() >= end, ms + graceMs);
@@ -68,12 +68,12 @@ export abstract class RunningNodes<In, Out, Node extends RunningNode<In, Out>> {
     this.#nodesKilled += nodes;
   }
 
-  /** Ends whatever is waited for. */
+  /** Aborts all pending waits. */
   protected fail(line: string): void {
     this.#died ??= line;
   }
 
-  /** @param seen what there is instead, for the error. */
+  /** @param seen describes the actual state, for the error. */
   protected async until(
     what: string,
     ready: () => boolean,

@@ -11,14 +11,14 @@ const replica = (appliedIndex: number) => ({
   },
 });
 
-test('who has not answered is not asked again, however often one looks', () => {
+test('a node with a pending request is not queried again, however often agreement is polled', () => {
   const [a, b] = [replica(7), replica(7)];
   const asked: unknown[] = [];
   for (let look = 0; look < 1000; look++) expect(agreement([a, b], (one) => asked.push(one))).toBeNull();
   expect(asked).toEqual([a, b]);
 });
 
-test('who has moved on since is asked anew, who waits for the others is left alone', () => {
+test('a node that has advanced is queried again, and one that waits for the others is not', () => {
   const [behind, ahead] = [replica(5), replica(7)];
   agreement([behind, ahead], () => undefined);
   behind.answer('five');
@@ -31,7 +31,7 @@ test('who has moved on since is asked anew, who waits for the others is left alo
   expect(agreement([behind, ahead], () => undefined)).toBe(true);
 });
 
-test('the same log and other contents is no agreement', () => {
+test('the same log with different contents is not agreement', () => {
   const [a, b] = [replica(7), replica(7)];
   a.answer('this');
   b.answer('that');

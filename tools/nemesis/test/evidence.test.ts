@@ -23,12 +23,12 @@ const sound: readonly Evidence[] = [
   { type: 'transfer', id: 'a', outcome: 'committed' },
   { type: 'transfer', id: 'b', outcome: 'refused' },
   { type: 'audit', sum: 300 },
-  // Nobody knows how `c` ended, and it is there as a whole.
+  // The outcome of `c` is unknown, and it is fully applied.
   replica('north', 90, 'a', 'c'),
   replica('south', 110, 'a'),
   replica('west', 100, 'c'),
   answer(1, 'n1', 0, 5),
-  // They overlap: the later epoch may be told first.
+  // They overlap: the later epoch may be reported first.
   answer(2, 'n2', 6, 8),
   answer(1, 'n1', 4, 9),
   { type: 'lost', session: 's' },
@@ -37,8 +37,8 @@ const sound: readonly Evidence[] = [
 const report = (...more: readonly Evidence[]): ReturnType<typeof reportOn> =>
   reportOn('', null, { evidence: [...sound, ...more].map(formatEvidence).join('') });
 
-describe('the evidence of a cluster of managers', () => {
-  it('is counted, and nothing speaks against a sound run', () => {
+describe('the evidence from a cluster of managers', () => {
+  it('is counted, and a correct run has no violations', () => {
     const sums = { transfers: 1, audits: 1, answers: 3, sessionsLost: 1, objections: [] };
     expect(report().evidence).toEqual(sums);
     expect(objectionsTo(report())).toEqual([]);
@@ -53,7 +53,7 @@ describe('the evidence of a cluster of managers', () => {
     ['a call that must not fail', { type: 'failure', what: 'SOMETHING' }, /^SOMETHING$/],
     ['two nodes in one epoch', answer(2, 'n3', 9, 10), /n2 and n3 both served s in epoch 2/],
     ['an owner that answers after the next', answer(1, 'n1', 10, 11), /in epoch 1 after 2 had begun/],
-  ])('objects to %s', (_what, line, objection) => {
+  ])('rejects %s', (_what, line, objection) => {
     expect(objectionsTo(report(line))).toEqual([expect.stringMatching(objection)]);
   });
 });

@@ -1,4 +1,4 @@
-/** Histories for tests: written by hand, invented, or recorded from a register in memory; and a checker without any cleverness. */
+/** Histories for tests: hand-written, generated, or recorded from an in-memory register; and a brute-force checker. */
 import fc from 'fast-check';
 import type { Operation, OperationKind, OperationStatus, Value } from '../src/history/operation.ts';
 
@@ -28,7 +28,8 @@ export const operation = (
 });
 
 /**
- * Tries every order of every subset that contains all answered operations. Says the same thing as the definition, and takes as long.
+ * Tries every order of every subset that contains all operations with a response. It follows the definition directly, and is
+ * correspondingly slow.
  */
 export function bruteForce(operations: readonly Operation[]): boolean {
   const relevant = operations.filter(
@@ -78,7 +79,7 @@ function specification(
   }
 }
 
-/** Invented without a register behind it: some explainable, some not. Few values and short times make both common. */
+/** Generated without a register: some are linearizable, some not. Few values and short times make both common. */
 export const inventedHistory: fc.Arbitrary<Operation[]> = fc.array(
   fc
     .record({

@@ -8,7 +8,7 @@ const line = (change: Record<string, unknown>): string =>
   JSON.stringify({ ...operation('put', 1, 2, { value: 'a' }), ...change });
 
 describe('a history as text', () => {
-  it('is read as it was written', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(recordedHistory(20), (history) => {
         expect(parseHistory(history.map(formatOperation).join(''))).toEqual(history);
@@ -16,7 +16,7 @@ describe('a history as text', () => {
     );
   });
 
-  it('has the fields that others expect, in their order', () => {
+  it('has the fields that other tools expect, in their order', () => {
     expect(formatOperation(operation('cas', 1, null, { client: 7, value: 'b', expect: 'a' }))).toBe(
       '{"client":7,"op":"cas","key":"k","value":"b","expect":"a","call":1,"return":null,"status":"info"}\n',
     );
@@ -34,14 +34,14 @@ describe('a history as text', () => {
     ['a call that is text', line({ call: '1' }), 'call'],
     ['an answer without a time', line({ return: null }), 'return time'],
     ['an answer before its call', line({ return: 0 }), 'before'],
-  ])('refuses %s, naming the line', (_, bad, named) => {
+  ])('rejects %s, naming the line', (_, bad, named) => {
     const text = `${line({})}\n\n${bad}\n`;
     expect(() => parseHistory(text)).toThrow(/^Line 3 is not a valid operation/);
     expect(() => parseHistory(text)).toThrow(named);
   });
 });
 
-describe('what else a history tells', () => {
+describe('history statistics', () => {
   it('counts acknowledged writes that a later read misses, and no others', () => {
     const put = (key: string): ReturnType<typeof operation> => operation('put', 0, 10, { key, value: 'a' });
     const get = (key: string, call: number, value: string | null): ReturnType<typeof operation> =>

@@ -9,7 +9,7 @@ const bounds = { stepsMax: 1_000_000 };
 const verdictOf = (operations: readonly Operation[]): string => checkRegister(operations, bounds).type;
 
 describe('the linearizability checker', () => {
-  it('agrees with trying every order, on invented histories, and meets both answers often', () => {
+  it('agrees with brute force on generated histories, and reaches both verdicts often', () => {
     const met = { linearizable: 0, violation: 0, unknown: 0 };
     fc.assert(
       fc.property(inventedHistory, (history) => {
@@ -22,7 +22,7 @@ describe('the linearizability checker', () => {
     expect(Math.min(met.linearizable, met.violation)).toBeGreaterThan(2000);
   });
 
-  it('agrees with trying every order, on recorded histories with one answer changed', () => {
+  it('agrees with brute force on recorded histories with one response changed', () => {
     const met = { linearizable: 0, violation: 0 };
     fc.assert(
       fc.property(
@@ -44,7 +44,7 @@ describe('the linearizability checker', () => {
     expect(Math.min(met.linearizable, met.violation)).toBeGreaterThan(200);
   });
 
-  it('accepts every history that a register has produced, long ones and unanswered operations included', () => {
+  it('accepts every history that a register has produced, including long ones and operations without a response', () => {
     fc.assert(
       fc.property(recordedHistory(400, 60), (history) => {
         expect(checkRegister(history, bounds).type).toBe('linearizable');
@@ -53,7 +53,7 @@ describe('the linearizability checker', () => {
     );
   });
 
-  it('rejects a recorded history in which one read was changed to what nobody wrote', () => {
+  it('rejects a recorded history in which one read was changed to a value that was never written', () => {
     let edits = 0;
     fc.assert(
       fc.property(recordedHistory(60), fc.nat(), (history, pick) => {
@@ -69,7 +69,7 @@ describe('the linearizability checker', () => {
     expect(edits).toBeGreaterThan(500);
   });
 
-  it('rejects any change of a read at all, where operations do not overlap', () => {
+  it('rejects any change to a read when operations do not overlap', () => {
     let edits = 0;
     fc.assert(
       fc.property(recordedHistory(30, 4), fc.nat(), fc.nat(), (history, pick, from) => {
@@ -146,7 +146,7 @@ describe('known anomalies are rejected', () => {
     expect(verdictOf(history)).toBe('linearizable');
   });
 
-  it('names the answer that nothing explains and what the register could have held', () => {
+  it('reports the unexplained response and the values that the register could have held', () => {
     const later = put(7, 8, 'z');
     const history = [put(0, 1, 'a'), put(2, null, 'b'), get(3, 4, 'z'), get(5, 6, 'b'), later];
     expect(checkRegister(history, bounds)).toMatchObject({
@@ -162,23 +162,23 @@ describe('known anomalies are rejected', () => {
   });
 });
 
-describe('the bounds of the search', () => {
+describe('search limits', () => {
   // Appends that all overlap, and a read no order explains: every order has to be tried.
   const hard = Array.from({ length: 12 }, (_, i) => operation('append', 0, 100, { value: `${i};` })).concat(
     operation('get', 101, 102, { value: 'x0;' }),
   );
 
-  it('gives up after so many steps, and calls it unknown', () => {
+  it('stops at the step limit, and reports unknown', () => {
     expect(checkRegister(hard, { stepsMax: 10_000 })).toEqual({ type: 'unknown', steps: 10_001 });
   });
 
-  it('gives up when time is out, and calls the history unknown', () => {
+  it('stops at the time limit, and reports unknown', () => {
     let nowMs = 0;
     const verdict = checkHistory(hard, { timeoutMs: 5, nowMs: () => nowMs++ });
     expect(verdict).toMatchObject({ verdict: 'unknown', unknownKeys: ['k'], violations: [] });
   });
 
-  it('lets a violation of one key stand beside another key that is unknown', () => {
+  it('reports a violation on one key even if another key is unknown', () => {
     const lost = [
       operation('put', 0, 1, { key: 'l', value: 'a' }),
       operation('get', 2, 3, { key: 'l', value: null }),
@@ -192,7 +192,7 @@ describe('the bounds of the search', () => {
     });
   });
 
-  it('needs few steps for thirty clients that are busy with one key all the time, where every value is new', () => {
+  it('needs few steps for thirty clients that constantly contend for one key with unique values', () => {
     fc.assert(
       fc.property(recordedHistory(300, 150), fc.nat(), (history, pick) => {
         const short = { stepsMax: 200_000 };
@@ -207,7 +207,7 @@ describe('the bounds of the search', () => {
     );
   });
 
-  it('needs few steps where forty writes of unknown outcome are about and a read is wrong', () => {
+  it('needs few steps with forty indeterminate writes and a wrong read', () => {
     const open = Array.from({ length: 40 }, (_, i) => operation('put', i, null, { value: `u${i}` }));
     const history = [
       ...open,

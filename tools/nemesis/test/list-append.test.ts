@@ -29,7 +29,7 @@ const late = { call: 2, return: 3 };
 const namesIn = (transactions: readonly Transaction[]): AnomalyName[] =>
   checkListAppend(transactions).anomalies.map(({ name }) => name);
 
-describe('a planted anomaly is found', () => {
+describe('an injected anomaly is found', () => {
   it.each<[string, AnomalyName[], Transaction[]]>([
     ['writes in opposite orders', ['G0'], history('x+a y+b', 'x+c y+d', 'x=ac y=db')],
     ['an aborted read', ['G1a'], history(['x+a', { status: 'fail' }], 'x=a')],
@@ -60,7 +60,7 @@ describe('a planted anomaly is found', () => {
     expect(namesIn(transactions)).toEqual(names);
   });
 
-  it('and named with its cycle', () => {
+  it('and reported with its cycle', () => {
     const text = history('x= y+a', 'y= x+b').map((transaction) => JSON.stringify(transaction));
     expect(objectionsTo(reportOn(text.join('\n')))).toEqual([
       'not strictly serializable: G2: T1 -rw-> T2 -rw-> T1',
@@ -74,11 +74,11 @@ it.each<[string, Transaction[]]>([
   ['an unknown write that happens late', history(['x+a', { ...early, status: 'info' }], ['x=', late], 'x=a')],
   ['a read of own writes', history('x+a', 'x=a x+b x=ab x+c x=abc')],
   ['a read that begins as a write returns', history(['x+a', early], ['x=', { call: 1, return: 2 }], 'x=a')],
-])('%s is no anomaly', (_, transactions) => {
+])('%s is not an anomaly', (_, transactions) => {
   expect(namesIn(transactions)).toEqual([]);
 });
 
-it('the completion of a transaction replaces its invocation, and a bad line is named', () => {
+it('the completion of a transaction replaces its invocation, and an invalid line is reported', () => {
   const [done, read] = history('x+a', 'x=a');
   const lines = [{ ...done, status: 'info', return: null }, read, done].map((line) => JSON.stringify(line));
   expect(reportOn(lines.join('\n'))).toMatchObject({
@@ -133,7 +133,7 @@ describe('on random histories', () => {
     });
   }
 
-  it('the verdict is that of an exhaustive search', () => {
+  it('the verdict matches an exhaustive search', () => {
     const verdicts = Array.from({ length: 500 }, (_, seed) => {
       const transactions = generate(seed, 6, seed % 3);
       const isValid = isSerializable(transactions);

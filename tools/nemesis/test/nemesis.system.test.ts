@@ -98,7 +98,7 @@ function judge(
 }
 
 describe('the nemesis', () => {
-  it('kills leaders for 5 s; the history is linearizable, an edited one is not, and nothing is left', async () => {
+  it('kills leaders for 5 s; the history is linearizable, an edited one is not, and everything is cleaned up', async () => {
     const out = join(temporary, 'out');
     const args = ['kill-leader-3', '--seconds', '5', '--out', out, '--json'];
     const { code, stdout, stderr } = await startNemesis(...args).ended;
@@ -137,7 +137,7 @@ describe('the nemesis', () => {
     expect([foldersLeft(), processesRunning()]).toEqual([[], []]);
   });
 
-  it('leaves no process, network or folder behind after Ctrl-C in the middle of a fault', async () => {
+  it('leaves no process, network or directory behind after Ctrl-C during a fault', async () => {
     const [scenario = ''] = whyNoNamespaces() === null ? ['partition-3'] : ['pause-some-3'];
     const { child, ended } = startNemesis(scenario, '--seconds', '60', '--out', join(temporary, 'out'));
     let said = '';
@@ -158,7 +158,7 @@ describe('the nemesis', () => {
     expect([foldersLeft(), processesRunning(), networksLeft(child.pid ?? 0)]).toEqual([[], [], []]);
   });
 
-  it('stops processes and cuts networks for 5 s each; what clients saw is linearizable, by the read index and by leases', async () => {
+  it('pauses processes and partitions the network for 5 s each; the history is linearizable with ReadIndex and with lease reads', async () => {
     const programs = await bundlePrograms(join(temporary, 'programs'));
     const until = { seconds: 5 };
     // In CI the absence of namespaces is a failure, elsewhere this is said as the skip of the network below.
@@ -179,7 +179,7 @@ describe('the nemesis', () => {
     }
   });
 
-  it('kills a node that has every yes for a transaction; money and sessions are whole', async () => {
+  it('kills a node that has all yes votes for a transaction; balances and sessions stay intact', async () => {
     const programs = await bundlePrograms(join(temporary, 'programs'));
     const result = await judge('failover-coordinator-3', { programs, until: { kills: 1 } });
     expect(result).toMatchObject({
@@ -207,7 +207,7 @@ describe('the nemesis', () => {
     expect(result.acknowledgedWrites).toBeGreaterThan(0);
   });
 
-  it('finds bugs that were planted: stale reads, sessions that count for nothing, logs forgotten', async () => {
+  it('finds planted bugs: stale reads, ignored sessions, lost logs', async () => {
     const programs = await bundlePrograms(join(temporary, 'programs'));
     const run = (
       bug: PlantedBug,
@@ -229,7 +229,7 @@ describe('the nemesis', () => {
 });
 
 // In CI the absence of namespaces is a failure, elsewhere a counted skip.
-describe.skipIf(noNetwork !== null && !process.env['CI'])('a network of our own', () => {
+describe.skipIf(noNetwork !== null && !process.env['CI'])('a private network', () => {
   const canReach = (prefix: readonly string[], host: string): boolean => {
     const [file = '', ...args] = prefix;
     const dial = `const s=require('net').connect(7,'${host}');s.on('connect',()=>process.exit(0));s.on('error',e=>process.exit(e.code==='ECONNREFUSED'?0:1));setTimeout(()=>process.exit(1),700)`;
@@ -241,12 +241,12 @@ describe.skipIf(noNetwork !== null && !process.env['CI'])('a network of our own'
     }
   };
 
-  it('cuts one direction or a whole node, heals, and leads nowhere else', async () => {
+  it('cuts one direction or a whole node, heals, and has no route to the outside', async () => {
     const network = await makeNetwork(['n1', 'n2', 'n3']);
     try {
       const reach = (from: string, to: string): boolean => canReach(network.prefix(from), network.host(to));
       expect([reach('n1', 'n2'), reach('client', 'n3')]).toEqual([true, true]);
-      // A refusal has to come back: one lost direction is as good as both for a question with an answer.
+      // The rejection has to travel back: for a request and its response, one cut direction is as bad as both.
       await network.cut('n1', 'n2');
       expect([reach('n1', 'n2'), reach('n2', 'n1'), reach('n1', 'n3')]).toEqual([false, false, true]);
       await network.heal();

@@ -5,7 +5,7 @@ import { runOverload } from '../src/overload/overload.ts';
 const seconds = Number(process.env['OVERLOAD_SECONDS'] ?? 600);
 
 it(
-  'three nodes with 1 GiB each survive greedy clients, fuzzing, full disks and restarts at once',
+  'three nodes with 1 GiB each survive simultaneous greedy clients, fuzzing, full disks and restarts',
   { timeout: 1000 * (seconds + 1200) },
   async ({ skip }) => {
     skip(

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it, vi } from 'vitest';
 
-it('the example of the README runs and prints what it says', async () => {
+it('the README example runs and prints the documented output', async () => {
   const readme = readFileSync(join(import.meta.dirname, '../README.md'), 'utf8');
   const example = /```ts\n(.*?)```/s.exec(readme)?.[1] ?? '';
   const folder = mkdtempSync(join(import.meta.dirname, '.readme-'));

@@ -1,4 +1,4 @@
-/** The manager of a released commit and that of today, in the same form. */
+/** The manager of a released commit and the current one, in the same form. */
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as Manager from '@cluster/manager/node';

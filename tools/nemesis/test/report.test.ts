@@ -16,7 +16,7 @@ const counter = (change: Partial<CounterLine>): string =>
   JSON.stringify({ counter: 'counter 0', acknowledged: 5, unknown: 0, mismatches: 0, final: 5, ...change });
 
 describe('the report on a history', () => {
-  it('says everything from the texts alone', () => {
+  it('is derived from the text files alone', () => {
     const report = reportOn(text, `${counter({})}\n${counter({ unknown: 2, final: 6 })}\n`);
     expect(report).toMatchObject({
       linearizable: true,
@@ -32,7 +32,7 @@ describe('the report on a history', () => {
     expect(objectionsTo(report)).toEqual([]);
   });
 
-  it('objects to a read that was changed, and names it', () => {
+  it('flags an altered read, and identifies it', () => {
     const report = reportOn(
       text.replace('"op":"get","key":"k","value":"a"', '"op":"get","key":"k","value":"z"'),
     );
@@ -42,7 +42,7 @@ describe('the report on a history', () => {
     );
   });
 
-  it('objects to an acknowledged write that is gone', () => {
+  it('flags a lost acknowledged write', () => {
     const report = reportOn(text + formatOperation(operation('get', 8e6, 9e6, { key: 'l', value: null })));
     expect(report.linearizable).toBe(false);
     const put = formatOperation(operation('put', 0, 1, { key: 'm', value: 'x' }));
@@ -51,7 +51,7 @@ describe('the report on a history', () => {
     expect(objectionsTo(lost)).toHaveLength(2);
   });
 
-  it('is honest about a search that was given up', () => {
+  it('reports that a search was abandoned', () => {
     const report = reportOn(text, null, { stepsMax: 0 });
     expect(report.linearizable).toBeNull();
     expect(objectionsTo(report)).toEqual([
@@ -65,13 +65,13 @@ describe('the report on a history', () => {
     ['counted more than the unknown explain', { unknown: 1, final: 7 }],
     ['answered out of order', { mismatches: 1 }],
     ['could not be read', { final: null }],
-  ])('objects to a counter that %s', (_, change) => {
+  ])('flags a counter that %s', (_, change) => {
     expect(objectionsTo(reportOn(text, counter(change)))).toHaveLength(1);
   });
 });
 
 describe('the scenarios', () => {
-  it('are chosen by name with or without a number of nodes, and are all when none is named', () => {
+  it('are selected by name with or without a node count, and default to all', () => {
     const names = (...chosen: string[]): string[] => chooseScenarios(chosen).map(({ name }) => name);
     expect(names()).toEqual(scenarios.map(({ name }) => name));
     expect(names('kill-leader')).toEqual(['kill-leader-3', 'kill-leader-5']);
@@ -80,7 +80,7 @@ describe('the scenarios', () => {
     expect(() => names('kill-leader-4')).toThrow('kill-leader-4');
   });
 
-  it('whose kills are to be counted are those that kill, and no others are taken', () => {
+  it('for a run that counts kills are limited to those that kill', () => {
     const names = (...chosen: string[]): string[] => chooseKilling(chosen).map(({ name }) => name);
     expect(names('kill-random')).toEqual(['kill-random-3', 'kill-random-5']);
     expect(names()).toEqual(

@@ -37,7 +37,7 @@ describe('the replicated store', () => {
     expect([store.read('k'), store.read('l')]).toEqual(['e', 'f']);
   });
 
-  it('counts, apart from its keys', () => {
+  it('keeps its counter separate from its keys', () => {
     const store = new KeyValueStore();
     const count: Write = { op: 'count', key: 'k' };
     expect(apply(store, count, count)).toEqual([
@@ -47,13 +47,13 @@ describe('the replicated store', () => {
     expect([store.read('k'), store.count('k')]).toEqual([null, 2]);
   });
 
-  it('begins empty, whatever the log holds', () => {
+  it('starts empty, whatever the log holds', () => {
     new KeyValueStore().restore((outcome) => {
       expect(outcome).toEqual({ ok: true, value: { appliedIndex: 0, sessions: [] } });
     });
   });
 
-  it('has one digest for one content, and another for another', () => {
+  it('has equal digests for equal contents, and different ones otherwise', () => {
     const [a, b] = [new KeyValueStore(), new KeyValueStore()];
     apply(a, { op: 'put', key: 'k', value: '1' }, { op: 'put', key: 'l', value: '2' });
     apply(b, { op: 'put', key: 'l', value: '2' }, { op: 'append', key: 'k', value: '1' });
@@ -62,7 +62,7 @@ describe('the replicated store', () => {
     expect(a.digest()).not.toBe(b.digest());
   });
 
-  it('gives an image that later writes do not change, and takes one over whole', () => {
+  it('takes a snapshot that later writes do not change, and restores one completely', () => {
     const [store, other] = [new KeyValueStore(), new KeyValueStore()];
     apply(store, { op: 'put', key: 'k', value: 'x'.repeat(100_000) }, { op: 'count', key: 'c' });
     const before = store.digest();

@@ -1,4 +1,5 @@
-// Real sockets and folders: three nodes of a released commit become three of today, one after another, while clients write.
+// Real sockets and directories: three nodes of a released commit are upgraded to the current version one by one, while clients
+// write.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -48,7 +49,10 @@ afterEach(async () => {
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
-/** Where each node gossips, by its data folder. It keeps its port, as the guide says: `fa4ca10` has to wait before it believes in another one. */
+/**
+ * Each node's gossip address, by its data directory. It keeps its port, as the guide says: `fa4ca10` has to wait before it accepts a
+ * new one.
+ */
 const places = new Map<string, string>();
 
 async function startNode(
@@ -112,7 +116,7 @@ class Load {
     for (let i = 0; !this.#isOver; i++) {
       const command = `${client}.${i}`;
       const { manager } = this.#nodes[(client + i) % this.#nodes.length] as Node;
-      // What fails is in the log or not, as with every database.
+      // A failed write may or may not be in the log, as with every database.
       await manager.propose(encoder.encode(command), { timeoutMs: 5000 }).then(
         () => void this.acknowledged.push(command),
         () => undefined,
@@ -153,7 +157,8 @@ it.skipIf(!isInHistory).each([
       const next = await startNode(today.ClusterNetworkManager, id, data, options);
       nodes[at] = next;
       await next.manager.joinCluster(nodes.filter((node) => node !== next).map(addressOf));
-      // It needs a life from here on, and gets one when a majority knows what that is. Until then it must disturb nobody.
+      // It needs a node lease from here on, and gets one when a majority supports node leases. Until then it must not disturb other
+      // nodes.
       next.manager.sessions.serve(counter);
       await load.goesOn(`writes go on when ${id} has been replaced`);
       await until(async () => (await next.manager.healthCheck()).ready, `${id} is ready`);

@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 
-// Linux gives ports from 32768 on to connections, which could take a port between its choice and its use.
+// Linux assigns ephemeral ports from 32768, so a connection could take such a port between its choice and its use.
 const [first, last] = [15_000, 32_000];
 
 /** Ports of 127.0.0.1 that are free now, for programs that have to be told theirs. */

@@ -25,7 +25,7 @@ export async function packagesOf(commit: string, folder: string): Promise<string
   return packages;
 }
 
-/** Its siblings are those of that commit. What others have written is installed here, in the same range of versions. */
+/** Its siblings are those of that commit. Third-party packages are those installed here, in the same version ranges. */
 async function linkDependencies(packages: string, name: string): Promise<void> {
   const manifest = JSON.parse(await readFile(join(packages, name, 'package.json'), 'utf8')) as {
     dependencies?: Record<string, string>;

@@ -29,7 +29,7 @@ test('a bundled program runs without a loader, with CommonJS inside and a module
   expect(execFileSync(process.execPath, [greet], { encoding: 'utf8' }).trim()).toBe('greet.mjs outside.cjs');
 });
 
-test('a program takes the packages of another checkout, and these take theirs from there', async () => {
+test('a program resolves packages, and their dependencies, from another checkout', async () => {
   const write = (file: string, text: string): void => {
     const path = join(folder, file);
     mkdirSync(dirname(path), { recursive: true });

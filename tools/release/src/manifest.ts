@@ -20,7 +20,7 @@ export interface Manifest {
 /** Where all our packages are. */
 export const scope = '@cluster/';
 
-/** Only this repository's own tools read its TypeScript sources; whoever installs a package gets what was compiled. */
+/** Only this repository's own tools read its TypeScript sources; an installed package has the compiled code. */
 const sourceCondition = '@cluster/source';
 
 /** The manifest as it is published: no scripts, no way into the sources but the source maps. */
@@ -31,7 +31,7 @@ export function publishedManifest(manifest: Manifest): Manifest {
   const exports = Object.fromEntries(
     Object.entries(manifest.exports)
       .map(([path, target]) => [path, withoutSource(target)] as const)
-      // What tests share has nothing but its source.
+      // Shared test helpers have only a source condition.
       .filter(([, target]) => Object.keys(target).length > 0),
   );
   const fields = {

@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 const quiet = { NO_COLOR: '1', NO_UPDATE_NOTIFIER: '1', TURBO_TELEMETRY_DISABLED: '1', DO_NOT_TRACK: '1' };
 
 /**
- * Runs a program to its end.
- * @returns what it wrote to standard output.
- * @throws Error with all that it said, when it fails.
+ * Runs a program to completion.
+ * @returns its standard output.
+ * @throws Error with all its output, if it fails.
  */
 export function run(
   program: string,

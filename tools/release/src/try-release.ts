@@ -1,6 +1,6 @@
 /**
- * Tries a release as somebody who has just heard of it: an empty folder, an empty home, the commands of the READMEs, and the Node versions that
- * are promised.
+ * Tries a release as a new user would: an empty directory, an empty home, the commands of the READMEs, and the supported Node
+ * versions.
  */
 import {
   cpSync,
@@ -30,7 +30,7 @@ const nodeVersions = ['20', '22', '24', '26'];
 /** What the examples of the SQL manual import beside our packages. */
 const sqlClients = 'drizzle-orm @libsql/client';
 
-/** @throws Error with all that the first failing program said. */
+/** @throws Error with the output of the first failing program. */
 export async function tryRelease({ root, release, print = () => {} }: TryOptions): Promise<void> {
   const work = mkdtempSync(join(tmpdir(), 'cluster-try-'));
   const home = join(work, 'home');
@@ -100,7 +100,7 @@ const givenBalancer = `
     const another = balancer.pick({ exclude: [route.nodeId] });
     Object.assign(globalThis, { balancer, route, another, ask: async (nodeId) => nodeId });`;
 
-/** What an example takes from its reader, by its page and its place there. */
+/** What an example expects the reader to supply, by its page and its position there. */
 const given: Readonly<Record<string, string>> = {
   'balancer-1': givenBalancer,
   'transport-0': `
@@ -160,7 +160,7 @@ async function writeExamples(
     if (examples.length === 0) throw new Error(`${path} has no example.`);
     for (const [i, [, text = '']] of examples.entries()) {
       const name = `${page}-${i}`;
-      // Nobody listens at the hosts that stand for the reader's own.
+      // The placeholder hosts in the examples do not exist.
       const code = text.replaceAll(/'(?:10\.0\.0\.\d|db\.internal):(\d+)'/g, "'127.0.0.1:$1'");
       const setUp = given[name]?.replace('@cluster/manager/certificates', certificates);
       const program = await transform(code, { loader: 'ts', format: 'esm', target: 'node20' });

@@ -1,7 +1,7 @@
 /**
- * One package that holds the manager and all packages it is made of, so that one file is all there is to install. Each package keeps its
- * folder, and `@cluster/raft` in a compiled file becomes the relative path to its entry. Bundled dependencies were the alternative: package
- * managers differ in how they treat them, and nobody could import a sibling.
+ * One package that holds the manager and all its component packages, so that there is a single file to install. Each package keeps
+ * its directory, and `@cluster/raft` in a compiled file becomes the relative path to its entry. Bundled dependencies were the
+ * alternative: package managers differ in how they treat them, and users could not import a sibling.
  */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';

@@ -49,7 +49,7 @@ function stage(name: string, dependencies: Record<string, string>, files: Record
   return join(folder, name);
 }
 
-it('a release replaces nothing but another one', async () => {
+it('a release overwrites only another release', async () => {
   writeFileSync(join(folder, 'thesis.txt'), 'years of work');
   await expect(writeRelease({ root: folder, target: folder })).rejects.toThrow(
     'contains thesis.txt, which is not part of a release. Nothing was changed',
@@ -57,7 +57,7 @@ it('a release replaces nothing but another one', async () => {
   expect(readFileSync(join(folder, 'thesis.txt'), 'utf8')).toBe('years of work');
 });
 
-describe('the package that holds everything', () => {
+describe('the all-in-one package', () => {
   const staged = (): Map<string, string> =>
     new Map([
       [
@@ -144,7 +144,7 @@ describe('the package that holds everything', () => {
     );
   });
 
-  it('refuses a sibling that it does not hold', async () => {
+  it('rejects a sibling that it does not contain', async () => {
     const packages = staged();
     writeFileSync(join(folder, 'core/dist/index.js'), `import '@cluster/spare';\n`);
     await expect(writeWholePackage('manager', packages, whole())).rejects.toThrow(
@@ -172,7 +172,7 @@ it('a package has its code in a few files, which its entries share', async () =>
   expect(files.toSorted()).toEqual(['index.js', 'node.js', 'raft.d.ts', 'shared']);
 });
 
-it('single packages share one zod, with no more than they use of it', async () => {
+it('individual packages share one zod, with only the parts that they use', async () => {
   const uses = (schema: string): Record<string, string> => ({
     'dist/index.js': `import * as z from 'zod';\nexport const schema = ${schema};\n`,
     'dist/node.js': '',
@@ -194,7 +194,7 @@ it('single packages share one zod, with no more than they use of it', async () =
   expect(statSync(join(raft, 'dist/index.js')).size).toBeLessThan(500);
 });
 
-it('the packages import zod in the one way that keeps its sixty languages out of a bundle', () => {
+it('the packages import zod in the one way that keeps its sixty locales out of a bundle', () => {
   const root = join(import.meta.dirname, '../../../packages');
   const imports = readdirSync(root).flatMap((name) =>
     readdirSync(join(root, name, 'src'), { recursive: true, encoding: 'utf8' })
@@ -205,7 +205,7 @@ it('the packages import zod in the one way that keeps its sixty languages out of
   expect([...values]).toEqual(["import * as z from 'zod';"]);
 });
 
-it('a package that is installed beside its siblings asks no registry for them', () => {
+it('a package installed beside its siblings does not fetch them from a registry', () => {
   const dependencies = { '@cluster/core': '^1.2.3', zod: '^4' };
   const published = withPeers(readManifest(stage('raft', dependencies, {})));
   expect(published).toMatchObject({ name: '@cluster/raft', peerDependencies: { '@cluster/core': '^1.2.3' } });
@@ -213,13 +213,13 @@ it('a package that is installed beside its siblings asks no registry for them', 
 });
 
 describe('the manifest of the repository', () => {
-  it('has the entries and dependencies for those who install from git; `pnpm release` writes them', () => {
+  it('has the entries and dependencies for installing from git; `pnpm release` writes them', () => {
     const root = join(import.meta.dirname, '../../..');
     const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as object;
     expect(manifest).toMatchObject(installedFields(root));
   });
 
-  it('each package has the version that the changelog begins with', () => {
+  it('each package has the version at the top of the changelog', () => {
     const root = join(import.meta.dirname, '../../..');
     const versions = readdirSync(join(root, 'packages')).map(
       (name) => [name, readManifest(join(root, 'packages', name)).version] as const,

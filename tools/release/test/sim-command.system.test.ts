@@ -24,7 +24,7 @@ function sim(files: Readonly<Record<string, string>>): ReturnType<typeof spawnSy
   return spawnSync(process.execPath, args, { cwd: own, encoding: 'utf8', env: {} });
 }
 
-it('plain Node runs a world in TypeScript from a folder without packages', () => {
+it('plain Node runs a TypeScript world from a directory without packages', () => {
   const said = sim({
     'lamp.ts': `import { createMachine } from 'xstate';
       export enum Lamp { Id = 'lamp' }
@@ -39,7 +39,7 @@ it('plain Node runs a world in TypeScript from a folder without packages', () =>
   });
 });
 
-it('a mistake in the file is told with its line', () => {
+it('an error in the file is reported with its line', () => {
   expect(sim({ 'world.ts': '\nlet x = = 3;' })).toMatchObject({
     status: 2,
     stderr: expect.stringMatching(/^SIM_WORLD_INVALID: .*world\.ts:2: Expression expected/) as string,

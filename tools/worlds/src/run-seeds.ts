@@ -75,8 +75,8 @@ export function runSeeds(kind: WorldKind, { first, last }: SeedRange, options: R
     options.onSeed?.(seed - first + 1, total, violations.length);
   }
   const missing =
-    // A single seed is run to be looked at, and need not show everything. Several seeds are a sample, in which each
-    // event has to happen.
+    // A single seed is run for inspection, and need not reach full coverage. Several seeds are a sample, in which each event has to
+    // happen.
     total === 1 ? [] : kind.mustHappen.filter((name) => (coverage[name] ?? 0) === 0);
   return { seeds: total, steps, coverage, missing, violations };
 }

@@ -9,7 +9,7 @@ import { tellReports } from './sim-report.ts';
 import { addCounts } from './world-kind.ts';
 
 export interface ProcessesOptions extends RunSimOptions {
-  /** How many run at once. */
+  /** How many run concurrently. */
   readonly workers: number;
   /** The program that has the `sim` command, with the arguments that come before the command. */
   readonly program: readonly string[];

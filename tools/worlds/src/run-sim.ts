@@ -12,7 +12,8 @@ const longWritesEvery = 50;
 
 /**
  * @param names worlds to run; none = all.
- * @returns the exit code: 0 = every check held and everything happened, 1 = some did not, 2 = wrong usage.
+ * @returns the exit code: 0 = every check held and coverage is complete, 1 = a check failed or coverage is incomplete, 2 = wrong
+ * usage.
  */
 export async function runSim(
   kinds: readonly SimKind[],

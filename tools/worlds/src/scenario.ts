@@ -1,7 +1,6 @@
 /**
- * The course of a simulated run as a generator. It yields how long the world is to run next, and gets back whether the
- * awaited condition was reached. So the same scenario can be run to its end at once, as for seeds, or event by event
- * while a person watches.
+ * A simulated run as a generator. It yields how long the world is to run next, and gets back whether the awaited condition was
+ * reached. So the same scenario can be run to its end in one go, as for seeds, or event by event while a person watches.
  */
 import type { World } from '@cluster/sim';
 

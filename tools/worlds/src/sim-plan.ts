@@ -11,7 +11,7 @@ export interface RunSimOptions {
   readonly trace?: string | undefined;
   /** Prints one JSON object as the last line of standard output. */
   readonly json?: boolean | undefined;
-  /** The name of a bug that is planted in the world, to see whether it is found. */
+  /** The name of a bug to inject into the world, to see whether it is found. */
   readonly bug?: string | undefined;
   /** The command is that of an installed package, which has no `step` and no `lab`. */
   readonly isInstalled?: boolean | undefined;

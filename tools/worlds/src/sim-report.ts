@@ -12,7 +12,7 @@ export interface WorldReport {
   readonly file?: string | undefined;
 }
 
-/** @returns 0 when every check held and everything happened, else 1. */
+/** @returns 0 when every check held and coverage is complete, else 1. */
 export function tellReports(
   reports: readonly WorldReport[],
   { json, out, err, isInstalled }: SimPlan,

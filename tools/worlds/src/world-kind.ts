@@ -20,7 +20,7 @@ export interface SeedResult {
 
 export interface WorldKind {
   readonly name: string;
-  /** The bug that is planted in it, by its name. */
+  /** The name of the bug that is injected into it. */
   readonly bug?: string;
   /** Events that must have happened after enough seeds. If one has not, the checkers have not tested it. */
   readonly mustHappen: readonly string[];
@@ -30,7 +30,7 @@ export interface WorldKind {
   readonly begin?: (seed: number, options: SeedOptions) => Scenario<SeedResult>;
 }
 
-/** A kind whose scenario can be run at once and event by event. */
+/** A kind whose scenario can be run in one go or event by event. */
 export const playedKind = (kind: Required<Pick<WorldKind, 'name' | 'mustHappen' | 'begin'>>): WorldKind => ({
   ...kind,
   run: (seed, options) => {

@@ -11,7 +11,7 @@ const {
 
 await describeSeeds('autopilot', 1, 100);
 
-describe('planted bugs of automatic voter management are found', () => {
+describe('planted bugs in automatic voter management are found', () => {
   test.each([
     { mutant: mutants.learnerIgnored, invariant: invariants.oneChange },
     { mutant: mutants.quorumIgnored, invariant: invariants.quorum },

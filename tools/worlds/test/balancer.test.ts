@@ -4,7 +4,7 @@ import { balancerWorld, balancerWorldWith, queuesIgnored, runSeeds } from '../sr
 
 const failures = join(import.meta.dirname, '../../../.cluster/failures');
 
-test('queries do not pile up at a slow node, and it gets some again when it is fast', () => {
+test('queries do not pile up at a slow node, which gets traffic again once it is fast', () => {
   const { violations, missing } = runSeeds(balancerWorld, { first: 1, last: 4 }, { failures });
   expect([violations, missing]).toEqual([[], []]);
 });

@@ -1,6 +1,6 @@
 import { SimulationFailure, type World } from '@cluster/sim';
 
-/** What running one event breaks; null: nothing. */
+/** The invariant that running one event violates; null: none. */
 export function brokenBy(world: World, run: () => void): string | null {
   world.after(1, run);
   try {

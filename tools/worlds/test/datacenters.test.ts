@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { type DatacentersSummary, playDatacenters } from '../src/datacenters/datacenters-world.ts';
 import { showDatacenters } from '../src/datacenters/show-datacenters.ts';
 
-it('demo --datacenters: one that is cut off stops nobody else, loses nothing, and writes again when it is back', async () => {
+it('demo --datacenters: a partitioned datacenter blocks no other, loses nothing, and accepts writes again once reconnected', async () => {
   let text = '';
   expect(await showDatacenters((more) => (text += more), true, { cutMs: 800, seed: 3 })).toBe(0);
   const summary = JSON.parse(text) as DatacentersSummary;

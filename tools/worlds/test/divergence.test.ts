@@ -11,7 +11,7 @@ const {
 
 await describeSeeds('divergence', 1, 100);
 
-describe('planted bugs of the vote on diverged replicas are found', () => {
+describe('planted bugs in the vote on diverged replicas are found', () => {
   test.each([
     { mutant: mutants.firstDissentDecides, invariant: invariants.healthySpared },
     { mutant: mutants.writerNeverTold, invariant: invariants.found },

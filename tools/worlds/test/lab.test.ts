@@ -22,7 +22,7 @@ test('a run is the same in steps of any size', () => {
   expect(whole.header.run).toMatchObject(spec);
 });
 
-test('what a seed does at once it does event by event, too', () => {
+test('a seed runs the same in one go and event by event', () => {
   const kind = worldKinds.find(({ name }) => name === 'raft');
   let world: World | undefined;
   kind?.run(7, { trace: true, started: (made) => (world = made) });
@@ -32,12 +32,12 @@ test('what a seed does at once it does event by event, too', () => {
   expect(encodeTrace(run.records) === encodeTrace(world?.records ?? [])).toBe(true);
 });
 
-test('a choice changes what follows it, and nothing before; the first run stays as it was', () => {
+test('a choice changes only what follows it, and leaves the original run unchanged', () => {
   const parent = opened([], 500);
   const { length } = parent.records;
   const after = latest(parent);
   const fork = opened([{ after, type: 'crash', node: 'n1' }], 900);
-  // Those who are no cores send between two steps.
+  // Nodes without a core send between two steps.
   const isBefore = ({ seq }: TraceEvent): boolean => seq < after;
   expect(fork.records.filter(isBefore)).toEqual(parent.records.filter(isBefore));
   expect(parent.records).toHaveLength(length);
@@ -46,7 +46,7 @@ test('a choice changes what follows it, and nothing before; the first run stays 
   expect(opened([{ after, type: 'crash', node: 'n1' }], 900).records).toEqual(fork.records);
 });
 
-test('one beginning has many futures, with and without a trace', () => {
+test('one prefix has many futures, with and without a trace', () => {
   const parent = opened([], 500);
   const [after, event] = [latest(parent), parent.steps];
   const future = (seed: number, trace: boolean): LabRun => {
@@ -69,7 +69,7 @@ test.each<[Choice & { type: 'message' }, string[], string]>([
   [{ after: 0, type: 'message', id: 0, do: 'double' }, ['duplicated', 'delivered', 'delivered'], 'in time'],
   [{ after: 0, type: 'message', id: 0, do: 'deliver' }, ['delivered'], 'early'],
   [{ after: 0, type: 'message', id: 0, do: 'delay', delayMs: 200 }, ['delivered'], 'late'],
-])('a message on its way can be changed: %j', (choice, fates, expected) => {
+])('a message in flight can be changed: %j', (choice, fates, expected) => {
   const parent = opened([], 500);
   while (parent.underWay.length === 0) parent.advance({ steps: 1 });
   const [message] = parent.underWay;
@@ -91,13 +91,13 @@ test.each([
   [{ ...spec, script: [{ type: 'heal' }] }, 'script.0'],
   [{ ...spec, mutant: 'nonsense' }, 'raft has no bug nonsense'],
   [{ ...spec, world: 'quorum' }, 'no run without faults'],
-])('refuses %j and says why', (given, why) => {
+])('rejects %j with the reason', (given, why) => {
   expect(() => openRun(given)).toThrow(
     expect.objectContaining({ code: 'LAB_SPEC_INVALID', message: expect.stringContaining(why) as string }),
   );
 });
 
-test.each(watchedWorlds)('%s can be watched, and what is done to it is in its spec', (world) => {
+test.each(watchedWorlds)('%s can be observed, and its spec records the interventions', (world) => {
   const run = openRun({ world, seed: 2, nodes: 4 });
   run.advance({ untilMs: 400 });
   run.choose({ type: 'crash', node: 'n2' });
@@ -113,7 +113,7 @@ test.each(watchedWorlds)('%s can be watched, and what is done to it is in its sp
   );
 });
 
-test('a planted bug breaks an invariant, and the run names the nodes and the step', () => {
+test('a planted bug violates an invariant, and the run reports the nodes and the step', () => {
   expect(mutants['swim']).toEqual([
     'refutationsIgnored',
     'deathsUntold',

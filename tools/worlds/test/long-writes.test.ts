@@ -174,8 +174,8 @@ describe('after a read has seen a long write at the fastest replica, a read at a
   });
 });
 
-describe('a replica that alone is stuck', () => {
-  test('turns unready, and its reads go to the others', async () => {
+describe('a single stuck replica', () => {
+  test('becomes unready, and its reads go to other replicas', async () => {
     let stuck = '';
     const { world, at, follower, unreadyWithin } = await cluster((name) => (name === stuck ? 1e7 : 2000));
     stuck = follower;

@@ -40,7 +40,7 @@ const seedsMax = 100;
 const counted = ['no lease ends while its holder counts on it'];
 const told = ['what a session has told stays true'];
 const heard = ['a listener hears each event once and in order', 'nothing is in doubt or orphaned after calm'];
-/** A transaction that ends in two ways may show itself in any of these first. */
+/** A transaction with two different outcomes may violate any of these first. */
 const halved = [
   'a commit says that every yes is durable',
   'a transaction ends alike everywhere',
@@ -81,7 +81,7 @@ describe('planted bugs are found', () => {
     60_000,
   );
 
-  test('and slow answers alone break nothing', () => {
+  test('and slow responses alone break nothing', () => {
     expect(hunt(managerWorldWith(slowAnswers), { last: 10 })).toBeNull();
   });
 });

@@ -22,7 +22,7 @@ const shown = (boot: number, counter: number, entries: Record<string, string> = 
   ),
 });
 
-/** n1 has written, deleted, and begun a second life. */
+/** n1 has written, deleted, and restarted. */
 function judge(look: (checker: MetadataChecker) => void): string | null {
   const world = new World({ seed: 1 });
   const checker = new MetadataChecker(world, true);
@@ -38,8 +38,8 @@ function judge(look: (checker: MetadataChecker) => void): string | null {
   });
 }
 
-describe('the checker of metadata', () => {
-  test('accepts what was written, in its order', () => {
+describe('the metadata checker', () => {
+  test('accepts what was written, in write order', () => {
     expect(
       judge((checker) => {
         checker.shows('n2', 'n1', shown(11, 1, { a: 'x' }));
@@ -49,7 +49,7 @@ describe('the checker of metadata', () => {
     ).toBe(null);
   });
 
-  test('refuses an older map of the same life, and one of an older life', () => {
+  test('rejects an older map from the same run of a member, and a map from an earlier run', () => {
     const goesBack = 'nobody goes back to what is older';
     expect(
       judge((checker) => {
@@ -65,7 +65,7 @@ describe('the checker of metadata', () => {
     ).toBe(goesBack);
   });
 
-  test('takes an older map for news where the owner was forgotten', () => {
+  test('accepts an older map as new if its owner was forgotten', () => {
     expect(
       judge((checker) => {
         checker.shows('n2', 'n1', shown(12, 1, { a: 'y' }));
@@ -75,14 +75,14 @@ describe('the checker of metadata', () => {
     ).toBe(null);
   });
 
-  test('refuses a deleted key that is back, a value that is missing, and a map that nobody wrote', () => {
+  test('rejects a resurrected key, a missing value, and a map that was never written', () => {
     const written = 'a map is what its owner had written, deletions included';
     expect(judge((checker) => checker.shows('n2', 'n1', shown(11, 2, { a: 'x' })))).toBe(written);
     expect(judge((checker) => checker.shows('n2', 'n1', shown(12, 1)))).toBe(written);
     expect(judge((checker) => checker.shows('n2', 'n1', shown(13, 1)))).toBe('only the owner writes its map');
   });
 
-  test('finds a planted bug: collected deletions that are not told', () => {
+  test('finds a planted bug: garbage-collected deletions are not propagated', () => {
     const world = metadataWorldWith(collectionUntold);
     const seeds = Array.from({ length: 12 }, (_, i) => i + 1);
     const found = seeds.some(

@@ -39,7 +39,7 @@ const isInGuide = (name: string): boolean =>
     `\`\`\`typescript\n${readFileSync(join(examples, `${name}.ts`), 'utf8')}\`\`\``,
   );
 
-test('the guide shows a lock server as it is, and its two bugs are told apart', async () => {
+test("the guide's lock server matches its source, and its two bugs are distinguished", async () => {
   expect(isInGuide('locks')).toBe(true);
   const world = await loadWorld(join(examples, 'locks.ts'));
   const { code, errors, report } = await sim(world, '1..20');
@@ -61,7 +61,7 @@ test('the guide shows a lock server as it is, and its two bugs are told apart', 
 });
 
 // In a process of its own, as people run it: vitest takes ten times as long for all that a manager consists of.
-test('the guide shows a service on the manager as it is, and its bug is found', async () => {
+test("the guide's service on the manager matches its source, and its bug is found", async () => {
   expect(isInGuide('tickets')).toBe(true);
   // From a folder that has no packages.
   const file = join(folder, 'tickets.ts');
@@ -80,7 +80,7 @@ test('the guide shows a service on the manager as it is, and its bug is found', 
   expect(records.some((record) => record.kind === 'step' && record.core === 'raft:0')).toBe(true);
 });
 
-test('faults that a failure does not need are left out', async () => {
+test('shrinking removes the faults that a failure does not need', async () => {
   const { report } = await sim(
     {
       name: 'glass',
@@ -100,7 +100,7 @@ test('faults that a failure does not need are left out', async () => {
   expect(violation?.script?.length).toBeLessThanOrEqual(2);
 });
 
-test('a sound world passes, and what never happened is said', async () => {
+test('a correct world passes, and coverage gaps are reported', async () => {
   const run: OwnWorld['run'] = async (world) => {
     await world.settle(world.wait(50));
     world.counters.add('waited');
@@ -113,7 +113,7 @@ test('a sound world passes, and what never happened is said', async () => {
 test.each([
   ['export default 5;', 'has no run(world)'],
   ["throw new Error('boom');", 'boom'],
-])('a file with %j is refused, and why', async (text, why) => {
+])('a file with %j is rejected with the reason', async (text, why) => {
   const file = join(folder, `wrong-${why.length}.mjs`);
   writeFileSync(file, text);
   await expect(loadWorld(file)).rejects.toMatchObject({

@@ -16,7 +16,7 @@ const {
 const split = 'two sides never both hold quorum';
 const notGone = 'who was taken over from does not hold quorum';
 
-describe('planted bugs of quorum are found', () => {
+describe('planted bugs in quorum are found', () => {
   test.each([
     { mutant: rosterFromView, first: 1, last: 5, invariant: split },
     { mutant: fencesForgotten, first: 41, last: 60, invariant: notGone },
@@ -24,7 +24,7 @@ describe('planted bugs of quorum are found', () => {
     { mutant: leaseWithoutMargin, first: 1, last: 5, invariant: notGone },
     { mutant: leaseGrantedTwice, first: 1, last: 10, invariant: notGone },
     { mutant: leaseTrustedTooLong, first: 1, last: 5, invariant: notGone },
-    // Where the coordinator is a node, who is cut off from it shows sooner.
+    // If the coordinator is a node, a node that is partitioned from it exposes the bug sooner.
     { mutant: leaseTrustedTooLong, first: 6, last: 10, invariant: split },
     { mutant: leaseByLocalClock, first: 1, last: 10, invariant: 'every replica of the lease says the same' },
   ])('$mutant.name: $invariant', ({ mutant, first, last, invariant }) => {

@@ -8,7 +8,7 @@ import { History } from '../src/raft/history.ts';
 import type { DurableView, EntryView, ReplicaView, VotersView } from '../src/raft/views.ts';
 import { brokenBy } from './broken-by.ts';
 
-/** A replica that is whatever a test says. */
+/** A stub replica whose state the test sets. */
 class Puppet implements ReplicaView {
   starts: Readonly<Record<string, number>> = {};
 
@@ -44,7 +44,7 @@ const entry = (term: number, operation = 1): EntryView => ({
   command: encodeCommand(operation),
 });
 
-/** A disk with a log on it that is whatever a test says. */
+/** A stub disk whose log the test sets. */
 class PuppetDisk implements DurableView {
   readonly coveredIndex = 0;
   starts: readonly number[] = [];
@@ -86,13 +86,13 @@ function stage(durable: readonly number[] = [1, 1, 1, 2, 2], holders: readonly s
   checker.started('a', a);
   checker.started('b', b);
   checker.started('c', c);
-  /** Has the checkers look; the invariant that they find broken, or null. */
+  /** Runs the checkers; returns the violated invariant, or null. */
   const look = (): string | null => brokenBy(world, () => undefined);
   return { world, checker, disks, a, b, c, look };
 }
 
-describe('the checker of Raft objects to', () => {
-  test('two leaders in one term, and not to two in different terms', () => {
+describe('the Raft checker rejects', () => {
+  test('two leaders in one term, but not two in different terms', () => {
     const { a, b, c, look } = stage();
     a.role = 'leader';
     b.role = 'leader';
@@ -113,7 +113,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBe('election safety');
   });
 
-  test('a term that goes back', () => {
+  test('a term that decreases', () => {
     const { a, look } = stage();
     a.term = 0;
     expect(look()).toBe('terms never decrease');
@@ -131,37 +131,37 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBe('leader append-only');
   });
 
-  test('one index and term with two contents', () => {
+  test('different entries with the same index and term', () => {
     const { a, b, look } = stage();
     a.log = [entry(1, 1)];
     b.log = [entry(1, 2)];
     expect(look()).toBe('log matching');
   });
 
-  test('one index and term behind two histories', () => {
+  test('the same index and term after different log prefixes', () => {
     const { a, b, look } = stage();
     a.log = [entry(1), entry(2)];
     b.log = [entry(2), entry(2)];
     expect(look()).toBe('log matching');
   });
 
-  test('terms that shrink along a log', () => {
+  test('terms that decrease along a log', () => {
     const { a, look } = stage();
     a.log = [entry(2), entry(1)];
     expect(look()).toBe('terms grow along a log');
   });
 
-  test('logs that agree later and differ before, when it compares them whole', () => {
+  test('logs that match at a later index and differ earlier, in a full comparison', () => {
     const { world, checker, a, b, look } = stage();
     a.log = [entry(1, 1), entry(1, 2)];
     b.log = [entry(1, 1), entry(1, 2)];
     expect(look()).toBeNull();
-    // Changed behind the back of the increments.
+    // Changed without the incremental checks noticing.
     b.log = [entry(1, 9), entry(1, 2)];
     expect(brokenBy(world, () => checker.compareLogs())).toBe('log matching');
   });
 
-  test('a leader without what was committed before its term', () => {
+  test('a leader that lacks entries committed before its term', () => {
     const { a, b, look } = stage();
     a.role = 'leader';
     a.log = [entry(1)];
@@ -172,7 +172,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBe('leader completeness');
   });
 
-  test('a commit index that goes back', () => {
+  test('a commit index that decreases', () => {
     const { a, look } = stage();
     a.log = [entry(1), entry(1)];
     a.commitIndex = 2;
@@ -200,7 +200,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBe('state machine safety');
   });
 
-  test('4.1: a configuration that is begun while the one before is not committed', () => {
+  test('4.1: a configuration change that starts before the previous one is committed', () => {
     const { a, look } = stage();
     a.role = 'leader';
     a.log = [entry(1), entry(1)];
@@ -215,7 +215,7 @@ describe('the checker of Raft objects to', () => {
   test.each([
     ['two voters at once', { voters: ['a'], outgoing: [] }],
     ['a joint configuration with others than those before', { voters: ['a'], outgoing: ['a', 'b'] }],
-  ])('4.1: a leader that goes to %s', (_, configuration) => {
+  ])('4.1: a leader that changes the configuration to %s', (_, configuration) => {
     const { a, look } = stage();
     a.role = 'leader';
     expect(look()).toBeNull();
@@ -224,7 +224,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBe('configuration safety');
   });
 
-  test('4.1: and not to a step from what came in the place of another configuration, at the same index', () => {
+  test('4.1: but not a change from a configuration that replaced another at the same index', () => {
     const { a, b, look } = stage([2, 2]);
     b.log = [entry(2), entry(2)];
     a.log = [entry(1)];
@@ -243,7 +243,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBeNull();
   });
 
-  test('4.3: a commit by one majority of two, and not one by both', () => {
+  test('4.3: a commit by only one of the two joint majorities, but not one by both', () => {
     const both = stage([1], ['a', 'b', 'd', 'e']);
     const one = stage([1], ['a', 'b', 'c']);
     for (const { a, b, look } of [both, one]) {
@@ -265,7 +265,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBe('committed is durable');
   });
 
-  test('4.1: a commit by the majorities before a configuration that is in the log, whatever the replica says of it', () => {
+  test('4.1: a commit by the old majorities when a newer configuration is in the log, whatever the replica reports', () => {
     const voters = { voters: ['a', 'd', 'e'], outgoing: ['a', 'b', 'c'] };
     const rest = { learners: [], learnersNext: [], staging: [], autoLeave: false };
     const command = encodeConfiguration({ ...voters, ...rest });
@@ -282,7 +282,7 @@ describe('the checker of Raft objects to', () => {
     }
   });
 
-  test('3.6.2: a commit that leaves somebody without the entry who would still be elected', () => {
+  test('3.6.2: a commit while a node without the entry could still be elected', () => {
     const { a, b, c, look } = stage([1, 1], ['a', 'b']);
     a.log = [entry(1), entry(1)];
     b.log = [...a.log];
@@ -292,7 +292,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBe('nobody can be elected without what is committed');
   });
 
-  test('3.6.2: a leader that commits an entry of an earlier term by counting', () => {
+  test('3.6.2: a leader that commits an entry of an earlier term by counting replicas', () => {
     const { a, b, look } = stage([1], ['a', 'b']);
     Object.assign(a, { role: 'leader', term: 2, log: [entry(1)] });
     b.log = [entry(1)];
@@ -301,7 +301,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBe('a leader commits with an entry of its own term');
   });
 
-  test('3.6.1: and not to one that leaves behind only those whose logs are too old', () => {
+  test('3.6.1: but not a commit that leaves behind only nodes whose logs are too old', () => {
     const { a, b, c, look } = stage([1, 1, 3], ['a', 'b']);
     a.log = [entry(1), entry(1), entry(3)];
     b.log = [...a.log];
@@ -311,7 +311,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBeNull();
   });
 
-  test('3.6: a commit of what a leader of a later term has not, which was elected before', () => {
+  test('3.6: a commit of an entry that an already elected leader of a later term lacks', () => {
     for (const [log, verdict] of [
       [[entry(1)], null],
       [[], 'leader completeness'],
@@ -326,7 +326,7 @@ describe('the checker of Raft objects to', () => {
     }
   });
 
-  test('a committed entry that leaves the disk of somebody whom its majority needs', () => {
+  test('a committed entry that disappears from the disk of a node that its majority needs', () => {
     const { disks, a, b, look } = stage([1], ['a', 'b', 'd']);
     a.log = [entry(1)];
     b.log = [entry(1)];
@@ -338,7 +338,7 @@ describe('the checker of Raft objects to', () => {
     expect(look()).toBe('committed is durable');
   });
 
-  test('4.1: a later configuration with a majority of which nobody has what is committed', () => {
+  test('4.1: a later configuration with a majority in which no node has the committed entries', () => {
     const rest = { learners: [], learnersNext: [], staging: [], autoLeave: false };
     for (const [voters, outgoing, verdict] of [
       [['a', 'b', 'c', 'd'], [], null],
@@ -356,7 +356,7 @@ describe('the checker of Raft objects to', () => {
     }
   });
 
-  test('a commit of what is on too few disks', () => {
+  test('a commit of an entry that is on too few disks', () => {
     const { a, look } = stage([]);
     a.log = [entry(1)];
     a.commitIndex = 1;
@@ -364,7 +364,7 @@ describe('the checker of Raft objects to', () => {
   });
 });
 
-describe('the history objects to', () => {
+describe('the history checker rejects', () => {
   const scene = () => {
     const world = new World({ seed: 1 });
     return { world, history: new History(world) };
@@ -387,13 +387,13 @@ describe('the history objects to', () => {
     );
   });
 
-  test('an operation that is applied at two places', () => {
+  test('an operation that is applied at two indexes', () => {
     const { world, history } = scene();
     history.applied('a', 1, 1, one, encodeNumber(0));
     expect(brokenBy(world, () => history.applied('a', 2, 1, one, encodeNumber(1)))).toBe('exactly once');
   });
 
-  test('an acknowledgement of what nobody applied, and one with the result of another', () => {
+  test("an acknowledgement of an operation that was never applied, and one with another operation's result", () => {
     const { world, history } = scene();
     history.applied('a', 1, 1, one, encodeNumber(0));
     expect(brokenBy(world, () => history.told('client', 2, 2, encodeNumber(1)))).toBe(
@@ -406,7 +406,7 @@ describe('the history objects to', () => {
     );
   });
 
-  test('a barrier before what was acknowledged, and one that is not applied where it is passed', () => {
+  test('a barrier before an acknowledged operation, and one that is not yet applied on the node that passes it', () => {
     const behind = scene();
     const pass = (index: number, appliedIndex: number) => () =>
       behind.history.passed('client', 3, { index, appliedIndex });
@@ -418,7 +418,7 @@ describe('the history objects to', () => {
     ).toMatch(/is applied where it is passed$/);
   });
 
-  test('a read that misses what was acknowledged, what another read has seen, or what it was told of', () => {
+  test('a read that misses an acknowledged write, a write that another read has seen, or its own read index', () => {
     const { world, history } = scene();
     const read = (behind: number, index: number, appliedIndex: number) => () =>
       history.read('client', behind, { index, appliedIndex });
@@ -431,7 +431,7 @@ describe('the history objects to', () => {
     ).toMatch(/^a read never misses/);
   });
 
-  test('a replica that in the end lacks what was acknowledged, or has it twice', () => {
+  test('a replica that ends up missing an acknowledged operation, or has it twice', () => {
     const { world, history } = scene();
     history.applied('a', 1, 1, one, encodeNumber(0));
     history.told('client', 1, 1, encodeNumber(0));
@@ -442,7 +442,7 @@ describe('the history objects to', () => {
     expect(brokenBy(other.world, () => other.history.verify('a', holding(1, 1)))).toBe('exactly once');
   });
 
-  test('an operation that was refused as not done, and is applied before or after its client was told so', () => {
+  test('an operation that was reported as not applied, but is applied before or after that response', () => {
     const [after, before, other] = [scene(), scene(), scene()];
     after.history.refused('client', 1);
     expect(brokenBy(after.world, () => after.history.applied('a', 1, 1, one, encodeNumber(0)))).toBe(
@@ -456,7 +456,7 @@ describe('the history objects to', () => {
     expect(brokenBy(other.world, () => other.history.applied('a', 1, 1, one, encodeNumber(0)))).toBeNull();
   });
 
-  test('a snapshot with other operations than were applied, or other registers', () => {
+  test('a snapshot whose operations or registers differ from those applied', () => {
     for (const [operations, registers, verdict] of [
       [[1], [[0, 1]], null],
       [[2], [[0, 1]], 'a snapshot holds what was applied up to its index'],
@@ -471,8 +471,8 @@ describe('the history objects to', () => {
   });
 });
 
-describe('the witness of durability', () => {
-  /** A storage that takes everything and gives back what a test says. */
+describe('the durability checker', () => {
+  /** A stub storage that accepts every write and returns what the test sets. */
   const scene = () => {
     const world = new World({ seed: 1 });
     const witness = new DurabilityWitness(world, 'a');
@@ -522,7 +522,7 @@ describe('the witness of durability', () => {
     return { write, complete, comesBack, witness };
   };
 
-  test('accepts that what was not reported durable is lost or there', () => {
+  test('allows data not reported as durable to be lost or present', () => {
     for (const terms of [[], [1], [1, 1]]) {
       const { write, comesBack } = scene();
       write([1, 1], 1, null);
@@ -530,7 +530,7 @@ describe('the witness of durability', () => {
     }
   });
 
-  test('objects to a durable entry that is lost, changed, or a vote that is forgotten', () => {
+  test('rejects a lost or changed durable entry, and a forgotten vote', () => {
     for (const [vote, terms] of [
       ['b', [1]],
       ['b', [1, 2]],
@@ -543,7 +543,7 @@ describe('the witness of durability', () => {
     }
   });
 
-  test('accepts a truncation under way, done or not, and objects to the loss of what lies before it', () => {
+  test('accepts an in-flight truncation, completed or not, and rejects the loss of earlier entries', () => {
     for (const [terms, verdict] of [
       [[1, 1, 1], null],
       [[1], null],
@@ -558,7 +558,7 @@ describe('the witness of durability', () => {
     }
   });
 
-  test('takes what came back for durable from then on', () => {
+  test('treats recovered data as durable from then on', () => {
     const { write, comesBack, witness } = scene();
     write([1, 1], 1, null);
     expect(comesBack(null, [1, 1])).toBeNull();

@@ -8,20 +8,20 @@ const { answerToTheWrongGroup, flushAcknowledgedToAll, groupsWorldWith, staleBey
 
 await describeSeeds('raft-groups', 1, 25);
 
-describe('planted bugs of what groups share are found', () => {
+describe('planted bugs in what Raft groups share are found', () => {
   test('a flush that is acknowledged to a group whose frame was not in it', () => {
     expect(hunt(groupsWorldWith(flushAcknowledgedToAll), { last: 20 })?.invariant).toBe(
       'what is durable survives a restart',
     );
   });
 
-  test('an answer that is given to the wrong group', () => {
+  test('a response that is delivered to the wrong group', () => {
     expect(hunt(groupsWorldWith(answerToTheWrongGroup), { first: 50, last: 60 })?.invariant).toBe(
       'committed is durable',
     );
   });
 
-  test('a stale read that is staler than its bound', () => {
+  test('a stale read that exceeds its staleness bound', () => {
     expect(hunt(groupsWorldWith(staleBeyondItsBound), { last: 5 })?.invariant).toBe(
       'a stale read is within its bound',
     );

@@ -34,8 +34,8 @@ const {
   withoutFlush,
 } = await bundledWorlds();
 
-// Show only where several segments go at once, a frame is torn over one of the same length, or a file is damaged after a power
-// cut: the tests of the log itself find them.
+// These show only when several segments are removed together, a frame is torn over one of the same length, or a file is corrupted
+// after a power cut: the log's own tests find them.
 const rare = ['removedName', 'spareZeros', 'allocation', 'highWaterMark'] as const;
 
 /** Every purpose the log flushes for, and the seeds among which its absence must be found. */
@@ -48,13 +48,13 @@ const purposes: Readonly<Record<Exclude<FlushPurpose, (typeof rare)[number]>, re
   snapshotData: [5, 40],
   snapshotName: [14, 100],
 };
-// Crashes at the disk, and crashes of what recovers from them, are where a missing flush shows.
+// A missing flush shows in crashes during disk writes, and in crashes during recovery from them.
 const weights = { crashTwice: 25, crashAtDisk: 10 };
 
-// Who is cut off and still takes itself for the leader is where a stale read shows.
+// A stale read shows at a partitioned node that still considers itself the leader.
 const partitions = { partition: 20 };
 
-/** @param wanted what the bug has to be found by. Default: anything. */
+/** @param wanted the invariant that has to find the bug. Default: any. */
 function find(
   mutant: Mutant,
   last: number,
@@ -83,7 +83,7 @@ describe('planted bugs are found', () => {
     expect(find(acknowledgedBeforeFlush, 5)).not.toBeNull();
   });
 
-  test('a damaged log that is taken for an empty one', () => {
+  test('a corrupt log that is treated as empty', () => {
     expect(find(damageForgotten, 20, {})).toMatchObject({ invariant: 'what is durable survives a restart' });
   });
 
@@ -99,15 +99,15 @@ describe('planted bugs are found', () => {
     120_000,
   );
 
-  test('4.2.1: a learner whose word counts as that of a voter', () => {
+  test('4.2.1: a learner that is counted as a voter', () => {
     expect(find(learnerCounted, 10)).toMatchObject({ invariant: 'committed is durable' });
   });
 
-  test('4.1: a configuration that is in force from its commit, and not from its append', () => {
+  test('4.1: a configuration that takes effect on commit instead of on append', () => {
     expect(find(inForceAtCommit, 10, {})).toMatchObject({ invariant: 'committed is durable' });
   });
 
-  test('4.1: a change of members that is begun while the one before is open', () => {
+  test('4.1: a membership change that starts while the previous one is pending', () => {
     expect(find(secondChangeWhileOpen, 10, {})).not.toBeNull();
   });
 
@@ -123,7 +123,7 @@ describe('planted bugs are found', () => {
     );
   });
 
-  test('4.2.3: a removed node that nobody tells so', () => {
+  test('4.2.3: a removed node that is never notified', () => {
     expect(find(leftOutUntold, 80, weights, 66)).toMatchObject({
       invariant: 'who is no member asks for no votes',
     });
@@ -133,7 +133,7 @@ describe('planted bugs are found', () => {
     expect(find(leftOutForEver, 90, weights, 69)).toMatchObject({ invariant: 'every voter may stand' });
   });
 
-  test('3.6.2: entries of earlier terms that are committed by counting', () => {
+  test('3.6.2: entries of earlier terms that are committed by counting replicas', () => {
     expect(find(oldTermsCounted, 20, {})).toMatchObject({
       invariant: 'a leader commits with an entry of its own term',
     });
@@ -144,23 +144,23 @@ describe('planted bugs are found', () => {
     expect(find(sessionsLeftOut, 40, weights, 1, wanted)).toMatchObject({ invariant: wanted });
   });
 
-  test('a snapshot that is removed while the log begins behind it', () => {
+  test('a snapshot that is removed while the log starts after it', () => {
     expect(find(snapshotRemoved, 12)).toMatchObject({ invariant: 'a crash is not taken for corruption' });
   });
 
-  test('a read that is answered without a round of messages', () => {
+  test('a read that is served without a round of messages', () => {
     expect(find(readWithoutQuorum, 60, partitions)).toMatchObject({
       invariant: 'a read never misses what was observed before it',
     });
   });
 
-  test('a rest that only one node ends', () => {
+  test('quiescence that only one node ends', () => {
     expect(find(restUnbroken, 12, {}, 4)).toMatchObject({
       invariant: 'a silent leader is replaced when it is needed',
     });
   });
 
-  test('a machine that answers with registers as they once were', () => {
+  test('a state machine that returns stale register values', () => {
     expect(find(registersCached, 5)).toMatchObject({ invariant: 'linearizable' });
   });
 
@@ -192,7 +192,7 @@ describe('planted bugs are found', () => {
     120_000,
   );
 
-  test('and nothing is found where nothing is planted, though every flush is made for a purpose listed here', () => {
+  test('and nothing is found without a planted bug, though every flush has a purpose listed here', () => {
     const noted = new Set<FlushPurpose>();
     expect(find(notingFlushes(noted), 40)).toBeNull();
     expect([...noted].sort()).toEqual([...Object.keys(purposes), ...rare].sort());

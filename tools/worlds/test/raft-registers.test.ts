@@ -8,7 +8,7 @@ import { brokenBy } from './broken-by.ts';
 const put = { key: 0, expect: null };
 const swap = (expect: number) => ({ key: 0, expect });
 
-/** A history in which time passes by hand. */
+/** A history in which time is advanced manually. */
 function stage() {
   const world = new World({ seed: 1 });
   const history = new RegisterHistory(world, '');
@@ -31,8 +31,8 @@ function stage() {
   return { history, one, pass, writes, sees, verdict };
 }
 
-describe('the history of the registers', () => {
-  test('is explained by an order of what clients did, each register by itself', () => {
+describe('the register history', () => {
+  test('is linearizable, checked per register', () => {
     const { writes, sees, verdict } = stage();
     sees(unwritten);
     writes(1, put);
@@ -45,7 +45,7 @@ describe('the history of the registers', () => {
     expect(verdict()).toBeNull();
   });
 
-  test('is broken by a read that misses a write, or sees one that was written over', () => {
+  test('is violated by a read that misses a write, or sees an overwritten one', () => {
     for (const stale of [unwritten, 1]) {
       const { writes, sees, verdict } = stage();
       writes(1, put);
@@ -55,7 +55,7 @@ describe('the history of the registers', () => {
     }
   });
 
-  test('is broken by two swaps of one value, and by one that fails where the value was', () => {
+  test('is violated by two swaps of one value, and by a swap that fails although the value matched', () => {
     const twice = stage();
     twice.writes(1, put);
     twice.writes(2, swap(1));
@@ -67,7 +67,7 @@ describe('the history of the registers', () => {
     expect(never.verdict()).toBe('linearizable');
   });
 
-  test('lets a write that was given up happen late or never, and one that was refused not at all', () => {
+  test('lets an abandoned write take effect late or never, and a rejected write never', () => {
     const late = stage();
     late.history.writes(late.one, 1, put);
     late.writes(2, put);
@@ -83,7 +83,7 @@ describe('the history of the registers', () => {
     expect(refused.verdict()).toBe('linearizable');
   });
 
-  test('is broken by the edit of any answer in it', () => {
+  test('is violated by editing any response in it', () => {
     const { history, writes, sees } = stage();
     for (let operation = 1; operation < 20; operation += 2) {
       writes(operation, put);

@@ -10,7 +10,7 @@ import { QuorumLog } from '../src/raft/quorum-log.ts';
 import type { DurableView, ReplicaView } from '../src/raft/views.ts';
 import { brokenBy } from './broken-by.ts';
 
-/** A disk that was started so often, with so many entries of term 1. */
+/** A disk with these starts, and this many entries of term 1. */
 const disk = (starts: readonly number[], lastIndex = 0): DurableView => ({
   coveredIndex: 0,
   version: 0,
@@ -24,7 +24,7 @@ const disk = (starts: readonly number[], lastIndex = 0): DurableView => ({
 const logThatKnows = (starts: Readonly<Record<string, number>>): ReplicaView =>
   ({ startOf: (node: string) => starts[node] }) as ReplicaView;
 
-describe('a voter is its name and its storage', () => {
+describe('a voter is identified by its name and its storage', () => {
   const voters = { voters: ['a', 'b'], outgoing: [] };
   const naming = (starts: Readonly<Record<string, number>>) => ({
     term: 1,
@@ -43,13 +43,13 @@ describe('a voter is its name and its storage', () => {
     return found;
   };
 
-  test('which may be started again, and not be exchanged while it has its vote', () => {
+  test('it may restart, but its storage may not be replaced while it has a vote', () => {
     expect(broken(naming({ a: 2, b: 4 }))).toEqual([]);
     expect(broken(naming({ a: 1, b: 5 }))).toEqual(['a voter keeps its storage']);
     expect(broken(naming({ a: 1, b: 5 }), { voters: ['a'], outgoing: [] })).toEqual([]);
   });
 
-  test('and who has lost his helps to commit only where the log names the new one', () => {
+  test('after losing its storage, it counts towards a commit only if the log names the new storage', () => {
     const disks = new Map([
       ['a', disk([1], 3)],
       ['b', disk([5], 3)],
@@ -64,7 +64,7 @@ describe('a voter is its name and its storage', () => {
     expect(quorumLog.countedBy(logThatKnows({ a: 1, b: 5 }), holders)).toEqual(['a', 'b']);
   });
 
-  test('and who has lost his elects nobody as long as one disk names the lost one, of a stopped node too', () => {
+  test("after losing its storage, it elects no leader while any disk names the lost storage, even a stopped node's", () => {
     /** What is broken when only `a` has the latest entry, `b` has lost its storage, and the disk of `c` ends here. */
     const brokenWith = (lastIndex: number): string[] => {
       const found: string[] = [];
@@ -93,8 +93,8 @@ describe('a voter is its name and its storage', () => {
   });
 });
 
-describe('the witness of a storage', () => {
-  test('objects to a start that is forgotten, and takes another folder as it is', () => {
+describe('the storage checker', () => {
+  test('rejects a forgotten start, and accepts a replaced data directory as it is', () => {
     const world = new World({ seed: 1 });
     const witness = new DurabilityWitness(world, 'a');
     const record = (starts: readonly number[]) => ({
@@ -126,7 +126,7 @@ describe('the witness of a storage', () => {
 });
 
 describe('the messages between two replicas', () => {
-  /** What is broken where `a` says so much in an instant, to each of two others. */
+  /** The invariant that is violated when `a` sends this many messages in an instant to each of two peers. */
   const saying = (messages: number): string | null => {
     const world = new World({ seed: 1 });
     const channel = metered(world, 'a', { send: () => undefined, onMessage: () => undefined });
@@ -135,7 +135,7 @@ describe('the messages between two replicas', () => {
     });
   };
 
-  test('are few: a refusal that is answered at once, again and again, is noticed', () => {
+  test('are bounded: an endless loop of rejections and immediate retries is detected', () => {
     expect(saying(600)).toBeNull();
     expect(saying(1100)).toBe('messages are few');
   });

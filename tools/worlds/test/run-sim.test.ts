@@ -14,7 +14,7 @@ import {
   type WorldKind,
 } from '../src/index.ts';
 
-/** A world in which seed 7 breaks a rule, and `rare` never happens unless told. */
+/** A world in which seed 7 violates an invariant, and `rare` happens only on request. */
 const toy = (rare: number): WorldKind => ({
   name: 'toy',
   mustHappen: ['common', 'rare'],
@@ -52,24 +52,24 @@ async function sim(kind: WorldKind, names: readonly string[], options: Partial<R
 }
 
 describe('the sim command', () => {
-  test('passes when every check held and everything happened', async () => {
+  test('passes when every check held and coverage is complete', async () => {
     const { code, text, files } = await sim(toy(1), [], { seeds: '10..120' });
     expect(code).toBe(0);
     expect(text).toContain('toy: 111 seeds, 111 steps, 0 violations');
     expect(files).toEqual([]);
   });
 
-  test('fails on a zero in the coverage, however few the seeds; a single one is only looked at', async () => {
+  test('fails on a coverage gap, however few the seeds, except for a single seed', async () => {
     const few = await sim(toy(0), ['toy'], { seeds: '10..11' });
     expect(few.code).toBe(1);
     expect(few.text).toContain('never happened');
     expect((await sim(toy(0), ['toy'], { seeds: '10' })).code).toBe(0);
   });
 
-  test('names the failing seed, and writes its trace', async () => {
+  test('reports the failing seed, and writes its trace', async () => {
     const { code, text, errors, files, folder } = await sim(toy(1), ['toy'], { seeds: '6..8', json: true });
     expect(code).toBe(1);
-    // At once, before anything is made shorter; and in the end as it is in the trace.
+    // Reported immediately, before shrinking; and at the end as it is in the trace.
     expect(errors).toMatch(/^FAILED toy: Seed 7 failed after 1 events, at 5.000 ms: not seven: it is/);
     expect(errors).toContain('Seed 7 failed at step 1, 5.000 ms: not seven: it is');
     expect(files).toEqual(['toy-7.cltrace']);
@@ -85,7 +85,7 @@ describe('the sim command', () => {
     });
   });
 
-  test('says in JSON what never happened, and in which world', async () => {
+  test('reports coverage gaps as JSON, by world', async () => {
     const { code, text } = await sim(toy(0), ['toy'], { seeds: '10..11', json: true });
     expect(code).toBe(1);
     expect(JSON.parse(text)).toMatchObject({ violations: [], missing: ['toy: rare'] });
@@ -99,21 +99,21 @@ describe('the sim command', () => {
     [['toy'], '5..1', 'SIM_SEEDS_INVALID'],
     [['toy'], 'many', 'SIM_SEEDS_INVALID'],
     [['chess'], '1', 'SIM_WORLD_UNKNOWN'],
-  ])('refuses %j with seeds %s in one line', async (names, seeds, code) => {
+  ])('rejects %j with seeds %s in one line', async (names, seeds, code) => {
     const result = await sim(toy(1), names, { seeds });
     expect(result.code).toBe(2);
     expect(result.text).toBe('');
     expect(result.errors).toMatch(new RegExp(`^${code}: [^\n]+\n$`));
   });
 
-  test('reads a range or a single seed', () => {
+  test('parses a range or a single seed', () => {
     expect(parseSeeds('3..9')).toEqual({ first: 3, last: 9 });
     expect(parseSeeds('4')).toEqual({ first: 4, last: 4 });
     expect([parseSeeds('9..3'), parseSeeds('-1'), parseSeeds('1..')]).toEqual([null, null, null]);
   });
 });
 
-/** Stands for the `sim` command: 10 steps a seed, and something rare in the hundredth. */
+/** A stub for the `sim` command: 10 steps per seed, and a rare event in the hundredth. */
 const simStandIn = `
   const [, , , world, , range] = process.argv;
   const [first, last] = range.split('..').map(Number);
@@ -144,7 +144,7 @@ describe('the sim command in several processes', () => {
     return { code, text };
   };
 
-  test('adds up what the parts have shown, and judges the whole', async () => {
+  test('merges the results of all processes, and evaluates the total', async () => {
     const { code, text } = await inProcesses('1..250');
     expect(code).toBe(1);
     expect(JSON.parse(text.trim().split('\n').at(-1) ?? '')).toEqual({
@@ -156,11 +156,11 @@ describe('the sim command in several processes', () => {
     });
   });
 
-  test('fails when a part of them does not run', async () => {
+  test('fails when one of the processes does not run', async () => {
     await expect(inProcesses('1001..1100')).rejects.toThrow('ended with code 2');
   });
 
-  test('refuses wrong seeds as it does in one process', async () => {
+  test('rejects invalid seeds as it does in one process', async () => {
     expect(await inProcesses('5..1')).toMatchObject({
       code: 2,
       text: expect.stringContaining('SIM_SEEDS_INVALID'),

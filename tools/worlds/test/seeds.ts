@@ -28,7 +28,7 @@ export async function describeSeeds(name: string, first: number, last: number): 
       180_000,
     );
 
-    test('everything that was to be shown has happened', () => {
+    test('every coverage goal was reached', () => {
       expect(kind.mustHappen.filter((counter) => (coverage[counter] ?? 0) === 0)).toEqual([]);
     });
   });

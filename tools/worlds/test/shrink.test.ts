@@ -44,12 +44,12 @@ describe('a failing seed shrinks', () => {
     expect(violations.length).toBeGreaterThan(0);
     for (const { script, shrunkFrom } of violations) {
       expect(shrunkFrom).toBeGreaterThan(30);
-      // What takes a down, and what pauses b.
+      // The fault that takes a down, and the one that pauses b.
       expect(script).toHaveLength(2);
     }
   });
 
-  test('not at all when it does not fail like that, or no fault has to do with it', () => {
+  test('not at all when it does not fail in that way, or the failure depends on no fault', () => {
     expect(shrink(toy, 1, 'something else')).toBeNull();
     const bare: WorldKind = {
       ...toy,
@@ -64,7 +64,7 @@ describe('a failing seed shrinks', () => {
     expect(shrink(bare, 1, 'never')).toBeNull();
   });
 
-  test('and its trace is that of the short script', () => {
+  test('and its trace is that of the shrunk script', () => {
     const [violation] = runSeeds(toy, { first: 1, last: 8 }, { failures: folder() }).violations;
     const { records } = decodeTrace(readFileSync(violation?.trace ?? '', 'utf8'));
     const inputs = records.flatMap((record) => (record.kind === 'step' ? [record.input.type] : []));

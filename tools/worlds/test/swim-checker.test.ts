@@ -17,7 +17,7 @@ const member = (name: string, state: MemberState, incarnation: number): Member =
   stateChangedMs: 0,
 });
 
-/** A member `a` that says what a test wants it to, and a member `b` that it speaks of. */
+/** A stub member `a` whose view the test sets, and a member `b` in that view. */
 function stage(keepsIncarnation = false) {
   const world = new World({ seed: 1 });
   const checker = new SwimChecker(world, 2);
@@ -38,14 +38,14 @@ function stage(keepsIncarnation = false) {
     false,
   );
   start();
-  /** What `a` says of the others; the invariant it breaks, or null. */
+  /** Sets `a`'s view of the other members; returns the violated invariant, or null. */
   const says = (...members: Member[]): string | null => {
     others = members;
     return run(() => undefined);
   };
   const run = (body: () => void): string | null => {
     try {
-      // Twice, so that each of the two has been looked at.
+      // Twice, so that both members have been checked.
       for (let turn = 0; turn < 2; turn++) {
         world.after(1, turn === 0 ? body : () => undefined);
         world.runFor(2);
@@ -59,7 +59,7 @@ function stage(keepsIncarnation = false) {
   return { checker, own, says, run, start };
 }
 
-describe('the checker of SWIM', () => {
+describe('the SWIM checker', () => {
   test('accepts a suspicion, a death, and a return with a higher incarnation', () => {
     const { own, says } = stage();
     expect(says(member('b', 'Alive', 3))).toBeNull();
@@ -70,7 +70,7 @@ describe('the checker of SWIM', () => {
   });
 
   test.each(['Suspect', 'Dead', 'Left'] as const)(
-    'objects to a return from %s at the same incarnation',
+    'rejects a return from %s at the same incarnation',
     (state) => {
       const { says } = stage();
       expect(says(member('b', state, 3))).toBeNull();
@@ -78,43 +78,43 @@ describe('the checker of SWIM', () => {
     },
   );
 
-  test('objects to a dead member that is only suspected again', () => {
+  test('rejects a dead member that becomes merely suspected again', () => {
     const { says } = stage();
     expect(says(member('b', 'Dead', 3))).toBeNull();
     expect(says(member('b', 'Suspect', 3))).toBe('nobody returns without a higher incarnation');
   });
 
-  test('accepts that the dead turn out to have left, and objects to the reverse', () => {
+  test('accepts a change from dead to left, and rejects the reverse', () => {
     const { says } = stage();
     expect(says(member('b', 'Dead', 3))).toBeNull();
     expect(says(member('b', 'Left', 3))).toBeNull();
     expect(says(member('b', 'Dead', 3))).toBe('nobody returns without a higher incarnation');
   });
 
-  test('objects to an incarnation that goes back', () => {
+  test('rejects an incarnation that decreases', () => {
     const { says } = stage();
     expect(says(member('b', 'Alive', 3))).toBeNull();
     expect(says(member('b', 'Dead', 2))).toBe('incarnations never decrease');
   });
 
-  test('objects to an incarnation that its owner never had', () => {
+  test('rejects an incarnation that its owner never had', () => {
     const { says } = stage();
     expect(says(member('b', 'Suspect', 4))).toBe('only a member raises its own incarnation');
   });
 
-  test('objects to more members than there are names', () => {
+  test('rejects more members than there are names', () => {
     const { says } = stage();
     expect(says(member('b', 'Alive', 3), member('c', 'Alive', 0))).toBe('the member table is bounded');
   });
 
-  test('begins afresh with a member that was forgotten', () => {
+  test('resets its state for a member that was forgotten', () => {
     const { checker, says } = stage();
     expect(says(member('b', 'Dead', 3))).toBeNull();
     checker.reaped('a', 'b');
     expect(says(member('b', 'Alive', 1))).toBeNull();
   });
 
-  test('objects to a restart below a former life, where incarnations are kept', () => {
+  test('rejects a restart with a lower incarnation than before, when incarnations are persisted', () => {
     const { own, run, start } = stage(true);
     expect(run(() => undefined)).toBeNull();
     own.incarnation = 4;

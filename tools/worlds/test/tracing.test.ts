@@ -35,7 +35,7 @@ function withoutView({ world }: Run): readonly string[] {
 
 // Steps that are traced are xstate's own, and those that are not are planned: over whole runs of every machine there must be no difference.
 test.each([raftWorld, groupsWorld, swimWorld, metadataWorld, quorumWorld, transportWorld, managerWorld])(
-  '$name: what happens is the same, traced or not, and the trace has a view of every core',
+  '$name: tracing does not change the run, and the trace has a view of every core',
   (kind) => {
     const traced = run(kind, 1, true);
     expect(traced.result).toEqual(run(kind, 1, false).result);

@@ -7,7 +7,7 @@ import { hunt } from './hunt.ts';
 
 const { transportMutants, transportWorldWith } = await bundledWorlds();
 
-describe('planted bugs of the transport are found', () => {
+describe('planted bugs in the transport are found', () => {
   test.each([
     { mutant: transportMutants.acknowledgesTooEarly, last: 5, invariant: 'nobody breaks the protocol' },
     { mutant: transportMutants.losesCalls, last: 20, invariant: 'nothing acknowledged is lost' },

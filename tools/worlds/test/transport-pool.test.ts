@@ -8,7 +8,7 @@ const nodes = 100;
 const port = 7947;
 const typeId = 64;
 
-/** A cluster whose nodes can reach each other; nothing has been said. */
+/** A cluster whose nodes can reach each other; nothing has been sent yet. */
 function cluster(idleCloseMs: number): { world: World; engines: ReadonlyMap<string, TransportEngine> } {
   const world = new World({ seed: 100 });
   const names = Array.from({ length: nodes }, (_, i) => `n${i}`);
@@ -36,14 +36,14 @@ function cluster(idleCloseMs: number): { world: World; engines: ReadonlyMap<stri
 const connections = (engine: TransportEngine): number =>
   engine.peers().filter(({ pool }) => pool === 'connected').length;
 
-test('a cluster of 100 holds the connections that are in use, and none when nothing is', () => {
+test('a cluster of 100 keeps only the connections in use, and none when idle', () => {
   const { world, engines } = cluster(30_000);
   const names = [...engines.keys()];
   let answered = 0;
   const ask = (from: string, to: string): void => {
     engines.get(from)?.call(to, typeId, new Uint8Array(16), {}, ({ ok }) => void (answered += ok ? 1 : 0));
   };
-  // Every node has something to say to eight others, and three pairs go on.
+  // Every node sends to eight others, and three pairs keep communicating.
   for (const [i, from] of names.entries())
     for (let turn = 1; turn <= 8; turn++) ask(from, names[(i + turn * 7) % nodes] ?? '');
   const goOn = (pair: number): void => {
@@ -58,7 +58,7 @@ test('a cluster of 100 holds the connections that are in use, and none when noth
   world.runFor(60_000);
   expect(held().filter((count) => count > 0)).toEqual([1, 1, 1, 1, 1, 1]);
   expect(answered).toBe(821);
-  // Sessions without a connection end in time, and with them the last that a node knows of the others.
+  // Sessions without a connection time out, and with them a node's last state about its peers.
   world.runFor(60_000);
   expect([...engines.values()].map((engine) => engine.peers().length).filter((count) => count > 1)).toEqual(
     [],

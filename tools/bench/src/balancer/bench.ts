@@ -1,6 +1,6 @@
 /**
- * The adaptive strategy beside its rivals on a simulated pool: the same queries for all, in virtual time, so that a seed gives the
- * same figures on any machine.
+ * Compares the adaptive strategy with others on a simulated pool. All get the same queries in virtual time, so a seed gives the same
+ * figures on any machine.
  */
 import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,11 +20,11 @@ import { statementScenarios } from './statements.ts';
 
 export interface BalancerBenchOptions {
   readonly seeds: readonly number[];
-  /** Servers, and as many routers. */
+  /** Numbers of servers; there are as many routers. */
   readonly sizes: readonly number[];
-  /** Shares of what the servers can serve. */
+  /** Fractions of the servers' capacity. */
   readonly loads: readonly number[];
-  /** Queries of each run, about. */
+  /** Approximate number of queries per run. */
   readonly queries: number;
   /** The same, where requests are hedged: a balancer has to learn first which server hangs. */
   readonly hedgedQueries: number;
@@ -32,14 +32,14 @@ export interface BalancerBenchOptions {
   readonly learningSeconds: number;
   /** The balancer to compare the learned costs with; absent: this one without them. */
   readonly before?: typeof Balancer;
-  /** Rounds and milliseconds of each for the cost of a pick. */
+  /** Number of rounds, and milliseconds per round, for measuring the cost of a pick. */
   readonly picks: { readonly rounds: number; readonly roundMs: number };
-  /** Where the picture goes. */
+  /** Output directory for the plot. */
   readonly folder: string;
 }
 
 export const balancerDefaults: BalancerBenchOptions = {
-  // Nothing was tuned with these.
+  // These seeds were not used for tuning.
   seeds: [101, 102, 103],
   sizes: [10, 50],
   loads: [0.7, 0.9],
@@ -68,12 +68,13 @@ export async function balancerOf(checkout: string): Promise<typeof Balancer> {
 
 const geometricMeanMax = 1.05;
 const ratioMax = 1.2;
-/** Reports may cost nothing, by as much as two runs differ. */
+/** Load reports must not make latency worse, beyond the noise between two runs. */
 const reportRatioMax = 1.05;
 
 export function benchBalancer(options: BalancerBenchOptions, say: (line: string) => void): BenchResult {
   say('the cost of a pick');
-  // First: the simulation teaches the compiler clocks and outcomes of other kinds, which a program with one balancer does not have.
+  // Measured first: the simulation exposes the JIT to other types of clocks and outcomes, which a program with one balancer does not
+  // have.
   const picks = measurePicks(options.picks);
   const comparisons = options.sizes.flatMap((servers) =>
     options.loads.flatMap((load) => {

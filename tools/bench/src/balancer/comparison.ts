@@ -22,7 +22,7 @@ const rivals: readonly Strategy[] = [
   ours('locality-aware'),
   ours('weighted-round-robin'),
 ];
-/** Who loses more answers than this does not compete. */
+/** A strategy with a higher error rate is disqualified. */
 export const errorShareMax = 0.02;
 
 export interface Measured {
@@ -32,7 +32,7 @@ export interface Measured {
   readonly crossShare: number;
 }
 
-/** What one scenario came to at one size and load. */
+/** The result of one scenario at one size and load. */
 export interface Comparison {
   readonly scenario: Scenario;
   readonly servers: number;
@@ -42,11 +42,11 @@ export interface Comparison {
   readonly withoutReports: Measured;
   readonly withGossip: Measured;
   readonly rivals: Readonly<Record<string, Measured>>;
-  /** The lowest p99 of a rival that answers. */
+  /** The lowest p99 among the competing strategies that are not disqualified. */
   readonly bestMs: number;
 }
 
-// Queries a second and server at full load.
+// Queries per second and server at full load.
 const queriesByServer = 400;
 
 export function compare(

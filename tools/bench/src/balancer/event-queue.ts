@@ -1,6 +1,6 @@
 /**
- * Virtual time for a simulation of millions of small events: a binary heap over two columns, so that an event costs no object.
- * Timers of whoever takes a `Clock` run on the same time.
+ * Virtual time for a simulation of millions of small events: a binary heap over two arrays, so that an event allocates no object.
+ * Timers set through the `Clock` use the same time.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 
@@ -33,7 +33,7 @@ export class EventQueue implements Clock {
     return { cancel: () => void this.#timers.delete(timer) };
   }
 
-  /** The code of the next event that is no timer, with the time moved on to it; timers before it fire. -1 = none is left. */
+  /** Advances time to the next non-timer event and returns its code; earlier timers fire. -1 = no event is left. */
   next(): number {
     while (this.#size > 0) {
       this.#nowMs = this.#dueMs[0] as number;

@@ -1,4 +1,4 @@
-/** What hedged requests do where answers hang, and what they cost where none does. */
+/** The benefit of hedged requests when responses hang, and their cost when none does. */
 import type { BenchRow, Expectation } from '../result.ts';
 import { type Scenario, scenarios } from './scenarios.ts';
 import { type Result, simulate } from './simulation.ts';
@@ -10,7 +10,7 @@ interface Pool {
   readonly load: number;
 }
 
-/** Each can do almost without the server that hangs: else no fifth of its answers could be asked again within the bound on the cost. */
+/** Each pool can almost do without the hanging server: otherwise a fifth of its requests could not be hedged within the cost limit. */
 const pools: readonly Pool[] = [
   { servers: 5, load: 0.7 },
   { servers: 3, load: 0.7 },
@@ -22,7 +22,7 @@ const healthyRatioMax = 1.05;
 const afterPercentile = 'all after the 95th percentile itself';
 
 const [plain, hedged] = [ours('adaptive'), ours('adaptive', {}, 'answers', 'hedged', true)];
-// The usual rule: whoever exceeds the percentile itself is late. The bound on the cost is the same.
+// The usual rule: hedge a request as soon as it exceeds the percentile. The cost limit is the same.
 const soon = ours('adaptive', { hedging: { times: 1 } }, 'answers', 'soon', true);
 
 export interface HedgingComparison {

@@ -1,4 +1,4 @@
-/** What adaptive gains from the texts of statements, beside adaptive without them, or that of another checkout. */
+/** What adaptive gains from seeing the SQL text, compared with adaptive without it, or with that of another checkout. */
 import type { Balancer } from '@cluster/balancer';
 import type { BenchRow, Expectation } from '../result.ts';
 import { summarize } from '../statistics.ts';

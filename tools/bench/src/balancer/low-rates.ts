@@ -1,6 +1,6 @@
 /**
- * One router with little to do: whether every server gets requests, and whether a single error costs a server those it would get. The servers
- * differ by a hair, as real ones do.
+ * One lightly loaded router: does every server get requests, and does a single error cost a server its traffic? The servers differ
+ * slightly, as real ones do.
  */
 import { Prng } from '@cluster/core';
 import type { BenchRow, Expectation } from '../result.ts';
@@ -12,15 +12,15 @@ import { ours } from './strategies/ours.ts';
 import { peakEwma } from './strategies/peak-ewma.ts';
 import { leastConnections } from './strategies/simple.ts';
 
-/** What the answers of each server take on average. */
+/** Mean service time of each server. */
 const serviceMs = [5, 5.2, 5.5];
 const requestsPerSecond = [5, 50];
 const durationMs = 120_000;
-/** Every so often, the next answer of the busiest server is an error. */
+/** At this interval, the next response of the busiest server is an error. */
 const errorEveryMs = 20_000;
 
 const shareMin = 0.5 / serviceMs.length;
-/** As long as a server is ejected that fails five times in a row. */
+/** The ejection time of a server that fails five times in a row. */
 const pauseMaxMs = 5000;
 
 interface LowRate {

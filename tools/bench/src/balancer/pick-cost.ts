@@ -1,4 +1,7 @@
-/** What one pick and its outcome cost, beside what any strategy has to do: look at a number of each endpoint, and make a route. */
+/**
+ * The cost of one pick and its outcome, compared with the minimum for any strategy: read one number per endpoint, and create a
+ * route.
+ */
 import { Balancer } from '@cluster/balancer';
 import { systemClock } from '@cluster/core/node';
 import { type Contender, measure, type MeasureOptions } from '../measure.ts';
@@ -6,14 +9,14 @@ import type { BenchRow } from '../result.ts';
 import { summarize } from '../statistics.ts';
 
 const sizes = [10, 100, 1000];
-/** With the texts of statements, as the manager picks. */
+/** With SQL text, as the manager picks. */
 const toldSizes = [10, 50];
 
 export function measurePicks(options: MeasureOptions): BenchRow[] {
   return [...measureTime(options), measureMemory()];
 }
 
-/** What a pick leaves for the garbage collector, beside an object with as many fields as a route has and two readings of the clock. */
+/** Garbage allocated per pick, compared with an object with as many fields as a route and two clock readings. */
 function measureMemory(): BenchRow {
   const kept: unknown[] = [];
   const balancer = balancerOf(10);
@@ -38,7 +41,7 @@ function measureMemory(): BenchRow {
   };
 }
 
-/** The median of many short runs: the collector spoils those in which it comes. */
+/** The median of many short runs: a GC distorts the runs in which it occurs. */
 function bytesPerEvent(contender: Contender): number {
   const events = 2000;
   contender.run(100_000);

@@ -1,6 +1,6 @@
 /**
- * The comparison as a picture: a panel for each size and load, a line for each scenario, and on it a dot for each strategy, placed by
- * its p99 beside the oracle's.
+ * Plots the comparison: a panel for each size and load, a line for each scenario, and on it a dot for each strategy, placed by its
+ * p99 relative to the oracle's.
  */
 import { svg, text } from '../svg.ts';
 import { type Comparison, errorShareMax } from './comparison.ts';
@@ -16,12 +16,12 @@ const colors: Readonly<Record<string, string>> = {
 };
 const oursColor = '#d50000';
 const panel = { width: 560, height: 330, left: 118, right: 20, top: 34, bottom: 34 };
-/** What the legend takes. */
+/** The width that the legend needs. */
 const widthMin = 940;
 const margin = { top: 96, side: 16, bottom: 30 };
-/** Times the oracle's p99 at the right edge; what is worse stands there as an arrow. */
+/** Multiple of the oracle's p99 at the right edge; worse values are drawn there as an arrow. */
 const worst = 16;
-/** The oracle judges by the mean: a strategy may have the better p99. */
+/** The oracle optimizes the mean: a strategy may have a better p99. */
 const best = 0.75;
 const ticks = [1, 1.5, 2, 3, 4, 6, 8, 12, 16];
 

@@ -6,16 +6,16 @@ export const meanServiceMs = 10;
 /** Round trips within a datacentre and between two. */
 export const nearMs = 0.5;
 export const farMs = 30;
-// Share of the newest query in a server's own average of its service times.
+// Weight of the newest query in a server's moving average of its service times.
 const serviceAlpha = 0.1;
 
 export class Server {
   readonly datacenter: number;
-  /** Of work that begins from now on. */
+  /** Applies to work that starts from now on. */
   speed = 1;
-  /** Answers with an error at once. */
+  /** Responds immediately with an error. */
   isFailing = false;
-  /** Share of its answers that come late, and how late. Its own figures do not show it. */
+  /** Fraction of its responses that are delayed, and by how much. Its own load report does not show the delay. */
   stalledShare = 0;
   stallMs = 0;
   inUse = true;
@@ -53,7 +53,7 @@ export class Server {
 export class Pool {
   readonly servers: readonly Server[];
   readonly events: EventQueue;
-  /** What a query takes on average. */
+  /** Mean service time of a query. */
   readonly #meanMs: number;
 
   constructor(size: number, datacenters: number, events: EventQueue, meanMs: number) {
@@ -62,7 +62,7 @@ export class Pool {
     this.events = events;
   }
 
-  /** Queries a millisecond that the servers in use can serve. */
+  /** Queries per millisecond that the active servers can serve. */
   get capacity(): number {
     let speed = 0;
     for (const server of this.servers) if (server.inUse && !server.isFailing) speed += server.speed;

@@ -1,4 +1,4 @@
-/** What a strategy is to the simulation: one router of many, each with the knowledge of its own. */
+/** The simulation's interface to a strategy: one router of many, each with only local knowledge. */
 import type { Clock, Prng } from '@cluster/core';
 import type { Pool } from './pool.ts';
 
@@ -6,7 +6,7 @@ import type { Pool } from './pool.ts';
 export interface Answer {
   ok: boolean;
   latencyMs: number;
-  /** What the server says of itself: queries waiting, workers busy, and its own average time to serve one. */
+  /** The server's load report: queued queries, busy workers, and its own mean service time. */
   waiting: number;
   busy: number;
   workers: number;
@@ -17,23 +17,23 @@ export interface Router {
   /** @returns a server's number, or -1 for none. `among`: the only ones that hold the data; null = any. */
   pick(query: number, among: readonly number[] | null, text?: string): number;
   answered(query: number, server: number, answer: Readonly<Answer>): void;
-  /** How long to wait for an answer before another server is asked the same; null = do not. Absent: it never does. */
+  /** How long to wait for a response before hedging to another server; null = do not hedge. Absent: the strategy never hedges. */
   hedgeAfterMs?(query: number): number | null;
-  /** Another server for a query that is late, by the number of a second query; -1 for none. */
+  /** Picks another server for a late query, under the number of the hedged query; -1 for none. */
   pickAnother?(query: number, late: number): number;
-  /** Another server has answered before; this one would have taken at least so long. */
+  /** The query was cancelled because another server responded first; this one would have taken at least `afterMs`. */
   givenUp?(query: number, afterMs: number): void;
-  /** The servers from now on. */
+  /** Replaces the set of servers. */
   setServers(servers: readonly number[]): void;
 }
 
 export interface RouterContext {
-  /** The number of this router, and of all of them. */
+  /** The index of this router, and the number of routers. */
   readonly router: number;
   readonly routers: number;
   readonly clock: Clock;
   readonly prng: Prng;
-  /** Only for who may know everything (the oracle), and for what costs a message (probes). */
+  /** Only for the omniscient oracle, and for information that costs a message (probes). */
   readonly pool: Pool;
 }
 

@@ -3,19 +3,19 @@ import type { Prng } from '@cluster/core';
 import type { Pool, Server } from './pool.ts';
 
 export interface Statement {
-  /** What a router sees of it. */
+  /** The SQL text that a router sees. */
   readonly text: string;
   readonly meanMs: number;
 }
 
-/** The statements of a scenario. Each may have a state, so it is made anew for each run. */
+/** The statements of a scenario. They may be stateful, so they are recreated for each run. */
 export interface Statements {
-  /** What one takes on average when all servers get the same. */
+  /** Mean service time when the load is spread evenly. */
   readonly meanMs: number;
   draw(prng: Prng, nowMs: number): Statement;
-  /** How many times longer than elsewhere a server takes for the one that it begins now. */
+  /** The slowdown factor of this server for the statement that it starts now. */
   timesAt?(server: number, statement: Statement): number;
-  /** How much more or less arrives now than on average. */
+  /** The current arrival rate relative to the average. */
   rateAt?(nowMs: number): number;
 }
 
@@ -23,9 +23,9 @@ export interface Course {
   readonly pool: Pool;
   readonly prng: Prng;
   readonly durationMs: number;
-  /** Does something after a share of the time. */
+  /** Schedules an action at a fraction of the run time. */
   readonly at: (share: number, happens: () => void) => void;
-  /** Tells every router which servers there are. */
+  /** Sends the server list to every router. */
   readonly announce: () => void;
 }
 
@@ -47,7 +47,7 @@ const unequalSpeeds = [0.5, 1, 1.5, 1, 2];
 /** A server that has just started has cold caches: it begins slowly and warms up in steps. */
 const coldSpeeds = [0.3, 0.5, 0.75, 1];
 const warmStepMs = 500;
-/** How long a server that restarts is away, by the duration of the run. */
+/** Downtime of a restarting server, as a fraction of the run. */
 const awayShare = 0.05;
 
 function warmUp(server: Server, { pool }: Course): void {

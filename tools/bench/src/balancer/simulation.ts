@@ -14,7 +14,7 @@ export interface Run {
   readonly scenario: Scenario;
   readonly strategy: Strategy;
   readonly servers: number;
-  /** Share of what the servers could serve at any time. */
+  /** Fraction of the servers' capacity at any time. */
   readonly load: number;
   readonly seed: number;
   readonly durationMs: number;
@@ -27,21 +27,21 @@ export interface Result {
   readonly p999Ms: number;
   /** Share of the queries that ended in an error, or found no server. */
   readonly errorShare: number;
-  /** Queries that were asked of a second server too, as a share of all, those of the warm-up included: a balancer bounds it from its start. */
+  /** Fraction of all queries that were hedged, including the warm-up: a balancer limits this fraction from its start. */
   readonly hedgedShare: number;
   /** Share of the queries that left their datacentre. */
   readonly crossShare: number;
   readonly queries: number;
-  /** Of the queries that take no more than the average one. */
+  /** Of the queries that cost no more than the average. */
   readonly lightP99Ms: number;
   /** The worst p99 of any tenth of the time. */
   readonly worstTenthMs: number;
 }
 
 const [arrival, reached, served, answered] = [1, 2, 3, 4];
-/** Share of the time at the start that is not counted: the routers know nothing yet. Costs of statements take longer to learn. */
+/** Warm-up fraction of the run, which is not counted: the routers know nothing yet. Statement costs take longer to learn. */
 const warmUpShare = { plain: 0.1, statements: 1 / 3 };
-// Keys of a partitioned pool, by server, and what the hot one takes, in servers.
+// Keys per server in a partitioned pool, and the load of the hot key, in servers.
 const keysByServer = 4;
 const replicasByKey = 3;
 const hotServers = 1.5;
@@ -59,7 +59,7 @@ class Simulation {
   readonly #keys: readonly (readonly number[])[];
   readonly #statements: Statements | undefined;
   readonly #countedFromMs: number;
-  // Columns of the queries under way, by number; numbers are used again.
+  // Columns of the in-flight queries, by number; numbers are reused.
   readonly #startMs: number[] = [];
   readonly #router: number[] = [];
   readonly #server: number[] = [];
@@ -67,9 +67,9 @@ class Simulation {
   readonly #statement: (Statement | undefined)[] = [];
   readonly #luck: number[] = [];
   readonly #isCounted: boolean[] = [];
-  /** When it was sent: later than it came, for a second one. */
+  /** When it was sent: for a hedged query, later than its arrival. */
   readonly #sentMs: number[] = [];
-  /** The other one, where a query was asked of two servers; -1 = there is none. */
+  /** The other query of a hedged pair; -1 = none. */
   readonly #twin: number[] = [];
   /** Its twin was answered first. */
   readonly #isGivenUp: boolean[] = [];
@@ -210,7 +210,7 @@ class Simulation {
     this.#events.schedule(this.#pool.roundTripMs(datacenter, server) / 2, reached, query);
   }
 
-  /** Asks another server the same, unless the query that came at this time has been answered. */
+  /** Hedges to another server, unless the query that arrived at this time has been answered. */
   #hedge(late: number, startMs: number): void {
     if (this.#startMs[late] !== startMs) return;
     const from = this.#router[late] as number;
@@ -306,7 +306,7 @@ class Simulation {
     this.#release(query);
   }
 
-  /** Of a query that was asked of two servers one answer counts: the first that is good, else the last. */
+  /** One response counts for a hedged query: the first successful one, or else the last. */
   #settle(query: number, twin: number, ok: boolean, router: Router): void {
     const isCounted = this.#isCounted[query] === true || this.#isCounted[twin] === true;
     this.#isCounted[query] = isCounted && ok;
@@ -329,7 +329,7 @@ class Simulation {
   }
 
   #result(): Result {
-    // Queries still under way are late already: leaving them out would flatter who lets queues grow.
+    // Queries still in flight are already late: omitting them would favour strategies that let queues grow.
     const nowMs = this.#events.nowMs();
     const idle = new Set(this.#free);
     this.#startMs.forEach((startMs, query) => {

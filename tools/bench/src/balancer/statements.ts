@@ -51,7 +51,7 @@ const parameter = (isSeen: boolean) => (): Statements => ({
 });
 
 const changeMs = 4000;
-/** The texts change places among themselves. */
+/** The statement texts swap their costs. */
 const changing = (): Statements => ({
   meanMs: mixMeanMs,
   draw: (prng, nowMs) => {
@@ -64,7 +64,7 @@ const changing = (): Statements => ({
 
 const sets = texts('set', 40, 4);
 const setsKept = 8;
-/** A server keeps the sets of data that it used last; any other takes five times as long. */
+/** A server caches its most recently used data sets; any other takes five times as long. */
 const caches = (): Statements => {
   const kept = new Map<number, string[]>();
   return {
@@ -85,7 +85,7 @@ const one = (): Statements => ({ meanMs: 10, draw: () => ({ text: 'one', meanMs:
 const coldTimes = 8;
 const coldSteps = 12;
 
-/** With ten servers, but for those that say otherwise. */
+/** With ten servers, unless stated otherwise. */
 export const statementScenarios: readonly (Scenario & { readonly servers?: number })[] = [
   { name: 'one statement', summary: 'all take 10 ms', statements: one },
   {

@@ -1,8 +1,8 @@
 /**
- * How a cluster of managers grows: all of a size start at the same moment, in a few processes, as after a power cut. Reported for each
- * size are the time until all see all, what an idle node costs, how a broadcast goes, and how soon a death is known to all.
- * A second start, with `voters: { expect: 3 }`, measures the time until every manager has completed a write, a lock, a session call and a
- * transaction.
+ * How a cluster of managers scales: all managers start simultaneously, in a few processes, as after a power cut. For each size it
+ * reports the time until membership converges, the cost of an idle node, broadcast performance, and the time until all detect a
+ * death. A second start, with `voters: { expect: 3 }`, measures the time until every manager has completed a write, a lock, a
+ * session call and a transaction.
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -23,14 +23,14 @@ import type {
 } from './protocol.ts';
 
 export interface ClusterBenchOptions {
-  /** Managers of each cluster. */
+  /** Number of managers in each cluster. */
   readonly sizes: readonly number[];
-  /** They share these; the one that is killed has another for itself. */
+  /** Processes that the managers share; the one that is killed has an extra process to itself. */
   readonly processes: number;
-  /** With nothing happening. */
+  /** Duration of the idle phase. */
   readonly idleSeconds: number;
   readonly broadcastBytes: readonly number[];
-  /** Where a CPU profile of one process goes, from its start until all see all; none without it. */
+  /** Path for a CPU profile of one process, from its start until membership converges. Absent: no profile. */
   readonly profile?: string;
 }
 
@@ -62,11 +62,11 @@ interface FirstCalls {
 interface Figures extends FirstCalls {
   readonly size: number;
   readonly startMs: number | null;
-  /** What all together used of the cores until then. */
+  /** Total CPU time until then. */
   readonly startCpuMs: number;
   readonly joinsFailed: readonly string[];
   readonly suspicions: number;
-  /** Of a node, at rest. */
+  /** Per idle node. */
   readonly connections: number;
   readonly cpuShare: number;
   readonly residentMib: number;
@@ -75,7 +75,7 @@ interface Figures extends FirstCalls {
   readonly wronged: number;
 }
 
-/** @param say told what is under way. */
+/** @param say receives progress messages. */
 export function benchCluster(
   options: ClusterBenchOptions,
   say: (line: string) => void = () => undefined,
@@ -233,7 +233,7 @@ async function ordersOf(size: number): Promise<readonly ManagerOrder[]> {
 const look = (remotes: readonly Remote[]): Promise<ManagersView[]> =>
   Promise.all(remotes.map((remote) => remote.call<ManagersView>('view')));
 
-/** @returns after how long it came to hold, counted from `fromMs`; null: not before nobody waits any more. */
+/** @returns the time from `fromMs` until the condition held; null on timeout. */
 async function until(
   remotes: readonly Remote[],
   fromMs: number,

@@ -15,7 +15,10 @@ import type {
 
 const managers = new Map<string, ClusterNetworkManager>();
 const joinsFailed: string[] = [];
-/** By manager, whom it holds for alive, from what it tells: to ask each for its members again and again would cost more than they do. */
+/**
+ * The members that each manager sees as alive, tracked from its events: polling the member lists would cost more than the managers
+ * do.
+ */
 const alive = new Map<string, Set<string>>();
 let [suspicions, deaths] = [0, 0];
 
@@ -114,7 +117,10 @@ serveParent({
     suspicions,
     deaths,
   }),
-  /** Of all managers here, each end for itself. Not in the view, which is asked for all the time: a manager's metrics cost more than it does. */
+  /**
+   * Of all managers in this process, counting each end. Not part of the view, which is polled constantly: collecting a manager's
+   * metrics costs more than running it.
+   */
   connections: (): number =>
     [...managers.values()].reduce(
       (sum, manager) => sum + (manager.getAllMetrics().communication['peers_connected'] ?? 0),

@@ -1,4 +1,4 @@
-/** What a process of managers is asked. */
+/** The IPC requests to a process of managers. */
 import type { Address } from '@cluster/core';
 import type { IssuedIdentity } from '@cluster/manager/certificates';
 
@@ -19,10 +19,10 @@ export interface StartOrder {
 export type FirstCallsOrder = Omit<StartOrder, 'voters'>;
 
 export interface ManagersView {
-  /** By manager, how many it holds for alive, itself included. */
+  /** By manager, how many members it sees as alive, including itself. */
   readonly alive: Readonly<Record<string, number>>;
   readonly joinsFailed: readonly string[];
-  /** Suspicions and deaths that were told, of whomever. */
+  /** Suspicions and deaths reported for any member. */
   readonly suspicions: number;
   readonly deaths: number;
 }
@@ -36,6 +36,6 @@ export interface BroadcastFigures {
   readonly tookMs: number;
   readonly delivered: number;
   readonly failed: number;
-  /** The longest time for which the sender's event loop stood still. */
+  /** The longest stall of the sender's event loop. */
   readonly stoodMs: number;
 }

@@ -61,7 +61,7 @@ export async function benchManager(
   options: ManagerBenchOptions,
   say: (line: string) => void = () => undefined,
 ): Promise<BenchResult> {
-  // As users run it: the loader of these sources gives every function its name anew each time one is made.
+  // Bundled, as users run it: the source loader sets the name of every function each time one is created.
   const bundled = <T>(name: string, run: (path: string) => Promise<T>): Promise<T> =>
     Workplace.use(async ({ folder }) => {
       const programs = { [name]: join(import.meta.dirname, `${name}.ts`) };

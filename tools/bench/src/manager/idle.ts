@@ -10,9 +10,9 @@ import { type BenchRow, pairedRow } from '../result.ts';
 import { type Usage, usageOf } from '../swim/pool.ts';
 import { type SessionsBenchOptions, startManagers } from './sessions.ts';
 
-/** Before the first round, V8 gives back what the start has needed. That may take it more than a minute. */
+/** Before the first round, V8 releases the memory used at startup. That may take more than a minute. */
 const settlingRuns = 30;
-/** A round has to be long, because the question for its figures wakes a node, too. */
+/** A round has to be long, because requesting its figures also wakes a node. */
 const roundRuns = 5;
 
 /** With these entries, a bundle has a file for each package and all that it exports, as a release has. One large file takes more memory to load. */

@@ -1,6 +1,7 @@
 /**
- * Writes through `propose` of a manager, made at the leader, in pairs with the same writes at a bare replica of the log, and with the `puts` of `bench raft`, which a client sends. Or beside `before`:
- * the same program with the packages of another checkout. Each node is a process of its own and flushes its log.
+ * Writes through a manager's `propose` at the leader, paired with the same writes at a bare Raft replica, and with the `puts` of
+ * `bench raft`, which a client sends. Or against `before`: the same program with the packages of another checkout. Each node is a
+ * separate process and flushes its log.
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -24,7 +25,7 @@ export interface ProposalsBenchOptions {
   readonly clients: readonly number[];
   readonly folder: string;
   readonly beside?: string;
-  /** The folder for CPU profiles of the leaders. Default: there are none. */
+  /** The directory for CPU profiles of the leaders. Default: no profiles. */
   readonly profile?: string;
 }
 

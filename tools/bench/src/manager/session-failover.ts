@@ -1,6 +1,6 @@
 /**
- * How long callers wait when the node that serves their sessions dies: with the defaults, and with the short lives that are for local networks. The node
- * goes without a word, and its sockets close, as with a process that is killed.
+ * How long callers wait when the node that serves their sessions dies: with the defaults, and with the short node leases meant for
+ * local networks. The node stops without notice and its sockets close, as when a process is killed.
  */
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import type { BenchRow, Expectation } from '../result.ts';
@@ -9,7 +9,7 @@ import { startManagers } from './cluster.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 
 export interface SessionFailoverOptions {
-  /** Nodes that die with each setting; each in a cluster of its own. */
+  /** Nodes killed per setting, each in a separate cluster. */
   readonly kills: number;
   readonly folder: string;
 }

@@ -1,6 +1,6 @@
 /**
- * What sessions take in memory, on five nodes in this process: each at its owner with an open handler and at its copy, and its number at the caller. A
- * node's own limits are checked on the way, for a million are as many as five nodes should hold.
+ * Memory use of sessions on five nodes in this process: each session at its owner with an open handler, at its backup replica, and
+ * its number at the caller. This also checks the per-node limits, because five nodes should hold a million sessions.
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -44,7 +44,7 @@ export async function sessionMemoryRows(
     };
     await Promise.all(Array.from({ length: openedAtOnce }, open));
   };
-  // What the connections need for so many calls at once is not the sessions'.
+  // Memory that the connections need for so many concurrent calls must not count towards the sessions.
   await openAll('first', warmUp);
   const before = usedBytes();
   await openAll('session', sessions);

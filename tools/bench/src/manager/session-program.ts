@@ -16,7 +16,7 @@ export interface ManagerOrder {
 
 export interface TransportOrder {
   readonly options: StartOptions;
-  /** Null: this node only answers, over the connection that the other opens. */
+  /** Null: this node only responds, over the connection that the other node opens. */
   readonly server: Address | null;
 }
 
@@ -37,11 +37,11 @@ export interface RunFigures {
 
 const requestType = 64;
 const timeoutMs = 30_000;
-/** All calls copy it. New memory for each would slow the fastest most, and so flatter the others. */
+/** All calls copy it. Allocating for each call would slow the fastest contender most, and so favour the others. */
 const body = new Uint8Array(stateBytes);
 let manager: ClusterNetworkManager | null = null;
 let transport: NodeTransport | null = null;
-/** A client calls so many sessions in turn. With one each, the clients whose session is here would make most of the calls. */
+/** A client calls this many sessions round-robin. With one each, the clients with a local session would make most of the calls. */
 const sessionsEach = 16;
 /** The sessions of each client, and how many calls it has made. */
 const clients: { readonly sessionIds: readonly string[]; called: number }[] = [];

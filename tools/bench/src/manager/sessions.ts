@@ -1,15 +1,16 @@
 /**
- * Calls to sessions beside plain requests, in turns: over the bare transport, and by `sendMessage` between managers. Each call is copied to
- * another node before it is answered. Each node is a process of its own, as it is deployed.
+ * Session calls interleaved with plain requests: over the bare transport, and by `sendMessage` between managers. Each call is
+ * replicated to another node before it is answered. Each node is a separate process, as in production.
  *
  * There are two clusters:
  * - The first example of the manual: two nodes, and both serve sessions. So the caller serves half of the sessions that it calls.
- * - A caller that serves no session, and two nodes that do. Every call crosses the network twice: to the owner, and from there to the copy.
+ * - A caller that serves no session, and two nodes that do. Every call crosses the network twice: to the owner, and from there to
+ *   the backup replica.
  *
- * Three rows show the runs with each cluster, because none of them tells everything:
+ * Three rows show the runs with each cluster, because no single one gives the full picture:
  * - The throughput. With fewer cores than nodes, the work of all nodes limits it.
- * - The processor time of the busiest node. It limits the rate where every node has a core of its own.
- * - The processor time of all nodes, which is what a call costs altogether.
+ * - The CPU time of the busiest node. It limits the rate when every node has its own core.
+ * - The CPU time of all nodes, which is the total cost of a call.
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -27,23 +28,23 @@ export interface SessionsBenchOptions {
   readonly rounds: number;
   readonly runMs: number;
   readonly folder: string;
-  /** The folder for CPU profiles of all processes. Default: there are none. */
+  /** The directory for CPU profiles of all processes. Default: no profiles. */
   readonly profile?: string;
 }
 
 interface Sample {
   readonly perSecond: number;
-  /** Processor time of the node that needed most, for one call. */
+  /** CPU time per call on the busiest node. */
   readonly busiestUs: number;
-  /** Processor time of all nodes, for one call. */
+  /** CPU time per call on all nodes. */
   readonly allUs: number;
 }
 
 const inFlight = 64;
-/** Of a round. */
+/** Time slices per round. */
 const turns = 6;
 
-/** Who makes the calls of a run, and to whom. The first node is the caller. */
+/** The caller and the callees of a run. The first node is the caller. */
 interface Contender {
   readonly nodes: readonly Remote[];
   readonly work: Work;
@@ -189,7 +190,7 @@ const serveSessions = async (nodes: readonly Remote[]): Promise<void> => {
   await Promise.all(nodes.map((node) => node.call('serve')));
 };
 
-/** Starts a transport that sends requests, and one that answers with what it gets. */
+/** Starts a transport that sends requests, and one that echoes them. */
 async function startPlain(nodes: readonly Remote[]): Promise<readonly Remote[]> {
   const clusterName = 'plain';
   const authority = await createAuthority();

@@ -1,4 +1,4 @@
-/** Transactions over two shards beside single writes to one of them, on the same cluster, in turns. */
+/** Transactions over two shards, interleaved with single writes to one of them on the same cluster. */
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import type { BenchRow, Expectation } from '../result.ts';
 import { pairedRatio, summarize } from '../statistics.ts';
@@ -7,7 +7,7 @@ import { countersDatabase } from './counters-database.ts';
 
 export interface TransactionsBenchOptions {
   readonly rounds: number;
-  /** Callers at once; each has counters of its own. */
+  /** Concurrent callers; each has its own counters. */
   readonly clients: readonly number[];
   readonly runMs: number;
   readonly folder: string;
@@ -15,7 +15,7 @@ export interface TransactionsBenchOptions {
 
 interface Sample {
   readonly perSecond: number;
-  /** Of one node, for one operation. */
+  /** Per node and operation. */
   readonly flushes: number;
 }
 

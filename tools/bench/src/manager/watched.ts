@@ -1,4 +1,4 @@
-/** What watching a node costs it: messages from it while a reader follows its steps, beside messages while nobody does, in turns. */
+/** The overhead of watching a node: its message rate with and without a reader that follows its steps, interleaved. */
 import { Worker } from 'node:worker_threads';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import type { BenchRow, Expectation } from '../result.ts';
@@ -11,7 +11,7 @@ export interface WatchedBenchOptions {
   readonly folder: string;
 }
 
-/** In a thread of its own, since the lab is a program of its own. Says how many bytes it got. */
+/** Runs in its own thread, since the lab is a separate program. Reports how many bytes it received. */
 const reader = `
   const { parentPort, workerData } = require('node:worker_threads');
   let bytes = 0;
@@ -28,7 +28,7 @@ const reader = `
 `;
 
 const inFlight = 64;
-/** The two of a pair last so briefly that a neighbour on the machine disturbs both; many pairs make up for it. */
+/** The two runs of a pair are so short that a noisy neighbour disturbs both; many pairs make up for that. */
 const pairsPerRound = 5;
 
 export async function watchedRows(

@@ -4,8 +4,8 @@ import { join, resolve } from 'node:path';
 import type { OtherCheckout } from '@cluster/programs';
 
 /**
- * @param tool the folder of it whose dependencies a program can import.
- * @throws RangeError when the folder is no checkout, or its dependencies are not installed.
+ * @param tool the directory in it whose dependencies a program can import.
+ * @throws RangeError when the directory is not a checkout, or its dependencies are not installed.
  */
 export function otherCheckout(folder: string, tool = 'tools/bench'): OtherCheckout {
   const root = resolve(folder);

@@ -63,7 +63,7 @@ export class Remote {
     this.#child.kill(signal);
   }
 
-  /** Resolves when it is gone. */
+  /** Resolves when the process has exited. */
   kill(signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<void> {
     this.#child.kill(signal);
     return this.#gone;
@@ -78,7 +78,7 @@ export class Remote {
 
 export type Methods = Readonly<Record<string, (argument: never) => unknown>>;
 
-/** What every process answers. `cpuUs`: what it has used of its cores so far. */
+/** Methods that every process serves. `cpuUs`: its CPU time so far. */
 const common: Methods = {
   startProfile,
   stopProfile,
@@ -88,7 +88,7 @@ const common: Methods = {
   },
 };
 
-/** The process's side: answers calls until its parent is gone. */
+/** The child's side: serves calls until its parent exits. */
 export function serveParent(methods: Methods): void {
   process.on('disconnect', () => process.exit());
   process.on('message', ({ id, method, argument }: { id: number; method: string; argument: never }) => {

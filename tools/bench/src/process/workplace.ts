@@ -8,19 +8,19 @@ import { Supervisor } from '@cluster/programs';
 import { Remote } from './remote.ts';
 
 export interface StartOptions {
-  /** Which core it may run on; null: wherever the system puts it. */
+  /** The core to pin it to; null: not pinned. */
   readonly core: number | null;
   readonly nodeFlags?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** A command that runs it, e.g. within a network namespace; it has to replace itself by the program. */
+  /** A wrapper command, e.g. to enter a network namespace; it must exec the program. */
   readonly prefix?: readonly string[];
 }
 
 export interface ForeignOptions {
   readonly prefix?: readonly string[];
-  /** It is kept there; null: anywhere. */
+  /** The core to pin it to; null: not pinned. */
   readonly core?: number | null;
-  /** What it says on standard output. */
+  /** Receives each line of its standard output. */
   readonly onLine?: (line: string) => void;
 }
 
@@ -40,7 +40,7 @@ export class Workplace {
     this.#canPin = canPin;
   }
 
-  /** @param parent where the temporary folder is made: what is written there decides what a flush costs. */
+  /** @param parent where the temporary directory is created: its file system determines the cost of a flush. */
   static async use<T>(run: (place: Workplace) => Promise<T>, parent = tmpdir()): Promise<T> {
     const folder = await mkdtemp(join(parent, 'cluster-bench-'));
     const place = new Workplace(folder, canPin());
@@ -117,7 +117,7 @@ export class Workplace {
   }
 }
 
-/** Whether processes can be kept on one core each: two cores, and a system that has taskset. */
+/** Whether processes can be pinned to one core each: this needs two cores and taskset. */
 const canPin = (): boolean => spawnSync('taskset', ['-c', '0,1', 'true'], { stdio: 'ignore' }).status === 0;
 
 /** Whether a command exists here. */

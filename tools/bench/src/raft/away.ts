@@ -1,6 +1,6 @@
 /**
- * What a follower that is away for long costs the others, and how it comes back: it is killed, the others go on for so many entries, and
- * then it starts again, behind all that the leader's log holds. Puts never stop.
+ * What a long follower outage costs the other nodes, and how the follower catches up: it is killed, the others continue for a given
+ * number of entries, and then it restarts, behind the start of the leader's log. Puts never stop.
  */
 import { raftConfigSchema } from '@cluster/raft';
 import type { Remote } from '../process/remote.ts';
@@ -13,13 +13,13 @@ export interface AwayOptions {
   readonly cluster: OurCluster;
   readonly client: Remote;
   readonly entries: number;
-  /** All that is ever put, together. */
+  /** Total number of distinct keys. */
   readonly keys: number;
   readonly sliceMs: number;
   readonly clients: number;
   readonly valueBytes: number;
   readonly say: (line: string) => void;
-  /** Where CPU profiles of the return go. */
+  /** Where to write CPU profiles of the catch-up. */
   readonly profile?: string | undefined;
 }
 
@@ -30,20 +30,20 @@ export interface AwayResult {
   readonly returning: readonly number[];
   readonly after: readonly number[];
   readonly returnMs: number;
-  /** Until it has read its own log, and until the snapshot has taken its place. */
+  /** Time until it has read its own log, and until it has installed the snapshot. */
   readonly startedMs: number;
   readonly installedMs: number;
   readonly entriesAway: number;
   readonly snapshotBytes: number;
   readonly bySnapshot: boolean;
-  /** The most that the leader's log held while one was away or returning, in bytes. */
+  /** Peak size of the leader's log while the follower was down or catching up, in bytes. */
   readonly logBytes: number;
-  /** Resident memory of the leader, in bytes: with all there, and the most since. */
+  /** Resident memory of the leader, in bytes: with all nodes up, and the peak since. */
   readonly memory: { readonly whole: number; readonly most: number };
 }
 
 const wholeSlices = 8;
-// Nothing of what went before is left to be caught up with but what is under way.
+// The follower has caught up when it lags only by the entries in flight.
 const levelEntries = 1000;
 const patienceMs = 120_000;
 const mebi = 1024 * 1024;
@@ -68,7 +68,7 @@ export class AwayRun {
   async #measure(): Promise<AwayResult> {
     const { cluster, entries, keys, say, profile } = this.#options;
     const leader = this.#leader;
-    // Every key once and the compiler warm, before anything counts.
+    // Write every key once and warm up the JIT before measuring.
     const filled = await this.#slices(async () => (await this.#commitIndex()) < keys * 1.2);
     say(`away: ${filled.length} runs to begin with`);
     const whole = await this.#slices((done) => done < wholeSlices);
@@ -122,7 +122,7 @@ export class AwayRun {
     };
   }
 
-  /** Puts, slice after slice, as long as `goOn` says. @returns puts/s of each. */
+  /** Runs slices of puts while `goOn` returns true. @returns puts/s of each slice. */
   async #slices(goOn: (done: number) => boolean | Promise<boolean>): Promise<number[]> {
     const { client, clients, keys, sliceMs, valueBytes } = this.#options;
     const load: RaftLoad = {
@@ -169,7 +169,7 @@ export function awayRows(result: AwayResult): BenchRow[] {
   const { startedMs, installedMs } = result;
   const common = { limit: null, peers: {}, ratioToLimit: null };
   const rate = (name: string, rates: readonly number[]): BenchRow => {
-    // Over all of it, as whoever puts sees it.
+    // Over the whole period, as the client sees it.
     const ours = rates.reduce((sum, one) => sum + one, 0) / rates.length;
     const { spread } = summarize(rates);
     return { case: `puts, ${name}`, unit: 'puts/s', higherIsBetter: true, ours, spread, ...common };

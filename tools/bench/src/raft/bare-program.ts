@@ -1,7 +1,7 @@
 /**
- * The limit: what any replicated store in Node has to do, and no protocol. A fixed leader passes batches of puts on to two followers
- * over the same mutual TLS. All three append them to a preallocated file, and apply them to the same state machine as ours. A
- * client is answered when two of three have its put on their disks.
+ * The baseline: the minimum work of any replicated store in Node, without a protocol. A fixed leader forwards batches of puts to two
+ * followers over the same mTLS. All three append them to a preallocated file, and apply them to the same state machine as ours. A
+ * client gets its response when two of three have its put on disk.
  */
 import { constants, openSync, write, writeFileSync } from 'node:fs';
 import type { Address } from '@cluster/core';
@@ -61,9 +61,9 @@ class GroupFile {
   }
 }
 
-/** @returns the numbers of the puts in a batch, which are their answers. */
+/** @returns the numbers of the puts in a batch, which are their responses. */
 function apply({ buffer, byteOffset, length }: Uint8Array): readonly Uint8Array[] {
-  // Parts of a Buffer take longer to make.
+  // Slicing a Buffer is slower.
   const batch = new Uint8Array(buffer, byteOffset, length);
   const view = new DataView(buffer, byteOffset, length);
   const answers: Uint8Array[] = [];

@@ -1,7 +1,7 @@
 /**
- * What agreement costs: three servers of ours beside three of each peer and beside a bare loop without a protocol, all on the same
- * cores, each with its log flushed to the disk, loaded by one process over the network, interleaved in every round. Or beside three of
- * ours as another checkout has them.
+ * The cost of consensus: three of our servers against three of each peer and a bare loop without a protocol. All run on the same
+ * cores, flush their logs to disk, are loaded by one process over the network, and are interleaved in every round. Or against three
+ * of our servers from another checkout.
  */
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -53,12 +53,12 @@ const warmUpClients = { many: 32, few: 4 } as const;
 
 const takesReads = (name: StoreName): boolean => ['ours', 'beside', 'etcd'].includes(name);
 
-/** Whether its servers are slow until they have compiled their code. */
+/** Whether its servers need JIT warm-up. */
 const compiles = (name: StoreName): boolean => !['etcd', 'libraft'].includes(name);
 
 const source = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
-/** @param say told what is under way. */
+/** @param say receives progress messages. */
 export function benchRaft(
   options: RaftBenchOptions,
   say: (line: string) => void = () => undefined,

@@ -1,4 +1,4 @@
-/** The loading process: clients that wait for one answer before they ask the next, and attempts after a leader's death. */
+/** The load generator: closed-loop clients, and write attempts after a leader's death. */
 import { randomBytes } from 'node:crypto';
 import { serveParent } from '../process/remote.ts';
 import { ascending, quantile } from '../statistics.ts';
@@ -11,7 +11,7 @@ export interface RaftLoad {
   readonly kind: 'put' | 'read';
   readonly clients: number;
   readonly valueBytes: number;
-  /** What is measured begins after so long, and after so many operations unless these take too long. */
+  /** Measurement starts after this time, and after `warmOperations` operations unless they take too long. */
   readonly warmMs: number;
   /** Default: 0. */
   readonly warmOperations?: number;
@@ -25,7 +25,7 @@ export interface RaftLoadResult {
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly failed: number;
-  /** Altogether, those of the warm-up included. */
+  /** In total, including the warm-up. */
   readonly operations: number;
 }
 

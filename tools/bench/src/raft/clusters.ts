@@ -19,19 +19,19 @@ export interface Timings {
 
 export interface Cluster {
   readonly servers: Readonly<Record<string, Address>>;
-  /** Waits until everybody follows the same one. */
+  /** Waits until all servers agree on the leader. */
   leader(): Promise<string>;
   kill(server: string): Promise<void>;
   restart(server: string): Promise<void>;
   stop(): Promise<void>;
-  /** What its processes have used of the cores so far. */
+  /** CPU time of its processes so far. */
   cpuUs(): Promise<number>;
   /** Runs something while every server of ours writes a CPU profile of itself; null: just runs it. */
   profiled<T>(prefix: string | null, run: () => Promise<T>): Promise<T>;
 }
 
 export interface OurCluster extends Cluster {
-  /** The highest that any of its servers has heard of. */
+  /** The highest term that any of its servers has seen. */
   term(): Promise<number>;
   status(server: string): Promise<RaftStatus>;
   /** Resident memory, in bytes. */
@@ -54,7 +54,7 @@ export const serverNames = ['n1', 'n2', 'n3'] as const;
 const patienceMs = 20_000;
 const clusterName = 'bench';
 
-/** Asks everybody until they agree on who leads. */
+/** Polls all servers until they agree on the leader. */
 async function agreed(ask: () => Promise<readonly (string | null)[]>): Promise<string> {
   for (const endMs = performance.now() + patienceMs; performance.now() < endMs;) {
     const answers = await ask().catch(() => []);
@@ -80,7 +80,7 @@ export interface OurOptions {
   readonly program: string;
   readonly identities: Readonly<Record<string, Place>>;
   readonly folder: string;
-  /** What differs from the defaults. */
+  /** Overrides of the defaults. */
   readonly settings: Readonly<Record<string, number>>;
 }
 
@@ -115,7 +115,7 @@ export async function startOurs({
     leader: () =>
       agreed(async () => {
         const statuses = await askAll();
-        // Who comes back has caught up when it has applied as much as the others.
+        // A restarted server has caught up when it has applied as much as the others.
         const level = statuses.every(({ appliedIndex }) => appliedIndex === statuses[0]?.appliedIndex);
         return statuses.map(({ leaderId }) => (level ? leaderId : null));
       }),
@@ -146,10 +146,10 @@ export async function startOurs({
 export interface EtcdOptions {
   readonly place: Workplace;
   readonly surroundings?: Surroundings | undefined;
-  /** Asks a server, from where it can be reached. */
+  /** Queries a server from a network in which it is reachable. */
   readonly ask?: ((server: Address) => Promise<EtcdStatus>) | undefined;
   readonly folder: string;
-  /** Null: etcd's own. */
+  /** Null: etcd's defaults. */
   readonly timings: Timings | null;
 }
 
@@ -228,7 +228,7 @@ export async function startEtcd({
   };
 }
 
-/** Its leader is the first server that takes a put, and stays it. */
+/** Its leader is the first server that accepts a put, and does not change. */
 export async function startPeer(place: Workplace, peer: Peer, folder: string): Promise<Cluster> {
   const { commands, addresses } = await peer.prepare(folder, await freePorts(9));
   const processes = commands.map(([command = '', ...args]) =>
@@ -269,7 +269,7 @@ export interface BareOptions {
   readonly folder: string;
 }
 
-/** The first leads, for good. */
+/** The first server is the permanent leader. */
 export async function startBare({ place, program, identities, folder }: BareOptions): Promise<Cluster> {
   const remotes = serverNames.map((name) => place.start(`bare ${name}`, program, [], { core: null }));
   const options = (name: string, followers: readonly Address[]): unknown => ({

@@ -20,9 +20,9 @@ export interface FailoverOptions {
 export const clientHost = 'client';
 const attemptEveryMs = 10;
 const giveUpMs = 15_000;
-/** What has just come back gets time to settle. */
+/** A restarted server gets time to settle. */
 const settleMs = 500;
-/** The lost one stays so until every timeout is over. */
+/** The lost leader stays unreachable until every timeout has expired. */
 const silenceMs = 1500;
 
 export const inside = (network: Network | null): Surroundings | undefined =>
@@ -30,7 +30,7 @@ export const inside = (network: Network | null): Surroundings | undefined =>
     ? undefined
     : { prefix: (server) => network.prefix(server), host: (server) => network.host(server) };
 
-/** @returns the times of both kinds, and why one could not be taken here. */
+/** @returns the times of both kinds, and why one could not be measured here. */
 export async function measureFailover(
   options: FailoverOptions,
 ): Promise<{ readonly times: FailoverTimes; readonly skipped: string | null }> {
@@ -103,7 +103,7 @@ const silenced =
   ({ client }: FailoverScene, network: Network): Trial =>
   async (name, _cluster, leader) => {
     const others = [...serverNames, clientHost].filter((member) => member !== leader);
-    // One direction after the other: counted from the first that the others can notice.
+    // The directions are cut one after the other: count from the first cut that the other nodes can notice.
     const lostMs = now();
     await Promise.all(others.map((other) => network.cut(leader, other)));
     const cuts = Promise.all(others.map((other) => network.cut(other, leader)));

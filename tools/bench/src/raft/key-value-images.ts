@@ -1,6 +1,6 @@
 /**
- * Images of the key-value store, taken piece by piece while it goes on: what a put replaces before its turn has come is kept for the
- * image, and what was not there when the image was taken is left out of it.
+ * Copy-on-write snapshots of the key-value store, taken in chunks while writes continue: a value that a put overwrites before it was
+ * serialized is kept for the snapshot, and keys created after the snapshot began are omitted.
  */
 import { runTask, type Task, wait } from '@cluster/core';
 import type { ByteSource, StateImages } from '@cluster/raft';
@@ -8,14 +8,15 @@ import type { ByteSource, StateImages } from '@cluster/raft';
 type Values = Map<string, Uint8Array>;
 
 const pieceBytes = 256 * 1024;
-// Room for the last value of a piece, unless that is large.
+// Room for the last value of a chunk, unless it is large.
 const spareBytes = 4096;
 // key length, value length
 const headBytes = 5;
 
 export class KeyValueImages implements StateImages {
   readonly #values: Values;
-  // What the keys had that have been put since the image was taken; null: nothing. No image is under way without it.
+  // Previous values of the keys written since the snapshot began; null: the key did not exist. The map is null when no snapshot is
+  // in progress.
   #before: Map<string, Uint8Array | null> | null = null;
 
   constructor(values: Values) {
@@ -30,7 +31,7 @@ export class KeyValueImages implements StateImages {
 
   take: StateImages['take'] = (done) => {
     const before = (this.#before = new Map());
-    // A Map is walked in the order of its keys' first puts, and meets those that come meanwhile at its end.
+    // A Map iterates in insertion order, so keys added in the meantime come last.
     const keys = this.#values.keys();
     const next = (): Uint8Array | null => {
       let piece = Buffer.allocUnsafeSlow(pieceBytes + spareBytes);

@@ -2,7 +2,7 @@
 import type { StateMachine } from '@cluster/raft';
 import { KeyValueImages } from './key-value-images.ts';
 
-/** Before a command for the baseline come the number of the put and the length of the command. */
+/** For the baseline, a command is prefixed with the put's number and the command's length. */
 export const bareHeadBytes = 8;
 
 /** @param headBytes so many bytes are left free before the command. */
@@ -19,7 +19,7 @@ const done = new Uint8Array(0);
 export class KeyValues implements StateMachine {
   readonly sharedCommands = true;
   readonly #values = new Map<string, Uint8Array>();
-  /** Without it nothing shortens the log. */
+  /** Without snapshots, the log is never compacted. */
   readonly images: KeyValueImages | undefined;
 
   constructor({ images = true }: { readonly images?: boolean } = {}) {

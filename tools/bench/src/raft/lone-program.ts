@@ -1,4 +1,4 @@
-/** A group of one: fills a log, and starts again from it. */
+/** A single-node Raft group: fills a log, and restarts from it. */
 import { randomBytes } from 'node:crypto';
 import type { Raft } from '@cluster/raft';
 import { startRaft } from '@cluster/raft/node';
@@ -16,9 +16,9 @@ export interface Filling {
 export interface Restarted {
   /** The log has been read, and the replica takes part. */
   readonly startedMs: number;
-  /** It leads, has applied its log and has taken a write. */
+  /** It is the leader, has applied its log and has accepted a write. */
   readonly servesMs: number;
-  /** What the process has used of the cores until then, over all its threads. */
+  /** CPU time of the process until then, over all threads. */
   readonly startedCpuMs: number;
   readonly servesCpuMs: number;
   readonly entries: number;
@@ -29,7 +29,7 @@ const start = (dataDir: string): Promise<Raft> =>
     { nodeId: 'alone', voters: ['alone'], dataDir },
     {
       channel: { send: () => undefined, onMessage: () => undefined },
-      // Every entry stays in the log that it starts from: no snapshot takes their place.
+      // No snapshots, so every entry stays in the log that it restarts from.
       stateMachine: new KeyValues({ images: false }),
     },
   );

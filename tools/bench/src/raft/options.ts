@@ -1,4 +1,4 @@
-/** What of `bench raft` is run, how long, and where. */
+/** Which parts of `bench raft` run, for how long, and where. */
 import { tmpdir } from 'node:os';
 import { putPeerNames } from './peers/all.ts';
 
@@ -6,27 +6,27 @@ export interface RaftBenchOptions {
   readonly rounds: number;
   readonly clients: readonly number[];
   readonly valueBytes: number;
-  /** Before each measurement of load, for at least so long and so many operations: only what runs often is compiled. */
+  /** Minimum warm-up time and operations before each load measurement: the JIT compiles only hot code. */
   readonly warmMs: number;
   readonly warmOperations: number;
   readonly runMs: number;
-  /** How long new servers get many puts, and then few, before they count as warm. Only those that compile their code as they run. */
+  /** How long new servers get many puts, and then few, before they count as warm. Only for servers with a JIT. */
   readonly compileMs: number;
-  /** Leaders killed of each. */
+  /** Leaders killed per contender. */
   readonly failover: number;
-  /** Minutes of full load on ours alone, in which nobody may stand for election; 0: none. */
+  /** Minutes of full load on ours alone, during which no election may start; 0: none. */
   readonly steady: number;
-  /** Entries for which a follower of ours is away, and entries that one starts again with; 0: none. In place of the load. */
+  /** Entries written while one of our followers is down, and entries in the log of a restart; 0: none. Replaces the load test. */
   readonly away: number;
   readonly restart: number;
-  /** How many keys are put around an absence, and for how long at a time before it is looked at what became of it. */
+  /** How many keys are written in the outage test, and the duration of each slice of puts between polls. */
   readonly awayKeys: number;
   readonly awaySliceMs: number;
-  /** What of the servers' configuration differs from the defaults: nothing in a run whose figures count. */
+  /** Overrides of the servers' default configuration: empty in a run whose figures count. */
   readonly settings: Readonly<Record<string, number>>;
   /** Another checkout, whose servers are loaded beside ours in place of etcd and the bare loop. */
   readonly beside?: string;
-  /** Which of the peers that only take puts are measured, as far as they are installed. */
+  /** Which of the put-only peers are measured, if installed. */
   readonly peers: readonly string[];
   /** Where the logs are written. */
   readonly folder: string;

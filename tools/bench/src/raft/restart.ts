@@ -1,6 +1,6 @@
 /**
- * How long a replica that was killed takes to start: its log is on the disk and in the system's cache, its state machine is empty.
- * Each time in a process of its own, as a start is.
+ * Startup time of a killed replica: its log is on disk and in the page cache, and its state machine is empty. Each start runs in a
+ * fresh process.
  */
 import { join } from 'node:path';
 import type { Workplace } from '../process/workplace.ts';

@@ -4,7 +4,7 @@ import type { RaftLoadResult } from './client-program.ts';
 import { type PutPeerName, putPeerNames } from './peers/all.ts';
 
 export interface RaftRunResult extends RaftLoadResult {
-  /** What an operation has cost the servers of their cores: less shaken than time when others are at work. */
+  /** The servers' CPU time per operation: less noisy than wall time on a busy machine. */
   readonly cpuUs: number;
 }
 
@@ -14,7 +14,7 @@ export type StoreName = 'ours' | 'bare' | 'etcd' | 'beside' | PutPeerName;
 /** By `store kind clients`, or `store first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
 
-/** `killed`: its process. `silent`: its network takes everything and delivers nothing, the client's included. */
+/** `killed`: its process is killed. `silent`: its network drops all traffic, including the client's. */
 export type Loss = 'killed' | 'silent';
 export type FailoverTimes = ReadonlyMap<Loss, ReadonlyMap<StoreName, readonly number[]>>;
 
@@ -66,7 +66,7 @@ export function loadRows(
   return [...rowsOf('put', 'puts'), row(firstCase, 'first', rate), ...rowsOf('read', 'linearizable reads')];
 }
 
-/** Of the others it is not asked. */
+/** Applies only to ours, not to the other contenders. */
 export function loadExpectations(samples: RaftSamples): Expectation[] {
   const ours = [...samples].filter(([key]) => key.startsWith('ours ')).flatMap(([, results]) => results);
   return [{ what: 'ours accepted every put and every read', held: ours.every(({ failed }) => failed === 0) }];

@@ -17,7 +17,7 @@ export interface ListenOptions {
 export interface JoinOptions {
   readonly addresses: Readonly<Record<string, Address>>;
   readonly dataDir: string;
-  /** What differs from the defaults. */
+  /** Overrides of the defaults. */
   readonly settings: Readonly<Record<string, number>>;
 }
 

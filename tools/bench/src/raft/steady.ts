@@ -1,4 +1,4 @@
-/** Full load that goes on while nothing is done to the cluster: nobody may stand for election, however busy the cores are. */
+/** Sustained full load without faults: no election may start, however busy the CPUs are. */
 import type { BenchRow, Expectation } from '../result.ts';
 import { summarize } from '../statistics.ts';
 import type { RaftLoadResult } from './client-program.ts';
@@ -15,7 +15,7 @@ export interface SteadyOptions {
   readonly minutes: number;
   readonly clients: number;
   readonly load: (runMs: number) => Promise<RaftLoadResult>;
-  /** The highest term that anybody has heard of: each election begins with a new one. */
+  /** The highest term that any server has seen: each election starts a new one. */
   readonly term: () => Promise<number>;
   readonly say: (line: string) => void;
 }

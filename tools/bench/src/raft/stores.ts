@@ -1,4 +1,7 @@
-/** What the loading process can put into and read from: ours, the peers, and the bare loop. All callbacks, for all are measured. */
+/**
+ * The stores that the load generator writes to and reads from: ours, the peers, and the bare loop. All use callbacks, because all
+ * are measured.
+ */
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { type Address, formatAddress } from '@cluster/core';
 import { startTransport } from '@cluster/transport/node';

@@ -1,6 +1,6 @@
 /**
- * The figures of the SWIM paper, of pools of several sizes, and of Lifeguard's, in the simulator: counted in periods, rounds and
- * deaths, the same on any machine.
+ * The figures of the SWIM paper for several pool sizes, and those of Lifeguard, in the simulator: counted in periods, rounds and
+ * deaths, so they are the same on any machine.
  */
 import { parseSwimConfig } from '@cluster/swim';
 import type { BenchResult, BenchRow, Expectation } from '../result.ts';
@@ -29,9 +29,9 @@ export interface SimBenchOptions {
   readonly seed: number;
   /** Members of each pool. */
   readonly sizes: readonly number[];
-  /** Members killed, of each pool. */
+  /** Members killed per pool. */
   readonly kills: number;
-  /** How often is seen that somebody hears of a change of tags, in each pool: of a dozen changes at least. */
+  /** How many times per pool a member is observed to learn of a tag change, over at least a dozen changes. */
   readonly sightings: number;
   /** Null: left out. */
   readonly slow: Experiment | null;
@@ -70,7 +70,7 @@ export const simQuick: SimBenchOptions = {
 
 const detectionTolerance = 0.05;
 const packetsTolerance = 0.05;
-// Two means of a hundred deaths may differ by so much without a reason.
+// Two means of a hundred deaths may differ this much by chance.
 const burialTolerance = 0.1;
 const quietPeriods = 10;
 const changesMin = 12;
@@ -183,7 +183,7 @@ function measureHalfCut({ seed, halfCut }: SimBenchOptions, say: (line: string) 
 
 function measurePool(size: number, { seed, kills, sightings }: SimBenchOptions): PoolFigures {
   const { probePeriodMs, gossipPeriodMs } = parseSwimConfig({ name: 'any' });
-  // How a pool comes together is not the subject.
+  // Pool formation is not measured here.
   const pool = new SwimPool({ seed, size, formed: true });
   const packets = packetsPerPeriod(pool, quietPeriods, probePeriodMs);
   const changes = Math.max(changesMin, Math.ceil(sightings / (size - 1)));
@@ -222,7 +222,7 @@ function rowsOf({
       limit: expected,
       peers: { 'e/(e - 1)': paperPeriods },
       ratioToLimit: expected / meanPeriods,
-      // Shown by half, as what a mean may be off by.
+      // Half of it is displayed, as the error of the mean.
       spread: 2 * error,
     },
     {

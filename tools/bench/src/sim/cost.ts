@@ -1,10 +1,10 @@
 /**
- * What the simulator costs: pools of members as shipped, on a quiet network, each in a process of its own. Processor time, not
- * time by the clock: a run is one thread, and what else the machine does is not its cost.
+ * The cost of the simulator: pools of members as shipped, on a quiet network, each in its own process. It measures CPU time, not
+ * wall time: a run is single-threaded, and other load on the machine should not count.
  *
- * A large pool is measured twice. Formed, its members know one another from the start, as those of a pool do that has been whole for
- * long; from a standing start all of them join the first at once, everybody has to be told of everybody, and every member hears of
- * each arrival a dozen times and more, which grows as the square of the members and is most of the work of such a run.
+ * A large pool is measured twice. Pre-formed, its members know one another from the start, as in a pool that converged long ago.
+ * From a cold start, all join the first member simultaneously, and every member hears of each join a dozen times or more. That grows
+ * with the square of the pool size and is most of the work of such a run.
  */
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
@@ -22,13 +22,13 @@ export interface SimCostOptions {
   readonly seed: number;
   /** A pool that runs for long. */
   readonly long: Extent;
-  /** A large pool in which everybody knows everybody from the start; then one dies, one comes, one says something to all. */
+  /** A large pool that is converged from the start; then one member dies, one joins, and one broadcasts. */
   readonly formed: Extent;
-  /** A pool that starts with nobody knowing anybody, all members within a second. */
+  /** A pool from a cold start: all members start within a second, and know no others. */
   readonly standing: Extent;
-  /** What a member on record takes is told from pools of this size, twice it and thrice it. */
+  /** Memory per member record is derived from pools of one, two and three times this size. */
   readonly recordSize: number;
-  /** Bound of the heap of each process. */
+  /** Heap limit of each process. */
   readonly heapBytesMax: number;
 }
 
@@ -51,12 +51,12 @@ export const simCostQuick: SimCostOptions = {
   recordSize: 40,
 };
 
-// Time for everybody to hear of everybody, and for the last word of it to have been passed on: what waits to be sent is no record.
+// Time for membership to converge and the gossip queues to drain: queued gossip must not count as records.
 const settleSeconds = 60;
 
 /**
- * Bytes of a member on record with another, from what pools of one, two and three times a size hold. Records grow as the square of
- * the size; what comes with each member, and what is there once, is gone from the second difference.
+ * Bytes per member record, from the memory of pools of one, two and three times a size. Records grow with the square of the size;
+ * per-member and constant overhead cancel out in the second difference.
  */
 export const recordBytes = (size: number, held: readonly [number, number, number]): number =>
   (held[0] - 2 * held[1] + held[2]) / (2 * size * size);

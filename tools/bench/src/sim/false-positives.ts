@@ -1,17 +1,17 @@
 /**
- * Lifeguard's experiment: some members are slow, and we count what that does to the others (section V).
+ * Lifeguard's experiment: some members are slow, and we count the effect on the healthy ones (section V).
  *
- * A slow member is blocked for a time D, again and again, with an interval I in between: what it sends and what comes for it waits,
- * and its timers run. So it takes the others for dead. Counted is every death that a healthy member tells of a healthy member.
+ * A slow member is repeatedly blocked for a time D, with an interval I in between: its outgoing and incoming messages are delayed
+ * while its timers run. So it declares other members dead. We count every death of a healthy member that a healthy member reports.
  *
- * The paper's blocks last up to 33 s where a suspicion of plain SWIM takes 10 s. Our suspicions take 1 s of plain SWIM and 5 s at
- * the most, so the blocks last up to 4 s here.
+ * The paper's blocks last up to 33 s where a suspicion of plain SWIM takes 10 s. Our suspicions take 1 s with plain SWIM and at most
+ * 5 s, so the blocks last up to 4 s here.
  */
 import { SwimPool } from './pool.ts';
 
 /**
- * Without Lifeguard, and with each of its parts. Plain SWIM has Lifeguard's lower bound for every suspicion, as in the paper, and believes
- * each death that it is told; the last one is what ships.
+ * Without Lifeguard, and with each of its parts. Plain SWIM uses Lifeguard's lower bound for every suspicion, as in the paper, and
+ * trusts every death report; the last variant is what ships.
  */
 const plain = {
   healthScoreMax: 1,
@@ -32,18 +32,18 @@ export type Variant = keyof typeof variants;
 export interface Experiment {
   readonly size: number;
   readonly slow: number;
-  /** Times that the slow are blocked, and let go in between: each with each. */
+  /** Durations for which the slow members are blocked, and unblocked in between; all combinations are run. */
   readonly blockMs: readonly number[];
   readonly intervalMs: readonly number[];
-  /** With each pair of times the slow are slow for so long. */
+  /** How long the slow members stay slow for each combination. */
   readonly durationMs: number;
   readonly seeds: readonly number[];
 }
 
 export interface FalsePositives {
-  /** Deaths of healthy members, told by healthy ones. */
+  /** Deaths of healthy members, reported by healthy ones. */
   readonly atHealthy: number;
-  /** Told by anybody. */
+  /** Reported by any member. */
   readonly atAny: number;
 }
 
@@ -99,9 +99,9 @@ function runAnomaly(
       world.after(intervalMs, () => block(name));
     });
   };
-  // Not in step with one another.
+  // Staggered.
   for (const name of slowOnes) world.after(world.prng.float() * (blockMs + intervalMs), () => block(name));
-  // What was said in the last block has its effect too.
+  // Let the messages from the last block take effect too.
   world.runFor(durationMs + blockMs + settleMs);
   return { atHealthy, atAny };
 }

@@ -2,15 +2,16 @@
 import type { SwimPool } from './pool.ts';
 
 const patienceMs = 300_000;
-// Few enough that relays are seldom among them: who lacks an answer of a relay takes itself for slow, and probes more seldom.
+// Few enough that they rarely include relays: a member that gets no response from a relay considers itself slow, and probes less
+// often.
 const shareDying = 1 / 20;
 
 /** Of a large pool a few die in the same period. */
 export const dyingTogether = (size: number): number => Math.max(1, Math.round(size * shareDying));
 
 /**
- * Kills members at random moments, and gives the times to the first suspicion, in periods. Before each kill the pool is whole and
- * well; those that die in the same period are each seen for itself.
+ * Kills members at random moments, and returns the times to the first suspicion, in periods. Before each kill the pool is converged
+ * and healthy; members that die in the same period are measured separately.
  */
 export function detections(pool: SwimPool, kills: number, periodMs: number): number[] {
   const { world } = pool;
@@ -27,9 +28,9 @@ export function detections(pool: SwimPool, kills: number, periodMs: number): num
   while (periods.length < kills) {
     pool.await('a whole pool', () => pool.isWell, patienceMs);
     world.runFor((1 + prng.float()) * periodMs);
-    // Who is suspected already cannot be suspected first.
+    // A member that is already suspected has no first suspicion to measure.
     if (!pool.isWhole) continue;
-    // Never the first: it is everybody's seed.
+    // Never the first: it is the seed of all members.
     const victims = prng.shuffle(pool.names.slice(1)).slice(0, Math.min(atOnce, kills - periods.length));
     for (const victim of victims) {
       const afterMs = victims.length === 1 ? 0 : prng.float() * periodMs;
@@ -47,10 +48,10 @@ export function detections(pool: SwimPool, kills: number, periodMs: number): num
   return periods;
 }
 
-/** Datagrams that a member sends in a period while nothing happens. */
+/** Datagrams that an idle member sends per period. */
 export function packetsPerPeriod(pool: SwimPool, periods: number, periodMs: number): number {
   pool.await('a whole pool', () => pool.isWell, patienceMs);
-  // The news of the last arrivals is out by then.
+  // By then, gossip about the last joins has ended.
   pool.world.runFor(20 * periodMs);
   const sent = (): number => pool.names.reduce((sum, name) => sum + pool.metric(name, 'messages_sent'), 0);
   const before = sent();
@@ -59,8 +60,8 @@ export function packetsPerPeriod(pool: SwimPool, periods: number, periodMs: numb
 }
 
 /**
- * Changes the tags of one member after the other, and gives the gossip rounds until each of the others knew, in ascending order.
- * Who had to wait for a push/pull counts with the time that took.
+ * Changes the tags of one member after another, and returns the gossip rounds until each other member knew, in ascending order. A
+ * member that had to wait for a push/pull counts with the time that took.
  */
 export function disseminations(pool: SwimPool, changes: number, gossipPeriodMs: number): number[] {
   const { world } = pool;

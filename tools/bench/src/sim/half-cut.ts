@@ -1,19 +1,19 @@
 /**
- * Members that are half cut off, as in the evaluation of Rapid (ATC 2018, section 7): what does that do to the others?
+ * Partially partitioned members, as in the evaluation of Rapid (ATC 2018, section 7): how do they affect the healthy ones?
  *
- * One member in a hundred is in trouble. What comes for it is lost for 20 s, then nothing is for 20 s, and so on; or the same with what it
- * sends; or four packets in five are lost all the time, in either direction. TCP is hit alike. Counted is every death that a healthy member
- * tells of a healthy member.
+ * One member in a hundred is faulty. Its incoming packets are dropped for 20 s, then delivered for 20 s, and so on; or the same for
+ * its outgoing packets; or four packets in five are always dropped, in either direction. TCP is affected equally. We count every
+ * death of a healthy member that a healthy member reports.
  */
 import type { SwimConfigInput } from '@cluster/swim';
 import { SwimPool } from './pool.ts';
 
 type Act = (from: string, to: string) => void;
 
-/** @param isOutward what it sends is hit, and else what it gets. */
+/** @param isOutward outgoing packets are affected; otherwise incoming ones. */
 interface Trouble {
   readonly isOutward: boolean;
-  /** It comes and goes; and else some packets get through all the time. */
+  /** Total but intermittent loss; otherwise constant partial loss. */
   readonly isWhole: boolean;
 }
 
@@ -33,13 +33,13 @@ export const troubleCases = {
   'half-mute': 'one packet in five is heard',
 } satisfies Readonly<Record<string, TroubleName>>;
 
-/** Ours, and memberlist's timings with its rule that every death told is believed. */
+/** Ours, and memberlist's timings with its rule that every death report is trusted. */
 export const rules = { ours: {}, memberlist: { preset: 'lan', deathNeedsSuspicion: false } } as const;
 type Config = Partial<SwimConfigInput>;
 
 export interface HalfCutOptions {
   readonly sizes: readonly number[];
-  /** Of the members, one at least. */
+  /** Fraction of the members; at least one member. */
   readonly share: number;
   readonly durationMs: number;
   readonly troubles: readonly TroubleName[];
@@ -55,7 +55,7 @@ const patienceMs = 120_000;
 export const troubledOf = (size: number, { share }: HalfCutOptions): number =>
   Math.max(1, Math.round(size * share));
 
-/** Deaths of healthy members, told by healthy ones. */
+/** Deaths of healthy members, reported by healthy ones. */
 export function wrongDeaths(
   seed: number,
   size: number,
@@ -87,13 +87,13 @@ export function wrongDeaths(
     });
   };
   for (const one of troubled) {
-    // Not in step with one another.
+    // Staggered.
     if (isWhole) world.after(world.prng.float() * turnMs, () => cut(one));
     else forLinksOf(one, (from, to) => world.setLink(from, to, { lossRate }));
   }
   world.runFor(durationMs);
   if (!isWhole) for (const one of troubled) forLinksOf(one, (from, to) => world.setLink(from, to, {}));
-  // What they say once they are heard again has its effect, too.
+  // Let their messages take effect once they are reachable again.
   world.runFor(turnMs + settleMs);
   return deaths;
 }

@@ -1,7 +1,7 @@
-/** What goes on in a pool while it is measured: one dies, one says something to all, one comes. All of it must get about. */
+/** The events in a pool while it is measured: a death, a broadcast and a join. All must reach every member. */
 import type { SwimPool } from './pool.ts';
 
-// Shares of the time: the death first, because it takes longest to be known.
+// Fractions of the run time: the death comes first, because it takes longest to be detected.
 const [killAt, sayAt, comeAt] = [1 / 6, 1 / 3, 1 / 2];
 const newcomer = 'newcomer';
 
@@ -16,7 +16,7 @@ export class Happenings {
   constructor(pool: SwimPool, durationMs: number) {
     this.#pool = pool;
     const { world, names, engines } = pool;
-    // Never the first: it is everybody's seed.
+    // Never the first: it is the seed of all members.
     const [victim = '', speaker = ''] = world.prng.shuffle(names.slice(1));
     this.#victim = victim;
     pool.onEvent((observer, { type, member }) => {

@@ -1,4 +1,4 @@
-/** A process that runs one pool in the simulator, and says what it took. */
+/** A process that runs one pool in the simulator, and reports its resource use. */
 import { serveParent } from '../process/remote.ts';
 import { Happenings } from './happenings.ts';
 import { SwimPool } from './pool.ts';
@@ -7,9 +7,9 @@ export interface PoolRun {
   readonly seed: number;
   readonly size: number;
   readonly virtualSeconds: number;
-  /** Everybody knows everybody at the start; otherwise all join the first within a second. */
+  /** Membership is converged at the start; otherwise all join the first member within a second. */
   readonly formed: boolean;
-  /** One dies, one says something to all, one comes. */
+  /** One member dies, one broadcasts, one joins. */
   readonly eventful: boolean;
 }
 
@@ -17,18 +17,18 @@ export interface PoolCost {
   /** Events of the world. */
   readonly steps: number;
   readonly cpuSeconds: number;
-  /** Of these, until the pool was made. */
+  /** The part of it spent creating the pool. */
   readonly formedCpuSeconds: number;
-  /** The most this process has ever held in memory. */
+  /** Peak memory of this process. */
   readonly peakBytes: number;
-  /** What is still held at the end, after a collection, beyond what was held before. */
+  /** Memory retained at the end, after a GC, beyond the initial amount. */
   readonly heldBytes: number;
   /** What should have held at the end, and did not. */
   readonly missing: readonly string[];
 }
 
 function heldBytes(): number {
-  // Started with --expose-gc; what has finalizers goes with the second collection.
+  // Started with --expose-gc; objects with finalizers need the second collection.
   globalThis.gc?.();
   globalThis.gc?.();
   const { heapUsed, arrayBuffers } = process.memoryUsage();

@@ -10,15 +10,15 @@ const lookEveryMs = 100;
 export interface PoolOptions {
   readonly seed: number;
   readonly size: number;
-  /** Of the members' configuration, beside name and address. */
+  /** The members' configuration, apart from name and address. */
   readonly config?: Omit<Parameters<typeof parseSwimConfig>[0], 'name' | 'bind'>;
   readonly network?: NetworkOptions;
   /**
-   * Everybody is introduced to everybody at the start: a pool that has been whole before. Default false: members join through the
-   * first of them, and everybody has yet to be told of everybody.
+   * All members know each other at the start, as in a converged pool. Default: false: members join through the first one, and have
+   * yet to learn of each other.
    */
   readonly formed?: boolean;
-  /** All start within so long: the first one takes in only so many at once. Default 20 ms for each member. */
+  /** All members start within this time: the first one accepts a limited number of concurrent joins. Default: 20 ms per member. */
   readonly startWithinMs?: number;
 }
 
@@ -40,13 +40,13 @@ export class SwimPool {
     if (formed) this.#form();
   }
 
-  /** One more member comes, and joins. */
+  /** Starts another member, which joins. */
   add(name: string): void {
     this.names.push(name);
     this.world.spawn(name, (ports) => this.#boot(ports, false));
   }
 
-  /** Told of everything that any member notices. */
+  /** Subscribes to the events of every member. */
   onEvent(listener: (observer: string, event: MemberHappening) => void): void {
     this.#listeners.push(listener);
   }
@@ -57,7 +57,7 @@ export class SwimPool {
     return [...this.engines.values()].every(({ counts }) => counts.alive === this.names.length - 1);
   }
 
-  /** Whole, and nobody takes itself for slow: what was done to it before has no effect any more. */
+  /** Converged, and no member considers itself slow: earlier faults have no remaining effect. */
   get isWell(): boolean {
     return this.isWhole && this.names.every((name) => this.metric(name, 'local_health_score') === 0);
   }
@@ -67,7 +67,7 @@ export class SwimPool {
     return this.#metrics.get(name)?.value(metric) ?? 0;
   }
 
-  /** Lets time pass until this holds; looks only so often, for large pools. @throws Error when it does not come to it. */
+  /** Advances time until the condition holds; polls only at intervals, for large pools. @throws Error on timeout. */
   await(what: string, holds: () => boolean, withinMs: number): void {
     const limitMs = this.world.nowMs + withinMs;
     while (!holds()) {
@@ -76,7 +76,7 @@ export class SwimPool {
     }
   }
 
-  /** Ends a member's process, without a word. */
+  /** Kills a member's process without notice. */
   kill(name: string): void {
     this.world.crash(name);
     this.engines.delete(name);
@@ -89,7 +89,7 @@ export class SwimPool {
     for (const engine of this.engines.values()) engine.introduce(records);
   }
 
-  /** @param formed it is introduced in its first life, and joins in later ones. */
+  /** @param formed it is introduced to the others on its first start, and joins on restarts. */
   #boot(ports: NodePorts, formed: boolean): { stop: () => void } {
     const { name, host, clock, datagrams, streams, seed, tracer, incarnation } = ports;
     const isIntroduced = formed && incarnation === 1;
@@ -100,7 +100,7 @@ export class SwimPool {
     engine.onEvent((event) => {
       for (const listener of this.#listeners) listener(name, event);
     });
-    // The first one is everybody's seed.
+    // The first member is the seed of all others.
     const seeds = [{ host: this.world.addressOf(this.names[0] as string), port }];
     const join = (): void =>
       void engine.join(seeds, (outcome) => {

@@ -28,7 +28,7 @@ export interface SqlBenchOptions {
   readonly folder: string;
   /** Another checkout to compare with, in place of SQLite alone and the peers. */
   readonly beside?: string;
-  /** The folder for CPU profiles of the leaders. Default: there are none. */
+  /** The directory for CPU profiles of the leaders. Default: no profiles. */
   readonly profile?: string;
 }
 

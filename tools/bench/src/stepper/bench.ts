@@ -1,4 +1,4 @@
-/** The stepper beside xstate's own `transition()` and `actor.send`, and a hand-written switch as the limit. */
+/** The stepper against xstate's own `transition()` and `actor.send`, with a hand-written switch as the baseline. */
 import type { AnyStateMachine } from 'xstate';
 import { assert } from '@cluster/core';
 import { measure, type MeasureOptions } from '../measure.ts';
@@ -76,7 +76,10 @@ function measureCase({ name, ours, limit, peers }: Case, options: MeasureOptions
   };
 }
 
-/** Speeds compare only where all do the same: event by event, every contender is in the same state, and has been in several. */
+/**
+ * Speeds are comparable only if all do the same work: after every event, all contenders are in the same state, and they have visited
+ * several states.
+ */
 function goTheSameWay(name: string, contenders: readonly Stepping[]): void {
   const seen = new Set<string>();
   for (let i = 1; i <= 64; i++) {

@@ -1,6 +1,6 @@
 /**
- * The limit: the same two machines as hand-written switches that collect the same effects, with nothing to show for it — no
- * diagram, no trace of the transition taken, no model to test from. What the statecharts cost is measured against this.
+ * The baseline: the same two machines as hand-written switches that collect the same effects, but give no diagram, no trace of the
+ * transition taken, and no model to test from. The cost of the statecharts is measured against this.
  */
 import { electionTimeout, type MemberEvent, type RoleEvent } from './machines.ts';
 

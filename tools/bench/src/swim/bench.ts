@@ -1,10 +1,9 @@
 /**
- * What membership costs and how fast it is, on real sockets: a pool of ours on the project's defaults beside one of Serf's agents on
- * its lan profile, of the same size, with the same key and tags, each in a network of its own, at the same time on the same cores.
+ * The cost and speed of membership on real sockets: our pool with the project's defaults against a pool of Serf agents on the lan
+ * profile. Both have the same size, key and tags, each has its own network, and they run concurrently on the same cores.
  *
- * First nothing happens for some minutes, and what each pool sends is counted by the kernel. Then members are killed, of each pool one
- * at a time; each comes back before the next goes. At last the cable between three fifths of the members and the rest is pulled for a
- * while.
+ * First the pools idle for some minutes, and the kernel counts their traffic. Then members are killed, one at a time per pool; each
+ * restarts before the next is killed. Finally three fifths of the members are partitioned from the rest for a while.
  */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -25,14 +24,11 @@ import { minus } from './traffic.ts';
 
 export interface SwimBenchOptions {
   readonly nodes: number;
-  /**
-   * Before idle members are watched. The news of the start is gossiped for a while, and Serf's agents exchange no whole lists in their
-   * first minute.
-   */
+  /** Wait before measuring idle members. The joins are gossiped for a while, and Serf agents do no push/pull in their first minute. */
   readonly settleSeconds: number;
-  /** With nothing happening. Whole lists are exchanged every 30 s, so only a multiple of that shows the usual traffic. */
+  /** Duration of the idle phase. Push/pull runs every 30 s, so only a multiple of that shows the usual traffic. */
   readonly idleSeconds: number;
-  /** Members killed, of each pool. */
+  /** Members killed per pool. */
   readonly kills: number;
   /** How long the partition lasts; 0: there is none. */
   readonly cutSeconds: number;
@@ -59,7 +55,7 @@ const settings: PoolSettings = {
 };
 const giveUpMs = 60_000;
 
-/** @param say told what is under way. */
+/** @param say receives progress messages. */
 export function benchSwim(
   options: SwimBenchOptions,
   say: (line: string) => void = () => undefined,
@@ -266,7 +262,7 @@ class SwimBench {
     );
   }
 
-  /** When the last member came to hold all for alive, counted from `fromMs`; null: not within a minute. */
+  /** Time from `fromMs` until the last member saw all as alive; null: not within a minute. */
   async #allAlive(pool: TestPool, fromMs: number, when: string): Promise<number | null> {
     while (wallMs() - fromMs < giveUpMs) {
       await pool.look();

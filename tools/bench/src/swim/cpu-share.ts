@@ -1,8 +1,8 @@
 /**
- * The same share of the processors for each pool, whatever number of processes it has.
+ * Gives each pool the same CPU share, whatever its number of processes.
  *
- * Left to itself the scheduler shares among threads: a hundred agents would get five times as much as a hundred members in a few
- * processes as soon as both want more than there is. In a control group of its own each pool may use what is free, and is sure of half.
+ * By default the scheduler shares CPU among threads: under contention, a hundred agents would get five times as much as a hundred
+ * members in a few processes. In its own cgroup, each pool may use idle CPU, and is guaranteed half.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const root = '/sys/fs/cgroup';
 const prefix = 'cluster-bench';
 
 export class CpuShare {
-  /** Null: this system has no such groups, or they are not ours to make. */
+  /** Null: this system has no cgroups, or we may not create them. */
   readonly #folder: string | null;
 
   private constructor(folder: string | null) {
@@ -35,23 +35,23 @@ export class CpuShare {
     return this.#folder !== null;
   }
 
-  /** The command to put before a program so that it runs within the share; the program takes its place. */
+  /** The command prefix that runs a program in the cgroup; it execs the program. */
   get prefix(): readonly string[] {
     return this.#folder === null
       ? []
       : ['sh', '-c', `echo $$ >${join(this.#folder, 'cgroup.procs')} && exec "$0" "$@"`];
   }
 
-  /** Once what runs in it has ended; safe in an exit handler. */
+  /** Call once its processes have exited; safe in an exit handler. */
   remove(): void {
     if (this.#folder !== null) discard(this.#folder);
   }
 }
 
-/** Where groups of processes that share the processors are made; null where they cannot be. */
+/** The directory in which CPU cgroups are created; null if they cannot be. */
 function parentFolder(): string | null {
   try {
-    // The second version has all controllers in one tree, the first a tree for each.
+    // cgroup v2 has all controllers in one tree, v1 a tree for each.
     const controllers = join(root, 'cgroup.controllers');
     if (existsSync(controllers)) {
       if (!readFileSync(controllers, 'utf8').split(/\s+/).includes('cpu')) return null;
@@ -65,7 +65,7 @@ function parentFolder(): string | null {
   }
 }
 
-/** Removes what runs that were killed have left. */
+/** Removes cgroups left by killed runs. */
 function sweep(parent: string): void {
   for (const name of readdirSync(parent)) {
     const pid = new RegExp(`^${prefix}-(\\d+)-`).exec(name)?.[1];

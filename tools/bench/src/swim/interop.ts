@@ -1,6 +1,6 @@
 /**
- * Five members of ours and five agents of Serf in one pool, all on the lan preset, each a process of its own on loopback: what either kind
- * does has to be seen by the other. First plain, then encrypted; then smaller pools with a label, and with odd names.
+ * Five of our members and five Serf agents in one pool, all on the lan preset, each a separate process on loopback: each kind must
+ * see what the other does. First in plaintext, then encrypted; then smaller pools with a label, and with odd names.
  */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -17,7 +17,7 @@ import { wallMs } from './sightings.ts';
 import { upgradedPool } from './upgrade.ts';
 
 export interface InteropOptions {
-  /** How long nothing happens, in which nobody may be suspected. */
+  /** Duration of the idle phase, in which no member may be suspected. */
   readonly quietSeconds: number;
   /** A checkout of a former version, with its dependencies: only an upgrade from it is shown. */
   readonly former?: string | undefined;
@@ -92,7 +92,7 @@ function reports(say: (line: string) => void) {
 
 type Report = (what: string, held: boolean, tookMs: number) => void;
 
-/** Asks until it is so, or for too long. */
+/** Polls until the condition holds or times out. */
 const expecting =
   (report: Report): Expect =>
   async (what, reached) => {

@@ -1,7 +1,7 @@
 /**
- * The label of a pool, put before the traffic of one member from outside, as memberlist does it since 0.3: there, too, it is a layer around
- * the transport, which writes the label before each packet and before each stream that it dials, and takes it off what comes in. Debian's
- * Serf is older; behind such fronts it is a member of a pool with a label.
+ * A proxy that adds a pool's label to one member's traffic, as memberlist does since 0.3: there, too, it is a layer around the
+ * transport, which prefixes the label to each packet and each stream that it dials, and strips it from incoming traffic. Debian's
+ * Serf is older; behind such a proxy it can join a pool with a label.
  */
 import { createSocket, type Socket } from 'node:dgram';
 import { connect, createServer, type Server, type Socket as Stream } from 'node:net';
@@ -10,14 +10,14 @@ const labelType = 244;
 
 export interface LabelFrontOptions {
   readonly label: string;
-  /** Where others find the member; the front listens there. */
+  /** The member's advertised address; the proxy listens there. */
   readonly host: string;
   /** Where the member itself is, on the same port. */
   readonly innerHost: string;
   readonly port: number;
   /**
-   * `take`: the member knows no label: it is taken off, and what comes without is refused. `give`: the member expects one: it is put before
-   * what comes without, from members behind a front of the other kind.
+   * `take`: the member does not support labels: the label is stripped, and unlabelled traffic is rejected. `give`: the member
+   * expects a label: it is added to unlabelled traffic from members behind a proxy of the other kind.
    */
   readonly task: 'take' | 'give';
 }
@@ -30,7 +30,7 @@ export class LabelFront {
   readonly #streams = new Set<Stream>();
   /** Streams that came with the label, and packets. */
   labelled = 0;
-  /** What was refused: it came without. */
+  /** Rejected because it had no label. */
   refused = 0;
 
   constructor(options: LabelFrontOptions) {
@@ -63,7 +63,7 @@ export class LabelFront {
     if (inner !== null) this.#socket.send(inner, port, innerHost);
   }
 
-  /** Answers go back as they are: in memberlist they carry no label. */
+  /** Responses are forwarded unchanged: in memberlist they carry no label. */
   #accept(outside: Stream): void {
     const { innerHost, port } = this.#options;
     this.#follow(outside);

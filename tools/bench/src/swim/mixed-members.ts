@@ -13,7 +13,7 @@ export class MixedMembers {
   readonly agents = new Map<string, Foreign>();
   readonly ours = new Map<string, Remote>();
   readonly sightings: Sighting[] = [];
-  /** Events that agents have told of, as `name user-event: …`. */
+  /** Events that agents have reported, as `name user-event: …`. */
   readonly serfEvents: string[] = [];
   readonly userEvents: string[] = [];
   readonly #place: Workplace;
@@ -65,7 +65,7 @@ export class MixedMembers {
     });
   }
 
-  /** Whether all that run hold all of these for that. */
+  /** Whether all running members see all of these members with that status. */
   async allSee(members: readonly string[], as: SerfStatus): Promise<boolean> {
     const lists = [...this.agents.keys()].map(async (agent) => {
       const lines = (await this.serf(agent, 'members')).split('\n').map((line) => line.split(/\s+/));
@@ -78,7 +78,7 @@ export class MixedMembers {
     return (await Promise.all([...lists, ...views])).every((sees) => sees);
   }
 
-  /** Takes what ours have seen since. */
+  /** Collects our members' observations since the last poll. */
   async look(): Promise<void> {
     for (const remote of this.ours.values()) {
       this.sightings.push(...(await remote.call<Sighting[]>('sightings')));
@@ -86,7 +86,7 @@ export class MixedMembers {
     }
   }
 
-  /** Whether nobody has been suspected, or worse, since. */
+  /** Whether no member has been suspected, or worse, since `fromMs`. */
   async isQuietSince(fromMs: number): Promise<boolean> {
     await this.look();
     return this.sightings.every(({ atMs, kind }) => atMs < fromMs || kind === 'alive');

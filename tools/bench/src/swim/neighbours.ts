@@ -1,4 +1,4 @@
-/** What members of ours meet in the pools of others, beside real agents of Serf: a label, and names that cannot be on record here. */
+/** What our members may meet in third-party pools, tested with real Serf agents: a label, and names that are not valid here. */
 import type { Workplace } from '../process/workplace.ts';
 import { LabelFront } from './label-front.ts';
 import { MixedMembers } from './mixed-members.ts';

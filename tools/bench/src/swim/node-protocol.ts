@@ -1,4 +1,4 @@
-/** What a process of members of ours is asked. */
+/** The IPC requests to a process of our members. */
 import type { MemberState } from '@cluster/swim';
 import type { startSwim } from '@cluster/swim/node';
 

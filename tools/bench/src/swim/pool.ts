@@ -1,4 +1,4 @@
-/** A pool under test, of whatever make: started, watched, robbed of members. */
+/** A pool under test, of either implementation: it can be started and observed, and its members killed. */
 import { readFile } from 'node:fs/promises';
 import type { PrivateNetwork, Side } from './private-network.ts';
 import type { Sightings } from './sightings.ts';
@@ -18,7 +18,7 @@ export interface PoolSettings {
 
 /** What a member costs. */
 export interface Usage {
-  /** Used of the cores so far, by all members that are counted. */
+  /** CPU time so far of all counted members. */
   readonly cpuMs: number;
   readonly residentKib: number;
   readonly members: number;
@@ -34,7 +34,7 @@ export interface TestPool {
   look(): Promise<void>;
   /** SIGKILL. */
   kill(name: string): Promise<void>;
-  /** The same member at the same address, with nothing kept. */
+  /** Restarts the member at the same address, with no state. */
   restart(name: string): Promise<void>;
   /** Of the members that share processes as usual. */
   usage(): Promise<Usage>;
@@ -61,7 +61,7 @@ export const nearOf = (nodes: number): number => Math.ceil(nodes * 0.6);
 // Of Linux on every machine that Node runs on.
 const ticksPerSecond = 100;
 
-/** By the system's account, which does not care what the process is. */
+/** From the operating system's accounting, which works for any process. */
 export async function usageOf(pids: readonly number[], members: number): Promise<Usage> {
   let [ticks, residentKib] = [0, 0];
   for (const pid of pids) {

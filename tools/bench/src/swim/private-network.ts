@@ -1,11 +1,12 @@
 /**
- * Two network namespaces of our own with a cable between them: a pool's members live on both sides, each with an address of its own,
- * and pulling the cable is a partition that nobody is told of.
+ * Two private network namespaces with a cable between them: a pool's members live on both sides, each with its own address, and
+ * pulling the cable is a silent partition.
  *
  *     near: 10.1.0.1, 10.1.0.2, …  ──cable──  far: 10.2.0.1, 10.2.0.2, …
  *
- * Within a side packets go over its loopback. Nothing leads out. The cable is cut by pointing each end at a card that does not exist:
- * packets just do not arrive. (A link that goes down is noticed by its owner, and a filter needs a tool that is often absent.)
+ * Within a side, packets use its loopback. There is no route to the outside. The cable is cut by pointing each end at a network card
+ * that does not exist, so packets are silently lost. (A link that goes down is noticed by its owner, and a packet filter needs a
+ * tool that is often absent.)
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -48,7 +49,7 @@ export class PrivateNetwork {
     return `10.${nets[side]}.${index >> 8}.${(index & 255) + 1}`;
   }
 
-  /** The command to put before a program so that it runs on that side; the program takes its place. */
+  /** The command prefix that runs a program on that side; it execs the program. */
   prefix(side: Side): readonly string[] {
     return inNamespace(this.#namespace(side));
   }
@@ -70,7 +71,7 @@ export class PrivateNetwork {
     for (const side of sides) await this.#point(side, card(other(side)));
   }
 
-  /** Now, and safe in an exit handler. */
+  /** Synchronous, and safe in an exit handler. */
   remove(): void {
     for (const side of sides) removeNamespace(this.#namespace(side));
   }

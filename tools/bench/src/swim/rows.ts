@@ -7,7 +7,7 @@ export interface IdleFigures {
   readonly seconds: number;
   /** Of the whole pool. */
   readonly traffic: Traffic;
-  /** Of one core, by one member. */
+  /** Fraction of one core, per member. */
   readonly cpuShare: number;
   /** Of one member, where members share processes as usual. */
   readonly residentKib: number;
@@ -17,7 +17,7 @@ export interface IdleFigures {
   readonly falseDeaths: number;
 }
 
-/** What came of a pool, as the run goes on. */
+/** A pool's results, filled in as the run proceeds. */
 export interface PoolFigures {
   idle: IdleFigures | null;
   readonly kills: Detection[];
@@ -26,7 +26,7 @@ export interface PoolFigures {
   falseDeathsAtKills: number;
   /** Of members on the observer's own side. */
   falseDeathsAtCut: number;
-  /** Pairs that did not hold each other for alive at the end of the partition. */
+  /** Pairs that did not see each other as alive at the end of the partition. */
   apart: number;
   healedMs: number | null;
 }
@@ -43,7 +43,7 @@ const payloadRatioMax = 1.1;
 interface Figure {
   readonly case: string;
   readonly unit: string;
-  /** Undefined where there is nothing to say of it. */
+  /** Undefined if there is no value. */
   readonly read: (figures: PoolFigures) => number | undefined;
   readonly spread?: number;
 }

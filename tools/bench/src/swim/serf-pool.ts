@@ -1,12 +1,12 @@
-/** A pool of Serf's agents, on its lan profile; what they see is read from what they log. */
+/** A pool of Serf agents on the lan profile; their observations are parsed from their logs. */
 import type { Foreign, Workplace } from '../process/workplace.ts';
 import type { CpuShare } from './cpu-share.ts';
 import { gossipPort, type PoolSettings, type Seat, type TestPool, type Usage, usageOf } from './pool.ts';
 import type { PrivateNetwork } from './private-network.ts';
 import { type Sighting, type SightingKind, Sightings, wallMs } from './sightings.ts';
 
-// Not all at once: on two cores a hundred that are not whole soon never are, for what they then find out about each other takes all
-// there is.
+// Not all concurrently: on two cores, a hundred agents that do not converge quickly never do, because the resulting gossip takes all
+// the CPU.
 const startedAtOnce = 3;
 const betweenMs = 1000;
 
@@ -17,7 +17,7 @@ const seen: readonly (readonly [RegExp, SightingKind])[] = [
   [/memberlist: Suspect (\S+) has failed/, 'suspect'],
 ];
 
-/** What a line of an agent's log says of a member. */
+/** Parses a line of an agent's log into an observation of a member. */
 export function sightingOf(observer: string, line: string, atMs: number): Sighting | undefined {
   for (const [pattern, kind] of seen) {
     const member = pattern.exec(line)?.[1];

@@ -1,4 +1,4 @@
-/** Who has seen what of whom and when: the same account of a pool of ours and of one of Serf's. */
+/** Records which member observed which status of another, and when, in the same form for our pool and for Serf's. */
 export type SightingKind = 'alive' | 'suspect' | 'dead' | 'left';
 
 export interface Sighting {
@@ -20,19 +20,19 @@ export interface Detection {
 
 export class Sightings {
   readonly #all: Sighting[] = [];
-  /** What each observer holds for true of each member; who was never heard of is not in it. */
+  /** Each observer's view of each member; members that it never heard of are absent. */
   readonly #views = new Map<string, Map<string, SightingKind>>();
 
   add(sighting: Sighting): void {
     this.#all.push(sighting);
     const { observer, member, kind } = sighting;
-    // An agent of Serf's does not say when a suspicion has ended well, so suspects count as before.
+    // A Serf agent does not log a refuted suspicion, so suspects keep their previous status.
     if (kind === 'suspect') return;
     const view = this.#views.get(observer) ?? new Map<string, SightingKind>();
     this.#views.set(observer, view.set(member, kind));
   }
 
-  /** An observer that starts afresh knows nobody. */
+  /** A restarted observer knows no members. */
   forget(observer: string): void {
     this.#views.delete(observer);
   }
@@ -41,7 +41,7 @@ export class Sightings {
     return this.#all.filter((sighting) => sighting.atMs >= atMs);
   }
 
-  /** Whether all these observers hold all these members for alive. */
+  /** Whether all these observers see all these members as alive. */
   agreeAlive(observers: readonly string[], members: readonly string[]): boolean {
     return observers.every((observer) => {
       const view = this.#views.get(observer);
@@ -49,7 +49,7 @@ export class Sightings {
     });
   }
 
-  /** How many pairs are not seen alive, for those who want to know what is missing. */
+  /** How many pairs are not seen as alive, for diagnostics. */
   missing(observers: readonly string[], members: readonly string[]): number {
     const isMissing = (observer: string, member: string): boolean =>
       member !== observer && this.#views.get(observer)?.get(member) !== 'alive';
@@ -59,7 +59,7 @@ export class Sightings {
     );
   }
 
-  /** When the last of the observers came to hold each of the members for alive, of changes after `fromMs`. */
+  /** When the last observer came to see each member as alive, counting changes after `fromMs`. */
   lastAliveMs(observers: readonly string[], fromMs: number): number {
     const known = new Set(observers);
     const times = this.since(fromMs)

@@ -1,14 +1,14 @@
 /**
- * What a network namespace has sent, by the kernel's own counters: the same account for whoever runs in it.
+ * The traffic that a network namespace has sent, from the kernel's counters, so every program in it is measured alike.
  *
- * Payload is what is left of the IP bytes without headers. That is exact where TCP has no options after its first segment, nothing is
- * put together behind the counters' back (`PrivateNetwork` sees to both), and nobody sends to a port that is closed, for the system
- * answers that with an error message of its own.
+ * Payload is the IP bytes minus headers. That is exact if TCP has no options after its first segment, no segments are coalesced
+ * outside the counters (`PrivateNetwork` ensures both), and nothing is sent to a closed port, to which the kernel responds with its
+ * own error message.
  */
 const ipBytes = 20;
 const udpBytes = 8;
 const tcpBytes = 20;
-/** The largest segment that an end takes, told with its SYN. */
+/** The maximum segment size (MSS) option in a SYN. */
 const synOptionBytes = 4;
 
 export interface Traffic {
@@ -31,7 +31,7 @@ export function parseTraffic(text: string): Traffic {
     return value;
   };
   const datagrams = of('Udp.OutDatagrams');
-  // What is sent again is not among OutSegs, but its bytes are on the wire.
+  // Retransmissions are not in OutSegs, but their bytes are on the wire.
   const segments = of('Tcp.OutSegs') + of('Tcp.RetransSegs');
   const syns = of('Tcp.ActiveOpens') + of('Tcp.PassiveOpens');
   const wireBytes = of('IpExt.OutOctets');

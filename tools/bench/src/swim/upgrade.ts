@@ -1,6 +1,6 @@
 /**
- * A pool of a former version, with a label and a key, whose members are replaced by ones of today, one after the other, as an upgrade goes.
- * Both versions have to take each other in, in either direction, and go on exchanging what they know.
+ * A rolling upgrade of a pool with a label and a key, from a former version to the current one. Each version must accept joins from
+ * the other, and they must keep exchanging state.
  */
 import type { Workplace } from '../process/workplace.ts';
 import { MixedMembers } from './mixed-members.ts';
@@ -14,7 +14,7 @@ const pushPullPeriodMs = 2000;
 const betweenMs = 6000;
 
 export interface UpgradePrograms {
-  /** Of members of today, bundled. */
+  /** The bundled program of current members. */
   readonly now: string;
   readonly former: string;
 }

@@ -1,7 +1,7 @@
 /**
- * How fast messages travel: `@cluster/transport` as shipped beside raw TLS with the same codec, in pairs, and beside what else
- * there is. Every contender has two processes of its own, so that what one teaches the compiler does not slow down another. Or beside
- * `before`: the same program with the packages of another checkout, in place of the limit and the peers.
+ * Messaging speed: `@cluster/transport` as shipped, paired with raw TLS with the same codec, and compared with other libraries.
+ * Every contender has its own two processes, so that one contender's JIT feedback does not slow down another. Or against `before`:
+ * the same program with the packages of another checkout, instead of the baseline and the peers.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -34,15 +34,15 @@ export interface TransportBenchOptions {
   /** Pairs of ours and raw TLS. */
   readonly rounds: number;
   readonly peerRounds: number;
-  /** So long a process runs code that is new to it, before it counts as warm. Its compiler shares its core. */
+  /** How long a process runs new code before it counts as warm. Its JIT compiler shares its core. */
   readonly compileMs: number;
   readonly warmMs: number;
   readonly runMs: number;
-  /** Into so many turns these times are cut. */
+  /** These times are divided into this many slices. */
   readonly turns: number;
   readonly idleConnections: number;
   readonly idleTrials: number;
-  /** How long idle connections are watched for what they cost of the processors. */
+  /** How long the CPU use of idle connections is measured. */
   readonly idleWatchMs: number;
   readonly stoppedReader: StoppedReaderOptions;
   /** Which of `transportCases`. */
@@ -50,7 +50,7 @@ export interface TransportBenchOptions {
   readonly peers: readonly string[];
   /** Another checkout. Ours is compared with its packages alone, and everything is measured in as many pairs as there are rounds. */
   readonly beside?: string;
-  /** Where CPU profiles of ours and the limit go, of runs after the last round. */
+  /** Where to write CPU profiles of ours and the baseline, from extra runs after the last round. */
   readonly profile?: string;
 }
 
@@ -88,7 +88,7 @@ export const transportDefaults: TransportBenchOptions = {
   ],
 };
 
-/** Says whether it works, in seconds; its figures are worth little. */
+/** A smoke test that takes seconds; its figures are unreliable. */
 export const transportQuick: TransportBenchOptions = {
   rounds: 2,
   peerRounds: 1,
@@ -116,7 +116,7 @@ const sources = {
   sender: source('./stopped-reader/sender-program.ts'),
 } as const;
 
-/** @param say told what is under way. */
+/** @param say receives progress messages. */
 export function benchTransport(
   options: TransportBenchOptions,
   say: (line: string) => void = () => undefined,
@@ -146,7 +146,7 @@ export function benchTransport(
   });
 }
 
-/** Everything is measured as often, and beside nothing else. */
+/** Measures every case equally often, and without peers. */
 const inPairs = (options: TransportBenchOptions): TransportBenchOptions => ({
   ...options,
   peers: [],
@@ -227,7 +227,7 @@ class TransportBench {
     await broker?.process.kill('SIGKILL');
   }
 
-  /** Who goes first alternates, in the start of processes, too: whoever waits for the others is slower afterwards. */
+  /** The order alternates, also for starting the processes: a process that waits for the others is slower afterwards. */
   #order(round: number): readonly string[] {
     return inTurn(['ours', this.#rival], round);
   }
@@ -238,7 +238,7 @@ class TransportBench {
     return pairs;
   }
 
-  /** The first moments of new processes, in which the compiler has yet to learn what they do. */
+  /** The first moments of new processes, before the JIT has warmed up. */
   async cold(): Promise<void> {
     const { cases, rounds, peers, runMs } = this.#options;
     if (!cases.includes('cold')) return;
@@ -437,7 +437,7 @@ class TransportBench {
     }
   }
 
-  /** Runs that count for nothing else. */
+  /** Extra runs that are not part of the results. */
   async #profile(pairs: ReadonlyMap<string, Pair>): Promise<void> {
     const { profile, warmMs, runMs } = this.#options;
     if (profile === undefined) return;

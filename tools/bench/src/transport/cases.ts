@@ -1,7 +1,7 @@
 import type { Load } from './load.ts';
 import type { RunResult } from './pair.ts';
 
-/** What is read out of a run. */
+/** A figure extracted from a run. */
 export interface Reading {
   readonly case: string;
   readonly unit: string;
@@ -10,7 +10,7 @@ export interface Reading {
 }
 
 export interface LoadCase {
-  /** By which it is chosen. */
+  /** The name that selects it. */
   readonly name: string;
   readonly load: Omit<Load, 'warmMs' | 'runMs'>;
   /** How many times as long as the others it runs. */

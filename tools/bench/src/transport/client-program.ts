@@ -1,4 +1,4 @@
-/** The loading process. One contender a process. */
+/** The load generator. One contender per process. */
 import type { Address } from '@cluster/core';
 import { fillHeap } from '../process/memory.ts';
 import { serveParent } from '../process/remote.ts';

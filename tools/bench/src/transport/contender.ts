@@ -1,4 +1,4 @@
-/** What a way of carrying messages has to offer to be measured. */
+/** The interface that a messaging implementation must provide to be benchmarked. */
 import type { Address } from '@cluster/core';
 import type { Priority } from '@cluster/transport';
 import type { Codec } from './message.ts';
@@ -18,7 +18,7 @@ export interface Place {
   readonly tls: Credentials;
 }
 
-/** Takes what arrives; bytes that it gives back are the answer. */
+/** Handles an incoming message; the returned bytes are the response. */
 export type Receive = (bytes: Uint8Array) => Uint8Array | null;
 
 export interface Listening {
@@ -26,16 +26,16 @@ export interface Listening {
 }
 
 export interface Link {
-  /** False: not taken; try again after `ready`. */
+  /** False: not accepted; retry after `ready`. */
   post(bytes: Uint8Array): boolean;
   ready(): Promise<void>;
-  /** The answer goes to `onAnswer`. A contender without priorities treats all alike. */
+  /** The response goes to `onAnswer`. A contender without priorities treats all alike. */
   ask(bytes: Uint8Array, priority?: Priority): void;
   close(): Promise<void>;
 }
 
 export interface Contender {
-  /** It copies at once what it is given, so that the codec may write the next message to the same memory. */
+  /** It copies its input immediately, so the codec may reuse the buffer for the next message. */
   readonly copies: boolean;
   /** Default: msgpackr. */
   readonly codec?: Codec;

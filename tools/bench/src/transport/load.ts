@@ -8,7 +8,7 @@ export interface Load {
   /** `mixed`: as `mixedLoad` has it, whatever the rest says. */
   readonly kind: 'posts' | 'requests' | 'mixed';
   readonly payloadBytes: number;
-  /** Requests under way at any time. */
+  /** Requests in flight at any time. */
   readonly inFlight: number;
   readonly warmMs: number;
   readonly runMs: number;
@@ -16,10 +16,10 @@ export interface Load {
 
 export interface LoadResult {
   readonly perSecond: number;
-  /** Of requests, in ms; of the mixed load those of Critical. */
+  /** Request latency in ms; for the mixed load, of Critical requests. */
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Messages or requests altogether, those of the warm-up included. */
+  /** Total messages or requests, including the warm-up. */
   readonly operations: number;
   /** Of the mixed load alone; else 0. */
   readonly stallMs: number;
@@ -28,7 +28,7 @@ export interface LoadResult {
 
 const noMix = { stallMs: 0, bulkBytesPerSecond: 0 } as const;
 
-/** Posts in one turn of the event loop; then what has arrived is looked at. */
+/** Posts per event loop turn; incoming data is processed in between. */
 const postsPerTurn = 256;
 
 export class Driver {
@@ -67,7 +67,7 @@ export class Driver {
     return { ...run, operations: warm.operations + run.operations };
   }
 
-  /** The clock stops when the receiver has said that it has every one. */
+  /** The clock stops when the receiver has confirmed every post. */
   async #posts(payload: Uint8Array, forMs: number): Promise<LoadResult> {
     const link = this.#link as Link;
     const startMs = performance.now();

@@ -22,7 +22,7 @@ export interface Codec {
 
 const packr = new Packr({ structures: [['t', 'id', 'k', 'p']], maxSharedStructures: 1 });
 
-/** @param isBorrowed the memory is written again by the next message: for contenders that copy at once what they are given. */
+/** @param isBorrowed the next message overwrites the buffer: for contenders that copy their input immediately. */
 export function encode(message: Message, isBorrowed = false): Uint8Array {
   const { buffer, byteOffset, length } = packr.pack(message, isBorrowed ? RESET_BUFFER_MODE : 0);
   return new Uint8Array(buffer, byteOffset, length);
@@ -30,7 +30,7 @@ export function encode(message: Message, isBorrowed = false): Uint8Array {
 
 /** `p` is a view into the bytes. */
 export const decode = (bytes: Uint8Array): Message =>
-  // Of a Buffer the decoder would make Buffers, which are slower to make.
+  // Given a Buffer, the decoder would create Buffers, which is slower.
   packr.unpack(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)) as Message;
 
 export const msgpackr: Codec = { encode, decode };

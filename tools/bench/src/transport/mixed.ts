@@ -1,6 +1,6 @@
 /**
- * A hundred streams of requests over one connection, a quarter of them of each priority, each asking again when it has been answered.
- * Those of Low carry bulk without a pause and fill the link; the others are small and pause, as control and queries do.
+ * A hundred closed-loop request streams over one connection, a quarter of them at each priority. The Low streams send bulk data
+ * without a pause and saturate the link; the others send small requests and pause, like control traffic and queries.
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +8,7 @@ import { priorities, type Priority } from '@cluster/transport';
 import { quantile } from '../statistics.ts';
 import { kinds } from './message.ts';
 
-/** Resolves when the answer is there. */
+/** Resolves when the response arrives. */
 export type Ask = (kind: number, payload: Uint8Array, priority: Priority) => Promise<void>;
 
 export interface MixedResult {
@@ -16,7 +16,7 @@ export interface MixedResult {
   /** Of Critical, in ms. */
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** The longest time between two answers to Low. */
+  /** The longest time between two responses to Low requests. */
   readonly stallMs: number;
   readonly bulkBytesPerSecond: number;
 }
@@ -24,7 +24,7 @@ export interface MixedResult {
 const streamsPerPriority = 25;
 const smallBytes = 256;
 const pauseMs = 10;
-/** One after another, each stream of Low beginning elsewhere. */
+/** Used in rotation; each Low stream starts at a different size. */
 const bulkBytes = [65_536, 1_048_576, 262_144, 131_072, 524_288] as const;
 
 export async function mixedLoad(ask: Ask, forMs: number): Promise<MixedResult> {

@@ -43,14 +43,14 @@ export async function issueIdentities(idle: number): Promise<Identities> {
 }
 
 export interface RunResult extends LoadResult {
-  /** What a message or request has cost both processes of their cores: less shaken than time when others are at work. */
+  /** CPU time of both processes per message or request: less noisy than wall time on a busy machine. */
   readonly cpuUs: number;
 }
 
 /** Of one connection. */
 export interface IdleCost {
   readonly serverBytes: number;
-  /** What keeping it takes of the cores, in µs a second. */
+  /** CPU time to keep it open, in µs per second. */
   readonly serverCpu: number;
   readonly bothCpu: number;
 }
@@ -89,7 +89,7 @@ export class Pair {
     return this;
   }
 
-  /** @param profile where both processes write a CPU profile of the run: the beginning of the files' names. */
+  /** @param profile the file name prefix for both processes' CPU profiles of the run. */
   async run(load: Load, profile: string | null = null): Promise<RunResult> {
     const before = await this.#cpuUs();
     const file = (side: string): string | null => (profile === null ? null : `${profile}-${side}.cpuprofile`);
@@ -109,7 +109,7 @@ export class Pair {
   }
 
   async idle({ idle }: Identities, watchMs: number): Promise<IdleCost> {
-    // The first ones pay for what is set up once.
+    // The first connections pay for one-time setup.
     const few = Math.ceil(idle.length / 5);
     await this.#client.call('idle', { places: idle.slice(0, few), server: this.#address });
     const before = await this.#server.call<number>('memory');

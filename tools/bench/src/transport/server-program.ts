@@ -1,4 +1,4 @@
-/** The serving process: takes messages, counts them, answers requests. One contender a process. */
+/** The server process: receives and counts messages, and responds to requests. One contender per process. */
 import { fillHeap, settledBytes } from '../process/memory.ts';
 import { serveParent } from '../process/remote.ts';
 import { contender } from './contenders/index.ts';
@@ -7,7 +7,7 @@ import { type Codec, kinds, msgpackr } from './message.ts';
 
 let posts = 0;
 
-/** An answer says how many posts have come before it since the last one that was asked for. */
+/** A response carries the number of posts received since the previous request for it. */
 function receive(bytes: Uint8Array, isBorrowed: boolean, { encode, decode }: Codec): Uint8Array | null {
   const { t, id, k, p } = decode(bytes);
   if (t === kinds.post) {

@@ -1,7 +1,6 @@
 /**
- * Reliable delivery over real sockets: one node posts numbered messages in all four priorities to another while the TCP
- * connection between them is broken again and again, at random places. None may be lost, come twice, or overtake another of its
- * priority.
+ * Reliable delivery over real sockets: one node posts numbered messages at all four priorities to another while their TCP connection
+ * is repeatedly cut at random points. None may be lost, duplicated, or reordered within its priority.
  */
 import { connect, createServer, type Socket } from 'node:net';
 import { type Address, Prng } from '@cluster/core';
@@ -33,7 +32,7 @@ const lanes: readonly Priority[] = ['Critical', 'High', 'Normal', 'Low'];
 /** In each message: its lane, and its number in the lane. */
 const headBytes = 8;
 
-/** @param say told how far it is. */
+/** @param say receives progress messages. */
 export async function soakTransport(
   { messages, reconnects, seed }: SoakOptions,
   say: (line: string) => void = () => undefined,
@@ -60,7 +59,7 @@ export async function soakTransport(
     if (reason === 'resumed') link.resumed++;
   });
   const prng = Prng.fromSeed(seed);
-  // Each cut has its share of the messages and falls somewhere among them: one may be sent again three times and no more.
+  // Each cut falls somewhere within its own share of the messages: a message may be retransmitted at most three times.
   const share = messages / reconnects;
   let cuts = 0;
   let cutAt = share * prng.float() * 0.9;
@@ -84,7 +83,7 @@ export async function soakTransport(
     await sender.ready(server);
     await new Promise((resolve) => void setImmediate(resolve));
   }
-  // It comes behind everything of its priority; and what nobody waits for any more has arrived.
+  // It is ordered after all messages of its priority; and messages that are no longer pending have arrived.
   for (const priority of lanes) await sender.send(server, type, probe, { priority, timeoutMs: 60_000 });
   stop();
   await sender.stop();
@@ -99,7 +98,7 @@ export async function soakTransport(
 
 const probe = new Uint8Array(0);
 
-/** What has arrived, as its numbers tell. */
+/** Tracks the received messages by their numbers. */
 class Tally {
   readonly #next = new Uint32Array(lanes.length);
   delivered = 0;
@@ -122,7 +121,7 @@ class Tally {
   }
 }
 
-/** TCP with a cut in the middle. */
+/** A TCP proxy that can cut the connection. */
 class Wire {
   readonly address: Address;
   readonly #sockets = new Set<Socket>();
@@ -146,7 +145,7 @@ class Wire {
     return wire;
   }
 
-  /** Both ends see a reset; what was under way is lost. */
+  /** Both ends see a reset; data in flight is lost. */
   cut(): void {
     for (const socket of this.#sockets) {
       // Node 20 never closes a socket that is reset while it is ending, and then spins when the process exits.

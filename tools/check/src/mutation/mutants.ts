@@ -1,9 +1,9 @@
 /**
- * Mutants of a statechart: every transition once deleted and once redirected. A machine that decides is one whose tests
- * notice each of them; a transition nobody would miss is decoration, or a missing test (mutation analysis, DeMillo 1978).
+ * Mutants of a statechart: every transition once deleted and once redirected. The tests should kill each of them; a surviving mutant
+ * means a redundant transition or a missing test (mutation analysis, DeMillo 1978).
  *
- * Left alone are entries that say "ignored on purpose" (no target, no action) where no outer state would handle the event:
- * without them the machine does the same.
+ * Entries that mean "ignored on purpose" (no target, no action) are skipped where no outer state would handle the event: deleting
+ * them does not change the machine.
  */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 

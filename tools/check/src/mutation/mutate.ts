@@ -1,9 +1,9 @@
 /**
  * The mutation run: for each exported machine, every mutant against the behaviour tests that create the machine.
  *
- * First each test file runs once unchanged; it must pass, and says which machines it creates and how long it takes. Then
- * a mutant meets the files one by one, those that killed most so far and are quickest first, until one fails. No source is
- * rewritten (see xstate-mutant.ts), and a worker keeps its vitest: a run costs a fifth of a second.
+ * First each test file runs once unchanged; it must pass, and this records which machines it creates and how long it takes. Then
+ * each mutant runs against the files one by one until one fails, starting with the fastest files that have the most kills. No source
+ * is rewritten (see xstate-mutant.ts), and a worker reuses its vitest: a run costs a fifth of a second.
  */
 import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
@@ -19,9 +19,9 @@ export interface MutateOptions {
   readonly root?: string;
   /** Packages (`swim`) or machines (`swim/swim.probe`). Default: all. */
   readonly only?: readonly string[];
-  /** Processes at work. Default: one per core. */
+  /** Worker processes. Default: one per core. */
   readonly workers?: number;
-  /** A test file slower than this is no test of a machine's behaviour, and is left out. Default: 15 000. */
+  /** A test file slower than this does not count as a behaviour test, and is skipped. Default: 15 000. */
   readonly slowFileMs?: number;
   /** A run that lasts longer, and five times longer than without a mutant, is killed and counts as a kill. Default: 20 000. */
   readonly hangMs?: number;
@@ -30,7 +30,7 @@ export interface MutateOptions {
 
 export interface Survivor {
   readonly mutant: string;
-  /** Why it may survive; undefined when nobody has said so. */
+  /** Why it may survive; undefined if it has no justification. */
   readonly reason: string | undefined;
 }
 
@@ -50,7 +50,7 @@ export interface MutationResult {
   readonly ok: boolean;
 }
 
-/** A test file as the unchanged run found it. */
+/** A test file's results in the baseline run. */
 interface Witness {
   readonly file: string;
   readonly durationMs: number;
@@ -121,7 +121,7 @@ async function isKilled(
   return false;
 }
 
-/** What the run comes to: each survivor needs a reason, and each reason a survivor. */
+/** The verdict: each survivor needs a justification, and each justification a survivor. */
 export function judge(
   root: string,
   mutants: readonly Mutant[],
@@ -130,7 +130,7 @@ export function judge(
 ): MutationResult {
   const reasons = justifiedSurvivors(root);
   const ids = new Set(mutants.map(({ id }) => id));
-  // Asked for a part, say nothing of the rest.
+  // A partial run reports nothing about the other machines.
   const outdated = [...reasons.keys()].filter((id) => !survived.has(id) && (isWhole || ids.has(id)));
   const survivors = mutants
     .filter(({ id }) => survived.has(id))

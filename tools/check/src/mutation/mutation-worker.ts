@@ -18,7 +18,7 @@ export class MutationWorker implements Disposable {
     this.#root = root;
   }
 
-  /** Runs one file, or answers `timeout` after killing a run that lasts longer than `timeoutMs`. */
+  /** Runs one file, or returns `timeout` after killing a run that lasts longer than `timeoutMs`. */
   async run(request: RunRequest, timeoutMs: number): Promise<RunReply | 'timeout'> {
     this.#child ??= this.#start();
     const child = await this.#child;
@@ -54,7 +54,7 @@ export class MutationWorker implements Disposable {
   #kill(): void {
     this.#child?.then(
       (child) => child.kill('SIGKILL'),
-      // It never started: whoever asked for the run has been told.
+      // It never started: the caller of the run has already received the error.
       () => {},
     );
     this.#child = undefined;

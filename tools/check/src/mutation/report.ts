@@ -1,7 +1,7 @@
 import type { MutationResult } from './mutate.ts';
 import { survivorsFile } from './survivors.ts';
 
-/** The table of machines, then what has to be mended. */
+/** The table of machines, then what has to be fixed. */
 export function reportLines({ machines, survivors, outdated, mutants, killed }: MutationResult): string[] {
   const width = Math.max(7, ...machines.map(({ machine }) => machine.length));
   const lines = [`${'machine'.padEnd(width)}  mutants  survived`];

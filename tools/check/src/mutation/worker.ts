@@ -21,14 +21,14 @@ export interface RunReply {
   /** The machines that the file created, as `package/id`. */
   readonly machines: readonly string[];
   readonly mutated: boolean;
-  /** Why the mutant could not be made: a fault of the runner, not a kill. */
+  /** Why the mutant could not be created: a bug in the runner, not a kill. */
   readonly error: string | undefined;
 }
 
 const [root = '', machineLog = ''] = process.argv.slice(2);
 // Snapshots are compared, never written.
 process.env['CI'] = 'true';
-// Tests that load packages past vitest must not: the mutant is in what vitest loads.
+// Tests must not load packages outside vitest: the mutant exists only in what vitest loads.
 process.env['CLUSTER_MUTATION'] = 'true';
 
 const vitest = await createVitest(

@@ -1,7 +1,7 @@
 /**
- * Stands before xstate in a mutation run: `createMachine` hands a changed configuration on where the mutant asks for it.
- * Changing the configuration, not the finished machine, makes everything derived from it (timers, tables, the initial
- * state) follow, as if the source had been edited.
+ * Wraps xstate in a mutation run: `createMachine` passes on a configuration with the mutant applied. Mutating the configuration, not
+ * the finished machine, also changes everything derived from it (timers, tables, the initial state), as if the source had been
+ * edited.
  */
 import { appendFileSync } from 'node:fs';
 import { inject } from 'vitest';

@@ -135,7 +135,7 @@ class PackageExports {
   }
 }
 
-/** Not for the page. */
+/** Excluded from the page. */
 const isHidden = (comment: string): boolean => /@(deprecated|internal)\b/.test(comment);
 
 /** One line for each comment on the way from an entry to the declaration. */
@@ -176,7 +176,7 @@ const memberOf = (module: Module, member: TSSignature): ApiMember => ({
   comment: commentBefore(module, member.start),
 });
 
-/** What an interface says of a member that a class says nothing of. */
+/** The interface's comment for a member that the class leaves undocumented. */
 const commentOf = (promised: readonly ApiMember[], { signature }: ApiMember): string =>
   promised.find((one) => wordOf(one.signature) === wordOf(signature))?.comment ?? '';
 

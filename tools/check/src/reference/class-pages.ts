@@ -118,7 +118,7 @@ function classPage(
   };
 }
 
-/** Not `[Symbol.asyncDispose]`, which nobody types. */
+/** Excludes `[Symbol.asyncDispose]`, which users do not call by name. */
 const isWord = (member: string): boolean => /^\w/.test(member);
 
 /** The name in a signature. */

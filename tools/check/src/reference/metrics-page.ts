@@ -1,4 +1,4 @@
-/** Every metric, as the sources name it. A test compares the page with what a running node tells. */
+/** Every metric, as the sources name it. A test compares the page with what a running node exposes. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MetricsRegistry } from '@cluster/core';
@@ -7,7 +7,7 @@ import { code, type Page, tableOf } from './page.ts';
 
 type Kind = 'counter' | 'gauge' | 'histogram';
 
-/** A text in quotes; its second group is what stands between them. */
+/** A quoted string; its second group is the content. */
 const quoted = String.raw`(?:'([^']+)'|"([^"]+)")`;
 
 const patterns = [

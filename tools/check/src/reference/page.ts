@@ -20,7 +20,7 @@ export interface Page {
   readonly entries: readonly IndexEntry[];
 }
 
-/** The file with all that it says. */
+/** The full content of the file. */
 export const contentOf = ({ title, text }: Page): string =>
   `# ${title}\n\n<!-- Generated from the sources by \`pnpm diagrams\`. -->\n\n${text.trim()}\n`;
 

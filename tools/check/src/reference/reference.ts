@@ -18,7 +18,7 @@ export const reference: GeneratedFolder = {
     const packages = workspacePackages(root)
       .filter(({ kind }) => kind === 'packages')
       .map((member) => ({ member, entries: apiEntries(member) }));
-    // Of two types with one name, the last one counts: that which users of a manager meet.
+    // Of two types with the same name, the last wins: the one that users of a manager see.
     const rank = ({ member }: (typeof packages)[number]): number => ['core', 'manager'].indexOf(member.name);
     const entries = packages.toSorted((a, b) => rank(a) - rank(b)).flatMap((one) => one.entries);
     const main = [

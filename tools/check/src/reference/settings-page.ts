@@ -11,7 +11,7 @@ type Overrides = Readonly<Record<string, string>>;
 /** A part of what `create()` takes, whose settings a package checks. */
 interface Section {
   readonly title: string;
-  /** What stands before each name; empty for those of the manager itself. */
+  /** The prefix of each name; empty for the manager's own settings. */
   readonly prefix: string;
   /** The module with the schema, below `packages`, and the name of the schema. */
   readonly module: string;
@@ -20,9 +20,9 @@ interface Section {
   readonly note?: string;
   /** Settings that the manager determines itself. */
   readonly owned?: readonly string[];
-  /** What happens in a manager where a setting is left out, if that is no value. */
+  /** The manager's behaviour when a setting is omitted, if that is not a plain value. */
   readonly defaults?: Overrides;
-  /** Values that a manager has in place of the defaults of the package. */
+  /** The manager's overrides of the package's defaults. */
   readonly given?: Readonly<Record<string, unknown>>;
 }
 

@@ -243,7 +243,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
 /** They do not change what is measured. */
 const silent = new Set(['dir', 'profile', 'json', 'write']);
 
-/** The command as somebody else would type it. */
+/** The command line that reproduces the run. */
 function commandLine(name: string, command: Command): string {
   const given = command.options
     .map((option) => ({ long: option.long, key: option.attributeName() }))

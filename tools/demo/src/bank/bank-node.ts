@@ -1,4 +1,4 @@
-/** What a node of `demo --bank` does besides being one: runs its tellers, and counts the money that its replicas hold. */
+/** The extra work of a node in `demo --bank`: runs its tellers, and counts the money that its replicas hold. */
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { type Branch, branches, groupOf, sumOf } from './accounts.ts';
 import { type TellerReport, Tellers } from './tellers.ts';

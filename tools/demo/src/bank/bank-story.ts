@@ -47,7 +47,7 @@ export class BankStory {
     );
   }
 
-  /** Never throws for what did not hold: the summary says it. */
+  /** Never throws for a failed check: the summary reports it. */
   async play(): Promise<BankSummary> {
     const { view, seconds, fleet } = this.#options;
     const cluster = this.#cluster;
@@ -79,7 +79,7 @@ export class BankStory {
         () => reports().every((one) => one?.isOpen === false),
         bounds.close,
       );
-      // What was decided last may be on its way to a replica still.
+      // The last decisions may not have reached every replica yet.
       cluster.send({ kind: 'bank', act: 'count' });
       await cluster.until(
         'every node has counted',
@@ -117,7 +117,7 @@ export class BankStory {
     return round === 0 && leader !== null ? leader : (nodeIds[(round * 2) % nodeIds.length] ?? '');
   }
 
-  /** What a killed process had done counts, as far as it had told. */
+  /** A killed process's work counts, as far as it was reported. */
   #lose(nodeId: string): void {
     const report = this.#reports.get(nodeId);
     if (report !== undefined) this.#ended.push(report.tellers);
@@ -130,7 +130,7 @@ export class BankStory {
   }
 }
 
-/** For how long a number has not risen, at the most. */
+/** Measures the longest time during which a counter did not increase. */
 class InterruptionWatch {
   readonly #count: () => number;
   #timer: NodeJS.Timeout | null = null;

@@ -1,4 +1,4 @@
-/** What `demo --bank` ends with: the sum and what is in doubt decide, times and rates are only told. */
+/** The result of `demo --bank`. The total and the in-doubt transactions decide whether it passed; times and rates are only reported. */
 
 export interface BankSummary {
   readonly ok: boolean;
@@ -7,9 +7,9 @@ export interface BankSummary {
   /** Transfers that were acknowledged. */
   readonly transfers: number;
   readonly transfersPerSecond: number;
-  /** Transfers whose node could not say how they ended. They are in the sum, whole or not at all. */
+  /** Transfers with an unknown outcome. They are atomic, so the total is unaffected. */
   readonly transfersUnknown: number;
-  /** Transfers and audits whose time was up. Nothing of them happened. */
+  /** Transfers and audits that timed out. They had no effect. */
   readonly givenUp: number;
   readonly transfersFailed: number;
   /** Times that all branches were added up in one transaction while money moved. */
@@ -22,7 +22,7 @@ export interface BankSummary {
   /** From the last kill to the first transfer that was begun after it. Milliseconds. */
   readonly longestInterruptionMs: number;
   readonly peakMemoryMb: number;
-  /** What did not hold, in words; empty when ok. */
+  /** Descriptions of the failed checks; empty when ok. */
   readonly failures: readonly string[];
 }
 

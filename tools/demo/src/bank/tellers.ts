@@ -1,6 +1,7 @@
 /**
- * The load of `demo --bank`, at each node: tellers that move random amounts between random accounts of two branches, and an auditor that
- * adds up all branches in one transaction. What the auditor sees must be the same sum every time, while money is on its way and nodes die.
+ * The load of `demo --bank`, at each node: tellers that move random amounts between random accounts of two branches, and an auditor
+ * that adds up all branches in one transaction. The auditor must see the same total every time, while transfers are in flight and
+ * nodes die.
  */
 import { ClusterError, describeError } from '@cluster/core';
 import type { Transaction } from '@cluster/manager';
@@ -9,13 +10,13 @@ import { accountsEach, type Branch, branches, openingBalance, sumOf, totalCents 
 
 export interface TellerReport {
   readonly transfers: number;
-  /** Transfers of which the node could not say whether they happened. They are in the sum, whole or not at all. */
+  /** Transfers with an unknown outcome. They are atomic, so the total is unaffected. */
   readonly unknown: number;
-  /** Transfers and audits that were always in the way of others, or of a dead node, until their time was up. Nothing of them happened. */
+  /** Transfers and audits that timed out because of conflicts with other transactions or a dead node. They had no effect. */
   readonly givenUp: number;
   readonly failed: number;
   readonly audits: number;
-  /** Audits that saw another sum. */
+  /** Audits that saw a different total. */
   readonly wrongSums: number;
   readonly lastError: string | null;
 }
@@ -52,7 +53,7 @@ export class Tellers {
     return { ...this.#report };
   }
 
-  /** Accounts with money in them, all branches in one transaction. */
+  /** Creates the funded accounts of all branches in one transaction. */
   async found(): Promise<void> {
     await this.#manager.transactions.run(
       async (transaction) => {
@@ -77,7 +78,7 @@ export class Tellers {
     this.#working = Promise.all([...all, this.#repeat(() => this.#audit(), pauseMs.auditor)]);
   }
 
-  /** Resolves when everything that was begun has ended. */
+  /** Resolves when all in-flight operations have ended. */
   async close(): Promise<void> {
     this.#isOpen = false;
     await this.#working;

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 const api = 'https://127.0.0.1:6443';
-/** Where `kubectl proxy` answers. */
+/** The URL of `kubectl proxy`. */
 const proxy = 'http://127.0.0.1:8001';
 
 export class ControlPlane {
@@ -21,7 +21,7 @@ export class ControlPlane {
     this.#kubeconfig = join(folder, 'kubeconfig.json');
   }
 
-  /** @param dns the address at which names of the cluster are asked for. */
+  /** @param dns the address of the cluster's DNS server. */
   async start(dns: string): Promise<void> {
     const cwd = this.#folder;
     await run('openssl', ['genrsa', '-out', 'service.key', '2048'], { cwd });
@@ -74,7 +74,7 @@ export class ControlPlane {
       .stdout;
   }
 
-  /** Asks the API as a kubelet does. */
+  /** Calls the API as a kubelet does. */
   async pods(path = '', method = 'GET', body?: object): Promise<unknown> {
     const type = method === 'PATCH' ? 'merge-patch+json' : 'json';
     const answer = await fetch(`${proxy}/api/v1/namespaces/shop/pods${path}`, {

@@ -1,6 +1,6 @@
 /**
- * Plays the kubelet: makes the pods real that the controllers of Kubernetes want. Each is a process of `cluster node` in a network namespace of
- * its own, with the variables, probes and times of its pod, and a new address after each start.
+ * Emulates the kubelet: runs the pods that the Kubernetes controllers request. Each is a `cluster node` process in its own network
+ * namespace, with the environment variables, probes and timings of its pod, and a new address after each start.
  */
 import type { ChildProcess } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -45,7 +45,7 @@ export interface KubeletParts {
   readonly say: (line: string) => void;
 }
 
-/** Where this machine is in the network of the pods: it has their DNS. */
+/** This machine's address in the pod network; it serves their DNS. */
 export const hub = '10.0.0.1';
 const lookEveryMs = 500;
 const restartMs = 1000;
@@ -61,7 +61,7 @@ export class Kubelet {
     this.#parts = parts;
   }
 
-  /** Goes on until the signal is aborted. */
+  /** Runs until the signal is aborted. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const { items } = (await this.#parts.control.pods()) as { readonly items: readonly PodObject[] };
@@ -129,7 +129,7 @@ class Pod {
     const { command, control, presence, say } = this.#parts;
     const name = this.#name;
     await this.#connect();
-    // What the scheduler does. The API deletes a pod at once that is on no machine.
+    // Binds the pod, as the scheduler does. The API deletes an unscheduled pod immediately.
     const target = { apiVersion: 'v1', kind: 'Node', name: 'here' };
     await control.pods(`/${name}/binding`, 'POST', {
       apiVersion: 'v1',
@@ -191,7 +191,7 @@ class Pod {
     await ip(`-n ${network} link set eth0 up`);
   }
 
-  /** Those of the pod; its volumes are folders here. */
+  /** The pod's environment variables; its volumes are local directories. */
   #variables(): Variables {
     const fields: Variables = { 'metadata.name': this.#name, 'status.podIP': this.address };
     const variables: Record<string, string> = {};

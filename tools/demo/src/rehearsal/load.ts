@@ -1,4 +1,4 @@
-/** The client of the demo beside nodes of the `cluster` command, and what it was told compared with what the nodes hold. */
+/** Runs the demo's client against nodes of the `cluster` command, and compares its acknowledged writes with what the nodes hold. */
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Fleet, type FleetProcess, until } from '../fleet.ts';
@@ -45,7 +45,7 @@ export class Load {
     await this.#until('the first write is acknowledged', () => this.#writes.length > 0);
   }
 
-  /** Ends the load. @returns what did not hold. */
+  /** Stops the load. @returns the failed checks. */
   async stop(nodes: ClientConfig['nodes'], say: (line: string) => void): Promise<readonly string[]> {
     const client = this.#client as FleetProcess<ToClient, FromClient>;
     client.expectExit();

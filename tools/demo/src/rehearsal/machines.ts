@@ -31,7 +31,7 @@ export class Machines {
     );
   }
 
-  /** @param ofLast more variables for the last node. */
+  /** @param ofLast extra environment variables for the last node. */
   static async start(rehearsal: Rehearsal, ofLast: Variables = {}): Promise<Machines> {
     const names = ['--cluster', 'shop', '--nodes', ids.join(), '--clients', 'load'];
     await rehearsal.command.run(['certs', 'certs', ...names]);
@@ -46,7 +46,7 @@ export class Machines {
     return ids.map((nodeId, at) => ({ nodeId, address: { host: '127.0.0.1', port: this.#port(1, at) } }));
   }
 
-  /** Where the nodes answer by HTTP. */
+  /** The nodes' HTTP addresses. */
   get admin(): readonly string[] {
     return ids.map((_, at) => `127.0.0.1:${this.#port(2, at)}`);
   }

@@ -1,4 +1,7 @@
-/** Which voters are away, and which are not ready yet. The leader may let another one go moments before the last one calls itself ready. */
+/**
+ * Tracks which voters are down, and which are not ready yet. The leader may let the next one stop just before the previous one
+ * reports ready.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
 
@@ -8,7 +11,7 @@ export class Presence {
   readonly #voters: readonly string[];
   readonly #away = new Set<string>();
   readonly #unready: Set<string>;
-  /** Moments at which too few were left to write, since {@link watch}. */
+  /** Moments without a write quorum, since {@link watch}. */
   readonly failures: string[] = [];
   #isWatched = false;
 
@@ -17,7 +20,7 @@ export class Presence {
     this.#unready = new Set(voters);
   }
 
-  /** From now on, a majority has to stay. */
+  /** From now on, a majority must stay up. */
   watch(isWatched = true): void {
     this.#isWatched = isWatched;
   }
@@ -30,7 +33,7 @@ export class Presence {
       this.failures.push(`${[...this.#away].join(' and ')} were away at the same time`);
   }
 
-  /** @param url where its new process answers by HTTP. */
+  /** @param url the HTTP address of its new process. */
   async started(id: string, url: string, process: ChildProcess): Promise<void> {
     for (const [probe, ids] of [
       ['/startupz', this.#away],
@@ -49,7 +52,7 @@ export class Presence {
 export const isRunning = ({ exitCode, signalCode }: ChildProcess): boolean =>
   exitCode === null && signalCode === null;
 
-/** Asks a probe. @param url where the node answers by HTTP. */
+/** Calls a health probe. @param url the node's HTTP address. */
 export const isOk = (url: string, probe: string): Promise<boolean> =>
   fetch(`${url}${probe}`, { signal: AbortSignal.timeout(5000) }).then(
     ({ ok }) => ok,

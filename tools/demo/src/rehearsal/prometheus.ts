@@ -1,4 +1,4 @@
-/** Prometheus reads the metrics of three nodes: each query of the alerts and of the dashboard has data, and alerts fire when their cause is there. */
+/** Prometheus scrapes three nodes: every alert and dashboard query returns data, and alerts fire when their cause occurs. */
 import { execFile, spawn } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ interface Answer<Data> {
 }
 
 const patienceMs = 120_000;
-/** Put before the C library, it makes each write that waits for the disk slower than the alert allows. */
+/** Preloaded before the C library, it makes each synchronous disk write slower than the alert allows. */
 const slowDisk = `
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -36,7 +36,7 @@ export async function rehearsePrometheus(
   const machines = await Machines.start(rehearsal, { LD_PRELOAD: join(folder, 'slow-disk.so') });
   const [port = 0] = await freePorts(1);
   const alerts = await readFile(alertsFile, 'utf8');
-  // Nobody waits for minutes here.
+  // Do not wait minutes for an alert here.
   const quick = alerts.replaceAll(/for: \d+m/g, 'for: 0s').replaceAll(/\[\d+[mh]\]/g, '[20s]');
   await writeFile(join(folder, 'alerts.yaml'), quick);
   const job = { job_name: 'db', static_configs: [{ targets: machines.admin }] };
@@ -59,7 +59,7 @@ export async function rehearsePrometheus(
   const ask = async <Data>(path: string): Promise<Data> =>
     ((await (await fetch(`http://127.0.0.1:${port}/api/v1/${path}`)).json()) as Answer<Data>).data;
   const failures: string[] = [];
-  /** Looks again until it is so. */
+  /** Polls until the condition holds. */
   const expect = async (what: string, isSo: () => Promise<boolean>): Promise<void> => {
     const endMs = performance.now() + patienceMs;
     while (!(await isSo().catch(() => false))) {
@@ -95,7 +95,7 @@ export async function rehearsePrometheus(
   return failures;
 }
 
-/** Those of the dashboard, and what the alerts compare with their limits. */
+/** The dashboard's queries, and the expressions that the alerts compare with their thresholds. */
 function queriesOf(dashboard: string, alerts: string): readonly string[] {
   const { panels } = JSON.parse(dashboard.replaceAll(/\[(\d+m|\$__rate_interval)\]/g, '[20s]')) as {
     readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[];

@@ -1,6 +1,6 @@
 import type { ClusterCommand } from './cluster-command.ts';
 
-/** What each rehearsal gets. It returns what did not hold. */
+/** The context of a rehearsal. A rehearsal returns its failed checks. */
 export interface Rehearsal {
   readonly command: ClusterCommand;
   readonly folder: string;

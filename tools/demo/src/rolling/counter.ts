@@ -1,4 +1,4 @@
-/** The sessions of `demo --rolling`: each adds up the numbers that it is sent, and answers with the sum. */
+/** The sessions of `demo --rolling`: each adds up the numbers that it is sent, and responds with the sum. */
 import type { SessionHandler } from '@cluster/manager';
 
 export const encodeNumber = (value: number): Uint8Array => new TextEncoder().encode(String(value));

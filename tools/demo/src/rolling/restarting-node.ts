@@ -1,4 +1,4 @@
-/** What a node does that has been asked to restart all nodes: its hook has the process restarted that the demo has started. */
+/** The node that coordinates a rolling restart: its hook asks the demo to restart each process. */
 import { describeError } from '@cluster/core';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import type { FromNode } from '../protocol.ts';

@@ -1,6 +1,6 @@
 /**
- * All nodes are restarted, one after another, while a client writes, reads and calls sessions. The node that carries it out is the last one, and its
- * call ends with it: another node is asked to go on.
+ * All nodes are restarted, one after another, while a client writes, reads and calls sessions. The coordinating node is restarted
+ * last, which ends its call: another node is asked to resume.
  */
 import type { ClusterState } from '../cluster-state.ts';
 import { DemoCluster, type DemoClusterOptions } from '../demo-cluster.ts';
@@ -27,9 +27,12 @@ export class RollingStory {
   readonly #load: Load;
   /** Each process that was started again. */
   readonly #restarted: string[] = [];
-  /** The node that is being restarted: a rolling restart that it carries out ends with its process, and goes on from another node. */
+  /**
+   * The node that is being restarted: if it coordinates the rolling restart, that ends with its process and is resumed from another
+   * node.
+   */
   #goingDown: string | null = null;
-  /** How the last call of `rollingRestart` stands: an error says why it ended. */
+  /** The state of the last `rollingRestart` call: an error says why it ended. */
   #call: CallState = 'running';
 
   constructor(options: RollingStoryOptions) {
@@ -48,7 +51,7 @@ export class RollingStory {
     await this.#load.prepare();
   }
 
-  /** Never throws for what did not hold: the summary says it. */
+  /** Never throws for a failed check: the summary reports it. */
   async play(): Promise<RollingSummary> {
     const { view, seconds, fleet } = this.#options;
     const cluster = this.#cluster;

@@ -1,4 +1,4 @@
-/** What `demo --rolling` ends with: failed requests, lost writes and wrong sums decide, times are only told. */
+/** The result of `demo --rolling`. Failed requests, lost writes and wrong sums decide whether it passed; times are only reported. */
 import type { SessionLoadReport } from './session-load.ts';
 
 export interface RollingSummary {
@@ -11,16 +11,16 @@ export interface RollingSummary {
   readonly acknowledgedWritesLost: number;
   readonly reads: number;
   readonly queriesFailed: number;
-  /** The longest time that anybody waited for a query. */
+  /** The highest query latency. */
   readonly longestQueryMs: number;
   readonly sessions: number;
   readonly sessionCalls: number;
   readonly sessionCallsFailed: number;
-  /** Answers that lacked a request, or had one twice. */
+  /** Responses that show a lost or duplicated request. */
   readonly sessionAnswersWrong: number;
   readonly longestSessionCallMs: number;
   readonly peakMemoryMb: number;
-  /** What did not hold, in words; empty when ok. */
+  /** Descriptions of the failed checks; empty when ok. */
   readonly failures: readonly string[];
 }
 

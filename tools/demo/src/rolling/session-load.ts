@@ -1,6 +1,6 @@
 /**
- * The client's calls to sessions. It knows what each must answer: one more than the last time. So a request that was lost, or ran twice, shows in the
- * next answer of its session.
+ * The client's session calls. Each response must be one more than the last, so a lost or duplicated request shows in the session's
+ * next response.
  */
 import { describeError } from '@cluster/core';
 import type { ClusterClient } from '@cluster/manager/node';
@@ -12,11 +12,11 @@ export interface SessionLoadReport {
   readonly isOpen: boolean;
   readonly calls: number;
   readonly failed: number;
-  /** Answers that were not what the session had to say. */
+  /** Responses with an unexpected value. */
   readonly wrong: number;
   /** Sessions whose sum was read again in the end. */
   readonly checked: number;
-  /** The longest time that a call took which succeeded. */
+  /** The highest latency of a successful call. */
   readonly longestMs: number;
   readonly lastError: string | null;
 }
@@ -26,7 +26,7 @@ const openedAtOnce = 128;
 
 export class SessionLoad {
   readonly #calls: Pick<ClusterClient['sessions'], 'call'>;
-  /** What each session has said last; null after a call that failed, for it may have run. */
+  /** Each session's last response; null after a failed call, which may have been executed. */
   readonly #sums: (number | null)[];
   /** A session is not called again before it has answered. */
   readonly #busy = new Set<number>();
@@ -62,7 +62,7 @@ export class SessionLoad {
     if (!this.#busy.has(at)) await this.#add(at, 1);
   }
 
-  /** Asks every session for its sum. Waits until all are open: of two answers to one session, the later may arrive first, and would seem wrong. */
+  /** Requests every session's sum. Waits until all are open: two responses from one session may be reordered, and would seem wrong. */
   async check(): Promise<void> {
     await this.#opening;
     await this.#forEach(async (at) => {

@@ -70,7 +70,7 @@ export class Plain {
 
   run({ sql, params }: Statement): Result {
     try {
-      // The binding binds a whole number as INTEGER, and a tiny positive one as 0.
+      // The binding binds an integral number as INTEGER, and a tiny positive one as 0.
       const text = sql.replaceAll(/\?(\d+)/g, (found, at: string) =>
         typeof params[Number(at) - 1] === 'number' ? `(${found}*-1.0)` : found,
       );

@@ -60,7 +60,7 @@ export const managerTarget: FuzzTarget = {
     return {
       feed: (prng) => {
         const bytes = hostile(prng, samples);
-        // Mostly as the kind it says it is: its first byte names a structure, and the kinds are the first of them.
+        // Mostly decoded as the kind that it claims to be: its first byte names a structure, and the first structures are the kinds.
         const kind =
           (prng.chance(0.9) ? kinds[(bytes[0] ?? 0) - firstStructure] : undefined) ??
           prng.pick(kinds) ??
@@ -73,7 +73,7 @@ export const managerTarget: FuzzTarget = {
           throw error;
         }
         demand(message.kind === kind, 'a message is of the kind it was sent as');
-        // What was taken can be said again.
+        // An accepted message can be re-encoded.
         codec.decode(kind, codec.encode(message));
         return 'taken';
       },

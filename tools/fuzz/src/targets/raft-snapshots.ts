@@ -1,6 +1,6 @@
 /**
- * A snapshot that comes from another node, or from a disk that has changed it: a receiver takes its pieces, and looks when they are all
- * there. Checksums keep accidents out and no forger, so here they are mostly right, and the decoder gets to see what is behind them.
+ * A snapshot from another node, or corrupted on disk: a receiver accepts its chunks, and validates it when all have arrived.
+ * Checksums stop accidents but not forgery, so here they are mostly valid, and the input reaches the decoder.
  */
 import { type Disk, type DiskFile, memoryDisk, type Outcome, type Prng } from '@cluster/core';
 import { SnapshotFiles, type SnapshotMeta, type StoredSnapshot } from '@cluster/raft';
@@ -18,7 +18,7 @@ const trailerBytes = 8;
 const endMark = 0x444e_4553;
 const groupId = 3;
 const metaBytesMax = 4096;
-/** A reader takes an image in pieces of this size. */
+/** A reader reads a snapshot in chunks of this size. */
 const readBytesMax = 256 * 1024;
 
 const metas = [0, 1, 3].map((count): SnapshotMeta => {
@@ -43,7 +43,7 @@ const metas = [0, 1, 3].map((count): SnapshotMeta => {
   return { index: 30 + count, term: 4, configuration, sessions };
 });
 
-/** Notes when a disk is asked for more than a file has and a piece besides, which a real one would make room for. */
+/** Reports reads that exceed a file's size by more than a chunk, for which a real disk would allocate a buffer. */
 function watched(disk: Disk, note: (problem: string) => void): Disk {
   const watch = (file: DiskFile): DiskFile => ({
     path: file.path,
@@ -71,7 +71,7 @@ function watched(disk: Disk, note: (problem: string) => void): Disk {
   };
 }
 
-/** What a call on a disk in memory has come to: it is over when it returns. */
+/** The outcome of a call on an in-memory disk, which completes synchronously. */
 function outcomeOf<T>(call: (done: (outcome: Outcome<T>) => void) => void): Outcome<T> {
   let outcome: Outcome<T> | undefined;
   call((came) => (outcome = came));
@@ -101,7 +101,7 @@ function encoded(meta: SnapshotMeta, image: Uint8Array): Uint8Array {
   return read.value;
 }
 
-/** Makes the checksums right, for a head of a length that is right or nearly so. */
+/** Fixes the checksums, for a header whose length is correct or nearly so. */
 function sign(prng: Prng, bytes: Uint8Array, imageBytes: number): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const room = bytes.length - metaAt - crcBytes - trailerBytes;
@@ -115,7 +115,7 @@ function sign(prng: Prng, bytes: Uint8Array, imageBytes: number): void {
   view.setUint32(end + 4, endMark, true);
 }
 
-/** As whoever sends it would name it. */
+/** Identifies it as a sender would. */
 function named(bytes: Uint8Array) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const u32 = (at: number): number => (at + 4 <= bytes.length ? view.getUint32(at, true) : 0);

@@ -1,7 +1,7 @@
 /**
- * Raft's wire and engine. Its peers are certified nodes of the cluster, so what is well formed from one of them counts; what a server
- * takes from any of them, because its log may not know all members yet (thesis 4.1), goes to a group of its own, which must live on.
- * Everything else (bytes that are no message, the rest from a node that is no voter) must change nothing.
+ * Raft's wire format and engine. Its peers are authenticated cluster nodes, so their well-formed messages take effect. Messages that
+ * a server accepts from any of them, because its log may not list all members yet (thesis 4.1), go to a separate group, which must
+ * survive. Everything else (malformed bytes, other messages from a non-voter) must change nothing.
  */
 import { MemoryLogStorage, type StateMachine } from '@cluster/raft';
 import { decodeMessage, encodeMessage, RaftReplica } from '@cluster/raft/internal';
@@ -81,7 +81,7 @@ export const raftTarget: FuzzTarget = {
     );
     demand(group.said.length > 50, 'there are samples');
     const state = (): string => JSON.stringify(victim.status());
-    // Time stands still from here on, so that whatever changes does so by the bytes.
+    // Time is frozen from here on, so that any change is caused by the input.
     const before = state();
     return {
       feed: (prng) => {

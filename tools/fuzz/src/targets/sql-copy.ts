@@ -1,4 +1,4 @@
-/** Copies of the database. All take the same log. */
+/** Replicas of the database. All apply the same log. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, renameSync, rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import type { SqlVersion } from './sql-version.ts';
 
 export type Entry = Batch['entries'][number];
 
-/** Node lets itself open as many files as the system allows. To open all of them takes a second; where there is no `prlimit`, it does. */
+/** Node raises its open file limit to the system's maximum. Exhausting that takes a second, which is the fallback without `prlimit`. */
 const limitFiles = (): unknown => spawnSync('prlimit', ['--pid', `${process.pid}`, '--nofile=1024:']);
 let isLimited = false;
 
@@ -36,7 +36,7 @@ export function digestOf(path: string): string {
   return hash.digest('hex');
 }
 
-/** One that takes the log in batches, restarts, and begins anew from an image of another. */
+/** A replica that applies the log in batches, restarts, and restores from another replica's snapshot. */
 export class Copy {
   readonly path: string;
   readonly results: string[] = [];
@@ -52,7 +52,7 @@ export class Copy {
     this.#engine = new version.SqlEngine(path);
   }
 
-  /** @param isLast whether it applies all that waits now */
+  /** @param isLast whether it applies all pending entries now */
   take(entry: Entry, isLast: boolean): void {
     this.#waiting.push(entry);
     if (isLast && !this.isHeld) this.catchUp();
@@ -68,7 +68,7 @@ export class Copy {
     for (const bytes of results) this.results.push(Buffer.from(bytes).toString('latin1'));
   }
 
-  /** Catches up while this process can open no file. A copy that fails restarts, and tries again. */
+  /** Catches up while this process is out of file descriptors. A replica that fails restarts, and retries. */
   catchUpWithoutFiles(): void {
     if (!isLimited) limitFiles();
     isLimited = true;
@@ -114,7 +114,7 @@ export class Copy {
 
 type SqliteDatabase = ReturnType<SqlVersion['sqlite']>;
 
-/** The copy of the node that programs use. */
+/** The replica of the node that programs use. */
 export class OwnCopy {
   readonly path: string;
   readonly database: SqliteDatabase;
@@ -148,7 +148,7 @@ export class OwnCopy {
   }
 
   /**
-   * Reads some rows more of a long result, which began some time ago or begins now.
+   * Reads more rows of a long result, which is already open or is opened now.
    * @param count at least one: a result begins when its first row is read
    */
   async readOn(sql: string, count: number): Promise<void> {

@@ -1,4 +1,4 @@
-/** What a database does with its files: at its first start, and while somebody reads for long. */
+/** How a database handles its files: at its first start, and during a long read. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { toPromise } from '@cluster/core';
@@ -10,8 +10,8 @@ import type { SqlVersion } from './sql-version.ts';
 const mebibyte = 1024 * 1024;
 
 /**
- * Stands in for the threads of a database. The one that writes waits for another before it has the new file open. Two threads that make a file
- * together get in each other's way, though seldom.
+ * A stub for a database's threads. The writer waits for another thread before it has opened the new file. Two threads that create a
+ * file concurrently can conflict, though rarely.
  */
 const thread = `
 import { existsSync, writeFileSync } from 'node:fs';
@@ -34,7 +34,7 @@ export async function startFirst({ sqlite }: SqlVersion, dir: string): Promise<v
   demand(!existsSync(join(dir, 'data.db-together')), 'two threads make a new file together');
 }
 
-/** The write-ahead file cannot shrink while a query reads it. After that, it does. */
+/** The WAL cannot shrink while a query reads it. After that, it does. */
 export function readForLong(version: SqlVersion, path: string): void {
   const copy = new Copy(path, version);
   let index = 0;

@@ -1,4 +1,4 @@
-/** Changes of the schema, as programs make them: some rebuild a table to which others refer, some fail, some come again in another form. */
+/** Schema migrations, as programs make them: some rebuild a referenced table, some fail, some are repeated in another form. */
 import { ClusterError, describeError, type Prng } from '@cluster/core';
 import type { migrate as migrateOfToday } from '@cluster/sql';
 import type { Querying } from '@cluster/sql/internal';
@@ -41,7 +41,7 @@ export class Migrations {
     this.#cluster = cluster;
   }
 
-  /** @param mayRebuild whether all copies know how to rebuild a table */
+  /** @param mayRebuild whether all replicas support rebuilding a table */
   async next(prng: Prng, mayRebuild: boolean): Promise<string> {
     const of = <T>(choices: readonly T[]): T => choices[prng.below(choices.length)] as T;
     if (this.#made === 0) await this.#migrateTo(this.#changes);
@@ -105,7 +105,7 @@ export class Migrations {
     return kind;
   }
 
-  /** SQLite renames no table while another statement's trigger or view has a fault, unless the change asks for that. */
+  /** SQLite does not rename a table while another statement's trigger or view is invalid, unless the migration asks for that. */
   async #rebuild(change: string, callers: number): Promise<void> {
     try {
       await this.#migrateTo([...this.#changes, change], callers);

@@ -1,4 +1,4 @@
-/** Random statements of SQL over a handful of tables: most are right, many fail, some end their transaction. */
+/** Random SQL statements over a few tables: most are valid, many fail, some end their transaction. */
 import type { Prng } from '@cluster/core';
 
 const tables = ['t0', 't1', 't2', 't3'] as const;

@@ -1,4 +1,4 @@
-/** The code of the database, of today or of a release: copies of several versions run side by side. */
+/** The database code, current or of a release: replicas of several versions run side by side. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';

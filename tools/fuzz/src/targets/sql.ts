@@ -1,7 +1,7 @@
 /**
- * The replicated database, used as programs use it. Whatever the statements and their values, all copies give the same results and hold the
- * same data: copies that take the log in other batches, restart, begin from an image, run out of files, or are of the last release. And what
- * is read back is what was given.
+ * The replicated database, used as programs use it. Whatever the statements and their values, all replicas give the same results and
+ * hold the same data, including replicas that batch the log differently, restart, restore from a snapshot, run out of file
+ * descriptors, or run the last release. Values must round-trip.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,11 +21,11 @@ import { Statements } from './sql-statements.ts';
 import { type Given, sameValue, valueOf } from './sql-values.ts';
 import { releasedVersion, type SqlVersion, today } from './sql-version.ts';
 
-/** All copies are compared after so many statements. */
+/** All replicas are compared after this many statements. */
 const compareEvery = 500;
 /** Tables are emptied before they make statements slow. */
 const emptyEvery = 50;
-/** Then all copies begin anew, without data. */
+/** After this many entries, all replicas are reset to empty. */
 const worldEntries = 10_000;
 const textsMax = 32;
 const sharingMax = 4;
@@ -33,7 +33,7 @@ const sharingMax = 4;
 /** A table whose rows do not fit into one page of a long result. */
 const large = `CREATE TABLE large (id INTEGER PRIMARY KEY, a);
   INSERT INTO large WITH n (x) AS (VALUES (1) UNION ALL SELECT x + 1 FROM n LIMIT 1500) SELECT x, hex(zeroblob(200)) FROM n`;
-/** To undo this, SQLite notes more than it keeps in memory, so it opens a file. */
+/** The undo journal for this exceeds what SQLite keeps in memory, so it opens a file. */
 const changesMuch = "UPDATE large SET a = a || '.' RETURNING 1";
 /** They return three values and their texts. */
 const texts = "'' || a, '' || b, '' || c";
@@ -44,7 +44,7 @@ const valueStatements = [
   `SELECT :a, :b, :c, '' || :a, '' || :b, '' || :c`,
 ] as const;
 
-/** They would stop every copy, so they have to be noticed before they are in the log. */
+/** They would hang every replica, so they must be detected before they are in the log. */
 const endlessStatements = [
   'INSERT INTO given (a) WITH n (x) AS (VALUES (1) UNION ALL SELECT x + 1 FROM n) SELECT x FROM n',
   'UPDATE given SET a = 0 WHERE a < (SELECT count(*) FROM large AS x, large AS y, large AS z)',
@@ -52,7 +52,7 @@ const endlessStatements = [
   'CREATE TABLE product AS SELECT x.a FROM large AS x, large AS y, large AS z',
 ] as const;
 
-/** Copies would differ in their result, or in what they give to a parameter without a value. */
+/** Replicas would differ in their result, or in the value of an unbound parameter. */
 const refusedWrites = [
   { sql: 'INSERT INTO given (a) SELECT percentile(id, 50) FROM large', why: 'the function percentile' },
   { sql: 'CREATE VIRTUAL TABLE area USING rtree (id, west, east)', why: 'virtual table module rtree' },
@@ -85,7 +85,7 @@ const reached = {
 };
 type Reached = Record<keyof typeof reached, number>;
 
-/** How often each step is made, of all together. */
+/** The relative frequency of each step. */
 const usualSteps = {
   statement: 8500,
   checkValues: 1250,
@@ -105,27 +105,27 @@ type Steps = typeof usualSteps;
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void;
 
-/** All copies, from the beginning of their log. */
+/** All replicas, from the start of their log. */
 class World {
   readonly #folder: string;
   readonly #version: SqlVersion;
   readonly #reached: Reached;
-  /** It takes one entry at a time, and restarts. */
+  /** It applies one entry at a time, and restarts. */
   readonly #own: OwnCopy;
-  /** It takes many together, restarts, and begins anew from an image. */
+  /** It applies batches, restarts, and restores from a snapshot. */
   readonly #other: Copy;
   /** It is of the last release. After its upgrade it takes part until the next comparison. */
   #released: Copy | null;
   readonly #migrations: Migrations;
   readonly #codec: InstanceType<SqlVersion['MessageCodec']>;
-  /** Texts that are used again with other values. */
+  /** SQL statements that are reused with other values. */
   readonly #texts: { readonly sql: string; readonly count: number }[] = [];
-  /** Statements since the copies were compared, and their results at the own copy. */
+  /** Statements since the replicas were last compared, and their results at the node's own replica. */
   readonly #since: { readonly what: string; readonly result: string }[] = [];
   /** The last writes that may share an entry. They come again with the next one. */
   readonly #sharing: Uint8Array[] = [];
   #prng: Prng;
-  /** Whether all copies apply commands by the rules of today. */
+  /** Whether all replicas use the current command version. */
   #isUpgraded = false;
   index = 0;
 
@@ -196,7 +196,7 @@ class World {
     return database.decodeResult(sharing.split(result).at(-1) as Uint8Array);
   }
 
-  /** Puts a command into the log, which the other copies apply sooner or later. @returns its result */
+  /** Appends a command to the log, which the other replicas apply eventually. @returns its result */
   async #append(command: Uint8Array, what: string): Promise<Uint8Array> {
     const prng = this.#prng;
     const entry = { index: ++this.index, term: 1, command, session: null };
@@ -266,7 +266,7 @@ class World {
     return 'rejected';
   }
 
-  /** What is read back is what was given, or the statement is refused. */
+  /** A value round-trips, or the statement is rejected. */
   async checkValues(prng: Prng): Promise<Verdict> {
     const given = [valueOf(prng, 0.1), valueOf(prng, 0.1), valueOf(prng, 0.1)] as const;
     const [a, b, c] = given.map(({ value }) => value) as SqlValue[];
@@ -339,7 +339,7 @@ class World {
     return 'taken';
   }
 
-  /** Goes on with a long result while its rows change, or leaves it half read. */
+  /** Continues reading a long result while its rows change, or leaves it half read. */
   async readRows(prng: Prng): Promise<Verdict> {
     if (prng.chance(0.1)) {
       this.#reached.halfRead++;
@@ -358,7 +358,7 @@ class World {
     return 'taken';
   }
 
-  /** A fault of one node is no result: its copy stops, and goes on after a restart. */
+  /** A node-local failure must not become a result: its replica stops, and resumes after a restart. */
   async runOutOfFiles(prng: Prng): Promise<Verdict> {
     this.#compare(prng);
     this.#other.isHeld = true;
@@ -451,14 +451,14 @@ class SqlSubject implements FuzzSubject {
   }
 }
 
-/** Copies of this release, with one of the last release beside them. */
+/** Replicas of the current version, with one of the last release. */
 export const sqlTarget: FuzzTarget = {
   name: 'sql',
   mustReach: Object.keys(reached),
   make: async () => new SqlSubject(today, await releasedVersion(), usualSteps),
 };
 
-/** The same with other code, to show that its faults are found. Steps that are missing are not made. */
+/** The same with other code, to show that its bugs are found. Omitted steps are not run. */
 export const sqlTargetWith = (version: SqlVersion, steps: Partial<Steps>): FuzzTarget => {
   const none = Object.fromEntries(Object.keys(usualSteps).map((name) => [name, 0])) as Steps;
   return { name: 'sql', make: () => new SqlSubject(version, null, { ...none, ...steps }) };

@@ -1,6 +1,6 @@
 /**
- * Membership: packets and streams at the sockets of an engine. In the clear anybody may say anything and be believed, so nothing may
- * throw, hang or grow beyond its bound; with a key whoever has none changes nothing.
+ * Membership: packets and streams at an engine's sockets. Without encryption every sender is trusted, so nothing may throw, hang or
+ * exceed its bound; with a key, a sender without it changes nothing.
  */
 import type { Address, Metrics, Prng } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
@@ -19,11 +19,11 @@ const membersMax = 100;
 const metadataBytesMax = 65_536;
 const bombRate = 0.0005;
 const metadataRate = 0.1;
-// A life of a map is of 32 bits: one above could not be told to anybody.
+// A map's `life` is 32 bits: a larger one could not be sent.
 const lifeMax = 0xffff_ffff;
-// Unfolding takes time in proportion; the bound is the same at any size.
+// Decompression time is proportional to the size; the limit works the same at any size.
 const inflateBytesMax = 1 << 20;
-// What every long run has to have reached: each layer of the wire, and each way to be refused there.
+// Required coverage of every long run: each layer of the wire format, and each rejection reason in it.
 const mustReach: readonly string[] = [
   ...['address', 'checksum', 'compression', 'field', 'incarnation', 'key', 'label', 'nesting'].map(
     (reason) => `packets/${reason}`,
@@ -34,7 +34,7 @@ const mustReach: readonly string[] = [
   ),
   'taken/clear',
   'taken/holder',
-  // Forged versions, names and deletions in metadata: refused for what they are, and some believed.
+  // Forged versions, names and deletions in metadata: some rejected, and some accepted.
   'metadata/refused',
   'metadata/believed',
 ];
@@ -53,7 +53,7 @@ class Pool {
   rejections = 0;
   /** Keys of others' maps that changed. */
   metadataChanges = 0;
-  /** How often what was refused, by channel and reason. */
+  /** Rejection counts, by channel and reason. */
   readonly reasons = new Map<string, number>();
 
   constructor(seed: number, gossipKeys: string[]) {
@@ -63,7 +63,7 @@ class Pool {
     this.victim = victim;
     for (const other of others) other.join([{ host: '10.0.0.1', port: 7946 }], () => undefined);
     this.clock.advance(5000);
-    // Of the Serf layer: events, questions with answers, acks and relays.
+    // The Serf layer: events, queries with responses, acks and relays.
     victim.onQuery('load', (_query, respond) => respond(new Uint8Array(20)));
     others[0]?.sendEvent('deploy', new Uint8Array(30));
     const sink = { answer: () => undefined, finished: () => undefined };
@@ -88,7 +88,7 @@ class Pool {
     victim.metadata?.onChange(() => void this.metadataChanges++);
     this.#ownMetadata = ownText(victim);
     demand(this.#ownMetadata.includes('long'), 'the victim has written');
-    // Alone from here on: what it says is lost, and all it hears is hostile.
+    // Isolated from here on: its output is dropped, and all its input is hostile.
     this.net.isOpen = false;
     // Our members send no compressed packets, but read those of memberlist.
     const forged = gossipKeys.length > 0 ? [] : [...forgedClaims(hosts), lzwBomb(100)];
@@ -140,7 +140,7 @@ class Pool {
     };
   }
 
-  /** Whoever is believed may change what is known of others, within bounds, and never what the victim says of itself. */
+  /** A trusted sender may change other members' metadata, within bounds, but never the victim's own. */
   checkMetadata(): void {
     const { metadata } = this.victim;
     if (metadata === null) return;
@@ -177,7 +177,7 @@ export const swimTarget: FuzzTarget = {
   make: (seed) => {
     const clear = new Pool(seed, []);
     const sealed = new Pool(seed, [key]);
-    // Whoever holds the key is believed, as anybody is in the clear; but his bytes come through the cipher.
+    // A holder of the key is trusted, like any sender without encryption, but its bytes pass through the cipher.
     const held = new Pool(seed, [key]);
     const ring = keyring([key]);
     const before = sealed.state();
@@ -189,7 +189,7 @@ export const swimTarget: FuzzTarget = {
       const packet = forgedMetadata(prng, hosts);
       return isPacket ? packet : overStream(packet);
     };
-    /** A stream is genuine when its beginning is: what follows its one message is not looked at. */
+    /** A stream is genuine if its prefix is: anything after its one message is ignored. */
     const isGenuine = (bytes: Uint8Array, isPacket: boolean): boolean => {
       const text = latin(bytes);
       return isPacket ? genuinePackets.has(text) : genuineStreams.some((one) => text.startsWith(one));
@@ -245,7 +245,7 @@ export const swimTarget: FuzzTarget = {
   },
 };
 
-/** What a member has written of itself. */
+/** A member's own metadata. */
 function ownText(engine: SwimEngine): string {
   const { metadata } = engine;
   const entries = metadata === null ? [] : [...metadata.map(engine.self().name).entries];

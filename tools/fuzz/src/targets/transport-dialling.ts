@@ -1,6 +1,6 @@
 /**
- * A node that dials, and whoever answers it: certificates that are refused, HELLO_ACKs that lie, anything at all in their place; and,
- * once they have been admitted, answers that were asked for and others. Every call ends, whatever its peer says.
+ * A dialling node against a hostile server: rejected certificates, false HELLO_ACKs or arbitrary bytes instead of them, and, once
+ * the server is admitted, solicited and unsolicited responses. Every call ends, whatever the peer sends.
  */
 import { type Done, type DuplexHandlers, networkError, type Prng } from '@cluster/core';
 import type { SecureStream } from '@cluster/transport';
@@ -38,7 +38,7 @@ const priorities = ['Critical', 'High', 'Normal', 'Low'] as const;
 const u32 = 0xffff_ffff;
 const silent: StreamHandlers = { onData: () => undefined, onEnd: () => undefined, onReset: () => undefined };
 
-/** What a HELLO says, as far as its answer depends on it. */
+/** The fields of a HELLO that its response depends on. */
 interface Hello {
   readonly nodeId: string;
   readonly sessionId: string | null;
@@ -47,19 +47,19 @@ interface Hello {
   readonly limits: Readonly<Record<string, number>>;
 }
 
-/** A request that waits: its stream and its priority. */
+/** A pending request: its stream and its priority. */
 interface Asked {
   readonly stream: number;
   readonly priority: number;
 }
 
-/** One of those that are dialled. */
+/** A peer that the victim dials. */
 class Listener {
   readonly id: string;
   readonly speech = new Speech();
   talk: Talk | null = null;
   hello: Hello | null = null;
-  /** What it was last told when it was not wanted. */
+  /** The last rejection that it received. */
   refusal = '';
   /** Of the session that was last agreed on. */
   sessionId: string | null = null;
@@ -79,13 +79,13 @@ class Listener {
     );
   }
 
-  /** The process that comes next is another one: the boot that was made up may have been admitted. */
+  /** The next process is a new one: the forged boot ID may have been admitted. */
   reboot(): void {
     this.#boot++;
     this.sessionId = null;
   }
 
-  /** A HELLO_ACK, honest but for these changes. */
+  /** A HELLO_ACK that is valid except for these changes. */
   ack(hello: Hello, changes: Readonly<Record<string, unknown>> = {}): Uint8Array {
     const resumes = hello.sessionId !== null && hello.sessionId === this.sessionId;
     const said = {
@@ -106,7 +106,7 @@ class Listener {
     return encodeFrame(frameTypes.helloAck, new TextEncoder().encode(`CLTP${JSON.stringify(said)}`));
   }
 
-  /** It has been said, and means what it says. */
+  /** A valid HELLO_ACK has been sent, and takes effect. */
   agree(hello: Hello): void {
     const resumes = hello.sessionId !== null && hello.sessionId === this.sessionId;
     this.sessionId = resumes ? hello.sessionId : hello.proposedId;
@@ -224,7 +224,7 @@ export class DiallingSubject {
         if (end < 2) stream.end();
         else if (end === 2) stream.reset();
       } catch {
-        // It cannot be reached at the moment, or takes no more.
+        // It is currently unreachable, or accepts no more.
       }
     }
   }
@@ -246,7 +246,7 @@ export class DiallingSubject {
     if (call !== null && prng.chance(0.05)) this.#victim.engine.cancel(call);
   }
 
-  /** The first words to a HELLO, or to whatever came in its place. */
+  /** The first response to a HELLO, or to whatever came instead. */
   #answer(prng: Prng, listener: Listener): Verdict {
     const { clock, engine } = this.#victim;
     for (let tries = 0; listener.hello === null && tries < 20; tries++) {
@@ -293,7 +293,7 @@ export class DiallingSubject {
     return hostile(prng, [ack, join(ack, ...more), ...more, ...hellos]);
   }
 
-  /** More of a peer that has been admitted. */
+  /** Further input from an admitted peer. */
   #goOn(prng: Prng, { speech, asked }: Listener, talk: Talk): Verdict {
     if (prng.chance(0.05)) talk.say(prng, speech.large(prng, typeIds));
     for (let left = prng.between(1, 5); left > 0; left--) {
@@ -309,12 +309,12 @@ export class DiallingSubject {
   }
 }
 
-/** What no HELLO_ACK may say. */
+/** Invalid HELLO_ACK contents. */
 function lieOf(prng: Prng, { sessionId, limits }: Hello): Readonly<Record<string, unknown>> {
   const lies: readonly Readonly<Record<string, unknown>>[] = [
     { sessionId: 'nobody-has-offered-it' },
     { sessionId: null },
-    // More than there was. Less is none: it may have acknowledged more since, on the connection before.
+    // More than was sent. Less is not invalid: it may have acknowledged more since, on the previous connection.
     { sessionId, received: 1_000_000_000 },
     { sessionId, bootId: 'another' },
     { nodeId: 'z' },
@@ -334,7 +334,7 @@ function numbered(frame: Uint8Array, speech: Speech): Uint8Array {
   return frame;
 }
 
-/** An answer: small, an error, or in two chunks; now and then in another priority, or not what it claims to be. */
+/** A response: small, an error, or in two chunks; sometimes at another priority, or not what it claims to be. */
 function reply(prng: Prng, asked: Asked): readonly Uint8Array[] {
   const { stream } = asked;
   const priority = prng.chance(0.95) ? asked.priority : prng.below(4);

@@ -1,4 +1,4 @@
-/** Frames that a peer might say: well made, and now and then wrong in what they say. */
+/** Frames that a peer might send: well formed, and sometimes with invalid content. */
 import { deflateRawSync } from 'node:zlib';
 import type { Prng } from '@cluster/core';
 import {
@@ -10,7 +10,7 @@ import {
   writeHeader,
 } from '@cluster/transport/internal';
 
-/** Of the wire: a larger message comes in pieces of this size. */
+/** Wire limit: a larger message is sent in chunks of this size. */
 const wholeBytesMax = 73_728;
 const chunkBytes = 65_536;
 const u32 = 0xffff_ffff;
@@ -34,7 +34,7 @@ const {
   pong,
 } = frameTypes;
 
-/** Types by how often they come. */
+/** Frame types, weighted by frequency. */
 const usual: readonly FrameType[] = [
   message,
   message,
@@ -67,9 +67,9 @@ const never: readonly FrameType[] = [
   frameTypes.refused,
 ];
 
-/** Of what a peer says in a session, as far as it knows itself. */
+/** Generates a peer's frames in a session, from its own view of the session's state. */
 export class Speech {
-  /** The last number that the victim has taken, and the last that it has used. */
+  /** The last sequence number that the victim has accepted, and the last that it has used. */
   taken = 0;
   used = 0;
   /** It acknowledges nothing more. */
@@ -82,7 +82,7 @@ export class Speech {
   /** Of them, those that the victim has certainly heard of. */
   #heard = 0;
 
-  /** A connection has begun, and with it another session or the same. */
+  /** A connection has opened, with a new or resumed session. */
   begin(sessionId: string, taken: number): void {
     this.taken = taken;
     if (sessionId !== this.#sessionId) {
@@ -95,7 +95,7 @@ export class Speech {
     this.#open = this.#open.filter((id) => id >>> 2 <= this.#heard);
   }
 
-  /** All that was said has been taken. */
+  /** Everything sent has been accepted. */
   heard(): void {
     this.#heard = this.#streams;
   }
@@ -142,7 +142,7 @@ export class Speech {
     return bytes;
   }
 
-  /** Gives the numbered frames in these bytes the numbers that are due, as far as they can be told apart. */
+  /** Gives the numbered frames in these bytes the expected sequence numbers, as far as they can be parsed. */
   renumber(bytes: Uint8Array): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     let next = this.taken;

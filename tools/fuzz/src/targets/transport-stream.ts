@@ -1,4 +1,4 @@
-/** A connection of which one end is the target's and the other is whoever speaks to it. */
+/** A connection between the target and the fuzzer. */
 import type { Address } from '@cluster/core';
 import type { Certified, SecureStream } from '@cluster/transport';
 import { DeafStream } from '../memory-net.ts';
@@ -15,7 +15,7 @@ export class FuzzStream extends DeafStream implements SecureStream {
     this.certified = certified;
   }
 
-  /** The target reads this, and the next to the same place: who looks at it later is found out. */
+  /** The target reads these bytes from a reused buffer, which exposes code that retains it. */
   read(bytes: Uint8Array): void {
     const borrowed = bytes.slice();
     this.handlers.onData(borrowed);

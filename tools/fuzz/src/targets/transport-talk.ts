@@ -1,4 +1,4 @@
-/** What is said on one connection by a peer with a good certificate, whoever has dialled. */
+/** The traffic on one connection from a peer with a valid certificate, whichever side dialled. */
 import type { Prng } from '@cluster/core';
 import { FrameParser, type FrameType, frameTypes } from '@cluster/transport/internal';
 import { pieces } from '../hostile.ts';
@@ -13,7 +13,7 @@ export class Talk {
   readonly #parser: FrameParser;
   #admitted = false;
 
-  /** @param heard every frame that the victim says. */
+  /** @param heard receives every frame that the victim sends. */
   constructor(
     stream: FuzzStream,
     speech: Speech,
@@ -21,7 +21,7 @@ export class Talk {
   ) {
     this.stream = stream;
     this.speech = speech;
-    // What goes the other way: from it the peer knows which numbers are due.
+    // Parses the victim's output, from which the peer learns the expected sequence numbers.
     const ear = new FrameParser(payloadBytesMax, {
       onFrame: (type, flags, _typeId, stream, sequence, payload) => {
         if (type >= frameTypes.message) speech.used = sequence;
@@ -38,7 +38,7 @@ export class Talk {
     });
   }
 
-  /** A session begins or goes on. @param taken of it, the last number that the victim has taken. */
+  /** A session begins or resumes. @param taken the last sequence number that the victim has accepted in it. */
   admitted(sessionId: string, taken: number): void {
     this.#admitted = true;
     this.speech.begin(sessionId, taken);

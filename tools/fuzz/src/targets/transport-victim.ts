@@ -1,4 +1,4 @@
-/** The node that hostile bytes are meant for: what it takes, and what reaches its handlers. */
+/** The node that receives the hostile bytes: what it accepts, and what reaches its handlers. */
 import { MetricsRegistry } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
 import type { Certified, SecureStream, SecureStreamPort, TransportConfigInput } from '@cluster/transport';
@@ -8,7 +8,7 @@ import { demand } from '../target.ts';
 import { FuzzStream, nobody } from './transport-stream.ts';
 
 export const clusterName = 'prod';
-/** Answered at once; answered late. Streams of the first are read, those of the second are not. */
+/** The first type is answered immediately, the second late. Streams of the first are read, those of the second are not. */
 export const typeIds = [64, 65] as const;
 export const payloadBytesMax = 73_728;
 export const streamsMax = 16;
@@ -75,12 +75,12 @@ export class Victim {
     this.engine.start(() => undefined);
   }
 
-  /** Handlers that were at work finish. */
+  /** Completes the pending handlers. */
   finish(): void {
     for (const answer of this.#late.splice(0)) answer();
   }
 
-  /** What of admitted peers was refused, and cost them no more than that. */
+  /** Rejected inputs from admitted peers that had no further consequence for them. */
   refused(): number {
     const count = (name: string, reasons: readonly string[]): number =>
       reasons.reduce((sum, reason) => sum + this.metrics.value(name, { reason }), 0);
@@ -90,7 +90,7 @@ export class Victim {
     );
   }
 
-  /** Nothing that bytes may bring about has gone beyond its bound. @param whole what takes longer to see, too. */
+  /** Checks that no input has exceeded a resource bound. @param whole also runs the expensive checks. */
   check(whole: boolean, streamsOfPeerMax = streamsMax): void {
     demand(this.bug === null, `the engine failed: ${this.bug}`);
     if (!whole) return;
@@ -157,7 +157,7 @@ export class Victim {
     );
   }
 
-  /** What a genuine peer says on a connection, in order: its greeting first. */
+  /** What a genuine peer sends on a connection, in order, starting with its greeting. */
   record(seed: number): readonly Uint8Array[] {
     const said: Uint8Array[] = [];
     const x = this.boot('x', seed, {

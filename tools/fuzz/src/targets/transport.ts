@@ -1,9 +1,9 @@
 /**
  * The transport's engines at their streams: hostile bytes before a peer is admitted, after it, and from peers whose certificate was
- * refused. Nothing throws, a refused peer is never admitted, and memory stays bounded.
+ * rejected. Nothing throws, a rejected peer is never admitted, and memory stays bounded.
  *
- * Most inputs go to a peer that has been admitted, and goes on after them as long as it may: a session is deep where it has a past,
- * and a handshake for each input costs more than the input.
+ * Most inputs come from an admitted peer, whose session continues for as long as possible: deep states need a history, and a
+ * handshake per input costs more than the input.
  */
 import type { Prng } from '@cluster/core';
 import { frameTypes, headerBytes } from '@cluster/transport/internal';
@@ -15,7 +15,7 @@ import { FuzzStream } from './transport-stream.ts';
 import { Talk } from './transport-talk.ts';
 import { certified, refused, typeIds, Victim } from './transport-victim.ts';
 
-/** A peer with a good certificate that has dialled, from its HELLO to its first word too much. */
+/** An inbound peer with a valid certificate, from its HELLO to its first fatal input. */
 class Session extends Talk {
   constructor(victim: Victim, id: string, speech: Speech, greeting: Uint8Array) {
     super(new FuzzStream(certified(id)), speech, (type, payload) => {
@@ -38,11 +38,11 @@ class ListeningSubject {
   readonly #sessions = new Map<string, Session>();
   #inputs = 0;
   #sessionsBegun = 0;
-  /** How often a genuine peer had to begin anew, because its session was over or a boot that was made up had followed it. */
+  /** How often a genuine peer had to start over, because its session had ended or a forged boot ID had superseded it. */
   #generation = 0;
 
   constructor(seed: number) {
-    // Recorded at another engine, so that to the victim it is a peer's first word.
+    // Recorded at another engine, so that it is the peer's first message to the victim.
     const [greeting = new Uint8Array(0), ...frames] = new Victim(seed).record(seed);
     this.#greeting = greeting;
     this.#frames = frames;
@@ -75,7 +75,7 @@ class ListeningSubject {
     };
   }
 
-  /** A stranger, or a peer's first words. */
+  /** Input from an unknown sender, or a peer's first bytes. */
   #approach(prng: Prng): Verdict {
     const victim = this.#victim;
     const bytes = prng.chance(0.5)
@@ -84,7 +84,7 @@ class ListeningSubject {
     const isStranger = prng.chance(0.2);
     const id = prng.pick(['x', 'y']) ?? 'x';
     const stream = new FuzzStream(isStranger ? refused : certified(id));
-    // Its greeting may take the place of the connection there is.
+    // Its greeting may replace the existing connection.
     if (!isStranger) this.#sessions.get(id)?.leave();
     const peers = victim.engine.peers().length;
     const { handled } = victim;
@@ -101,14 +101,14 @@ class ListeningSubject {
     return wasRefused || isStranger ? 'rejected' : 'taken';
   }
 
-  /** More of a peer that has been admitted. */
+  /** Further input from an admitted peer. */
   #goOn(prng: Prng): Verdict {
     const id = prng.chance(0.5) ? 'x' : 'y';
     let session = this.#sessions.get(id);
     if (session === undefined || session.stream.isOver) {
       session?.leave();
       const speech = session?.speech ?? new Speech();
-      // For long stretches, so that what it does not acknowledge comes to the bounds.
+      // For long stretches, so that unacknowledged data reaches the limits.
       if (prng.chance(0.01)) speech.withholds = !speech.withholds;
       session = new Session(this.#victim, id, speech, this.#greetingOf(id));
       if (!session.isAdmitted) {

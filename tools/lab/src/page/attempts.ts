@@ -1,4 +1,4 @@
-/** Tries other courses of a run in workers, so that the page stays responsive while hundreds of them run. */
+/** Runs variations of a run in workers, so that the page stays responsive while hundreds of them run. */
 import type { LabSpec } from '@cluster/worlds/lab';
 import { type CourseEnd, simulatorText } from './simulator.ts';
 

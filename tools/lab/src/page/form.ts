@@ -8,7 +8,7 @@ import { ownRuns, simulator } from './simulator.ts';
 export const world = signal('raft');
 export const nodes = signal(5);
 export const seed = signal(1);
-/** A planted bug by name; empty: none. */
+/** The name of a planted bug; empty: none. */
 export const bug = signal('');
 export const hasFaults = signal(false);
 /** The settings are hidden while a trace or live nodes are shown, unless the user asks for them. */

@@ -1,6 +1,6 @@
 /**
- * Runs many futures of a run: it goes on from each of some of its steps, each time with other chance. The share of futures
- * that break shows when the failure became inevitable.
+ * Runs many futures of a run: it continues from selected steps, each time with different randomness. The fraction of failing futures
+ * shows when the failure became inevitable.
  */
 import { signal } from '@preact/signals';
 import type { LabSpec } from '@cluster/worlds/lab';
@@ -19,16 +19,16 @@ export interface Crossroads {
   readonly broken: number;
 }
 
-/** What is known so far, from the first crossroads to the last; null: nobody has asked. */
+/** The results so far, from the first crossroads to the last; null: not requested. */
 export const futures = signal<{ readonly of: OpenRun; readonly crossroads: readonly Crossroads[] } | null>(
   null,
 );
-/** How many futures have been run; null while nobody looks for them. */
+/** How many futures have been run; null while no search is running. */
 export const looked = signal<number | null>(null);
 
 const futuresMax = 1000;
 const crossroadsMax = 25;
-/** How long a future goes on after the end of what is known. */
+/** How long a future continues past the end of the known run. */
 const aheadMs = 1000;
 /** Some futures may be saved by great luck. */
 const inevitableShare = 0.95;
@@ -76,7 +76,7 @@ interface Place {
   readonly event?: number;
 }
 
-/** Repeats the run once, to know the events at which it can go on otherwise. */
+/** Replays the run once, to find the events at which it can be forked. */
 function placesOf(log: RunLog, spec: LabSpec, endMs: number): readonly Place[] {
   const again = openRun(spec);
   if (again.ended !== undefined)
@@ -93,7 +93,7 @@ function placesOf(log: RunLog, spec: LabSpec, endMs: number): readonly Place[] {
   return places;
 }
 
-/** One future of each place, then a second one of each, and so on: the picture is whole from the beginning. */
+/** One future per fork point, then a second one, and so on, so that the chart covers all points from the start. */
 function* futuresOf(
   spec: LabSpec,
   places: readonly Place[],

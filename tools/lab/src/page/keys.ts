@@ -41,7 +41,7 @@ function seekOnNode(direction: 1 | -1): void {
     if (steps[at]?.node === shownNode.value) return seek(at);
 }
 
-/** Selects the next message on its way; after the last one, none. */
+/** Selects the next message in flight; after the last one, none. */
 function chooseMessage(): void {
   const nowMs = timeMs.value;
   const onTheirWay = [...(log()?.around(nowMs, nowMs) ?? [])].filter(

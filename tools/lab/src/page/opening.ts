@@ -41,7 +41,7 @@ export function showTraces(given: readonly OpenRun[]): void {
   timeMs.value = 0;
   isPlaying.value = false;
   notice.value = cutOffNotice(given);
-  // What was sought in another trace would hide the steps of this one.
+  // A search from another trace would hide the steps of this one.
   search.value = '';
   for (const trace of traces) open(trace);
   const [{ log, spec }] = traces as readonly [OpenRun];

@@ -1,9 +1,9 @@
 /**
- * Finds the nearest run in which an invariant holds that has broken: the same run with one fault less, or without one message.
+ * Finds the nearest run in which a violated invariant holds: the same run with one fault fewer, or without one message.
  *
- * Runs differ in which messages arrive. So the search repeats the run without each message that the nodes concerned have
- * received, the latest first. The first one without which the invariant holds is the turning point: no later message made
- * a difference, and until there both runs are the same. Where no single message is the cause, it is a fault.
+ * Runs differ in which messages arrive. So the search replays the run without each message that the affected nodes received, latest
+ * first. The first one without which the invariant holds is the turning point: no later message made a difference, and both runs are
+ * identical up to it. If no single message is the cause, a fault is.
  */
 import { batch, signal } from '@preact/signals';
 import type { TraceBreak } from '@cluster/core';
@@ -18,7 +18,7 @@ import { beside, notice, refuse, run, runs, seek } from './state.ts';
 /** How many other runs the search has tried; null while there is no search. */
 export const search = signal<number | null>(null);
 
-/** How long a repeated run has to go on without a failure after the moment at which the original run broke. */
+/** How long a replayed run must continue without a failure past the time at which the original run failed. */
 const graceMs = 300;
 const triedMax = 300;
 
@@ -29,7 +29,7 @@ export function stopSearch(): void {
 }
 
 interface Other extends Attempt {
-  /** What the run does not have. */
+  /** What the run omits. */
   readonly without: Sent | number;
 }
 
@@ -57,9 +57,8 @@ export async function searchPassingRun(): Promise<void> {
 }
 
 /**
- * Whether the same invariant breaks at the same nodes. Elsewhere does not count: otherwise a bug that shows in every run would
- * have no turning point. What is said of it does not count either: it may name a time or a transaction that a changed run
- * numbers differently.
+ * Whether the same invariant is violated at the same nodes. Other nodes do not count: otherwise a bug that shows in every run would
+ * have no turning point. The message is ignored too: it may name a time or a transaction that a changed run numbers differently.
  */
 const isSame = (now: TraceBreak | null, before: TraceBreak): boolean =>
   now?.invariant === before.invariant && String(now.nodes) === String(before.nodes);

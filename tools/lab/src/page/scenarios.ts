@@ -39,7 +39,7 @@ const restartEach = (director: Director): boolean => {
 const slowDown = { type: 'slow', node: 'n3', meanMs: 40 } as const;
 
 const seedsTriedMax = 20;
-/** How long a scenario goes on after what it is to show. */
+/** How long a scenario continues after the event that it demonstrates. */
 const afterwardsMs = 300;
 
 /** Plays the scenario with the first seed that shows it. */

@@ -31,11 +31,11 @@ export const selectedNode = signal<string | null>(null);
 export const selectedMessage = signal<number | null>(null);
 /** The key of the selected machine (`machineKey`); null: the machine that the step has changed is shown. */
 export const selectedMachine = signal<string | null>(null);
-/** The value of which somebody wants to know who wrote it, as it is after the step `until`. */
+/** The value whose writer the user wants to see, as of the step `until`. */
 export const askedValue = signal<(ValuePlace & { readonly says: string; readonly until: number }) | null>(
   null,
 );
-/** A broken run and the nearest one that went well, which are shown side by side. */
+/** A failing run and the nearest passing one, which are shown side by side. */
 export const beside = signal<{ readonly broken: OpenRun; readonly passing: OpenRun } | null>(null);
 export const search = signal('');
 /** Only the causes and consequences of the current step are shown. */
@@ -106,7 +106,7 @@ export function close(old: OpenRun): void {
   }
 }
 
-/** Shows an error that was caused by the input of the reader. */
+/** Shows an error caused by user input. */
 export function refuse(error: unknown): void {
   const text = ClusterError.is(error) ? `${error.message} ${error.advice}` : describeError(error);
   notice.value = { text, isBad: true };
@@ -252,7 +252,7 @@ export function fork(title: string, ...choices: readonly (Fault | HandChoice)[])
     next.advanceToSeq(after);
     next.choose(...choices);
     next.chapters = value.chapters.filter(({ atMs }) => atMs <= next.log.endMs);
-    // What has just been done is to be seen at once.
+    // Show the effect of the choice immediately.
     const last = next.log.length - 1;
     open(next);
     seek(last);
@@ -261,7 +261,7 @@ export function fork(title: string, ...choices: readonly (Fault | HandChoice)[])
   }
 }
 
-/** The same for a run that cannot be continued event by event: it runs anew, with the choices in its script. */
+/** The same for a run that cannot be continued event by event: it is rerun, with the choices in its script. */
 async function forkWhole(
   title: string,
   spec: LabSpec,
@@ -278,7 +278,7 @@ async function forkWhole(
     const { happenings, steps } = next.log;
     const later = happenings.filter((at) => (steps[at]?.seq ?? 0) > after);
     const [first = next.log.indexOf(after)] = later;
-    // What has just been done is to be seen at once: a fault, and what it did to a node.
+    // Show the effect of the choice immediately: the fault, and what it did to a node.
     seek(later.findLast((at) => next.log.timeAt(at) === next.log.timeAt(first)) ?? first);
   } catch (error) {
     refuse(error);

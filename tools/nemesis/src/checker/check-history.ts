@@ -1,11 +1,11 @@
-/** The verdict on a whole history: every key by itself, for linearizability is local (Herlihy and Wing 1990). */
+/** The verdict on a whole history: each key is checked separately, because linearizability is local (Herlihy and Wing 1990). */
 import { type Operation, operationsByKey, type Value } from '../history/operation.ts';
 import { checkRegister, type Verdict } from './linearizability.ts';
 
 export interface HistoryBounds {
   /** Effects tried for one key. Default 5,000,000. */
   readonly stepsMax?: number;
-  /** For the whole history. Default 120,000 ms, as far as there is a clock. */
+  /** For the whole history; applies only if there is a clock. Default: 120,000 ms. */
   readonly timeoutMs?: number;
   /** Monotonic milliseconds; without it only steps bound the search. */
   readonly nowMs?: () => number;
@@ -18,7 +18,7 @@ export interface Violation {
 }
 
 export interface HistoryVerdict {
-  /** `unknown`: no violation was found, but the search of at least one key was given up. */
+  /** `unknown`: no violation was found, but the search of at least one key hit its limit. */
   readonly verdict: 'linearizable' | 'violation' | 'unknown';
   readonly keys: number;
   readonly steps: number;

@@ -1,12 +1,13 @@
 /**
- * Which values are still to be seen by somebody, and cannot come about again: whoever leaves such a value has gone astray.
+ * Tracks the values that have yet to be observed and cannot be written again: a search branch that overwrites such a value is a dead
+ * end.
  *
- * Where every written value is new, as in the histories of the nemesis, this alone decides most of what a search would have to try.
+ * If every written value is unique, as in the histories of the nemesis, this alone prunes most of the search.
  */
 import type { Operation, Value } from '../history/operation.ts';
 import type { TimelineEvent } from './timeline.ts';
 
-/** What an answer says the register held at its moment; undefined where it says nothing of the kind. */
+/** The register value that a response implies at its linearization point; undefined if it implies none. */
 export const sightOf = ({ op, status, value, expect }: Operation): Value | undefined =>
   status !== 'ok' ? undefined : op === 'get' ? value : op === 'cas' ? expect : undefined;
 
@@ -33,12 +34,12 @@ export class LastSightings {
     this.#appendedLengths = [...new Set([...this.#appended.keys()].map((value) => value.length))];
   }
 
-  /** Whether somebody who is called after `at` will see the value. */
+  /** Whether an operation called after `at` observes the value. */
   isSeenAfter(value: Value, at: number): boolean {
     return (this.#lastCall.get(value) ?? -1) > at;
   }
 
-  /** How many effects could have led to the value, at most; what the register begins with counts as one. */
+  /** An upper bound on the effects that could have produced the value; the initial value counts as one. */
   makersOf(value: Value): number {
     let makers = this.#written.get(value) ?? 0;
     if (value === null) return makers;

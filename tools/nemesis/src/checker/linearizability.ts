@@ -1,16 +1,17 @@
 /**
- * Is there an order of one key's operations, each between its call and its return, that a single register explains?
- * (Wing and Gong 1993; Lowe 2017.)
+ * Checks whether one key's operations are linearizable: is there an order, with each operation between its call and its return, that
+ * a single register explains? (Wing and Gong 1993; Lowe 2017.)
  *
- * The search walks along the calls and returns and decides as late as it can (Lowe's just-in-time linearization): only when an
- * operation returns that has no place yet, some pending effects are given theirs, ending with the one that has to have it. What was
- * tried is remembered by (event, who has a place, state), so that nothing is searched twice. Four facts keep it small, none of which
- * can hide an order that exists:
- * - What changes nothing takes its place at the first state in which it holds: earlier never harms it, nor anybody else.
- * - An effect of unknown outcome that a blind write follows unobserved may as well be left out, and remains available.
+ * The search walks the calls and returns and decides as late as it can (Lowe's just-in-time linearization): only when an operation
+ * returns that is not linearized yet are some pending effects linearized, ending with the required one. Visited configurations are
+ * memoized by (event, linearized set, state). Four rules prune the search, none of which can hide a valid order:
+ * - An operation that changes nothing is linearized at the first state in which it holds: earlier never harms it or any other
+ *   operation.
+ * - An effect of unknown outcome that a blind write overwrites unobserved may be omitted, and remains available.
  * - So may one that changes nothing.
- * - A value that cannot come about again is not left while somebody has yet to see it.
- * The rest is exponential in the worst case, so the search is bounded, and says so when it has given up.
+ * - A value that cannot be written again is not overwritten while an operation has yet to observe it.
+ *
+ * The rest is exponential in the worst case, so the search is bounded, and reports when it hits the limit.
  */
 import type { Operation, Value } from '../history/operation.ts';
 import { after, holds, isBlind } from './register.ts';
@@ -20,7 +21,7 @@ import { type Act, timeline, type TimelineEvent } from './timeline.ts';
 export interface SearchBounds {
   /** Effects tried. */
   readonly stepsMax: number;
-  /** Asked now and then. */
+  /** Polled periodically. */
   readonly outOfTime?: () => boolean;
 }
 
@@ -29,9 +30,9 @@ export type Verdict =
   | {
       readonly type: 'violation';
       readonly steps: number;
-      /** The first answer that no order explains, whatever was tried. */
+      /** The first response that no order explains. */
       readonly operation: Operation;
-      /** What the register could have held just before, at most eight; none when it could never have held what was answered. */
+      /** Up to eight values that the register could have held just before; none if it could never have held the returned value. */
       readonly states: readonly Value[];
     }
   | { readonly type: 'unknown'; readonly steps: number };
@@ -43,9 +44,9 @@ export function checkRegister(operations: readonly Operation[], bounds: SearchBo
 interface Choice {
   readonly at: number;
   readonly state: Value;
-  /** The bits of the pending operations that have their place. */
+  /** The bits of the pending operations that are linearized. */
   readonly placed: bigint;
-  /** The last effect was of unknown outcome, and nobody has seen it. */
+  /** The last effect had an unknown outcome, and has not been observed. */
   readonly unseen: boolean;
   readonly candidates: readonly Act[];
   next: number;
@@ -90,7 +91,7 @@ class Search {
     }
   }
 
-  /** An answer that tells of a value which nothing could have led to. */
+  /** A response with a value that no operation could have produced. */
   #invented(): Operation | null {
     for (const { act } of this.#events) {
       const sight = sightOf(act.operation);
@@ -104,7 +105,7 @@ class Search {
     return this.#steps % stepsBetweenLooks === 0 && (this.#bounds.outOfTime?.() ?? false);
   }
 
-  /** Gives a pending effect its place. True when that completes an order of everything. */
+  /** Linearizes a pending effect. True if that completes a full order. */
   #place({ at, state, placed, unseen }: Choice, act: Act): boolean {
     const { operation, open, bit } = act;
     if (unseen && isBlind(operation)) return false;
@@ -123,14 +124,14 @@ class Search {
     return false;
   }
 
-  /** Whether a value that is about to be left has yet to be seen, and will not come again. */
+  /** Whether a value that is about to be overwritten has yet to be observed, and cannot be written again. */
   #isMissed(state: Value, at: number, { effects, observers }: ReturnEvent, placed: bigint): boolean {
     const waits = ({ bit, operation }: Act): boolean => (placed & bit) === 0n && sightOf(operation) === state;
     const awaited = this.#sightings.isSeenAfter(state, at) || observers.some(waits) || effects.some(waits);
     return awaited && this.#sightings.makersOf(state) <= 1;
   }
 
-  /** Goes on to the next return that has no place yet. True when there is none. */
+  /** Advances to the next return that is not linearized yet. True if there is none. */
   #walk(from: number, state: Value, placed: bigint): boolean {
     for (let at = from; at < this.#events.length; at++) {
       const event = this.#events[at] as TimelineEvent;
@@ -154,8 +155,8 @@ class Search {
     this.#remember(at, state);
     const { act, effects } = this.#events[at] as ReturnEvent;
     const wanted = sightOf(act.operation);
-    // The one that has to have a place first, or what it says it saw; those of unknown outcome last: most of what happens is as
-    // simple as that.
+    // Try the returning operation, or the write that it observed, first, and those of unknown outcome last: most histories are that
+    // simple.
     const rank = (one: Act): number => {
       if (one === act) return 0;
       const leadsThere = wanted !== undefined && after(one.operation, state) === wanted;

@@ -6,11 +6,11 @@
  */
 import type { Operation, Value } from '../history/operation.ts';
 
-/** Whether the operation says something about the state and does nothing to it. */
+/** Whether the operation observes the state without changing it. */
 export const isObserver = ({ op, status }: Operation): boolean =>
   (op === 'get' && status === 'ok') || (op === 'cas' && status === 'fail');
 
-/** Whether nothing can be learned from the operation: it had no effect, or its answer is unknown and it has none. */
+/** Whether the operation gives no information: it had no effect, or it is read-only and its response is unknown. */
 export const isSilent = (operation: Operation): boolean =>
   !isObserver(operation) && (operation.op === 'get' || operation.status === 'fail');
 

@@ -5,7 +5,7 @@ import { isObserver, isSilent } from './register.ts';
 export interface Act {
   readonly operation: Operation;
   readonly observer: boolean;
-  /** Its answer never came: it may be left out. */
+  /** It got no response, so it may be omitted. */
   readonly open: boolean;
   /** A bit of its own among those that are pending at the same time. */
   readonly bit: bigint;
@@ -29,7 +29,7 @@ export function timeline(operations: readonly Operation[]): TimelineEvent[] {
     if (operation.status !== 'info' && operation.return !== null)
       moments.push({ at: operation.return, returns: true, operation });
   }
-  // What happens at the same instant counts as overlapping: a clock's grain must not accuse anybody.
+  // Events at the same instant count as overlapping: clock granularity must not cause a false violation.
   moments.sort((a, b) => a.at - b.at || Number(a.returns) - Number(b.returns));
 
   const events: TimelineEvent[] = [];

@@ -1,15 +1,15 @@
-/** What one counter came to, as its client wrote it down. */
+/** The result of one counter, as its client recorded it. */
 export interface CounterLine {
   readonly counter: string;
   readonly acknowledged: number;
-  /** Counts of which nobody knows whether they happened. */
+  /** Increments with an unknown outcome. */
   readonly unknown: number;
-  /** Answers that were not one more than the answer before, while all were known. */
+  /** Responses that were not one more than the previous one, while all outcomes were known. */
   readonly mismatches: number;
-  /** What a read found in the end; null when nobody answered. */
+  /** The value of the final read; null if no node responded. */
   readonly final: number | null;
 }
 
-/** Nothing lost, nothing twice: exact where every outcome is known. */
+/** No lost or duplicate increments: exact if every outcome is known. */
 export const isExact = ({ acknowledged, unknown, mismatches, final }: CounterLine): boolean =>
   mismatches === 0 && final !== null && final >= acknowledged && final <= acknowledged + unknown;

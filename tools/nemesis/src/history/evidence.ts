@@ -1,18 +1,18 @@
 /**
- * What nodes and clients of a cluster of managers write down beside the history: how transfers ended, what audits and replicas add up to,
- * and which node answered for a session. Like the history it is a text of JSON lines, in any order.
+ * What the nodes and clients of a cluster of managers record besides the history: transfer outcomes, the totals of audits and
+ * replicas, and which node served a session. Like the history, it is JSON lines in any order.
  */
 
 export type Evidence =
-  /** The money there is, from the beginning to the end. */
+  /** The total balance, which must stay constant. */
   | { readonly type: 'bank'; readonly total: number }
-  /** A transfer whose teller knows how it ended; of one that nobody knows there is no line. It leaves its id in both branches. */
+  /** A transfer with a known outcome; one with an unknown outcome has no line. It leaves its id in both branches. */
   | { readonly type: 'transfer'; readonly id: string; readonly outcome: 'committed' | 'refused' }
   /** Something that must not fail has failed. */
   | { readonly type: 'failure'; readonly what: string }
   /** All branches added up in one transaction, while money moves. */
   | { readonly type: 'audit'; readonly sum: number }
-  /** A branch at one node, when all is over. */
+  /** The final state of a branch at one node. */
   | {
       readonly type: 'replica';
       readonly node: string;
@@ -38,9 +38,9 @@ export interface EvidenceReport {
   readonly transfers: number;
   readonly audits: number;
   readonly answers: number;
-  /** Told, never judged: the history shows whether anything came back unnoticed. */
+  /** Reported, but never a failure: the history shows whether any state was silently rolled back. */
   readonly sessionsLost: number;
-  /** What speaks against the run, in words. */
+  /** Descriptions of the violations. */
   readonly objections: readonly string[];
 }
 
@@ -76,7 +76,7 @@ export function reportEvidence(text: string): EvidenceReport {
   };
 }
 
-/** The sum stays, no transfer is there by half, and what its teller was told is so. */
+/** The total is preserved, no transfer is partially applied, and each reported outcome is true. */
 function judgeReplicas(
   replicas: readonly Of<'replica'>[],
   total: number,
@@ -98,7 +98,7 @@ function judgeReplicas(
   return objections;
 }
 
-/** One node at a time: each epoch has one owner, and after an answer of one epoch there is none of an earlier. */
+/** One owner at a time: each epoch has one owner, and no response from an earlier epoch follows one from a later epoch. */
 function judgeAnswers(answers: readonly Of<'answer'>[]): string[] {
   const objections: string[] = [];
   const bySession = new Map<string, Of<'answer'>[]>();

@@ -1,4 +1,4 @@
-/** What else a history tells: writes that were acknowledged and are gone, and how long nothing was acknowledged. */
+/** History statistics: lost acknowledged writes, and how long nothing was acknowledged. */
 import { type Operation, operationsByKey } from './operation.ts';
 
 /**

@@ -1,7 +1,7 @@
 /**
- * What a client did to one key of a key-value store, and what it was told.
+ * A client's operation on one key of a key-value store, and its response.
  *
- * A history is a text of JSON lines, one operation each, in any order: whoever has a checker of their own can read it.
+ * A history is JSON lines, one operation each, in any order, so that other checkers can read it.
  */
 import { ClusterError } from '@cluster/core';
 
@@ -12,14 +12,14 @@ export type OperationKind = (typeof operationKinds)[number];
 export type Value = string | null;
 
 /**
- * - `ok`: it was answered. A `get` then tells what it read; a `cas` has swapped.
- * - `fail`: it had no effect. A `cas` that fails has compared, and found something else than `expect`.
- * - `info`: nobody knows. It takes effect at some time after its call, however late, or never.
+ * - `ok`: it succeeded. A `get` then has the value that it read; a `cas` has swapped.
+ * - `fail`: it had no effect. A failed `cas` has compared, and found a value other than `expect`.
+ * - `info`: the outcome is unknown. It takes effect at some time after its call, however late, or never.
  */
 export type OperationStatus = 'ok' | 'fail' | 'info';
 
 export interface Operation {
-  /** One thing at a time: a client whose operation ended as `info` never acts again. */
+  /** A client has one operation at a time: after an operation ends as `info`, the client never acts again. */
   readonly client: number;
   readonly op: OperationKind;
   readonly key: string;
@@ -29,7 +29,7 @@ export interface Operation {
   readonly expect: Value;
   /** Monotonic nanoseconds of one clock for all clients. */
   readonly call: number;
-  /** Null when no answer came. */
+  /** Null if there was no response. */
   readonly return: number | null;
   readonly status: OperationStatus;
 }

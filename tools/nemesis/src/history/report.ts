@@ -1,4 +1,4 @@
-/** Everything that is said about a run, from what its clients wrote down and nothing else. */
+/** The report on a run, derived only from what its clients recorded. */
 import { checkHistory, type HistoryBounds, type HistoryVerdict } from '../checker/check-history.ts';
 import { type Anomaly, checkListAppend } from '../checker/list-append.ts';
 import { type CounterLine, isExact } from './counter.ts';
@@ -25,7 +25,7 @@ export interface HistoryReport extends HistoryVerdict {
 }
 
 export interface ReportOptions extends HistoryBounds {
-  /** The text of what nodes and clients wrote down besides. */
+  /** The text of the evidence that nodes and clients recorded. */
   readonly evidence?: string | null;
 }
 
@@ -78,7 +78,7 @@ function reportOnTransactions(history: string): HistoryReport {
   };
 }
 
-/** What speaks against the history, in words; empty when nothing does. */
+/** Descriptions of the history's violations; empty if there are none. */
 export function objectionsTo(report: HistoryReport): string[] {
   const objections = report.violations.map(
     ({ key, operation, states }) =>

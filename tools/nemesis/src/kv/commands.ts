@@ -1,11 +1,11 @@
-/** What the client asks of a node, and what the nodes agree on; JSON, for it is to be read in a debugger and not to be fast. */
+/** Client requests and replicated commands. JSON, because readability in a debugger matters more than speed. */
 import type { Value } from '../history/operation.ts';
 
 export type Write =
   | { readonly op: 'put' | 'append'; readonly key: string; readonly value: string }
   | { readonly op: 'del'; readonly key: string }
   | { readonly op: 'cas'; readonly key: string; readonly expect: Value; readonly value: string }
-  /** Counts one up, and answers with the count: shows a command that was applied twice, or not at all. */
+  /** Increments and returns the counter: reveals a command that was applied twice, or not at all. */
   | { readonly op: 'count'; readonly key: string };
 
 export interface Session {
@@ -13,7 +13,7 @@ export interface Session {
   readonly sequence: number;
 }
 
-/** How a read is made linearizable: by asking the leader, which asks a majority, or by the leader's lease where it has one. */
+/** How a read is made linearizable: through the leader, which confirms with a majority, or by the leader's lease if it has one. */
 export type Consistency = 'linearizable' | 'lease';
 
 export type Request =
@@ -23,19 +23,19 @@ export type Request =
 
 export type Answer =
   | { readonly ok: true; readonly result: WriteResult | ReadResult | { readonly clientId: number } }
-  /** `retry` as the replica's error says it: `safe` = it was not applied and never will be, or repeating makes no difference. */
+  /** `retry` comes from the replica's error: `safe` = it was not applied and never will be, or a retry is idempotent. */
   | { readonly ok: false; readonly code: string; readonly retry: 'safe' | 'unsafe' | 'useless' };
 
 export interface WriteResult {
-  /** False: a `cas` found something else. */
+  /** False: a `cas` found another value. */
   readonly done: boolean;
-  /** What a `count` has come to. */
+  /** The counter's value after a `count`. */
   readonly count?: number;
 }
 
 export interface ReadResult {
   readonly value: Value;
-  /** What a counter of that name has come to. */
+  /** The value of the counter with that name. */
   readonly count: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The replicated store: keys with text, and counters. It lives in memory and is built anew at every start, from the latest
- * snapshot and the log behind it, so that a write which those have lost cannot hide in it.
+ * The replicated store: keys with string values, and counters. It lives in memory and is rebuilt at every start from the latest
+ * snapshot and the log after it, so it cannot mask a write that they have lost.
  */
 import { createHash } from 'node:crypto';
 import { runTask, type Task, wait } from '@cluster/core';
@@ -23,7 +23,7 @@ export class KeyValueStore implements StateMachine {
     done({ ok: true, value: results });
   }
 
-  /** An image is the two maps; what is written afterwards is not in it. */
+  /** A snapshot is the two maps; later writes are not in it. */
   readonly images: StateImages = {
     take: (done) => done({ ok: true, value: piecesOf(this.#image()) }),
     install: (_meta, image, done) => runTask(this.#install(image), done),
@@ -80,7 +80,7 @@ export class KeyValueStore implements StateMachine {
     }
   }
 
-  /** Equal for equal contents, whatever way they came about. */
+  /** Equal for equal contents, whatever their history. */
   digest(): string {
     const sorted = (map: ReadonlyMap<string, unknown>): unknown[] =>
       [...map].sort(([a], [b]) => (a < b ? -1 : 1));

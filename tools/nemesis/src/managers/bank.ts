@@ -1,6 +1,6 @@
 /**
- * A bank of three branches, each a replicated database of its own. In memory, and built anew from the log at every start, so that money
- * which the log has lost cannot hide in it.
+ * A bank of three branches, each a separate replicated database. It lives in memory and is rebuilt from the log at every start, so
+ * it cannot mask money that the log has lost.
  */
 import { packPlain, unpackPlain } from '@cluster/core';
 import {
@@ -43,7 +43,7 @@ export class BranchDatabase implements Database {
   #holder: Holder | null = null;
   readonly #onPrepared: (transactionId: string) => void;
 
-  /** @param onPrepared called when this replica learns that a transaction is prepared, before anybody is told. */
+  /** @param onPrepared called when this replica learns that a transaction is prepared, before that is reported. */
   constructor(onPrepared: (transactionId: string) => void) {
     this.#onPrepared = onPrepared;
   }

@@ -1,4 +1,7 @@
-/** An ordinary client beside a greedy one, which comes and goes. What the ordinary one waits shows whether one client can stop the others. */
+/**
+ * An ordinary client beside an intermittent greedy one. The ordinary client's latency shows whether one client can starve the
+ * others.
+ */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Child, Supervisor } from '@cluster/programs';
@@ -13,10 +16,10 @@ export interface GreedOptions {
   readonly onFailed: (line: string) => void;
 }
 
-/** The greedy client is there for so long, and then away for as long. */
+/** The greedy client is active for this long, and then idle for as long. */
 const phaseMs = 2000;
 const timesMax = 5;
-/** Less than this is no wait, however little it usually is. */
+/** Latency below this never counts as a delay, however low the usual latency is. */
 const noticedMs = 10;
 
 export class Greed {
@@ -67,7 +70,7 @@ export class Greed {
   }
 }
 
-/** What speaks against the run; null: nothing does. */
+/** The violation; null if there is none. */
 export function objectionTo({ usualMs, besideMs }: GreedReport): string | null {
   if (besideMs <= timesMax * Math.max(usualMs, noticedMs)) return null;
   const [usual, beside] = [usualMs, besideMs].map((ms) => `${Math.round(ms)} ms`);

@@ -1,4 +1,4 @@
-/** A cluster of managers as real processes, with sessions and a bank in use, and what can be done to it. */
+/** A cluster of managers as real processes, under a session and bank workload, and the faults that can be injected into it. */
 import { appendFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { issueClientCertificate } from '@cluster/manager/certificates';
@@ -21,7 +21,7 @@ import type {
 export interface ManagerClusterOptions extends ManagerNodesOptions {
   /** The file for what the nodes and the clients see beside the history. */
   readonly evidence: string;
-  /** Whether a greedy client of a SQL database stands beside an ordinary one. */
+  /** Whether a greedy SQL client runs beside an ordinary one. */
   readonly greedy: boolean;
 }
 
@@ -52,7 +52,7 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
     return this.#greed?.report ?? null;
   }
 
-  /** Starts the clients and the tellers; done when sessions answer and money moves. */
+  /** Starts the clients and the tellers; resolves when sessions respond and transfers commit. */
   async startLoad(
     load: Pick<SessionLoad, 'history' | 'counters' | 'seed' | 'clients' | 'countingClients'>,
   ): Promise<void> {
@@ -94,7 +94,7 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
       });
   }
 
-  /** The node that answers beats, ends lives and carries out failovers. */
+  /** The lease controller: it answers heartbeats, expires node leases and carries out failovers. */
   controller(): Promise<string> {
     return this.whoever('is the steward', ({ isController }) => isController);
   }
@@ -106,7 +106,7 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
     return this.#owner ?? '';
   }
 
-  /** The node dies when it has every yes for a transaction, and before or just after its decision is on the way. */
+  /** The node dies when it has all yes votes for a transaction, before or just after it sends its decision. */
   async killDeciding(nodeId: string): Promise<void> {
     const node = this.nodes.get(nodeId);
     if (node === undefined) return;
@@ -116,7 +116,7 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
     this.countKill(1);
   }
 
-  /** Two nodes call each other from now on; done when both have had an answer. @returns after how long. */
+  /** Two nodes call each other from now on; resolves when both have had a response. @returns the time that took. */
   async callEachOther(a: string, b: string): Promise<number> {
     const beganMs = performance.now();
     const order = ++this.#orders;
@@ -131,7 +131,7 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
     return performance.now() - beganMs;
   }
 
-  /** Done when no connection goes over another node. @returns after how long. */
+  /** Resolves when no connection is relayed. @returns the time that took. */
   async connectionsAreDirect(): Promise<number> {
     const beganMs = performance.now();
     const areDirect = (): boolean => [...this.nodes.values()].every(({ status }) => status?.relayed === 0);
@@ -139,21 +139,21 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
     return performance.now() - beganMs;
   }
 
-  /** Done when somebody has said that the failover of the node has begun. */
+  /** Resolves when a node reports that the failover of this node has begun. */
   async failoverBegins(nodeId: string): Promise<void> {
     const before = this.#failedOver.length;
     const hasBegun = (): boolean => this.#failedOver.slice(before).includes(nodeId);
     await this.until(`the failover of ${nodeId} begins`, hasBegun, boundsMs.role);
   }
 
-  /** Done when one more session has answered and one more transfer is done. */
+  /** Resolves after one more session response and one more committed transfer. */
   async writesGoOn(): Promise<void> {
     const before = { answers: this.#answers, transfers: this.#transfers };
     const goOn = (): boolean => this.#answers > before.answers && this.#transfers > before.transfers;
     await this.until('a session answers, and a transfer is done', goOn, boundsMs.work);
   }
 
-  /** The clients and tellers end what is under way; every session is read once more. */
+  /** The clients and tellers finish their in-flight operations; every session is read once more. */
   async finishLoad(): Promise<void> {
     this.#client?.send({ kind: 'finish' });
     for (const { process } of this.nodes.values()) process.send({ kind: 'close' });
@@ -164,7 +164,7 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
     await this.until('the ordinary client says how long it waited', hasReport, boundsMs.finish);
   }
 
-  /** Done when nothing is in doubt anywhere, with what each node holds as evidence; says whether all hold the same. */
+  /** Resolves when no transaction is in doubt, recording each node's state as evidence; returns whether the states are equal. */
   async replicasAgree(): Promise<boolean> {
     const { nodeIds } = this;
     let asked = 0;

@@ -1,4 +1,4 @@
-/** What is done to a cluster of managers: each fault hits a role that something depends on. */
+/** Faults for a cluster of managers: each hits a role that something depends on. */
 import type { Prng } from '@cluster/core';
 import { lifeTtlMs, type ManagerCluster } from './manager-cluster.ts';
 
@@ -14,20 +14,20 @@ export interface ManagerFault {
   readonly nodes: number;
   readonly needsNetwork: boolean;
   readonly kills?: boolean;
-  /** Nodes that do not reach each other go on over another one. */
+  /** Nodes that cannot reach each other relay through another one. */
   readonly relays?: boolean;
   round(context: ManagerFaultContext): Promise<void>;
 }
 
 const away = { ownerMs: 60_000, majorityMs: 20_000 };
 
-/** Sessions answer and money moves again; then a while without a fault, so that copies are made. */
+/** Waits until sessions respond and transfers commit again; then a while without faults, so that backup replicas are created. */
 async function recover({ cluster, prng }: ManagerFaultContext): Promise<void> {
   await cluster.writesGoOn();
   await cluster.sleep(1000 + prng.below(lifeTtlMs));
 }
 
-/** Some victims are back before their life has ended, others long after. */
+/** Some victims return before their node lease has expired, others long after. */
 const absence = ({ cluster, prng }: ManagerFaultContext): Promise<void> =>
   cluster.sleep(prng.below(3) === 0 ? prng.below(lifeTtlMs / 2) : lifeTtlMs + prng.below(lifeTtlMs * 2));
 

@@ -18,7 +18,7 @@ export interface ManagerNodesOptions {
   readonly processes: Supervisor;
   /** Null: everything is on loopback. */
   readonly network: Network | null;
-  /** Whether nodes that do not reach each other go on over another one. Default: no. */
+  /** Whether nodes that cannot reach each other relay through another one. Default: no. */
   readonly relay?: boolean | undefined;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
@@ -47,7 +47,7 @@ export abstract class ManagerNodes<
 > extends RunningNodes<In | Stop, Out | NodeMessage<Status>, ManagerNode<In, Out, Status>> {
   readonly nodeIds: readonly string[];
   readonly leaseReads = 0;
-  /** A node that was killed comes back to where it was. */
+  /** A killed node restarts at the same address. */
   protected readonly addresses = new Map<string, Addresses>();
   protected readonly authority: Promise<CertificateAndKey> = createAuthority({ name: 'nemesis authority' });
   readonly #options: ManagerNodesOptions;
@@ -79,13 +79,13 @@ export abstract class ManagerNodes<
     await this.allAreHealthy();
   }
 
-  /** Starts a node on whatever its folder holds; done when it has joined the others. */
+  /** Starts a node on its existing data directory; resolves when it has joined the cluster. */
   async start(nodeId: string): Promise<void> {
     await this.launch(nodeId);
     await this.#isReady(nodeId);
   }
 
-  /** Starts a node, and leaves it to itself. */
+  /** Starts a node without waiting for it. */
   async launch(nodeId: string): Promise<void> {
     const { folder, processes, network } = this.#options;
     const file = join(folder, `${nodeId}.json`);
@@ -112,12 +112,12 @@ export abstract class ManagerNodes<
     });
   }
 
-  /** The node that leads the data's log, by its own word. */
+  /** The self-reported leader of the data's Raft group. */
   leader(): Promise<string> {
     return this.whoever('leads', ({ leads }) => leads);
   }
 
-  /** Ends every fault; done when all nodes have joined and are healthy again. */
+  /** Heals every fault; resolves when all nodes have joined and are healthy again. */
   async mend(): Promise<void> {
     await this.network?.heal();
     for (const [nodeId, { process, paused }] of this.nodes) {

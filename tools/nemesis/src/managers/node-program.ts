@@ -16,7 +16,7 @@ const statusEveryMs = 50;
 const countTimeoutMs = 20_000;
 const callTimeoutMs = 1000;
 const callPauseMs = 50;
-/** After the last yes: the decision is on its way by then, or it is not. */
+/** After the last yes vote: the decision may or may not have been sent by then. */
 const dieWithinMs = 6;
 
 const tell: (message: FromManager) => void = tellParent;
@@ -55,7 +55,7 @@ async function main(): Promise<void> {
   const call = async (nodeId: string, order: number): Promise<void> => {
     const own = (calls = { order, answered: 0 });
     for (;;) {
-      // There is another order.
+      // A newer order has replaced this one.
       if (calls !== own) return;
       try {
         await manager.sendMessage(nodeId, { kind: 'Custom', topic: 'call' }, { timeoutMs: callTimeoutMs });
@@ -115,7 +115,7 @@ function dieSoon(): void {
 async function count(manager: ClusterNetworkManager, databases: readonly BranchDatabase[]): Promise<void> {
   const counted = await Promise.all(
     branches.map(async (branch, i): Promise<[Branch, Contents]> => {
-      // What was acknowledged before is applied here then.
+      // After this read, all previously acknowledged writes are applied here.
       await manager.read('sum', { group: firstGroup + i, timeoutMs: countTimeoutMs });
       return [branch, (databases[i] as BranchDatabase).contents];
     }),

@@ -1,4 +1,4 @@
-/** What the nemesis and the processes of a cluster of managers say to each other over their pipes. */
+/** The IPC messages between the nemesis and the processes of a cluster of managers. */
 import type { Address } from '@cluster/core';
 import type { Credentials } from '../programs/protocol.ts';
 import type { Branch, Contents } from './bank.ts';
@@ -14,7 +14,7 @@ export interface ManagerNodeConfig {
   readonly dataDir: string;
   readonly tls: Credentials;
   readonly gossipKeys: readonly string[];
-  /** Whether nodes that do not reach each other go on over another one. */
+  /** Whether nodes that cannot reach each other relay through another one. */
   readonly relay: boolean;
 }
 
@@ -26,7 +26,7 @@ export interface ManagerConfig extends ManagerNodeConfig {
   readonly sqlWorker: string | null;
 }
 
-/** Calls to another node, each after the last. */
+/** Sequential calls to another node. */
 export interface Calls {
   /** Of the message that has asked for them. */
   readonly order: number;
@@ -34,11 +34,11 @@ export interface Calls {
 }
 
 export interface NodeStatus {
-  /** Of the data's log. */
+  /** Whether it leads the data's Raft group. */
   readonly leads: boolean;
 }
 
-/** What every program of a manager says. */
+/** The messages that every manager program sends. */
 export type NodeMessage<Status> =
   | { readonly kind: 'ready'; readonly gossip: Address; readonly transport: Address }
   | { readonly kind: 'status'; readonly status: Status }
@@ -50,7 +50,7 @@ export interface ManagerStatus extends NodeStatus {
   /** Transfers that its teller knows to be committed. */
   readonly transfers: number;
   readonly calls: Calls | null;
-  /** Connections that go over another node. */
+  /** Connections that are relayed through another node. */
   readonly relayed: number;
 }
 
@@ -61,7 +61,7 @@ export interface BankCount {
 
 export type ToManager =
   | { readonly kind: 'open' | 'close' | 'count' | 'stop' }
-  /** Die when the next transaction that this node coordinates has its last yes, and is not decided yet. */
+  /** Die when the next transaction that this node coordinates has its last yes vote, and is not decided yet. */
   | { readonly kind: 'dieDeciding' }
   /** Call this node again and again, until the next order. */
   | { readonly kind: 'call'; readonly nodeId: string; readonly order: number };
@@ -72,7 +72,7 @@ export type FromManager =
   | { readonly kind: 'closed' }
   | { readonly kind: 'counted'; readonly count: BankCount };
 
-/** `ordinary`: one query after the other. `greedy`: endless ones, huge ones, and many at once. */
+/** `ordinary`: sequential queries. `greedy`: endless queries, huge ones, and many concurrent ones. */
 export type SqlClientHabit = 'ordinary' | 'greedy';
 
 export interface SqlClientConfig extends Pick<SessionLoad, 'clusterName' | 'nodes' | 'tls'> {
@@ -80,10 +80,10 @@ export interface SqlClientConfig extends Pick<SessionLoad, 'clusterName' | 'node
 }
 
 export type ToSqlClient =
-  /** The greedy client comes, or goes. */
+  /** Starts or stops the greedy client. */
   { readonly kind: 'greed'; readonly isThere: boolean } | { readonly kind: 'finish' };
 
-/** How long 99 of 100 queries of the ordinary client took at most, without the greedy one and beside it. */
+/** The ordinary client's p99 latency, without and with the greedy client. */
 export interface GreedReport {
   readonly usualMs: number;
   readonly besideMs: number;

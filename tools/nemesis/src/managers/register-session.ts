@@ -1,4 +1,4 @@
-/** What the nodes serve: sessions that are a register and a counter each. An answer says where, and since when, the session lives. */
+/** The sessions that the nodes serve: each is a register and a counter. A response says where the session lives, and since when. */
 import type { OpenSession } from '@cluster/manager';
 import type { Value } from '../history/operation.ts';
 
@@ -17,7 +17,7 @@ interface State {
 export interface SessionAnswer extends Readonly<State> {
   readonly node: string;
   readonly epoch: number;
-  /** False: a `cas` found something else. */
+  /** False: a `cas` found another value. */
   readonly done: boolean;
 }
 

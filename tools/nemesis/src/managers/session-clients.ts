@@ -1,8 +1,8 @@
 /**
- * Clients of sessions. Each session is a register, and the history says of it what it says of a key.
+ * Session clients. Each session is a register, and appears in the history like a key.
  *
- * A session whose state is lost is another register from then on: its key carries the epoch in which it began. What nobody knows the
- * outcome of may have happened in any of the registers that the session was since the call.
+ * A session whose state is lost is a new register from then on: its key carries the epoch in which it began. An operation of unknown
+ * outcome may have taken effect in any of the registers that the session has been since the call.
  */
 import { ClusterError, describeError, Prng } from '@cluster/core';
 import type { ClusterClient } from '@cluster/manager/node';
@@ -22,10 +22,10 @@ export interface SessionClientsOptions {
 }
 
 const timeoutMs = 10_000;
-/** A counter's outcome has to be known: only a cluster that does not come back ends this. */
+/** A counter's outcome must be known: this timeout expires only if the cluster does not recover. */
 const patienceMs = 60_000;
 const hotSessions = 5;
-/** Then the clients go on to other sessions: the history of each stays short, and what is unknown about it few. */
+/** Then the clients move on to other sessions, so that each history stays short and has few unknown outcomes. */
 const requestsPerGeneration = 2000;
 const pauseMs = 8;
 
@@ -34,7 +34,7 @@ type Unanswered = Pick<Operation, 'client' | 'op' | 'value' | 'expect' | 'call'>
 /** The registers that a session has been, by the epochs in which they began. */
 interface Registers {
   readonly begun: number[];
-  /** May happen in one that nobody has seen yet. */
+  /** These may take effect in a register that has not been observed yet. */
   open: Unanswered[];
 }
 
@@ -61,7 +61,7 @@ export class SessionClients {
     ]);
   }
 
-  /** Ends what is under way, then reads every session once more. */
+  /** Finishes the in-flight operations, then reads every session once more. */
   async finish(): Promise<readonly CounterLine[]> {
     this.#isFinishing = true;
     await this.#working;
@@ -80,14 +80,14 @@ export class SessionClients {
       // Unique, so that each read names its write.
       const request = requestOf(prng.below(100), `${client}.${i}`, lastSeen.get(session) ?? null);
       const answer = await this.#request(client, session, request, timeoutMs);
-      // What has no answer may still be under way: nobody must take it for something that is over.
+      // An operation without a response may still be in flight, so it must not be treated as finished.
       if (answer === null) client = journal.newClient();
       else lastSeen.set(session, answer.value);
       await pause();
     }
   }
 
-  /** One up, again and again. A counter whose session is lost begins anew under another name. */
+  /** Increments in a loop. A counter whose session is lost starts again under another name. */
   async #count(name: string, isWatched: boolean): Promise<void> {
     for (let lease = 0; !this.#isFinishing; lease++) {
       const counter = lease === 0 ? name : `${name}.${lease}`;
@@ -111,7 +111,7 @@ export class SessionClients {
     }
   }
 
-  /** Asks, and writes down what is known of it. Null: there is no answer. */
+  /** Sends a request, and records what is known of its outcome. Null: no response. */
   async #request(
     client: number,
     session: string,
@@ -142,7 +142,7 @@ export class SessionClients {
       });
       return answer;
     }
-    // A refusal says that nothing happened.
+    // A rejection means that it had no effect.
     if (answer === 'refused' || op === 'get') return null;
     for (const begun of registers.begun) if (begun >= latest) this.#leaveOpen(session, begun, operation);
     registers.open.push(operation);

@@ -1,4 +1,4 @@
-/** A client of the SQL database, in a process of its own: an ordinary one, which measures how long it waits, or a greedy one. */
+/** A client of the SQL database, in its own process: an ordinary one, which measures its latency, or a greedy one. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterClient } from '@cluster/manager/node';
@@ -10,7 +10,7 @@ const pauseMs = 10;
 const patienceMs = 60_000;
 const rows = 5000;
 const filling = `INSERT INTO things (text) WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < ${rows}) SELECT hex(zeroblob(40)) FROM c`;
-/** Each asks so much at once, in turn. */
+/** Kinds of greedy load, used in rotation. */
 const greed = [
   {
     sql: 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT count(*) FROM c',
@@ -47,7 +47,7 @@ async function waitInLine(client: ClusterClient) {
   for (let id = 1; !state.isOver; id = (id % rows) + 1) {
     const took = state.isGreedThere ? beside : usual;
     const beganMs = performance.now();
-    // One that fails has waited, too.
+    // The latency of a failed query counts too.
     await client.query('SELECT text FROM things WHERE id = ?', { params: [id] }).catch(() => undefined);
     took.push(performance.now() - beganMs);
     await sleep(pauseMs);

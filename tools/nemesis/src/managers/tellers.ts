@@ -28,7 +28,7 @@ export class Teller {
     this.#working ??= this.#work();
   }
 
-  /** Resolves when what is under way has ended. */
+  /** Resolves when the in-flight operations have ended. */
   async close(): Promise<void> {
     this.#isClosing = true;
     await this.#working;
@@ -46,7 +46,7 @@ export class Teller {
           this.transfers++;
         }
       } catch (error) {
-        // Of one whose outcome nobody knows nothing is said: it is there as a whole or not at all.
+        // A transfer of unknown outcome is not recorded: it is atomic either way.
         const retry = ClusterError.is(error) ? error.retry : 'useless';
         if (retry === 'safe') this.#write({ type: 'transfer', id, outcome: 'refused' });
         if (retry === 'useless')
@@ -86,7 +86,7 @@ export class Teller {
     );
   }
 
-  /** At once: this process may be killed at any moment, and what it knows counts. */
+  /** Synchronous: this process may be killed at any moment, and its evidence must survive. */
   #write(evidence: Evidence): void {
     appendFileSync(this.#evidence, formatEvidence(evidence));
   }

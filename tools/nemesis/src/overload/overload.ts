@@ -1,6 +1,6 @@
 /**
- * Greedy clients, fuzzed ports, full disks, missing file descriptors and restarts at once, beside a client that writes. No process may die, no
- * acknowledged write may be lost, and the memory of the nodes must come back.
+ * Greedy clients, fuzzed ports, full disks, exhausted file descriptors and restarts, all concurrently, beside a client that writes.
+ * No process may die, no acknowledged write may be lost, and the nodes' memory use must return to normal.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * `check-history HISTORY [COUNTERS [EVIDENCE]]`: the verdict on a run, from its files alone, in a process that had no part in it. Prints one line
- * of JSON. Exit code 0: nothing speaks against it; 1: something does; 2: a file cannot be read.
+ * `check-history HISTORY [COUNTERS [EVIDENCE]]`: checks a run from its files alone, in an independent process. Prints one line of
+ * JSON. Exit code 0: no violation; 1: a violation; 2: a file cannot be read.
  */
 import { readFileSync } from 'node:fs';
 import { describeError } from '@cluster/core';

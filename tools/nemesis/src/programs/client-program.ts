@@ -1,4 +1,4 @@
-/** All clients, in one process that speaks to the nodes over the network with a certificate of role `client`. */
+/** All clients, in one process that reaches the nodes over the network with a certificate of role `client`. */
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { type Address, ClusterError, describeError } from '@cluster/core';
@@ -15,7 +15,7 @@ const tell = (message: FromClient): void => {
 };
 
 process.on('disconnect', () => process.exit());
-// It may have died before this process could hear of it.
+// The parent may have died before this process started listening.
 if (!process.connected) process.exit();
 
 async function main(): Promise<void> {

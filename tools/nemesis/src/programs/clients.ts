@@ -1,8 +1,9 @@
 /**
- * Closed-loop clients: each does one thing, waits for what becomes of it, writes that down, and does the next.
+ * Closed-loop clients: each performs one operation, waits for its outcome, records it, and starts the next.
  *
- * Half of the clients use sessions and repeat what got no answer, and now and then what nobody had a chance to answer; the others give up on it, and their operation counts as unknown. A
- * refusal that claims to have had no effect is repeated by all, so a false claim shows as a write applied twice.
+ * Half of the clients use sessions: they retry requests that got no response, and sometimes resend one before a response could
+ * arrive. The others abandon such a request, and their operation counts as unknown. All clients retry after a rejection that claims
+ * to have had no effect, so a false claim shows as a write applied twice.
  */
 import type { Prng } from '@cluster/core';
 import type { Consistency, ReadResult, Request, Session, Write, WriteResult } from '../kv/commands.ts';
@@ -11,7 +12,7 @@ import type { Gateway, Reply } from './gateway.ts';
 
 export interface Journal {
   write(operation: Operation): void;
-  /** A number nobody has had. */
+  /** An unused client number. */
   newClient(): number;
   /** Monotonic nanoseconds. */
   now(): number;
@@ -25,15 +26,15 @@ export interface Surroundings {
 
 interface Outcome<R> {
   readonly result: R | null;
-  /** Without a result: whether it may have had an effect all the same. */
+  /** Without a result: whether it may still have had an effect. */
   readonly maybe: boolean;
 }
 
 const pauseMs = 20;
-/** Of a session's commands, those that are sent twice; of the counts every second one. */
+/** One in this many of a session's commands is sent twice; of the increments, every second one. */
 const repeatEvery = 8;
 const repeatCountEvery = 2;
-/** Of the reads that may be answered from a lease, those that go to another node than the one before. */
+/** One in this many lease reads goes to a different node than the previous one. */
 const moveEvery = 4;
 const pause = (): Promise<void> =>
   new Promise((resolve) => {
@@ -69,7 +70,7 @@ export class Client {
     return this.#number;
   }
 
-  /** Reads, asking one node after the other until one answers. */
+  /** Reads, trying one node after another until one responds. */
   async get(key: string, patienceMs: number): Promise<Value | undefined> {
     const { journal } = this.#around;
     const call = journal.now();
@@ -79,33 +80,33 @@ export class Client {
     return result?.value;
   }
 
-  /** What a counter has come to; null when nobody answers. Not written down. */
+  /** A counter's value; null if no node responds. Not recorded in the history. */
   async readCount(key: string, patienceMs: number): Promise<number | null> {
     return (await this.#read(key, patienceMs))?.count ?? null;
   }
 
   async #read(key: string, patienceMs: number): Promise<ReadResult | null> {
-    // A lease matters where somebody leads, or did: whoever relies on it asks around.
+    // A lease matters at a current or former leader, so clients with lease reads switch between nodes.
     if (this.#consistency === 'lease' && this.#prng.below(moveEvery) === 0) this.#node = this.#other();
     const request: Request = { type: 'read', key, consistency: this.#consistency };
     return (await this.#insist<ReadResult>(() => request, true, patienceMs)).result;
   }
 
-  /** True: done; false: it was not, for certain; null: nobody knows. */
+  /** True: applied; false: certainly not applied; null: unknown. */
   async write(write: Exclude<Write, { op: 'count' }>, patienceMs: number): Promise<boolean | null> {
     const { journal } = this.#around;
     const call = journal.now();
     const { result, maybe } = await this.#propose(write, patienceMs);
     const value = 'value' in write ? write.value : null;
     const expect = 'expect' in write ? write.expect : null;
-    // A swap that fails says that it has compared; one that never got there says nothing.
+    // A failed swap implies a comparison; one that never arrived implies nothing.
     const certain = result !== null || (!maybe && write.op !== 'cas');
     const status = !certain ? 'info' : result?.done === true ? 'ok' : 'fail';
     this.#record(write.op, write.key, { value, expect, call, status });
     return certain ? result?.done === true : null;
   }
 
-  /** Counts one up; null: nobody knows. Not written down. */
+  /** Increments; null: the outcome is unknown. Not recorded in the history. */
   async count(key: string, patienceMs: number): Promise<number | false | null> {
     const { result, maybe } = await this.#propose({ op: 'count', key }, patienceMs);
     if (result === null) return maybe ? null : false;
@@ -121,7 +122,7 @@ export class Client {
     const { value, expect, call, status } = rest;
     const end = status === 'info' ? null : journal.now();
     journal.write({ client: this.#number, op, key, value, expect, call, return: end, status });
-    // Its operation may still be under way somewhere: nobody must take it for one that is over.
+    // Its operation may still be in flight, so it must not be treated as finished.
     if (status === 'info') this.#number = journal.newClient();
   }
 
@@ -162,7 +163,7 @@ export class Client {
     return (this.#node + 1 + this.#prng.below(nodeIds.length - 1)) % nodeIds.length;
   }
 
-  /** Asks until there is an answer, somebody has to be believed that there will be none, or patience ends. */
+  /** Retries until there is a response, a definitive failure, or a timeout. */
   async #insist<R>(request: () => Request, mayRepeat: boolean, patienceMs: number): Promise<Outcome<R>> {
     const { gateway, nodeIds } = this.#around;
     const deadlineMs = performance.now() + patienceMs;
@@ -171,7 +172,7 @@ export class Client {
       const reply: Reply = await gateway.ask(nodeIds[this.#node] ?? '', request());
       if (reply.type === 'answered') return { result: reply.result as R, maybe };
       this.#node = this.#other();
-      // To repeat is safe within a session; that says nothing about what the first attempt did.
+      // A retry is safe within a session; that says nothing about the outcome of the first attempt.
       if (reply.type === 'unknown' || (mayRepeat && reply.sent)) maybe = true;
       if (reply.code === 'RAFT_SESSION_EXPIRED') {
         this.#clientId = null;

@@ -1,11 +1,11 @@
-/** The client's side of the network: asks one node, and says what can be known of a question that got no answer. */
+/** The client's side of the network: sends a request to one node, and classifies the outcome if there is no response. */
 import { type Address, ClusterError, describeError } from '@cluster/core';
 import type { Transport } from '@cluster/transport';
 import { type Answer, decode, encode, type Request, requestType } from '../kv/commands.ts';
 
 export type Reply =
   | { readonly type: 'answered'; readonly result: Extract<Answer, { ok: true }>['result'] }
-  /** It had no effect and will have none; within a session: repeating it is safe. */
+  /** It had no effect and will have none; within a session: a retry is safe. */
   | { readonly type: 'refused'; readonly code: string; readonly sent: boolean }
   | { readonly type: 'unknown'; readonly code: string };
 
@@ -32,7 +32,7 @@ export class Gateway {
       answer = decode<Answer>(await this.#transport.request(nodeId, requestType, encode(request), options));
     } catch (error) {
       if (!ClusterError.is(error)) throw error;
-      // What a transport calls safe was never sent.
+      // If the transport reports `safe`, the request was never sent.
       return error.retry === 'safe'
         ? { type: 'refused', code: error.code, sent: false }
         : { type: 'unknown', code: describeError(error) };

@@ -19,7 +19,7 @@ import { KeyValueStore } from '../kv/state-machine.ts';
 import type { FromNode, NodeConfig, PlantedBug, ToNode } from './protocol.ts';
 
 const statusEveryMs = 50;
-/** Shorter than the client's patience, so that it hears what became of its request. */
+/** Shorter than the client's timeout, so that the client learns the outcome of its request. */
 const waitMs = 1500;
 
 const tell = (message: FromNode): void => {
@@ -28,7 +28,7 @@ const tell = (message: FromNode): void => {
 
 // A nemesis that was killed must not leave nodes behind.
 process.on('disconnect', () => process.exit());
-// It may have died before this process could hear of it.
+// The parent may have died before this process started listening.
 if (!process.connected) process.exit();
 
 async function main(): Promise<void> {
@@ -100,7 +100,7 @@ async function serve({ raft, store, bug }: Served, request: Request): Promise<An
         return { ok: true, result: { clientId: await raft.openSession({ timeoutMs: waitMs }) } };
       case 'read':
         if (bug === 'stale-reads') return { ok: true, result: readStale(store, request.key) };
-        // What was acknowledged before the question is applied here before the answer.
+        // Every write acknowledged before the request is applied here before the response.
         await raft.read({ timeoutMs: waitMs, consistency: request.consistency });
         return { ok: true, result: { value: store.read(request.key), count: store.count(request.key) } };
       case 'write': {

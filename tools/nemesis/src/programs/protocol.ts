@@ -1,4 +1,4 @@
-/** What the nemesis and its processes say to each other over their pipes. The store itself is spoken to over the network only. */
+/** The IPC messages between the nemesis and its processes. The store itself is reached only over the network. */
 import type { Address } from '@cluster/core';
 import type { WalConfigInput } from '@cluster/raft';
 
@@ -9,10 +9,10 @@ export interface Credentials {
 }
 
 /**
- * Bugs that the verdict has to find, or it is worth nothing:
- * - `stale-reads`: reads ask nobody, and answer what was read a second ago.
- * - `no-session`: what a client repeats is a new command.
- * - `no-log`: a node that starts again has forgotten everything.
+ * Planted bugs that the checker must find:
+ * - `stale-reads`: reads contact no other node, and return what was read a second ago.
+ * - `no-session`: a client's retry is a new command.
+ * - `no-log`: a restarted node has lost all its state.
  */
 export type PlantedBug = 'stale-reads' | 'no-session' | 'no-log';
 
@@ -64,7 +64,7 @@ export interface ClientConfig {
   readonly tls: Credentials;
   /** The file to write the history to, one line per operation. */
   readonly history: string;
-  /** The file for what the counters came to. */
+  /** The file for the counters' results. */
   readonly counters: string;
   readonly seed: number;
   /** Clients that read and write, half of them within sessions. */
@@ -78,7 +78,7 @@ export interface ClientConfig {
 export type ToClient =
   | { readonly kind: 'addresses'; readonly addresses: Addresses }
   | { readonly kind: 'start' }
-  /** Finish what is under way, then read every key once more. */
+  /** Finish the in-flight operations, then read every key once more. */
   | { readonly kind: 'finish' };
 
 export type FromClient =

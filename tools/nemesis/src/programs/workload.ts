@@ -1,4 +1,4 @@
-/** What the clients do, and what they look at in the end. */
+/** The clients' workload, and their final reads. */
 import { Prng } from '@cluster/core';
 import type { CounterLine } from '../history/counter.ts';
 import type { Value } from '../history/operation.ts';
@@ -12,12 +12,12 @@ export interface WorkloadOptions extends Surroundings {
 }
 
 const patienceMs = 8000;
-/** A counter's outcome has to be known: only a cluster that does not come back ends this. */
+/** A counter's outcome must be known: this timeout expires only if the cluster does not recover. */
 const countingPatienceMs = 60_000;
 const finalPatienceMs = 30_000;
 const finalReaders = 12;
 const hotKeys = 5;
-/** Then the clients go on to other keys: a key's history stays short, and what is unknown about it few. */
+/** Then the clients move on to other keys, so that each key's history stays short and has few unknown outcomes. */
 const operationsPerGeneration = 3000;
 const countEveryMs = 10;
 /** Of the ledger's values, so that entries are not all alike. */
@@ -56,7 +56,7 @@ export class Workload {
     ]);
   }
 
-  /** Ends what is under way, then reads everything once more. */
+  /** Finishes the in-flight operations, then reads everything once more. */
   async finish(): Promise<readonly CounterLine[]> {
     this.#stopping = true;
     await this.#running;

@@ -7,7 +7,7 @@ export const coldText = 'balance=1000';
 export interface SqlNodeConfig extends ManagerNodeConfig {
   /** The program of the database's threads. */
   readonly sqlWorker: string;
-  /** A planted bug: the clients ask for stale reads. */
+  /** A planted bug: the clients request stale reads. */
   readonly readsStale: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** What is done to a SQL cluster: the process and network faults of the Raft scenarios, and faults of one disk. */
+/** Faults for a SQL cluster: the process and network faults of the Raft scenarios, and faults of one disk. */
 import { type Fault, type FaultContext, faults } from '../faults.ts';
 import { damageRunning, damageStopped } from './disk-faults.ts';
 import type { SqlCluster } from './sql-cluster.ts';

@@ -1,6 +1,6 @@
 /**
- * Simulates the balancer: every node asks queries, chooses the node for each by its own balancer, and answers those of the
- * others. One node becomes slow for a while. Queries must not pile up there, and it must get some again afterwards.
+ * Simulates the balancer: every node issues queries, routes each with its own balancer, and serves those of the other nodes. One
+ * node becomes slow for a while. Queries must not pile up there, and it must get traffic again afterwards.
  */
 import { Balancer, type Route, type StrategyName } from '@cluster/balancer';
 import { Prng } from '@cluster/core';
@@ -9,7 +9,7 @@ import { pass, passForever, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
 import { QueryCore, type QueryMessage } from './query-core.ts';
 
-/** A planted bug: the routers choose by this strategy. */
+/** A planted bug: the routers use this strategy. */
 export interface BalancerMutant {
   readonly strategy: StrategyName;
 }
@@ -18,7 +18,7 @@ export interface BalancerMutant {
 const askEveryMs = 32;
 /** Every event of a slow process takes this time more. */
 const slowMs = { min: 15, max: 40 };
-/** So many queries wait at a node only if the routers do not care that they wait. */
+/** This many queries queue up at a node only if the routers ignore its queue. */
 const waitingMax = 30;
 const counted = ['queries', 'answers', 'slowdowns'];
 
@@ -125,5 +125,5 @@ export const balancerWorldWith = (mutant: BalancerMutant | null): WorldKind =>
 
 export const balancerWorld: WorldKind = balancerWorldWith(null);
 
-/** The routers take all nodes in turn, whatever waits there. */
+/** The routers use round-robin, whatever the queue lengths. */
 export const queuesIgnored: BalancerMutant = { strategy: 'round-robin' };

@@ -1,6 +1,6 @@
 /**
- * The work of one node: it answers the queries of all nodes one after another, and keeps account of its own. Where its own
- * queries go is not decided here, but by the balancer.
+ * The work of one node: it serves the queries of all nodes sequentially, and tracks its own. The balancer, not this core, routes its
+ * own queries.
  */
 import {
   packPlain,
@@ -25,7 +25,7 @@ export type QueryEffect =
   /** The balancer has to choose a node for the query. */
   | { readonly type: 'route'; readonly message: QueryMessage }
   | { readonly type: 'send'; readonly to: string; readonly message: QueryMessage }
-  /** How a query ended; `waiting` is null when it was given up. */
+  /** How a query ended; `waiting` is null if it was abandoned. */
   | { readonly type: 'done'; readonly id: string; readonly waiting: number | null };
 
 interface Waiting {
@@ -41,7 +41,7 @@ interface State {
   readonly prng: Prng['state'];
 }
 
-/** On average. A process that is slow takes longer, because everything it does does. */
+/** On average. A slow process takes longer, because all its events do. */
 const serviceMs = 16;
 const patienceMs = 2000;
 const workTimer = 'work';

@@ -41,7 +41,7 @@ const loseDisk: Procedure = async (operator) => {
   operator.start(machine);
 };
 
-/** @param isInspected somebody opens the file with `sqlite3` first, which checkpoints its WAL. */
+/** @param isInspected the file is first opened with `sqlite3`, which checkpoints its WAL. */
 function corruptRow(path: string, prng: Prng, isInspected: boolean): void {
   if (!existsSync(path)) return;
   if (isInspected) {

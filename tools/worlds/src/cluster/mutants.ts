@@ -1,4 +1,4 @@
-/** Bugs that the product has had. Each is planted again by undoing its fix in the bundle. */
+/** Bugs that the product has had. Each is reintroduced by reverting its fix in the bundle. */
 import type { Patch } from './build.ts';
 import { invariants } from './invariants.ts';
 import type { Action, Plan } from './plan.ts';

@@ -48,7 +48,7 @@ const restartNode: Procedure = async (operator) => {
   operator.start(machine);
 };
 
-/** Maintenance of all voters or of all nodes at once. */
+/** Simultaneous maintenance of all voters or of all nodes. */
 const restartAll: Procedure = async (operator) => {
   const { deployment, prng } = operator;
   const status = await operator.whenReady();

@@ -142,7 +142,7 @@ async function killIfTolerated(operator: Operator): Promise<void> {
     return result.ok && result.value.nodes >= 1;
   };
   for (; world.nowMs - beganMs < 6000; await operator.wait(10)) {
-    // A single node is believed only when gossip has had time to tell it of the latest change.
+    // A single node's report is trusted only after gossip has had time to deliver the latest change.
     const first = operator.anyMember();
     if (!(await says(first))) continue;
     const others = world.nowMs - beganMs < 3000 ? deployment.members : [];

@@ -1,6 +1,6 @@
 /**
- * Three datacenters of two nodes each, far apart, with a client in each. One is cut off, and comes back. Whole nodes, as `create()` makes them, in
- * virtual time. The demo plays it once; `sim` plays it with other cuts, too.
+ * Three distant datacenters of two nodes each, with a client in each. One is partitioned, and then reconnected. Whole nodes, as
+ * `create()` makes them, in virtual time. The demo runs it once; `sim` runs it with other partitions, too.
  */
 import { simulatedManager } from '@cluster/manager/simulated';
 import type { Fault, NodePorts, OwnWorld, World } from '@cluster/sim';
@@ -10,7 +10,7 @@ type Manager = ReturnType<typeof simulatedManager>;
 
 const datacenters = ['east', 'west', 'north'] as const;
 type Datacenter = (typeof datacenters)[number];
-/** Between two of them, there and back. */
+/** Round-trip time between two of them. */
 const roundTripsMs = [
   ['east', 'west', 30],
   ['west', 'north', 80],
@@ -39,9 +39,9 @@ export interface DatacentersPlan {
   readonly beforeMs: number;
   readonly cutMs: number;
   readonly readEveryMs: number;
-  /** How long it may take after the cut until all is well. Default 20 s. */
+  /** How long recovery may take after the partition. Default: 20 s. */
   readonly calmMs?: number;
-  /** A planted bug: the voters of a node are only itself and its neighbour, or a node forgets writes. */
+  /** A planted bug: the voters of a node are only itself and its neighbour, or a node loses writes. */
   readonly bug?: 'ownMajority' | 'writesForgotten';
 }
 
@@ -54,7 +54,7 @@ export interface DatacentersSummary {
   readonly reads: number;
   /** Share of the reads that a node in the client's datacentre has answered. */
   readonly nearShare: number;
-  /** From the cut until a client elsewhere could write, and from its end until the client that was cut off could. */
+  /** From the partition until a client elsewhere could write, and from its end until the partitioned client could. */
   readonly writesAgainMs: number;
   readonly backAgainMs: number;
 }
@@ -99,7 +99,7 @@ class Datacenters {
     await world.settle(Promise.all(names.map((name) => this.#writeAt(name))));
     for (const datacenter of datacenters) this.#ask(datacenter);
     await world.pass(beforeMs);
-    // The cut that does most is that of the leader.
+    // Partitioning the leader has the most effect.
     const [leader] = this.#checkLeaders();
     const cutOff = datacenterOf(
       leader !== undefined && world.prng.chance(0.5) ? leader : (world.prng.pick(names) ?? ''),
@@ -199,7 +199,7 @@ class Datacenters {
     read();
   }
 
-  /** @returns the nodes that believe to lead. */
+  /** @returns the nodes that consider themselves the leader. */
   #checkLeaders(): readonly string[] {
     return [...this.#nodes].flatMap(([name, { manager }]) => {
       const { role, term } = manager.leadership.status();
@@ -217,7 +217,7 @@ class Datacenters {
     );
   }
 
-  /** Waits until nothing is left that breaks the rule. */
+  /** Waits until no violation of the rule is left. */
   async #until(rule: string, left: () => readonly string[]): Promise<void> {
     for (let waitedMs = 0; left().length > 0; waitedMs += 50) {
       if (waitedMs >= (this.#plan.calmMs ?? 20_000)) this.#world.fail(rule, left().join(', '));
@@ -235,7 +235,7 @@ export default {
     const { writes, reads } = await playDatacenters(world, {
       cut: prng.pick(['whole', 'whole', 'fromOne', 'unheard', 'deaf'] as const) ?? 'whole',
       beforeMs: 200 * prng.float(),
-      // Most cuts last for about one election. A few last until the members afar are held dead.
+      // Most partitions last for about one election. A few last until the remote members are declared dead.
       cutMs: (prng.chance(0.01) ? 20_000 : 1000) * prng.float(),
       readEveryMs: 500,
     });

@@ -1,4 +1,4 @@
-/** `demo --datacenters`: plays the world of three datacenters once, and says what its clients saw. */
+/** `demo --datacenters`: runs the world of three datacenters once, and reports what its clients saw. */
 import { systemRandom } from '@cluster/core/node';
 import { World } from '@cluster/sim';
 import { type DatacentersSummary, playDatacenters } from './datacenters-world.ts';

@@ -12,7 +12,7 @@ import type { AnyStateMachine } from 'xstate';
 import { Selection } from '../selection.ts';
 import type { Choice, LabSpec } from './spec.ts';
 
-/** What somebody does with a machine by hand: sends an event, or lets time pass until its next timer. */
+/** A manual action on a machine: send an event, or advance time to its next timer. */
 export type HandChoice = { readonly type: 'event'; readonly event: Typed } | { readonly type: 'wait' };
 
 export interface LabOptions {
@@ -49,7 +49,7 @@ export interface WatchedRun {
 
 type Named = Required<Pick<OwnWorld, 'name'>> & OwnWorld;
 
-/** A run of a user's world. It decides itself how time passes, so it runs to its end at once. */
+/** A run of a user's world. It advances time itself, so it runs to its end in one go. */
 export class OwnRun implements WatchedRun {
   readonly spec: LabSpec;
   readonly world: World;
@@ -124,7 +124,7 @@ export class OwnRun implements WatchedRun {
 
 type HandScript = readonly (HandChoice & { readonly after: number })[];
 
-/** A machine that somebody steps by hand. */
+/** A machine that is stepped manually. */
 class MachineRun implements WatchedRun {
   readonly #spec: LabSpec;
   readonly #world: World;

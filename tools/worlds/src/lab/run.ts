@@ -100,7 +100,7 @@ export class LabRun implements WatchedRun {
     return this.#stretch === null;
   }
 
-  /** Datagrams and messages on their way, which may be dropped, doubled or delayed. */
+  /** Datagrams and messages in flight, which may be dropped, duplicated or delayed. */
   get underWay(): readonly MessageUnderWay[] {
     return this.#world.underWay;
   }

@@ -18,7 +18,7 @@ export interface LabSpec {
   readonly faults?: boolean | readonly number[] | undefined;
   /** For a world of the user: the name of its source file. */
   readonly file?: string | undefined;
-  /** A planted bug by name. */
+  /** The name of a planted bug. */
   readonly mutant?: string | undefined;
   /** For the world `live`: the checkpoints of live nodes, a `LiveStart` as `stringifyPlain` writes it. */
   readonly from?: string | undefined;

@@ -117,7 +117,7 @@ export class LiveLog {
     this.#leaders.set(term, node);
   }
 
-  /** What the disk and the state machine answer. */
+  /** The responses of the disk and the state machine. */
   #answersTo(effect: RaftEffect, core: RaftCore): readonly RaftInput[] {
     if (effect.type === 'persist') return [{ type: 'PERSISTED', sequence: effect.sequence }];
     if (effect.type === 'apply') return [{ type: 'APPLIED', results: [] }];

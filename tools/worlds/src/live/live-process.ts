@@ -1,7 +1,7 @@
 import { type Clock, type CoreState, Driver, type DriverOptions, type Typed } from '@cluster/core';
 import type { NodePorts } from '@cluster/sim';
 
-/** A core of a live node in a simulated process. Its clock goes on where the checkpoint was made. */
+/** A core of a live node in a simulated process. Its clock continues from the time of the checkpoint. */
 export class LiveProcess<I extends Typed, E extends Typed> extends Driver<I, E> {
   readonly #clock: Clock;
 

@@ -1,6 +1,6 @@
 /**
- * Goes on from the checkpoints of live nodes. Their membership and their logs run with the same code, settings and state.
- * What the nodes keep to themselves does not run: databases, and the leases, sessions and transactions in the logs.
+ * Continues from the checkpoints of live nodes. Their membership and their Raft logs run with the same code, settings and state.
+ * What the nodes do not expose does not run: databases, and the leases, sessions and transactions in the logs.
  */
 import { type CoreState, parsePlain } from '@cluster/core';
 import { World } from '@cluster/sim';
@@ -43,7 +43,7 @@ export function liveScenario(from: string, seed: number, { trace, started }: See
     });
   for (const log of logs.values()) log.align();
 
-  // The transport of a live node reports a broken connection at once.
+  // The transport of a live node reports a broken connection immediately.
   const up = new Set(world.nodes);
   world.onStep(() => {
     for (const node of world.nodes) {

@@ -1,4 +1,4 @@
-/** Planted bugs of automatic voter management: one for each invariant of `autopilot-world.ts`. */
+/** Planted bugs in automatic voter management: one for each invariant of `autopilot-world.ts`. */
 import { nextChange } from '@cluster/manager/internal';
 import { autopilotMachine } from '@cluster/manager/machines';
 import type { AutopilotMutant } from './autopilot-world.ts';

@@ -35,12 +35,12 @@ export class BankLedger {
     this.#compareWithTold(id);
   }
 
-  /** A program asks to commit, and relies on these balances. */
+  /** A program requests a commit, and relies on these balances. */
   saw(id: string, balances: readonly number[]): void {
     this.#seen.set(id, balances);
   }
 
-  /** The statements of a transaction have run for good. */
+  /** The statements of a transaction have been executed for real. */
   ran(id: string, balances: readonly number[]): void {
     const seen = this.#seen.get(id);
     if (seen === undefined) return;
@@ -53,7 +53,7 @@ export class BankLedger {
       );
   }
 
-  /** The coordinator has told its caller a definite outcome. */
+  /** The coordinator has reported a definite outcome to its caller. */
   told(id: string, outcome: TransactionOutcome): void {
     this.#told.set(id, outcome);
     this.#world.counters.add(outcome === 'committed' ? 'transactionsCommitted' : 'transactionsRefused');

@@ -1,6 +1,6 @@
 /**
- * Another cluster that uses the same databases. It began in the same second, and its nodes have the same names. What it has prepared stays until it
- * ends that itself.
+ * Another cluster that uses the same databases. It was bootstrapped in the same second, and its nodes have the same names. Its
+ * prepared transactions stay until it ends them itself.
  */
 import { Prng } from '@cluster/core';
 import { formatRecord } from '@cluster/leases';
@@ -10,7 +10,7 @@ import type { Frame } from './frame.ts';
 
 const times = { thinkMs: 500, preparedMs: 2000 };
 
-/** @param hasOwnName whether the ids of the other cluster name its own records. */
+/** @param hasOwnName whether the other cluster's transaction ids name its own control store. */
 export function addNeighbour(
   { world, names, truth, faultsEndMs }: Frame,
   vaults: readonly Vault[],

@@ -18,7 +18,7 @@ import { accounts, openingBalance } from './bank-vault.ts';
 import type { SimulatedLog, SimulatedReplica } from './log-simulation.ts';
 
 interface Command {
-  /** By this mark the log applies a command only once, however often it was proposed. In production, sessions do that. */
+  /** The deduplication key: the log applies a command only once, however often it was proposed. In production, sessions do that. */
   readonly mark: string;
   /** An ordinary write moves an amount between two accounts of this shard. */
   readonly entry: TransactionEntry | { readonly kind: 'move'; readonly amount: number };
@@ -136,7 +136,7 @@ export class ShardReplica implements SimulatedReplica {
 
 const attemptMs = 300;
 
-/** Proposes a command, and repeats it under the same mark until it is known to be applied or the time is over. */
+/** Proposes a command, and retries it under the same mark until it is known to be applied or times out. */
 export function participantLog(log: SimulatedLog, clock: Clock, nextMark: () => string): ParticipantLog {
   return {
     barrier: (timeoutMs, done) =>

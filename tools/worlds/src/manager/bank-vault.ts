@@ -51,7 +51,7 @@ export class Vault {
         later(() => {
           const vote = this.#prepare(id, open.get(id));
           open.delete(id);
-          // The change is done by now, even if the answer is lost.
+          // The change is done by now, even if the response is lost.
           later(() => done({ ok: true, value: vote }));
         }),
       finish: (id, outcome, done) =>

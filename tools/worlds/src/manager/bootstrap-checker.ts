@@ -83,7 +83,7 @@ export class BootstrapChecker {
   setFenced(log: ModelLog, isFenced: boolean): void {
     if (!this.#logs.has(log) || this.#logs.get(log) === isFenced) return;
     this.#logs.set(log, isFenced);
-    // A fence is lifted when the winner is gone or fenced itself. The next meeting decides anew.
+    // A fence is lifted when the winner is gone or fenced itself. The next meeting decides again.
     if (!isFenced) for (const [key, pair] of this.#meetings) if (pair.has(log)) this.#meetings.delete(key);
   }
 

@@ -1,4 +1,4 @@
-/** Planted bugs of bootstrap: at least one for each invariant of `bootstrap-checker.ts`. */
+/** Planted bugs in bootstrap: at least one for each invariant of `bootstrap-checker.ts`. */
 import { bootstrapMachine } from '@cluster/manager/machines';
 import type { BootstrapMutant } from './bootstrap-node.ts';
 

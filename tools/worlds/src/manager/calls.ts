@@ -1,4 +1,4 @@
-/** Requests between simulated nodes, as the transport offers them: each gets one answer, or an error after a while. */
+/** Requests between simulated nodes, as the transport offers them: each gets one response, or an error after a timeout. */
 import { ClusterError, type Done } from '@cluster/core';
 import type { Ask } from '@cluster/leases';
 import type { NodePorts } from '@cluster/sim';
@@ -23,7 +23,7 @@ export function simulatedCalls(ports: NodePorts, topic: string): Calls {
   // The network may duplicate a message, but a transport delivers it once.
   const seen = new Set<string>();
   let answerer: Answerer | null = null;
-  // An answer to the previous process of this node must not be taken for one to this process.
+  // A response to this node's previous process must not be mistaken for one to this process.
   let number = ports.incarnation * 1_000_000;
   const send = (to: string, kind: number, id: number, body: Uint8Array): void => {
     const bytes = new Uint8Array(headBytes + body.length);

@@ -1,4 +1,4 @@
-/** Planted bugs of leases by name. The checker has to find each of them. */
+/** Planted bugs in distributed locks. The checker has to find each of them. */
 import type { NodeLeaseChange } from '@cluster/leases';
 import { claimsWith } from './claims-part.ts';
 import type { ManagerNode } from './frame.ts';
@@ -7,7 +7,7 @@ import type { ManagerMutant } from './manager-world.ts';
 
 type KeptLease = ManagerNode['coordination']['lease'];
 
-/** Tells of a lapse only when the lease has ended, and the news of that has arrived. */
+/** Reports a lapse only once the lease has ended and this node has learned of it. */
 const neverLapses = (lease: KeptLease): KeptLease =>
   new Proxy(lease, {
     get: (target, key) => {
@@ -22,7 +22,7 @@ const neverLapses = (lease: KeptLease): KeptLease =>
     },
   });
 
-/** A process that was paused, or cut off, goes on with what it held. */
+/** A process that was paused or partitioned keeps using the locks that it held. */
 export const lapseIgnored: ManagerMutant = {
   name: 'a holder goes on when the lease of its node does not count',
   parts: [leases, claimsWith({ lease: neverLapses })],

@@ -1,4 +1,4 @@
-/** Tests leases by name: callers at all nodes want a few names, hold each for a while, and sometimes give up waiting. */
+/** Tests distributed locks: callers at all nodes contend for a few names, hold each for a while, and sometimes cancel their wait. */
 import { Prng } from '@cluster/core';
 import { type Claim, claimRecord, Claims, type Line } from '@cluster/leases';
 import { readLine } from '@cluster/leases/internal';
@@ -10,7 +10,7 @@ interface ClaimsMutant {
 }
 
 const names = ['shard 1', 'a/b', 'report'];
-/** Means of the times that callers pause, hold a name, and wait for it at most. */
+/** Means of the callers' pause, hold time and acquisition timeout. */
 const pauseMs = 150;
 const holdMs = 200;
 const patienceMs = 1500;
@@ -84,7 +84,7 @@ class ClaimsPart implements Part {
     });
   }
 
-  /** A caller wants a name now and then, until the faults end. */
+  /** A caller requests a lock from time to time, until the faults end. */
   #call(node: ManagerNode, claims: Claims, prng: Prng): void {
     const { world, faultsEndMs } = this.#frame;
     const { clock } = node.ports;
@@ -120,7 +120,7 @@ class ClaimsPart implements Part {
     pause();
   }
 
-  /** The holder has to be the first one in the committed records, and its fence the highest so far. */
+  /** The holder must be first in the committed control store, and its fencing token the highest so far. */
   #judge(name: string, fence: number, holder: string): void {
     const { truth, world } = this.#frame;
     const last = this.#fences.get(name) ?? 0;

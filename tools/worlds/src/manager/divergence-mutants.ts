@@ -1,4 +1,4 @@
-/** Planted bugs of the majority vote on diverged replicas. */
+/** Planted bugs in the majority vote on diverged replicas. */
 import { divergenceMachine } from '@cluster/manager/machines';
 import type { DivergenceMutant } from './divergence-world.ts';
 

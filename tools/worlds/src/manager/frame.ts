@@ -1,12 +1,12 @@
 /**
- * The parts of the manager's world. Each part tests one subject: it adds its engine to every node, simulates its users,
- * and has its own checkers. All parts share the nodes, the faults and the records.
+ * The parts of the manager's world. Each part tests one subject: it adds its engine to every node, simulates its users, and has its
+ * own checkers. All parts share the nodes, the faults and the control store.
  */
 import type { Coordination, RecordsReplica } from '@cluster/leases';
 import type { NodePorts, World } from '@cluster/sim';
 import type { RecordsLogSimulation } from './records-log.ts';
 
-/** How long a lease counts. Like all times in this world, it is a tenth of the default. */
+/** The lease TTL. Like all times in this world, it is a tenth of the default. */
 export const worldTtlMs = 400;
 
 /** One process of a node, with the coordination of the production code. */
@@ -20,7 +20,7 @@ export interface Frame {
   readonly world: World;
   readonly names: readonly string[];
   readonly log: RecordsLogSimulation;
-  /** The committed records, which are ahead of those of every node. */
+  /** The committed control store, which is ahead of every node's replica. */
   readonly truth: RecordsReplica;
   /** The running processes by the names of their nodes. */
   readonly nodes: ReadonlyMap<string, ManagerNode>;
@@ -46,7 +46,7 @@ export interface Part {
   boot(node: ManagerNode): void;
   /** What a node that has just started waits for before the next one may be taken down. Null: nothing. */
   awaits?(name: string): string | null;
-  /** Gives away what a node owns, because it goes for ever. `done` is called when it can go. */
+  /** Hands over what a node owns, because it is leaving permanently. `done` is called when it can stop. */
   leave?(name: string, done: () => void): void;
   /** Called after all nodes were spawned: users begin. */
   begin?(): void;

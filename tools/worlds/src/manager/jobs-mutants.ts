@@ -1,4 +1,4 @@
-/** Planted bugs of `singleton()` and `once()`. The checker has to find each of them. */
+/** Planted bugs in `singleton()` and `once()`. The checker has to find each of them. */
 import type { OnceKeysOptions } from '@cluster/leases/internal';
 import { type JobsMutant, jobsWith } from './jobs-part.ts';
 import { leases } from './leases-part.ts';

@@ -1,4 +1,4 @@
-/** Planted bugs of leases and of the lease controller. The checker has to find each of them. */
+/** Planted bugs in leases and of the lease controller. The checker has to find each of them. */
 import type { Done } from '@cluster/core';
 import { type LeaseTimings, leaseTimings, LeaseControllerCore } from '@cluster/leases';
 import { worldTtlMs } from './frame.ts';
@@ -92,7 +92,7 @@ export const heartbeatsAnsweredUnread: ManagerMutant = {
   controllerCore: () => new HastyController(leaseTimings(worldTtlMs)),
 };
 
-/** No bug: as slow as the first of them, and sound. */
+/** Not a bug: as slow as the first mutant, but correct. */
 export const slowAnswers: ManagerMutant = {
   name: 'answers that take long',
   parts: [leases],

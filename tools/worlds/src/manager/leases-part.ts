@@ -1,4 +1,4 @@
-/** Tests leases and failovers. Nodes need a lease most of the time, and sometimes end it in order. */
+/** Tests leases and failovers. Nodes need a lease most of the time, and sometimes release it gracefully. */
 import {
   type Cancellable,
   failoverRecord,
@@ -24,7 +24,7 @@ export const leases: PartKind = {
 
 class LeasesPart implements Part {
   readonly #frame: Frame;
-  /** The leases that have ended according to the records. */
+  /** The leases that have ended according to the control store. */
   readonly #ended = new Set<string>();
   readonly #held = new Map<string, boolean>();
   /** What each node needs its lease for. */
@@ -112,7 +112,10 @@ class LeasesPart implements Part {
     }
   }
 
-  /** Makes a node own something, so that it needs a lease. Sometimes the node ends its lease in order, and then needs a new one. */
+  /**
+   * Makes a node own something, so that it needs a lease. Sometimes the node releases its lease gracefully, and then needs a new
+   * one.
+   */
   #need(node: ManagerNode): void {
     const { world, faultsEndMs, ttlMs, singleFaults } = this.#frame;
     const { clock } = node.ports;

@@ -1,12 +1,12 @@
 /**
- * Simulates the behaviour of a Raft group: all commands have one order, the leader changes when it loses its majority,
- * and each member has a replica that applies commands late, and starts from an image after a crash. A proposed command
- * may be lost, seconds late or duplicated, and its answer may never come. The real Raft is tested in a separate world.
+ * Simulates the behaviour of a Raft group: all commands have one order, the leader changes when it loses its majority, and each
+ * member has a replica that applies commands late, and starts from a snapshot after a crash. A proposed command may be lost, seconds
+ * late or duplicated, and its response may never come. The real Raft is tested in a separate world.
  */
 import { type Clock, ClusterError, type Done } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
 
-/** The state machine of the log. Equal commands in equal order must give equal answers and images. */
+/** The state machine of the log. Equal commands in equal order must give equal responses and snapshots. */
 export interface SimulatedReplica {
   apply(index: number, command: Uint8Array): Uint8Array;
   /** Called after a batch of commands. */
@@ -32,7 +32,7 @@ const lateMs = 1500;
 const electionMs = 150;
 const imageEvery = 20;
 
-/** The behaviour of a group. Nothing of it is a bug. */
+/** The behaviour of a group. None of it is a bug. */
 export interface LogHabits {
   /** The share of late commits. */
   readonly lateRate: number;
@@ -95,7 +95,7 @@ export class LogSimulation<R extends SimulatedReplica> {
     this.#isCalm = true;
   }
 
-  /** The leader hands over to another member, if that can lead. */
+  /** Transfers leadership to another member, if that member can lead. */
   handOver(to: string): void {
     if (this.#leads(to)) this.#leader = to;
   }
@@ -183,7 +183,7 @@ export class LogSimulation<R extends SimulatedReplica> {
     const look = (): void => {
       clock.setTimer(5 + world.prng.float() * 25, look);
       const leader = this.#leader;
-      // A leader that was cut off continues for a while, because it does not notice that at once.
+      // A partitioned leader continues for a while, because it does not notice the partition immediately.
       if (leader === null || !(world.reaches(leader, member.name) && this.#isUp(leader))) {
         if (member.leader !== member.name && world.prng.chance(0.1)) member.leader = null;
         return;
@@ -209,7 +209,7 @@ export class LogSimulation<R extends SimulatedReplica> {
     for (const { done } of ready) done();
   }
 
-  /** Compares the images of replicas: at the same index they must be equal. A restarted member begins with the latest image. */
+  /** Compares the snapshots of replicas: at the same index they must be equal. A restarted member starts from the latest snapshot. */
   #takeImage({ name, appliedIndex, replica }: Member<R>): void {
     const bytes = replica.image();
     const known = this.#image;
@@ -268,7 +268,7 @@ export class LogSimulation<R extends SimulatedReplica> {
       const told = (): void => finish({ ok: true, value: answer });
       if (member.appliedIndex >= index) told();
       else member.waiting.push({ index, done: told });
-      // The leader answers at once, and other members after they have applied the command.
+      // The leader responds immediately, and other members after they have applied the command.
       if (name === leader) clock.setTimer(1, () => this.#apply(member, index));
     });
   }
@@ -294,7 +294,7 @@ export class LogSimulation<R extends SimulatedReplica> {
 const decoder = new TextDecoder();
 const text = (bytes: Uint8Array): string => decoder.decode(bytes);
 
-/** Calls `done` only once, with an error if there is no answer in time. */
+/** Calls `done` only once, with an error on timeout. */
 function once<T>(clock: Clock, timeoutMs: number, done: Done<T>, retry: 'safe' | 'unsafe'): Done<T> {
   let over = false;
   const timer = clock.setTimer(timeoutMs, () => finish({ ok: false, error: failure(retry) }));

@@ -1,6 +1,6 @@
 /**
- * Simulates five to nine nodes with the coordination of the production code, records in a simulated Raft group, and all
- * kinds of faults.
+ * Simulates five to nine nodes with the production coordination code, a control store in a simulated Raft group, and all kinds of
+ * faults.
  */
 import { type Logger, Prng } from '@cluster/core';
 import { Coordination, leaseTimings, MemberStore, type LeaseControllerCore } from '@cluster/leases';
@@ -52,12 +52,12 @@ const always = [
 ];
 
 /**
- * A planted bug. It changes the ports of a node, so that production code stays unchanged. It may also change the world,
- * which is no bug, but makes situations frequent in which the bug has an effect.
+ * A planted bug. It changes the ports of a node, so that production code stays unchanged. It may also change the world, which is no
+ * bug, but makes situations frequent in which the bug has an effect.
  */
 export interface ManagerMutant {
   readonly name: string;
-  /** The behaviour of the Raft group of the records. */
+  /** The behaviour of the control store's Raft group. */
   readonly records?: Partial<LogHabits>;
   readonly weights?: NemesisOptions['weights'];
   /** Every seed has single faults. */
@@ -170,7 +170,7 @@ class ManagerRun implements Frame {
     }
   }
 
-  /** A new node comes, and when it is ready, an old one goes for ever, as when a service is updated. Nothing may be lost by that. */
+  /** A new node starts, and when it is ready, an old one leaves permanently, as in a rolling deployment. Nothing may be lost. */
   *#replaceNode(old: string): Scenario {
     const { world, names } = this;
     const fresh = `n${++this.#named}`;

@@ -1,4 +1,4 @@
-/** The simulated Raft group of the records. */
+/** The simulated Raft group of the control store. */
 import { LogStore, RecordsReplica } from '@cluster/leases';
 import type { NodePorts, World } from '@cluster/sim';
 import { type LogHabits, LogSimulation } from './log-simulation.ts';

@@ -1,8 +1,8 @@
 /**
- * Records the answers of sessions, and checks that later answers do not contradict them.
+ * Records the responses of sessions, and checks that later responses do not contradict them.
  *
- * The state of a session in this world is the epoch at which it began, and all requests that it has run, in order. Each
- * answer contains the whole state, which is compared with earlier answers.
+ * The state of a session in this world is the epoch at which it began, and all requests that it has run, in order. Each response
+ * contains the whole state, which is compared with earlier responses.
  */
 import type { TraceSubject } from '@cluster/core';
 import type { World } from '@cluster/sim';
@@ -21,7 +21,7 @@ export const parseState = (text: string): SessionState => {
 export const stateText = ({ begun, requests }: SessionState): string => `${begun}:${requests.join(',')}`;
 
 interface Known {
-  /** By the epoch at which a state began: the longest version of it in any answer. */
+  /** By the epoch at which a state began: the longest version of it in any response. */
   readonly told: Map<number, readonly string[]>;
   /** By caller: the latest epoch at which a state began that the caller knows. */
   readonly begunFor: Map<string, number>;
@@ -45,7 +45,7 @@ export class SessionHistory {
     this.#subjectOf = subjectOf;
   }
 
-  /** The state that is known when a request is sent. The answer must contain at least that. */
+  /** The state that is known when a request is sent. The response must contain at least that. */
   before(sessionId: string, caller: string): Before {
     const { told, begunFor } = this.#of(sessionId);
     return { told: new Map(told), begun: begunFor.get(caller) };
@@ -72,7 +72,7 @@ export class SessionHistory {
     if (known.some((one, at) => requests[at] !== one)) wrong(`${known.join()} was told, and then ${text}`);
     if (before.begun !== undefined && before.begun !== begun)
       wrong(`${caller} knew the state of ${before.begun}, and was not told of its loss`);
-    // Answers may arrive in another order. Then the caller has not been told yet that the older state was lost.
+    // Responses may be reordered. Then the caller has not been told yet that the older state was lost.
     begunFor.set(caller, Math.min(begun, begunFor.get(caller) ?? Infinity));
     if (requests.length > (told.get(begun)?.length ?? 0)) told.set(begun, requests);
   }

@@ -33,12 +33,12 @@ export class SessionListener {
     return !this.#hasGap && !this.#texts.has(text);
   }
 
-  /** The state of the session is lost, and with it what nobody has heard yet. */
+  /** The state of the session is lost, and with it all undelivered events. */
   stateLost(): void {
     this.#hasGap = true;
   }
 
-  /** Asks for events again and again. */
+  /** Polls for events. */
   ask(): void {
     const engine = this.#engine();
     const number = ++this.#questions;
@@ -48,7 +48,7 @@ export class SessionListener {
       isOver = true;
       this.#world.after(delayMs, () => this.ask());
     };
-    // The node of the listener may die with the question.
+    // The listener's node may die while the request is pending.
     this.#world.after(questionMs * 2, () => again(0));
     engine?.call(
       {

@@ -1,4 +1,4 @@
-/** Planted bugs of sessions. The checker has to find each of them. */
+/** Planted bugs in sessions. The checker has to find each of them. */
 import {
   CopyMessage,
   decodeCopies,
@@ -18,7 +18,7 @@ const mutant = (name: string, change: SessionsMutant): ManagerMutant => ({
   parts: [leases, sessionsWith(change)],
 });
 
-/** Messages that bring a copy up to date are slow, and those for which callers wait overtake them. This is no bug. */
+/** Messages that catch up a backup replica are slow, and those that callers wait for overtake them. This is not a bug. */
 const slowBulk = (channel: SessionChannel, { ports }: ManagerNode, delayMs: number): SessionChannel => ({
   ...channel,
   copy: (to, bytes, options, done) => {
@@ -27,7 +27,7 @@ const slowBulk = (channel: SessionChannel, { ports }: ManagerNode, delayMs: numb
     ports.clock.setTimer(delayMs, () => channel.copy(to, borrowed, options, done));
   },
 });
-/** A confirmation for everything, although no copy has been written. */
+/** Acknowledges everything, although no backup replica has been written. */
 const taken = new Uint8Array([1]);
 
 export const answersWithoutCopy = mutant('the owner answers without the copy, while the record names one', {
@@ -68,7 +68,7 @@ export const firstCallWithoutEpoch = mutant(
   },
 );
 
-/** Changes the messages to a copy. */
+/** Changes the messages to a backup replica. */
 const copied =
   (
     change: (memory: Uint8Array) => Uint8Array,

@@ -47,9 +47,9 @@ export interface SessionsMutant {
   readonly channel?: (channel: SessionChannel, at: MutantSite) => SessionChannel;
   /** Changes messages from other nodes. */
   readonly received?: (kind: 'call' | 'copy', bytes: Uint8Array) => Uint8Array;
-  /** The node acts as if its lease counted, even when it does not. */
+  /** The node acts as if its lease were valid, even when it is not. */
   readonly ignoresLease?: boolean;
-  /** The node knows of no other lease that could have copies of its sessions. */
+  /** The node knows of no other lease that could hold backup replicas of its sessions. */
   readonly ignoresOthers?: boolean;
   /** Nodes are replaced without waiting for their sessions. */
   readonly replacesAtOnce?: boolean;
@@ -92,7 +92,7 @@ interface Process {
   readonly replacement: NodeReplacement;
   readonly numbers: CallNumbers;
   readonly caller: number;
-  /** How many calls have no answer yet. */
+  /** How many calls have no response yet. */
   open: number;
 }
 
@@ -102,7 +102,7 @@ class SessionsPart implements Part {
   readonly #history: SessionHistory;
   readonly #processes = new Map<string, Process>();
   readonly #epochs = new Map<string, SlotRecord>();
-  /** By session: how many single faults there were when the last request was sent whose answer two nodes had. */
+  /** By session: the number of single faults when the last request was sent whose response two nodes had. */
   readonly #safeAt = new Map<string, number>();
   readonly #listeners = new Map<string, SessionListener>();
   /** Requests that were answered, and the sessions that they went to. */
@@ -334,7 +334,7 @@ class SessionsPart implements Part {
                 try {
                   end(answer());
                 } catch (error) {
-                  // The time of the request was up, so it may not emit anything.
+                  // The request has timed out, so it may not emit anything.
                   fail(error);
                 }
               }),
@@ -432,11 +432,11 @@ class SessionsPart implements Part {
     );
   }
 
-  /** After an answer: two nodes have the session, unless its owner had to answer alone. */
+  /** After a response: two nodes have the session, unless its owner had to respond without a backup replica. */
   #learnSafety(sessionId: string, epoch: number, faults: number): void {
     const { records } = this.#frame.truth;
     const slot = slotOf(sessionId, slotCount);
-    // The answer was on its way for long, and the state has been lost meanwhile.
+    // The response was in flight for long, and the state has been lost meanwhile.
     if (epoch < (this.#epochs.get(slotRecord.key(slot))?.since ?? 0)) return;
     const leases = records
       .read([nodeLeaseRecord.prefix])
@@ -491,7 +491,7 @@ class SessionsPart implements Part {
   }
 }
 
-/** Records in which a node finds no lease but its own. */
+/** A control store in which a node finds no lease but its own. */
 const lonely = (
   name: string,
   records: ManagerNode['coordination']['records'],
@@ -508,7 +508,7 @@ const lonely = (
     },
   });
 
-/** A lease that always appears to count. */
+/** A lease that always appears to be valid. */
 const deaf = (lease: ManagerNode['coordination']['lease']): ManagerNode['coordination']['lease'] =>
   new Proxy(lease, {
     get: (target, key) => {

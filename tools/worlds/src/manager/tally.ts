@@ -5,7 +5,7 @@ import type { World } from '@cluster/sim';
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
-/** Counts how often it has applied each command. `read x` says it of x; any other text is a command. */
+/** Counts how often it has applied each command. `read x` returns the count of x; any other string is a command. */
 export class Tally implements Database {
   readonly counts = new Map<string, number>();
   readonly #world: World;

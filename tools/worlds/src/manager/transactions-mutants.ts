@@ -1,4 +1,4 @@
-/** Planted bugs of transactions. Each changes the ports of the engines, so that production code stays unchanged. */
+/** Planted bugs in transactions. Each changes the ports of the engines, so that production code stays unchanged. */
 import type { Commit, ControlStore, NodeLease, OwnedCommitOptions, Snapshot } from '@cluster/leases';
 import {
   type Participant,
@@ -100,7 +100,7 @@ export const strayCommitsKept = mutant(
   ]),
 );
 
-/** An abort is removed without rewriting the lease. So a commit that is still on its way is accepted afterwards. */
+/** An abort is removed without rewriting the lease. So a commit that is still in flight is accepted afterwards. */
 export const abortRemovedAlone = mutant(
   'abortRemovedAlone',
   cleaningUp((commit, options) => [commit, { ...options, rewrite: false }]),
@@ -166,5 +166,5 @@ export const resultsKept = mutant('resultsKept', {
   },
 });
 
-/** The ids of transactions do not name the records of their cluster, so another cluster takes them for its own. */
+/** Transaction ids do not name their cluster's control store, so another cluster mistakes them for its own. */
 export const recordsUnnamed = mutant('recordsUnnamed', { isNeighbourUnnamed: true });

@@ -43,7 +43,7 @@ export interface TransactionsMutant {
   readonly hasPrograms?: boolean;
   /** How often a node crashes when all participants have voted yes. */
   readonly killRate?: number;
-  /** The ids of another cluster do not name its own records. */
+  /** Another cluster's transaction ids do not name its own control store. */
   readonly isNeighbourUnnamed?: boolean;
 }
 
@@ -418,8 +418,8 @@ class TransactionsPart implements Part {
   }
 
   /**
-   * A program at each node moves money within the shard, one transaction after another. Most of them take a turn. At any moment it may die, and is
-   * not heard of again.
+   * A program at each node moves money within the shard, one transaction after another. Most of them queue for the lock. At any
+   * moment it may die without notice.
    */
   #serveProgram({ ports: { clock } }: ManagerNode, engine: TransactionEngine): void {
     const { world, faultsEndMs } = this.#frame;

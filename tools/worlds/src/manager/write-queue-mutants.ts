@@ -1,4 +1,4 @@
-/** Planted bugs of interactive transactions, their write queue and the database lock. */
+/** Planted bugs in interactive transactions, their write queue and the database lock. */
 import { interactiveMachine, writeQueueMachine } from '@cluster/transactions/machines';
 import type { WriteQueueMutant } from './write-queue-world.ts';
 

@@ -177,7 +177,7 @@ export class ListNode {
     });
   }
 
-  /** The leader releases a lock that its holder has forgotten. During faults, it also takes a live holder for lost. */
+  /** The leader releases a lock that its holder has forgotten. During faults, it may also consider a live holder lost. */
   #expireLocks(seen: string | null, sinceMs: number): void {
     const { prng, phase } = this.#run;
     const { holder } = this.#replica.state;

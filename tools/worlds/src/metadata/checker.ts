@@ -20,7 +20,7 @@ interface Write {
 
 interface Life {
   readonly owner: string;
-  /** Lives of an owner in their order. */
+  /** Orders the runs of an owner. */
   readonly ordinal: number;
   readonly writes: Write[];
 }
@@ -41,15 +41,15 @@ export class MetadataChecker {
   readonly #seen = new Map<string, Map<string, Seen>>();
 
   /**
-   * @param ordersLives whether owners keep their incarnation. Without it, members cannot tell at once which of two
-   * lives is the newer.
+   * @param ordersLives whether owners persist their incarnation. Without it, members cannot tell immediately which of two runs is
+   * newer.
    */
   constructor(world: World, ordersLives: boolean) {
     this.#world = world;
     this.#ordersLives = ordersLives;
   }
 
-  /** A process has started. As an owner it begins a new life, and as an observer it has seen nothing yet. */
+  /** A process has started. As an owner it begins a new run, and as an observer it has seen nothing yet. */
   started(node: string, boot: number): void {
     const ordinal = (this.#begun.get(node) ?? 0) + 1;
     this.#begun.set(node, ordinal);

@@ -100,7 +100,7 @@ class MetadataRun {
     return { steps: world.steps, coverage: pickCounts(world, counted) };
   }
 
-  /** Members write, some of them in some of their lives only. */
+  /** Members write, some of them only in some of their runs. */
   #operate(): void {
     const world = this.#world;
     const { prng } = world;
@@ -113,7 +113,7 @@ class MetadataRun {
       const key = prng.pick(keys) ?? '';
       const note = (value: string | null): void =>
         this.#checker.wrote(version.boot, version.counter + 1, key, value);
-      // Recorded before the write, because the member itself shows it at once.
+      // Recorded before the write, because the member itself shows it immediately.
       if (prng.chance(0.4)) {
         if ((entries.get(key)?.value ?? null) === null) return;
         note(null);
@@ -156,7 +156,7 @@ class MetadataRun {
     const map = this.#engines.get(observer)?.metadata?.map(owner);
     if (map === undefined) return 'nothing';
     const { epoch, boot, counter } = map.version;
-    // Members need not know a life that has written nothing.
+    // Members need not know of a run that has written nothing.
     return counter === 0 ? '' : `${owner} ${epoch}/${boot}/${counter} ${textOf(map)}`;
   }
 
@@ -189,9 +189,7 @@ class MetadataRun {
     metadata.onChange(({ member }) => this.#checker.shows(name, member, metadata.map(member)));
   }
 
-  /**
-   * Checks maps regularly, because some changes cause no event: collected tombstones, and lives that have written nothing yet.
-   */
+  /** Checks maps regularly, because some changes cause no event: collected tombstones, and runs that have written nothing yet. */
   #check(): void {
     const world = this.#world;
     if (world.steps % checkEvery !== 0) return;
@@ -227,7 +225,7 @@ class MetadataRun {
   }
 }
 
-/** A world with a planted bug; with none it is sound. */
+/** The world with a planted bug, or without one. */
 export const metadataWorldWith = (mutant: MetadataMutant): WorldKind =>
   playedKind({
     name: 'metadata',

@@ -1,6 +1,6 @@
 /**
- * A model of a life, the beats that renew it, and two stewards, with pauses of any length and clocks that differ by up
- * to one tick in `lifeTicks`. Clocks that jump are not modelled.
+ * A model of a node lease, the heartbeats that renew it, and two lease controllers, with pauses of any length and clocks that differ
+ * by up to one tick in `lifeTicks`. Clocks that jump are not modelled.
  */
 import type { Go, Model } from './explore.ts';
 
@@ -15,13 +15,13 @@ export const beatsBugs = {
 export type BeatsBug = keyof typeof beatsBugs;
 
 export interface BeatsBounds {
-  /** How long a confirmed beat counts, by the node's clock. The steward waits one tick longer. */
+  /** How long a confirmed heartbeat is valid, by the node's clock. The lease controller waits one tick longer. */
   readonly lifeTicks: number;
-  /** How many messages may be on their way at the same time. */
+  /** How many messages may be in flight at the same time. */
   readonly beats: number;
 }
 
-/** Two nodes can be the steward. The record names one of them, and the other may still consider itself the steward. */
+/** Two nodes can be the lease controller. The record names one of them, and the other may still consider itself the controller. */
 type Steward = 'steward' | 'other';
 
 interface Beat {
@@ -32,17 +32,17 @@ interface Beat {
 }
 
 interface State {
-  /** Ticks since the steward last got a beat. */
+  /** Ticks since the lease controller last got a heartbeat. */
   silent: number;
-  /** The steward has read the lives since it took over. */
+  /** The lease controller has read the leases since it took over. */
   knows: boolean;
-  /** The steward has sent the commit that ends the life. */
+  /** The lease controller has sent the commit that ends the lease. */
   ending: boolean;
-  /** The life has ended according to the records. */
+  /** The lease has ended according to the control store. */
   ended: boolean;
-  /** How long the node still relies on its life. */
+  /** How long the node still relies on its lease. */
   left: number;
-  /** Ticks since the clock of the node has last left one out. */
+  /** Ticks since the node's clock last skipped one. */
   sinceSlow: number;
   beats: Beat[];
 }
@@ -76,8 +76,8 @@ export class BeatsModel implements Model<State> {
         go(`the node sends a beat to the ${to}`, ({ beats }) => void beats.push({ to, age: 0, is: 'sent' }));
     for (const [i, beat] of state.beats.entries()) this.#beat(state, i, beat, go);
 
-    // A new steward writes the record, then reads the lives, and starts its timers from there. Later writes of the old
-    // steward are refused.
+    // A new lease controller writes the record, then reads the leases, and starts its timers from there. Later writes of the old
+    // controller are rejected.
     go('the other writes the record, and is the steward now', (next) => {
       for (const beat of next.beats) beat.to = beat.to === 'steward' ? 'other' : 'steward';
       Object.assign(next, { knows: false, ending: false });
@@ -140,10 +140,10 @@ export class BeatsModel implements Model<State> {
     state.beats = state.beats.filter(
       ({ age, is }) => this.#worth(age) > (is === 'answered' ? state.left : 0),
     );
-    // It does not matter any more which steward has answered.
+    // It no longer matters which lease controller responded.
     for (const beat of state.beats) if (beat.is === 'answered') beat.to = 'other';
     state.beats.sort((a, b) => a.age - b.age || (a.to + a.is < b.to + b.is ? -1 : 1));
-    // Nobody counts.
+    // No controller is counting ticks.
     if (state.ended || !state.knows) state.silent = 0;
   }
 

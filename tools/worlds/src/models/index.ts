@@ -14,7 +14,7 @@ export interface ModelBounds {
 }
 
 interface KnownModel {
-  /** The bugs that can be planted, each with a description. */
+  /** The bugs that can be injected, each with a description. */
   readonly bugs: Readonly<Record<string, string>>;
   readonly run: (bug: string | null, bounds: ModelBounds) => Exploration;
 }

@@ -1,7 +1,7 @@
 /**
- * A model of one transaction, with a coordinator, two participants, the records, and a node that cleans up. Writes and
- * messages may be late, duplicated or lost. Not modelled: a prepare that is delivered twice, the loss of the records,
- * and decisions of an operator.
+ * A model of one transaction, with a coordinator, two participants, the control store, and a node that cleans up. Writes and
+ * messages may be late, duplicated or lost. Not modelled: a prepare that is delivered twice, the loss of the control store, and
+ * decisions of an operator.
  */
 import { asSet, type Go, type Model } from './explore.ts';
 
@@ -21,21 +21,21 @@ type Participant = 0 | 1;
 type Message = `${'prepare' | 'yes' | 'commit' | 'abort' | 'done'} ${Participant}`;
 
 interface State {
-  /** The life of the coordinator in the records. */
+  /** The coordinator's node lease in the control store. */
   life: { revision: number; stands: boolean };
   /** The record of the transaction. */
   decision: Outcome | null;
   coordinator: {
     is: 'working' | 'preparing' | 'deciding' | 'committing' | 'aborting' | 'unknown' | 'ended' | 'down';
-    /** The revision of the life on which its commit depends. */
+    /** The revision of the lease on which its commit depends. */
     life: number;
   };
   participants: { is: 'working' | 'prepared' | Outcome; sawNoRecord: boolean }[];
-  /** Writes on their way to the records. They may be duplicated, so each stays here until it will always be refused. */
+  /** Writes in flight to the control store. They may be duplicated, so each stays here until it will always be rejected. */
   writes: { put: Outcome; life: number }[];
-  /** Messages on their way. A prepare is delivered at most once; the others may be late, duplicated or lost. */
+  /** Messages in flight. A prepare is delivered at most once; the others may be late, duplicated or lost. */
   mail: Message[];
-  /** The answer to the client. */
+  /** The response to the client. */
   told: Outcome | 'unknown' | null;
 }
 
@@ -120,7 +120,7 @@ export class SettlingModel implements Model<State> {
       else if (life.revision !== coordinator.life)
         go('was refused by its rewritten life, and repeats', decide);
     }
-    // From now on the records refuse all later writes.
+    // From now on the control store rejects all later writes.
     if (!life.stands) return;
     if (is === 'committing' && (both(state, 'done') || this.#bug === 'removesEarly'))
       go('removes the record', (next) => {
@@ -167,7 +167,7 @@ export class SettlingModel implements Model<State> {
     if (is !== 'prepared') return;
     if (mail.includes(`abort ${i}`)) go('gets the abort', become('aborted'));
 
-    // Settling: a single read returns both the record and the life.
+    // Settling: a single read returns both the record and the lease.
     if (decision !== null) go(`reads "${decision}" and obeys`, become(decision));
     else if (!life.stands) go('reads that there is no record and no life, and aborts', become('aborted'));
     else

@@ -1,8 +1,8 @@
 /**
- * A model of one slot with one session on three nodes, with requests, copies, planned moves and crashes. Several
- * sessions, and the end of a session, are not modelled.
+ * A model of one slot with one session on three nodes, with requests, backup replicas, planned moves and crashes. Several sessions,
+ * and the end of a session, are not modelled.
  *
- * Lives are called `A1`, `A2`, `B1` and so on: the first life of node A, its second, the first of B.
+ * Node leases are called `A1`, `A2`, `B1` and so on: the first lease of node A, its second, the first of B.
  */
 import { asSet, type Go, type Model } from './explore.ts';
 
@@ -19,7 +19,7 @@ export type SlotBug = keyof typeof slotBugs;
 export interface SlotBounds {
   /** How many calls the client makes. */
   readonly calls: number;
-  /** How many crashes, lapses of a life and failures of the network there are. */
+  /** The number of crashes, lease lapses and network failures. */
   readonly faults: number;
   /** How many planned moves there are. */
   readonly moves: number;
@@ -38,16 +38,16 @@ interface Record {
 
 interface Node {
   life: string;
-  /** Its life has ended according to the records. */
+  /** Its lease has ended according to the control store. */
   ended: boolean;
-  /** Its life has lapsed: the node runs, but does not rely on its life. */
+  /** Its lease has lapsed: the node runs, but does not rely on its lease. */
   is: 'held' | 'lapsed' | 'down';
   /** The index in the log up to which it knows the record. */
   sees: number;
   /** The state of the session: the numbers of the requests that ran, in order. It belongs to the epoch `epoch`. */
   memory: string;
   epoch: number;
-  /** Its handover is on its way to the records. */
+  /** Its handover is in flight to the control store. */
   handing: boolean;
 }
 
@@ -61,14 +61,11 @@ interface State {
   /** The versions of the slot's record. The last one is current. Some nodes may not know all of them yet. */
   log: Record[];
   nodes: { [name in Name]: Node };
-  /**
-   * Commits of the owner on their way. All depend on the last revision: when the record changes, the others will always
-   * be refused.
-   */
+  /** The owner's commits in flight. All depend on the last revision: when the record changes, the others will always be rejected. */
   writes: { by: string; needs: (string | null)[]; hands: boolean; put: Record }[];
-  /** States on their way to a copy. They arrive in any order, or never. */
+  /** States in flight to a backup replica. They arrive in any order, or never. */
   copies: Copied[];
-  /** The states that copies have confirmed. */
+  /** The states that backup replicas have acknowledged. */
   confirmed: Copied[];
   /**
    * The client, which waits for the answer to `call`. `epochs`: the epoch in each call; `told`: answered calls;
@@ -77,7 +74,10 @@ interface State {
   client: { call: number; epochs: number[]; epoch: number; told: string; dropped: string };
   /** Faults that may still happen. */
   faults: number;
-  /** Faults that were not mended when two nodes had all that the client was told, and faults since. 2: only one node has it. */
+  /**
+   * Faults that were still unhealed when two nodes had everything acknowledged to the client, and faults since. 2: only one node has
+   * it.
+   */
   recent: number;
   moves: number;
   problem: string | null;
@@ -210,7 +210,7 @@ export class SlotModel implements Model<State> {
           this.#bug === (copy === null ? 'alone' : 'withoutCopy')
         )
           go(`${name} answers request ${call}`, (next) => {
-            // The owner may not know yet that the life of its copy ends, or that it has given up the copy.
+            // The owner may not know yet that its backup replica's lease is ending, or that it has dropped that replica.
             const isSafe = copy === null || nodeOf(next, last(next).copy)?.is === 'held';
             answer(next, isAlone ? 2 : isSafe ? notMended(next) : next.recent);
           });
@@ -228,7 +228,7 @@ export class SlotModel implements Model<State> {
     const { life } = one;
     const { copy } = record;
     if (copy !== null && !hasAll(state, one, copy)) {
-      // The copy may still run: then the network between the two has failed.
+      // The backup replica may still run: then the network between the two has failed.
       const act = nodeOf(state, copy)?.is === 'held' ? faults(state, go) : go;
       const others = othersOf(state, one);
       for (const other of next === null ? others : [])
@@ -318,7 +318,7 @@ export class SlotModel implements Model<State> {
     const nodes = nodesOf(state);
     const takes = (copied: Copied): boolean => this.#takes(nodeOf(state, copied.life), copied);
     state.copies = state.copies.filter(takes);
-    // A node that neither does nor receives anything before it sees the next record can just as well see it at once.
+    // A node that neither does nor receives anything before it sees the next record may as well see it immediately.
     for (const one of nodes) {
       const getsNothing = state.copies.every(({ life }) => life !== one.life);
       const waits = (): boolean =>
@@ -335,7 +335,7 @@ export class SlotModel implements Model<State> {
     const log = JSON.stringify(state.log);
     for (const one of nodes) if (one.ended && !log.includes(one.life)) crash(one);
     const owners = nodes.filter((one) => owns(state, one));
-    // An owner sends its state to copies that do not have it.
+    // An owner sends its state to backup replicas that do not have it.
     for (const one of owners)
       for (const life of targets(state, one))
         if (!hasAll(state, one, life))
@@ -400,7 +400,7 @@ const targets = (state: State, one: Node): string[] => {
 /** How many nodes are still affected by a fault. */
 const notMended = (state: State): number => nodesOf(state).filter(({ is }) => is !== 'held').length;
 
-/** The other lives that have not ended. */
+/** The other leases that have not ended. */
 const othersOf = (state: State, one: Node): string[] =>
   nodesOf(state)
     .filter((other) => other !== one && !other.ended)
@@ -435,7 +435,7 @@ function see(state: State, one: Node): void {
     Object.assign(one, { epoch, memory: since === epoch ? '' : one.memory });
 }
 
-/** Whether two nodes have the whole state, and nothing on its way could change that. */
+/** Whether two nodes have the whole state, and nothing in flight could change that. */
 function isSafe(state: State): boolean {
   const { owner, copy, next } = last(state);
   const [one, two] = [nodeOf(state, owner), nodeOf(state, copy)];

@@ -1,12 +1,12 @@
 /**
  * Checks after every step that two sides of a partition never both hold quorum:
  *
- * - When a node with quorum has taken over from a life of another node, that life does not hold quorum.
- * - If members grant quorum, or the coordinator is a node: two nodes never both hold quorum when, for longer than a
- *   grant or a lease counts, no node has been in contact with both.
- * - With a lease from outside, which both sides of a cut reach: they never both hold quorum for longer than the decision takes.
+ * - When a node with quorum has taken over from a life (one run) of another node, that life does not hold quorum.
+ * - If members grant quorum, or the coordinator is a node: two nodes never both hold quorum when no node has been in contact with
+ *   both for longer than a grant or a lease is valid.
+ * - With an external lease, which both sides of a partition reach: they never both hold quorum for longer than the decision takes.
  *
- * keep-majority promises none of this. For this strategy, runs with two sides are only counted.
+ * keep-majority promises none of this. For this strategy, split-brain runs are only counted.
  */
 import type { QuorumEngine } from '@cluster/swim';
 import type { World } from '@cluster/sim';
@@ -14,11 +14,11 @@ import type { World } from '@cluster/sim';
 export interface QuorumCheckerOptions {
   /** The strategy, for messages. */
   readonly strategy: string;
-  /** How long a grant or a lease may still count after the last node has lost contact with one of two sides. */
+  /** How long a grant or a lease may stay valid after the last node has lost contact with one of two sides. */
   readonly graceMs: number;
   /** How long two nodes may then both hold quorum. */
   readonly decidedMs: number;
-  /** Runs with two sides are counted, and do not fail. */
+  /** Split-brain runs are counted, and do not fail. */
   readonly isBestEffort: boolean;
 }
 
@@ -85,7 +85,7 @@ export class QuorumChecker {
   }
 
   #twoSides(a: string, b: string): void {
-    // A link may have been mended since contacts were last computed.
+    // A link may have healed since contacts were last computed.
     this.#computeContacts();
     if (this.#shareAMember(a, b)) return;
     const { strategy, graceMs, decidedMs, isBestEffort } = this.#options;

@@ -1,7 +1,7 @@
 /**
- * Simulates a lease in a replicated log. All requests have one order, and each node has a replica that applies them
- * late, restarts from the beginning or from an image, and measures time with the clock of its node. Requests may be
- * lost, seconds late, or duplicated.
+ * Simulates a lease in a replicated log. All requests have one order, and each node has a replica that applies them late, restarts
+ * from the beginning or from a snapshot, and measures time with the clock of its node. Requests may be lost, seconds late, or
+ * duplicated.
  */
 import type { Clock, Done } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
@@ -32,9 +32,9 @@ const imageRate = 0.5;
 export class LeaseLog {
   readonly #options: LeaseLogOptions;
   readonly #commands: Uint8Array[] = [];
-  /** By index: the answer of the first replica that has applied it. */
+  /** By index: the response of the first replica that has applied it. */
   readonly #answers: string[] = [];
-  /** The latest image of a replica, and its index. */
+  /** The latest snapshot of a replica, and its index. */
   #image: { readonly index: number; readonly bytes: Uint8Array } | null = null;
 
   constructor(options: LeaseLogOptions) {

@@ -1,6 +1,4 @@
-/**
- * Planted bugs of quorum. They change its ports, so that production code stays unchanged. The checker has to find each of them.
- */
+/** Planted bugs in quorum. They change its ports, so that production code stays unchanged. The checker has to find each of them. */
 import type { QuorumChannel, Roster } from '@cluster/swim';
 import { type LeaseAnswer, LeaseReplica } from '@cluster/swim/internal';
 import type { QuorumMutant } from './quorum-world.ts';

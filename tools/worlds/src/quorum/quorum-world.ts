@@ -50,8 +50,8 @@ const faultsMs = 12_000;
 const rejoinMs = 300;
 // Long enough for several stability windows, and for nodes that miss one to rejoin several times.
 const convergeMs = 25_000;
-// How long a grant or a lease can count after a cut: it may have been requested just before, by a slow clock. The
-// checker runs a little later.
+// How long a grant or a lease can stay valid after a partition: it may have been requested just before, by a slow clock. The checker
+// runs a little later.
 const lastsMs = ttlMs * (1 + clockMargin / 2) + 10;
 // Until a partition is decided: detecting a death takes two rounds of probes, the suspicion and the gossip; then
 // follows the stability window.
@@ -389,7 +389,7 @@ class QuorumRun {
   }
 }
 
-/** A world with a planted bug; with none it is sound. */
+/** The world with a planted bug, or without one. */
 export const quorumWorldWith = (mutant: QuorumMutant): WorldKind =>
   playedKind({
     name: 'quorum',

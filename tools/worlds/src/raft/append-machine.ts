@@ -35,7 +35,7 @@ export const emptyState = (): AppendState => ({
   sessions: new Map(),
 });
 
-/** What an image holds: the operations, and the registers. */
+/** The contents of a snapshot: the operations, and the registers. */
 type Image = readonly [readonly number[], readonly (readonly [number, RegisterValue])[]];
 
 const pieceBytes = 700;
@@ -74,7 +74,7 @@ export class AppendMachine implements StateMachine {
     this.#clock.setTimer(this.#prng.exponential(0.2), () => done({ ok: true, value: this.#commit(batch) }));
   }
 
-  /** The state as an image, in pieces. Sessions are stored separately with it, because they belong to the log. */
+  /** The state as a snapshot, in chunks. Sessions are stored separately with it, because they belong to the log. */
   readonly images: StateImages = {
     take: (done) => {
       const { operations, registers } = this.#state;
@@ -136,7 +136,7 @@ export class AppendMachine implements StateMachine {
     return results;
   }
 
-  /** Opens and closes what the log opens and closes up to an index. */
+  /** Applies the log's session opens and closes up to an index. */
   #changeSessions(changes: SessionChange[], index: number): void {
     for (let next = changes[0]; next !== undefined && next.index <= index; next = changes[0]) {
       const { type, clientId } = next;

@@ -47,7 +47,7 @@ export interface RaftCheckerOptions {
   readonly where?: string;
   /** The replicas whose storage was replaced, so that they neither vote nor count for a majority. They are a minority. */
   readonly lost?: () => readonly string[];
-  /** Those of them whose files were damaged. */
+  /** Those of them whose files were corrupted. */
   readonly damaged?: () => readonly string[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * Changes the members of a group during faults: the current leader adds, demotes and removes nodes, one or several at
- * once, and adds them again. Some changes overlap, and some ask for what is there already.
+ * Changes the members of a group during faults: the current leader adds, demotes and removes nodes, one or several at a time, and
+ * adds them again. Some changes overlap, and some request the existing configuration.
  */
 import { Prng } from '@cluster/core';
 import type { World } from '@cluster/sim';
@@ -51,7 +51,7 @@ export class Churn {
       if (world.nowMs > untilMs) return;
       this.#change();
       if (this.#repeats.chance(overlapRate)) this.#change();
-      // Not in the same turn, in which it would be refused because of the change under way.
+      // Not in the same turn, in which it would be rejected because of the change in progress.
       world.after(this.#repeats.exponential(everyMs), () => this.#repeat());
       this.begin(untilMs);
     });
@@ -78,7 +78,7 @@ export class Churn {
     );
   }
 
-  /** Makes sure of a member that is there already, as a script does that runs at each deployment. It must change nothing. */
+  /** Adds an existing member again, as a script that runs at each deployment does. It must be idempotent. */
   #repeat(): void {
     const leader = this.#leader();
     if (leader === undefined) return;

@@ -1,9 +1,9 @@
 /**
- * Clients that write through any replica, and repeat a request until it is answered.
+ * Clients that write through any replica, and retry a request until it is answered.
  *
- * Each client is a separate node, so its requests and answers go through the simulated network, and may be lost, late
- * or duplicated. It numbers its operations within a session, so that repeating them is harmless. Some operations have
- * no session, and are sent only once.
+ * Each client is a separate node, so its requests and responses go through the simulated network, and may be lost, late or
+ * duplicated. It numbers its operations within a session, so that retries are idempotent. Some operations have no session, and are
+ * sent only once.
  */
 import { type ClusterError, type Outcome, Prng } from '@cluster/core';
 import type { MessagePort, NodePorts, World } from '@cluster/sim';
@@ -206,7 +206,7 @@ export class Client {
     this.#halted = true;
   }
 
-  /** Continues after it was halted. */
+  /** Resumes after it was halted. */
   goOn(): void {
     this.#halted = false;
     this.#next();
@@ -223,7 +223,7 @@ export class Client {
     });
   }
 
-  /** There was no answer, or one that leaves the outcome open. With a session it is harmless to repeat the request. */
+  /** There was no response, or one with an unknown outcome. With a session it is safe to retry the request. */
   #unanswered(): void {
     if (this.#ask.type === 'write' && this.#ask.session === null) {
       this.#giveUp();
@@ -293,8 +293,8 @@ export class Client {
   }
 
   /**
-   * Nobody can tell any more whether an earlier attempt was successful. So the operation is given up, and not repeated
-   * in another session.
+   * It is no longer possible to tell whether an earlier attempt succeeded. So the operation is abandoned, and not retried in another
+   * session.
    */
   #expired(): void {
     if (!this.#sessionsExpire) {

@@ -8,7 +8,7 @@ export type RegisterValue = number;
 
 export const registerKeys: readonly number[] = [0, 1, 2];
 
-/** A register that nobody has written. */
+/** A register that was never written. */
 export const unwritten: RegisterValue = 0;
 
 export interface RegisterWrite {

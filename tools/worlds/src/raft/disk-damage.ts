@@ -1,10 +1,10 @@
 /**
- * Damages the Raft files of a minority: bits flip, sectors are zeroed, files are truncated, deleted or rolled back, and
- * writes are lost or misdirected. A damaged replica has to start, must not help to lose an acknowledged write, and has
- * to become a complete voter again without an operator.
+ * Corrupts the Raft files of a minority: bits flip, sectors are zeroed, files are truncated, deleted or rolled back, and writes are
+ * lost or misdirected. A corrupt replica has to start, must not help to lose an acknowledged write, and has to become a complete
+ * voter again without an operator.
  *
- * Two faults are left out, because no replica can detect them: a log that loses its end without a trace after a power
- * cut has set its high-water mark back, and a rollback of all files and the state machine within one run.
+ * Two faults are left out, because no replica can detect them: a log that loses its end without a trace after a power cut has set
+ * its high-water mark back, and a rollback of all files and the state machine within one run.
  */
 import type { Prng } from '@cluster/core';
 import { type FileDamage, fileDamages, type World } from '@cluster/sim';
@@ -19,7 +19,7 @@ const downMaxMs = 500;
 const temptationMs = 1200;
 const markPath = 'data/wal.mark';
 
-/** The events that have to happen where files are damaged. */
+/** The events that have to happen where files are corrupted. */
 export const countedDamage: readonly string[] = [
   ...fileDamages.map((how) => `file.${how}`),
   'directoriesRolledBack',
@@ -50,9 +50,9 @@ export class DiskDamage {
   readonly #world: World;
   readonly #prng: Prng;
   readonly #options: DiskDamageOptions;
-  /** The replicas that have not recovered from their damage yet. */
+  /** The replicas that have not recovered from corruption yet. */
   readonly #damaged = new Set<string>();
-  /** The replica whose next write goes astray, until it has restarted. */
+  /** The replica whose next write is lost or misdirected, until it has restarted. */
   #misled: string | null = null;
   /** By node: the last index of its log when its disk was copied. */
   readonly #copiedAt = new Map<string, number>();
@@ -70,7 +70,7 @@ export class DiskDamage {
   }
 
   /**
-   * Damages files at random moments, among all other faults.
+   * Corrupts files at random moments, among all other faults.
    * @param writesFail whether writes to the disks may fail, which leaves the high-water mark behind like a power cut.
    */
   begin(untilMs: number, writesFail: boolean): void {
@@ -89,7 +89,7 @@ export class DiskDamage {
     });
   }
 
-  /** Damages one disk after all other faults have ended, and waits until its replica has recovered. */
+  /** Corrupts one disk after all other faults have ended, and waits until its replica has recovered. */
   *happen(): Scenario {
     const [node = '', ...others] = this.#options.nodes
       .map((name) => ({ name, order: this.#prng.float() }))
@@ -102,7 +102,7 @@ export class DiskDamage {
     this.#world.fail('a damaged replica heals', `${node} has not: ${this.#options.describe()}`);
   }
 
-  /** The worst case: the damaged replica and those that missed the latest writes are a majority, and start first. */
+  /** The worst case: the corrupt replica and those that missed the latest writes are a majority, and start first. */
   *#tempts(node: string, others: readonly string[]): Scenario {
     const world = this.#world;
     const lagging = others.slice(0, Math.floor(others.length / 2));
@@ -137,7 +137,7 @@ export class DiskDamage {
     this.#copiedAt.set(node, lastIndex);
   }
 
-  /** Crashes a node, and damages one of its files or rolls back all of them. */
+  /** Crashes a node, and corrupts one of its files or rolls back all of them. */
   #strike(node: string, writesFail: boolean): void {
     const disk = this.#world.diskOf(node);
     const copiedAt = this.#copiedAt.get(node);

@@ -1,6 +1,6 @@
 /**
- * Is placed between a replica and its storage, and records what the storage has reported as durable. After a restart,
- * all of it must be there. So a missing flush is found here.
+ * Sits between a replica and its storage, and records what the storage has reported as durable. After a restart, all of it must be
+ * there. This is how a missing flush is found.
  */
 import type { Done, TraceSubject } from '@cluster/core';
 import type { World } from '@cluster/sim';
@@ -28,9 +28,9 @@ export class DurabilityWitness implements DurableView {
   /** The lowest index that an unfinished write may have removed. */
   #truncating: { readonly after: number }[] = [];
   #pendingVotes: HardState[] = [];
-  /** The folder was replaced by another one, which has not been read yet. */
+  /** The data directory was replaced by another one, which has not been read yet. */
   #isReplaced = false;
-  /** A file was damaged, and the replica has not started since. */
+  /** A file was corrupted, and the replica has not started since. */
   #isDamaged = false;
   /** The starts that are recorded in this storage. */
   #starts = new Set<number>();
@@ -80,7 +80,7 @@ export class DurabilityWitness implements DurableView {
     this.#isReplaced = true;
   }
 
-  /** A file was damaged. Until the replica has started, the storage may lack what it reports as lost. */
+  /** A file was corrupted. Until the replica has started, the storage may lack what it reports as lost. */
   damaged(): void {
     this.#isDamaged = true;
   }
@@ -142,7 +142,7 @@ export class DurabilityWitness implements DurableView {
     this.#base = base;
   }
 
-  /** Accepts what a damaged storage reports as lost. With `entries`, it must still have its term and vote. */
+  /** Accepts what a corrupt storage reports as lost. With `entries`, it must still have its term and vote. */
   #acceptLoss({ hardState, storage, loss: found }: RecoveredLog): void {
     const loss =
       [found, storage?.loss].find((one) => one === 'state' || one === 'members') ?? found ?? storage?.loss;

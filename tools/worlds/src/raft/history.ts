@@ -1,6 +1,6 @@
 /**
- * Records the commands that state machines applied, and the answers to clients. All replicas must have the same order,
- * which contains each acknowledged operation once.
+ * Records the commands that state machines applied, and the responses to clients. All replicas must have the same order, which
+ * contains each acknowledged operation once.
  */
 import type { TraceSubject } from '@cluster/core';
 import type { World } from '@cluster/sim';
@@ -62,12 +62,12 @@ export class History {
     return this.#acknowledged.length;
   }
 
-  /** The highest index in an answer to a client. */
+  /** The highest index in a response to a client. */
   get acknowledgedIndex(): number {
     return this.#acknowledgedIndex;
   }
 
-  /** The highest index that a client knows from an answer, or whose effect it has read. */
+  /** The highest index that a client knows from a response, or whose effect it has read. */
   get observedIndex(): number {
     return Math.max(this.#acknowledgedIndex, this.#observedIndex);
   }
@@ -148,7 +148,7 @@ export class History {
     );
   }
 
-  /** A client got the answer that its operation is done. */
+  /** A client got the response that its operation was applied. */
   told(client: string, operation: number, index: number, result: Uint8Array): void {
     this.#world.counters.add('acknowledged');
     this.#acknowledged.push({ operation, index });
@@ -173,7 +173,7 @@ export class History {
     }
   }
 
-  /** A client got the answer that its operation was not done, and never will be. */
+  /** A client got the response that its operation was not applied, and never will be. */
   refused(client: string, operation: number): void {
     this.#world.counters.add('refusedSafely');
     this.#refused.add(operation);

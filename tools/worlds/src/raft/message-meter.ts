@@ -1,15 +1,15 @@
 /**
- * Limits how many messages one replica sends to another: a few for each heartbeat and each write. This finds replicas
- * that answer every refusal at once with the same message. They exceed the limit within a second, although the group
- * looks healthy.
+ * Limits how many messages one replica sends to another: a few for each heartbeat and each write. This finds replicas that
+ * immediately resend the same message after every rejection. They exceed the limit within a second, although the group looks
+ * healthy.
  */
 import type { World } from '@cluster/sim';
 import type { RaftChannel } from '@cluster/raft';
 
 const windowMs = 250;
 /**
- * Correct replicas send at most a hundred messages, and some hundred to a replica that gets a whole log in small pieces
- * over a link that reorders: pieces that arrive too early are refused, and sent again.
+ * Correct replicas send at most a hundred messages, and a few hundred to a replica that gets a whole log in small batches over a
+ * link that reorders: batches that arrive too early are rejected, and sent again.
  */
 const messagesMax = 1000;
 

@@ -1,6 +1,6 @@
 /**
- * Planted bugs. They change ports or replace a rule of the core, so that production code stays unchanged. The checkers
- * have to find each of them.
+ * Planted bugs. They change ports or replace a rule of the core, so that production code stays unchanged. The checkers have to find
+ * each of them.
  */
 import { assert, type Clock, type Disk, type DiskFile, type Done, type WallClock } from '@cluster/core';
 import type { LogStorage, MemberChange, RaftChannel, SnapshotStorage } from '@cluster/raft';
@@ -126,7 +126,7 @@ export const acknowledgedBeforeFlush: Mutant = {
   }),
 };
 
-/** A damaged log is treated as an empty one. */
+/** A corrupt log is treated as an empty one. */
 export const damageForgotten: Mutant = {
   name: 'a damaged log taken for an empty one',
   storage: (storage) => ({
@@ -140,7 +140,7 @@ export const damageForgotten: Mutant = {
   }),
 };
 
-/** Snapshots contain the state without the sessions: so a repeated command is applied again. */
+/** Snapshots contain the state without the sessions, so a retried command is applied again. */
 export const sessionsLeftOut: Mutant = {
   name: 'sessions left out of snapshots',
   snapshots: (snapshots) => ({
@@ -149,7 +149,7 @@ export const sessionsLeftOut: Mutant = {
   }),
 };
 
-/** The snapshot is removed on which the beginning of the log depends. */
+/** The snapshot on which the start of the log depends is removed. */
 export const snapshotRemoved: Mutant = {
   name: 'a snapshot removed while the log rests on it',
   snapshots: (snapshots) => ({
@@ -284,7 +284,7 @@ const tellingTheLeftOut =
     },
   });
 
-/** A node that needs a silent leader tells nobody, so the others go on resting. */
+/** A node that needs a silent leader does not wake its peers, so they stay quiescent. */
 export const restUnbroken: Mutant = {
   name: 'a rest that only one node ends',
   channel: (channel) => ({

@@ -1,7 +1,6 @@
 /**
- * A replica that was started with an empty folder and itself as the only voter. It begins a log of its own, to which no
- * other replica belongs. Its messages must not affect the log of the others, however long its log and however high its
- * term is.
+ * A replica that was started with an empty data directory and itself as the only voter. It bootstraps its own Raft log, to which no
+ * other replica belongs. Its messages must not affect the other replicas' log, however long its log and however high its term is.
  */
 import type { Clock } from '@cluster/core';
 import type { LogStorage, RaftChannel, StateMachine } from '@cluster/raft';
@@ -27,7 +26,7 @@ export interface OtherLogOptions {
 }
 
 export function startOtherLog({ nodeId, voters, channel, ...ports }: OtherLogOptions): RaftReplica {
-  // Before it has begun its own log, it would correctly join the log of the others.
+  // Before it has bootstrapped its own log, it would correctly join the other replicas' log.
   const deaf: RaftChannel = {
     send: (to, bytes) => channel.send(to, bytes),
     onMessage: (receive) =>

@@ -42,7 +42,8 @@ export class QuorumLog {
 
   /**
    * @param lost the replicas whose storage was replaced, so that they neither vote nor count for a majority. They are a minority.
-   * @param damaged those of them whose files were damaged. Their logs do not show how they vote, so only real elections are checked.
+   * @param damaged those of them whose files were corrupted. Their logs do not show how they vote, so only real elections are
+   * checked.
    */
   constructor(
     durable: ReadonlyMap<string, DurableView>,
@@ -77,8 +78,8 @@ export class QuorumLog {
   }
 
   /**
-   * The nodes that have helped a leader to commit an entry. A node may have lost its disk while its answer was on the
-   * way, which counts like any other loss.
+   * The nodes that have helped a leader to commit an entry. A node may have lost its disk while its response was in flight, which
+   * counts like any other loss.
    */
   committersOf(log: ReplicaView, index: number, term: number): readonly string[] {
     const holders = this.countedBy(log, this.holdersOf(index, term));
@@ -111,7 +112,7 @@ export class QuorumLog {
     if (latest === null) return;
     const [lost, damaged] = [this.#lost(), this.#damaged()];
     const holders = this.holdersOf(latest.index, latest.term);
-    // A node that has lost its storage is no candidate, and its log may name voters that were removed.
+    // A node that has lost its storage is not a candidate, and its log may name voters that were removed.
     const standing = lost.length === 0 ? replicas : replicas.filter(({ node }) => !lost.includes(node));
     if (holders.length < this.#durable.size) {
       this.#staysDurable(latest, holders, lost);

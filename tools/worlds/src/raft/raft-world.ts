@@ -51,10 +51,7 @@ const superviseMs = 200;
 const transferEveryMs = 600;
 const staleReadEveryMs = 80;
 
-/**
- * Small limits, so that there are many snapshots in several pieces, the log is often compacted, and followers often
- * need a snapshot.
- */
+/** Small limits, so that there are many snapshots in several chunks, the log is often compacted, and followers often need a snapshot. */
 const drawPolicy = (prng: Prng): Partial<RaftConfigInput> => ({
   snapshotEntries: prng.pick([5, 20, 60, 1000]) ?? 20,
   logTailEntries: prng.pick([0, 5, 30]) ?? 0,
@@ -96,11 +93,11 @@ class RaftRun {
   /** A pause suspends the whole machine: its clock stands still meanwhile. */
   readonly #suspends: boolean;
   readonly #losses: StorageLosses | null;
-  /** Files are damaged among the other faults, and not only after them. */
+  /** Files are corrupted among the other faults, and not only after them. */
   readonly #damagesFiles: boolean;
-  /** The replicas whose start has completed since they last crashed or were damaged. */
+  /** The replicas whose start has completed since they last crashed or were corrupted. */
   readonly #started = new Set<string>();
-  /** The nodes that have had a damaged file. A snapshot may be found corrupt much later. */
+  /** The nodes that have had a corrupted file. A snapshot may be found corrupt much later. */
   readonly #everDamaged = new Set<string>();
   readonly #isWatched: boolean;
   #operations = 0;
@@ -204,7 +201,7 @@ class RaftRun {
     };
   }
 
-  /** All nodes that are no voters are learners. */
+  /** All non-voters are learners. */
   #addLearners(): void {
     const others = this.#nodes.filter((node) => !this.#voters.includes(node));
     if (others.length === 0) return;
@@ -503,8 +500,8 @@ class RaftRun {
 /**
  * @param mutant a planted bug. Without one, the world has no bug.
  * @param weights how often faults are drawn, where that differs from the usual weights.
- * @param options `losesStorage`: folders are lost, replaced by older copies or by those of other nodes, and started
- * anew, at any moment only a minority. Null: in half of the seeds, and in the others files are damaged.
+ * @param options `losesStorage`: data directories are lost, replaced by older copies or by those of other nodes, and bootstrapped
+ * again, at any moment only a minority. Null: in half of the seeds, and in the others files are corrupted.
  */
 export function raftWorldWith(
   mutant?: Mutant,

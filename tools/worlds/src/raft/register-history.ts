@@ -8,7 +8,7 @@ import { checkHistory, type Operation, type Value } from '@cluster/nemesis/histo
 import type { World } from '@cluster/sim';
 import { type RegisterValue, type RegisterWrite, unwritten } from './commands.ts';
 
-/** A write that has not been answered, or was given up. It may still take effect, however late. */
+/** A write that has no response yet, or was abandoned. It may still take effect, however late. */
 export interface RegisterCall {
   readonly place: number;
 }
@@ -37,7 +37,7 @@ export class RegisterHistory {
     return this.#operations.filter((operation) => operation !== null);
   }
 
-  /** A new client number. A client that gives up an operation without knowing its outcome also continues under a new number. */
+  /** A new client number. A client that abandons an operation without knowing its outcome also continues under a new number. */
   newClient(): number {
     return ++this.#clients;
   }
@@ -57,7 +57,7 @@ export class RegisterHistory {
     return { place: place - 1 };
   }
 
-  /** The client got the answer that this was done: the value was written, or was not as expected. */
+  /** The client got the response that this was applied: the value was written, or was not as expected. */
   wrote({ place }: RegisterCall, hasWritten: boolean, subject?: TraceSubject): void {
     const operation = this.#operations[place];
     if (operation === null || operation === undefined) return;
@@ -66,7 +66,7 @@ export class RegisterHistory {
     this.#world.counters.add(operation.op === 'put' ? 'puts' : hasWritten ? 'swaps' : 'swapsFailed');
   }
 
-  /** The client got the answer that this was not done, and never will be. */
+  /** The client got the response that this was not applied, and never will be. */
   wroteNothing({ place }: RegisterCall): void {
     this.#operations[place] = null;
   }

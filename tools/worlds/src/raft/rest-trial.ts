@@ -1,6 +1,6 @@
 /**
- * What must hold for a group that has no work and no faults: it rests, and nobody stands for election. If its leader
- * then falls silent, whoever needs it gets another one as soon as if the group had not rested.
+ * What must hold for an idle group without faults: it quiesces, and no election starts. If its leader then goes silent, a node that
+ * needs a leader gets a new one as fast as if the group had not quiesced.
  */
 import type { World } from '@cluster/sim';
 import type { RaftReplica } from '@cluster/raft/internal';
@@ -8,7 +8,7 @@ import { pass, type Scenario, until } from '../scenario.ts';
 
 const untilRestMs = 5000;
 const restsForMs = 2000;
-/** A leader that does not rest sends 20 heartbeats a second to each of the others, and gets as many answers. */
+/** An active leader sends 20 heartbeats a second to each follower, and gets as many responses. */
 const messagesPerNodeMax = 10;
 /** Two election timeouts at their shortest. A node that does not know that it has to wake up takes longer. */
 const replacedWithinMs = 500;

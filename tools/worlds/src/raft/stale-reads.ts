@@ -1,7 +1,6 @@
 /**
- * Checks reads that may be stale up to a given bound. They are sent to any replica, even if it is cut off, suspended or
- * far behind. The answer must contain everything that had been observed before the bound began, by the true time, which
- * no replica knows.
+ * Checks bounded-staleness reads. They are sent to any replica, even if it is partitioned, suspended or far behind. The response
+ * must contain everything that had been observed before the bound began, by the true time, which no replica knows.
  */
 import type { World } from '@cluster/sim';
 import type { RaftReplica } from '@cluster/raft/internal';

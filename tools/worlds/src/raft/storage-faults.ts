@@ -1,7 +1,7 @@
 /**
- * Writes a script of faults that operators and disks cause to whole data folders: a node comes back with an empty disk,
- * an older copy of its own, a copy of another node's, or another list of voters. The script does not know the state of
- * the group: {@link StorageLosses} decides at the time of each fault whether it may happen.
+ * Writes a script of faults that operators and disks cause to whole data directories: a node comes back with an empty disk, an older
+ * copy of its own, a copy of another node's, or another list of voters. The script does not know the state of the group: {@link
+ * StorageLosses} decides at the time of each fault whether it may happen.
  */
 import type { Prng } from '@cluster/core';
 import type { ScriptedFault } from '@cluster/sim';
@@ -76,7 +76,7 @@ function draw(
         { ...restart, setup: drawSetup(prng, node, nodes) },
       ];
     case 'otherLog':
-      // Both happen at once: a node that started between them would have the right list, and join the group.
+      // Both happen together: a node that started between them would have the right list, and join the group.
       return [
         { type: 'wipe', node, atMs },
         { type: 'restart', node, setup: drawSetup(prng, node, nodes), atMs },

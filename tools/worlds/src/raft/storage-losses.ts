@@ -13,8 +13,8 @@ import { votersOf } from './storage-faults.ts';
 import type { VotersView } from './views.ts';
 
 /**
- * The folder that a replica finds: its own, none, an older copy of its own, that of another node, or one with a log of
- * which it is the only member.
+ * The data directory that a replica finds: its own, none, an older copy of its own, that of another node, or one with a log of which
+ * it is the only member.
  */
 type Folder = 'own' | 'empty' | 'older' | 'foreign' | 'otherLog';
 
@@ -38,15 +38,15 @@ export interface StorageLossesOptions {
   readonly configurations: () => readonly VotersView[];
   /** Whether a replica has everything that is committed, and counts for majorities. */
   readonly isWhole: (node: string) => boolean;
-  /** Whether there is a log in the folder that a node has now. */
+  /** Whether a node's current data directory has a log. */
   readonly hasLog: (node: string) => boolean;
-  /** Whether a node waits to be added to a log. It would also help to begin a new log that names it as a voter. */
+  /** Whether a node waits to be added to a log. It would also help to bootstrap a new log that names it as a voter. */
   readonly waits: (node: string) => boolean;
   /** The latest start of a node on any of its storages; 0 before the first. */
   readonly lastStart: (node: string) => number;
   /** Whether a voter has on its disk, as agreed on, that a node was started after `start`. */
   readonly knowsLater: (voter: string, node: string, start: number) => boolean;
-  /** The folder of a node was replaced by another one. */
+  /** A node's data directory was replaced by another one. */
   readonly onReplaced: (node: string) => void;
 }
 
@@ -122,12 +122,12 @@ export class StorageLosses {
   /** Whether a replica may be started with this list of voters. The list has an effect only on an empty storage. */
   #isMisled(node: string, setup: string): boolean {
     if (this.#options.hasLog(node)) return this.#loses(node, null, null);
-    // Nodes without a log, because it was lost or never existed, could begin another one together if they knew no other nodes.
+    // Nodes without a log, because it was lost or never existed, could bootstrap another one together if they knew no other nodes.
     const listed = { voters: votersOf(setup, []), outgoing: [] };
     const waiting = listed.voters.filter((voter) => this.#options.waits(voter));
     const isAloneOrLed = listed.voters.length < 2 || isMinority(listed, [...this.lost, ...waiting, node]);
     if (!isAloneOrLed || !this.#loses(node, 'empty', null)) return false;
-    // The folder is emptied, because the last write before a crash may or may not be on the disk.
+    // The data directory is wiped, because the last write before a crash may or may not be on the disk.
     this.#world.diskOf(node).wipe();
     this.#options.onReplaced(node);
     return true;
@@ -139,7 +139,7 @@ export class StorageLosses {
     return true;
   }
 
-  /** The operator repairs everything at once. */
+  /** The operator repairs everything immediately. */
   mend(): void {
     for (const node of this.#losses.keys()) this.#mend(node);
   }

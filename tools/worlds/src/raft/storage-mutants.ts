@@ -1,6 +1,6 @@
 /**
- * Planted bugs in how a replica recognises other replicas and its own storage. They change the labels of messages, so
- * that production code stays unchanged.
+ * Planted bugs in how a replica recognises other replicas and its own storage. They change the labels of messages, so that
+ * production code stays unchanged.
  */
 import type { Clock, Done } from '@cluster/core';
 import type { LogLoss, RaftChannel, RecoveredLog } from '@cluster/raft';
@@ -63,13 +63,13 @@ const trustsItself = (name: string, whenEmpty: boolean): Mutant => ({
     ),
 });
 
-/** A replica that has lost everything votes at once, and its acknowledgements count. */
+/** A replica that has lost everything votes immediately, and its acknowledgements count. */
 export const wipedVoterVotes: Mutant = trustsItself('a wiped voter that votes', true);
 
 /** A replica with an older copy of its disk continues as if it had lost nothing. */
 export const olderCopyTrusted: Mutant = trustsItself('an older copy that counts as up to date', false);
 
-/** A replica takes messages about any other log for messages about its own. */
+/** A replica accepts messages with any other log ID as its own. */
 export const foreignMemberBelieved: Mutant = {
   name: 'the word of a foreign member that is believed',
   channel: (channel) =>

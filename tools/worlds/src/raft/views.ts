@@ -28,7 +28,7 @@ export interface ReplicaView {
   entryAt(index: number): EntryView | undefined;
 }
 
-/** A configuration, as far as quorums go. */
+/** The part of a configuration that determines quorums. */
 export interface VotersView {
   readonly voters: readonly string[];
   /** While it is joint: the voters before. */
@@ -51,7 +51,7 @@ export interface DurableView {
   readonly lastIndex: number;
   /** 0 for index 0; undefined outside of the log. */
   termAt(index: number): number | undefined;
-  /** Whether a replica was started on this storage as that. */
+  /** Whether this start of the replica happened on this storage. */
   holdsStart(start: number): boolean;
   /** Whether a storage that was here before this one had an entry when it was lost, and was the one that a log knows by `start`. */
   hadBefore(start: number | undefined, index: number, term: number): boolean;

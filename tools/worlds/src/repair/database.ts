@@ -1,7 +1,7 @@
 /**
- * A model of a database file. A power cut takes it back to its last flush. Damage is found by a scrub, a batch, a
- * snapshot or a start. After its report the database does not protect itself: it returns wrong data, so only the
- * replica keeps that from being served or sent.
+ * A model of a database file. A power cut takes it back to its last flush. Corruption is found by a scrub, a batch, a snapshot or a
+ * start. After its report the database does not protect itself: it returns wrong data, so only the replica keeps that from being
+ * served or sent.
  */
 import { type Clock, ClusterError, type Done, type Prng } from '@cluster/core';
 import type { ByteSource, StateMachine } from '@cluster/raft';
@@ -18,7 +18,7 @@ interface Version {
 const scrubMs = 400;
 const flushMs = 10;
 const flushFailureRate = 0.02;
-/** The share of batches and starts that touch a damaged page. */
+/** The share of batches and starts that touch a corrupt page. */
 const touchRate = 0.1;
 const powerCutRate = 0.7;
 
@@ -75,7 +75,7 @@ export class Database {
     this.#live = structuredClone(this.#flushed.at(-1) as Version);
   }
 
-  /** Reports the damage, if there is any. */
+  /** Reports the corruption, if there is any. */
   verify(): void {
     if (!this.#live.isDamaged || this.isReported) return;
     this.isReported = true;
@@ -142,7 +142,7 @@ export class Database {
     });
   }
 
-  /** The damage shows only after wrong bytes have been read. */
+  /** The corruption shows only after wrong bytes have been read. */
   #damagedSnapshot(clock: Clock, verifies: boolean): ByteSource {
     const chunks = [new TextEncoder().encode('[[-1],[]]')];
     return {

@@ -1,4 +1,4 @@
-/** Damages the files in the snapshot directory of a running node. */
+/** Corrupts the files in the snapshot directory of a running node. */
 import { type Disk, type DiskFile, type Prng, type Task, wait } from '@cluster/core';
 
 export const directory = 'snapshots';
@@ -8,7 +8,7 @@ export const filesIn = (disk: Disk): Task<readonly string[]> =>
   wait<readonly string[]>((done) => disk.list(directory, done));
 
 export interface FileDamage {
-  /** The copy of the compaction metadata that may be damaged. The other one stays intact. */
+  /** The copy of the compaction metadata that may be corrupted. The other one stays intact. */
   readonly copy: string;
   /**
    * The index of the stored compaction metadata. The header and the length of a later snapshot stay intact: they hold

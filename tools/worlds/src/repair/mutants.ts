@@ -1,4 +1,4 @@
-/** Planted bugs of log compaction and repair. */
+/** Planted bugs in log compaction and repair. */
 import { Stepper } from '@cluster/core';
 import { thesisRules } from '@cluster/raft/internal';
 import { repairMachine, snapshotMachine } from '@cluster/raft/machines';

@@ -1,7 +1,7 @@
 /**
- * Simulates Raft over a database that is stored on disk: compaction by flushing, snapshots on demand, and repair. All
- * nodes suffer power cuts and network faults. The databases and snapshot files of a minority are also damaged and
- * rolled back. At the end, all databases but one are damaged together.
+ * Simulates Raft over a database that is stored on disk: compaction by flushing, snapshots on demand, and repair. All nodes suffer
+ * power cuts and network faults. The databases and snapshot files of a minority are also corrupted and rolled back. At the end, all
+ * databases but one are corrupted together.
  */
 import { type Disk, Prng, runTask } from '@cluster/core';
 import {
@@ -327,7 +327,7 @@ class RepairRun {
     return files;
   }
 
-  /** Checks what a node sends, and now and then damages its database between two chunks of a snapshot. */
+  /** Checks what a node sends, and now and then corrupts its database between two chunks of a snapshot. */
   #watched({ name, database, mayBeDamaged }: Node, ports: NodePorts): RaftChannel {
     const channel = ports.messages('raft');
     const world = this.#world;

@@ -1,8 +1,8 @@
 /**
- * Checks how long a member may be wrong about another one, once the faults of a run have ended. That all agree in the end
- * says little: push/pull mends every mistake, but with the default timings only after half a minute or more.
+ * Checks how long a member may be wrong about another one, once the faults of a run have ended. Eventual convergence proves little:
+ * push/pull repairs every mistake, but with the default timings only after half a minute or more.
  *
- * A time counts while both members run and reach one another, and begins anew when they do again.
+ * A timer runs while both members are up and can reach each other, and restarts when they can again.
  */
 import type { World } from '@cluster/sim';
 import type { Member } from '@cluster/swim';
@@ -15,7 +15,7 @@ export interface DeadlinesMs {
   readonly heard: number;
 }
 
-/** What one member holds against another, at one incarnation. */
+/** One member's suspect or dead verdict on another, at one incarnation. */
 interface Doubt {
   readonly sinceMs: number;
   heardMs: number;

@@ -1,6 +1,6 @@
 /**
- * Planted bugs of SWIM. They change the ports or the settings of a member, so that production code stays unchanged. The
- * checker has to find each of them.
+ * Planted bugs in SWIM. They change the ports or the settings of a member, so that production code stays unchanged. The checker has
+ * to find each of them.
  */
 import type { Admission, SwimConfigInput } from '@cluster/swim';
 import type { Message, SwimEngine } from '@cluster/swim/internal';
@@ -24,13 +24,13 @@ export const refutationsIgnored: SwimMutant = {
   }),
 };
 
-/** No packet tells a member that it is held dead. It learns of it by the next push/pull, so all agree in the end. */
+/** No packet tells a member that it is considered dead. It learns of it by the next push/pull, so all converge in the end. */
 export const deathsUntold: SwimMutant = {
   name: 'a member is not told that it is held dead',
   ignores: (message, member) => message.type === 'dead' && message.node === member,
 };
 
-/** Nobody looks for members that it holds dead. So two sides that hold one another dead never meet again. */
+/** Members never try to reconnect to dead members. So two sides that consider each other dead never merge again. */
 export const deadNeverSought: SwimMutant = {
   name: 'the dead are never sought',
   settings: { reconnectPeriodMs: 0, rejoinPeriodMs: 0, gossipToTheDeadMs: 0 },

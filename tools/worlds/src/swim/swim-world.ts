@@ -1,9 +1,10 @@
 /**
- * Simulates SWIM: members join late, crash, freeze and are cut off, over datagrams and streams with faults that follow
- * from the seed.
+ * Simulates SWIM: members join late, crash, freeze and are partitioned, over datagrams and streams with faults that follow from the
+ * seed.
  *
- * Timings are a fifth of the defaults, so that more happens in a run. After all faults have ended, all members must
- * agree. Then some are cut off until they are held dead, and have to come back. One crashes and, in some seeds, another leaves, which the others must notice.
+ * Timings are a fifth of the defaults, so that more happens in a run. After all faults have ended, all members must agree. Then some
+ * are partitioned until they are declared dead, and have to come back. One crashes and, in some seeds, another leaves, which the
+ * others must notice.
  */
 import type { DatagramPort, Logger, Metrics } from '@cluster/core';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';
@@ -38,7 +39,7 @@ const faultsMs = 6000;
  */
 const livelyMax = 20;
 const rejoinMs = 700;
-// Two rounds of push/pull, four of reconnection: members that hold one another dead meet only by chance.
+// Two rounds of push/pull, four of reconnection: members that consider each other dead meet only by chance.
 const deadMs = 2 * timings.pushPullPeriodMs;
 const agreeMs = deadMs + timings.suspectTimeoutMs;
 /** Until gossip about a death has run out. */
@@ -177,9 +178,9 @@ class SwimRun {
   }
 
   /**
-   * Cuts some members off until they are held dead, and gossip about it has run out.
+   * Partitions some members until they are declared dead, and gossip about it has ended.
    *
-   * @param isSuspended as a suspended machine is: then they suspect nobody in turn.
+   * @param isSuspended like a suspended machine: then they do not suspect the other members in turn.
    */
   *#separate(away: readonly string[], isSuspended: boolean): Scenario {
     const world = this.#world;

@@ -1,6 +1,6 @@
 /**
- * Checks the guarantees of the transport: no acknowledged message is lost, none arrives twice or out of order, a call
- * that is reported as safe to repeat was never handled, every call ends in time, and no queue exceeds its limit.
+ * Checks the guarantees of the transport: no acknowledged message is lost, none arrives twice or out of order, a call that is
+ * reported as safe to retry was never handled, every call ends in time, and no queue exceeds its limit.
  */
 import type { ClusterError, Outcome } from '@cluster/core';
 import type { ChannelStatus, PeerStatus } from '@cluster/transport';
@@ -126,7 +126,7 @@ export class TransportChecker {
       );
   }
 
-  /** Reads a message that a handler got; null when nobody has sent it. */
+  /** Reads a message that a handler got; null if it was never sent. */
   delivered(node: string, from: string, priority: number, bytes: Uint8Array): Said | null {
     const said = read(bytes);
     const sent = said === null ? undefined : this.#sent.get(said.id);
@@ -184,7 +184,7 @@ export class TransportChecker {
     };
   }
 
-  /** Checks a message or an answer again, some time after it arrived: its bytes must not have changed. */
+  /** Checks a message or a response again, some time after it arrived: its bytes must not have changed. */
   stays(node: string, isIntact: boolean): void {
     if (!isIntact)
       this.#world.fail(
@@ -251,7 +251,7 @@ export class TransportChecker {
   #compare(way: string, { line, pool, breaker }: PeerStatus): void {
     const { counters } = this.#world;
     const before = this.#unusual.get(way);
-    // A connection yields when two nodes have dialled each other at once.
+    // A connection yields when two nodes have dialled each other simultaneously.
     if (before?.pool === 'yielding' && pool !== 'yielding')
       counters.add(line === 'bulk' ? 'simultaneousBulkDials' : 'simultaneousDials');
     if (before?.pool === 'renewing' && pool === 'connected') counters.add('renewals');

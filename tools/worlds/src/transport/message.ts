@@ -15,7 +15,7 @@ export interface Said {
   readonly priority: number;
   /** Counts the messages of this process to this peer in this priority, from 1. */
   readonly turn: number;
-  /** The requested length of the answer. */
+  /** The requested length of the response. */
   readonly answerBytes: number;
 }
 
@@ -51,7 +51,7 @@ export function read(bytes: Uint8Array): Said | null {
   };
 }
 
-/** An answer, which contains the id of its request. */
+/** A response, which contains the id of its request. */
 export function answerTo(id: number, length: number): Uint8Array {
   const bytes = new Uint8Array(Math.max(headBytes, length));
   new DataView(bytes.buffer).setUint32(0, id);

@@ -1,6 +1,6 @@
 /**
- * Planted bugs of the transport. They change its ports, so that production code stays unchanged. The checker has to
- * find each of them.
+ * Planted bugs in the transport. They change its ports, so that production code stays unchanged. The checker has to find each of
+ * them.
  */
 import type { Clock, Prng } from '@cluster/core';
 import type { Compressor, SecureStream, SecureStreamPort, TransportConfigInput } from '@cluster/transport';
@@ -103,14 +103,14 @@ export const swapsWrites = saying('swaps writes of a stream', () => {
   };
 });
 
-/** A piece of a stream is lost on the way. */
+/** A chunk of a stream is lost in transit. */
 export const emptiesStreams = saying('empties streams', (prng) => (frame) => {
   const isPiece = frame.type === frameTypes.data && frame.payload.length > 1;
   if (isPiece && prng.chance(0.2)) frame.payload = frame.payload.subarray(0, 1);
   return [frame];
 });
 
-/** Answers go to the wrong request. */
+/** Responses go to the wrong request. */
 export const confusesAnswers = saying('confuses answers', (prng) => (frame) => {
   if (frame.type === frameTypes.response && (frame.flags & completes) === 0 && prng.chance(0.02))
     frame.stream++;
@@ -126,7 +126,7 @@ export const forgetsDeadlines: TransportMutant = {
   }),
 };
 
-/** The queue takes whatever comes. */
+/** The queue is unbounded. */
 export const queuesWithoutBound: TransportMutant = {
   name: 'queues without bound',
   config: { queueMessagesMax: 65_536, queueBytesMax: 64 * 1024 * 1024 },

@@ -1,7 +1,7 @@
 /**
- * The streams of the simulated world. A stream begins with its total length, and then has bytes that show their
- * position. Some writers do not wait for room. The reader reads at its own speed and sends as many bytes back. It may stop
- * reading, and either side may give up. When a stream ends, everything must have arrived in order.
+ * The streams of the simulated world. A stream begins with its total length, and then has bytes that show their position. Some
+ * writers ignore backpressure. The reader reads at its own speed and sends as many bytes back. It may stop reading, and either side
+ * may abort. When a stream ends, everything must have arrived in order.
  */
 import { ClusterError, type Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
@@ -148,7 +148,7 @@ class StreamReader {
   #total = 0;
   #toSend: Uint8Array = new Uint8Array(0);
   #sent = 0;
-  /** It writes without waiting for room. */
+  /** It ignores backpressure. */
   readonly #hurries: boolean;
   #hasStopped = false;
 
@@ -228,7 +228,7 @@ class StreamReader {
     const delayMs = Math.max(this.#pausesUntilMs - nowMs, this.#prng.chance(0.7) ? 0 : this.#prng.below(50));
     const finish = (): void => {
       this.#held -= bytes.length;
-      // A stream that was given up has no unread bytes any more.
+      // An aborted stream has no unread bytes any more.
       this.#stream.consume(Math.min(bytes.length, this.#stream.unread));
     };
     if (delayMs === 0) finish();

@@ -1,6 +1,6 @@
 /**
- * A process of the simulated world. It posts, calls, pings and cancels calls. Its handlers answer at once, late, or
- * with an error.
+ * A process of the simulated world. It posts, calls, pings and cancels calls. Its handlers respond immediately, late, or with an
+ * error.
  */
 import { ClusterError, type Done, type Outcome, Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
@@ -12,7 +12,7 @@ import { StreamTalker } from './stream-talker.ts';
 import { answerTo, headBytes, isAnswerTo, read, write } from './message.ts';
 
 const workType = 64;
-/** The handler of this type takes as many milliseconds as the requested length of the answer. */
+/** The handler of this type takes as many milliseconds as the requested length of the response. */
 const slowType = 65;
 /** The mean time between two messages of a process. */
 export const usualEveryMs = 20;

@@ -6,7 +6,7 @@
 import type { Answer, RouterContext, Strategy } from '../router.ts';
 import { Rival } from './rival.ts';
 
-/** Share of the newest figure, Elasticsearch's. */
+/** Weight of the newest sample, as in Elasticsearch. */
 const alpha = 0.3;
 
 class C3 extends Rival {
@@ -24,7 +24,7 @@ class C3 extends Rival {
     const { routers } = this.context;
     return this.lowest(candidates, (server) => {
       const latencyMs = this.#latencyMs[server] as number;
-      // One that has not answered yet is tried, once at a time.
+      // A server that has not responded yet is tried with one request at a time.
       if (Number.isNaN(latencyMs)) return (this.inFlight[server] as number) * 1e9;
       const queue = 1 + (this.inFlight[server] as number) * routers + (this.#queue[server] as number);
       const serviceMs = this.#serviceMs[server] as number;

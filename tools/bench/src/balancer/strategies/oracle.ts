@@ -1,13 +1,13 @@
 /**
- * The oracle knows all queues, speeds and faults at the moment it chooses, for all routers: what no real router can, and so a
- * measure of what is left to gain.
+ * The oracle knows all queues, speeds and faults when it chooses, for all routers. No real router can, so it shows how much is left
+ * to gain.
  */
 import { meanServiceMs, workers } from '../pool.ts';
 import type { RouterContext, Strategy } from '../router.ts';
 import { Rival } from './rival.ts';
 
 class Oracle extends Rival {
-  /** Queries on their way, by server, of all routers. */
+  /** Queries in transit from all routers, by server. */
   readonly #onTheirWay: number[];
 
   constructor(context: RouterContext, onTheirWay: number[]) {
@@ -35,7 +35,7 @@ class Oracle extends Rival {
   }
 }
 
-/** One pool's routers share what is on its way. */
+/** The routers of one pool share the in-transit counts. */
 const shared = new WeakMap<object, number[]>();
 
 export const oracle: Strategy = {

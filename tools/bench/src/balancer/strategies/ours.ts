@@ -3,7 +3,7 @@ import { Balancer, type BalancerConfigInput, type Route, type StrategyName } fro
 import { type Hedging, hedgingOf } from '@cluster/balancer/internal';
 import type { Answer, Router, RouterContext, Strategy } from '../router.ts';
 
-/** How a router learns of a server's load: with each answer, by gossip every second, or not at all. */
+/** How a router learns a server's load: with each response, by gossip every second, or not at all. */
 export type Reports = 'answers' | 'gossip' | 'none';
 
 const gossipMs = 1000;
@@ -106,7 +106,7 @@ export const ours = (
   reports: Reports = 'answers',
   name: string = strategy,
   hedges = false,
-  /** That of another checkout. */
+  /** The balancer class of another checkout. */
   kind = Balancer,
 ): Strategy => ({
   name,

@@ -1,7 +1,6 @@
 /**
- * Peak EWMA, as Finagle and Linkerd have it: of two drawn servers the one with the lower product of latency and requests in
- * flight. The latency jumps up with a slow answer at once and comes down slowly. An error counts as an answer after 5 s
- * (Linkerd's load biaser).
+ * Peak EWMA, as in Finagle and Linkerd: of two random servers, the one with the lower product of latency and requests in flight. The
+ * latency jumps immediately on a slow response and decays slowly. An error counts as a response after 5 s (Linkerd's load biaser).
  */
 import type { Answer, RouterContext, Strategy } from '../router.ts';
 import { Rival } from './rival.ts';
@@ -27,7 +26,7 @@ class PeakEwma extends Rival {
 
   #cost(server: number): number {
     const pending = this.inFlight[server] as number;
-    // Latency fades while nothing is heard, as the observation of 0 does in Finagle.
+    // Latency decays while there is no response, like observing 0 in Finagle.
     const latencyMs = this.#decayed(server, 0);
     return latencyMs === 0 && pending > 0 ? unknownCost + pending : latencyMs * (pending + 1);
   }

@@ -41,7 +41,7 @@ class Prequal extends Rival {
     if (known.length === 0) return candidates[prng.below(candidates.length)] as number;
     const best = this.#best(known);
     best.uses++;
-    // What it says is one short from now on.
+    // Count this request, which the probe's response does not include.
     best.inFlight++;
     return best.server;
   }
@@ -71,7 +71,7 @@ class Prequal extends Rival {
     });
   }
 
-  /** In turns the oldest and the worst. */
+  /** Alternates between the oldest and the worst. */
   #removeOne(): void {
     this.#removeOldest = !this.#removeOldest;
     if (this.#removeOldest) return void this.#probes.shift();

@@ -1,7 +1,7 @@
 /**
- * What every rival does alike, as its best users have it: it counts its own requests in flight, and leaves out a server after
- * five errors in a row, for 5 s times the number of such ejections, at most half of the servers at once (Envoy's outlier
- * detection with a shorter base time).
+ * Common behaviour of the competing strategies, as in their best deployments: each counts its own requests in flight, and ejects a
+ * server after five consecutive errors, for 5 s times the number of its ejections, with at most half of the servers ejected (Envoy's
+ * outlier detection with a shorter base time).
  */
 import type { Answer, Router, RouterContext } from '../router.ts';
 
@@ -36,7 +36,7 @@ export abstract class Rival implements Router {
     const listed = among === null ? this.#servers : among.filter((server) => this.#servers.includes(server));
     const nowMs = this.context.clock.nowMs();
     const usable = listed.filter((server) => (this.#outUntilMs[server] as number) <= nowMs);
-    // With all of them out, an error is as likely anywhere.
+    // If all are ejected, an error is equally likely anywhere.
     const candidates = usable.length > 0 ? usable : listed;
     if (candidates.length === 0) return -1;
     const server = this.choose(candidates);
@@ -60,7 +60,7 @@ export abstract class Rival implements Router {
     this.#errors[server] = 0;
   }
 
-  /** The one with the lowest cost; among equals each is as likely. */
+  /** The candidate with the lowest cost; ties are broken at random. */
   protected lowest(candidates: readonly number[], costOf: (server: number) => number): number {
     let best = -1;
     let bestCost = Infinity;
@@ -75,7 +75,7 @@ export abstract class Rival implements Router {
     return best;
   }
 
-  /** Two different ones, drawn; one where there is only one. */
+  /** Two distinct random candidates, or the only one. */
   protected twoOf(candidates: readonly number[]): readonly number[] {
     const { prng } = this.context;
     if (candidates.length <= 2) return candidates;

@@ -1,4 +1,4 @@
-/** Least connections over all servers (HAProxy, NGINX), and over two that are drawn (Envoy's least request). */
+/** Least connections over all servers (HAProxy, NGINX), and over two random ones (Envoy's least request). */
 import type { Strategy } from '../router.ts';
 import { Rival } from './rival.ts';
 

@@ -1,6 +1,6 @@
 import { libraft } from './libraft.ts';
 
-/** The peers that only take puts, by their names in the table. */
+/** The put-only peers, by their names in the table. */
 export const putPeers = { libraft };
 export type PutPeerName = keyof typeof putPeers;
 export const putPeerNames = Object.keys(putPeers) as PutPeerName[];

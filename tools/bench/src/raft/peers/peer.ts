@@ -6,16 +6,19 @@ import type { Address } from '@cluster/core';
 export interface PeerServers {
   /** The command of each of three servers, with its arguments. */
   readonly commands: readonly (readonly string[])[];
-  /** Where each takes clients. */
+  /** The client address of each server. */
   readonly addresses: readonly Address[];
 }
 
-/** Says whether the put was committed. */
+/** Reports whether the put was committed. */
 export type Put = (key: string, value: Uint8Array, done: (ok: boolean) => void) => void;
 
 export interface Peer {
   isInstalled(): boolean;
-  /** Writes what the servers need into the folder, which has one for each of `n1` to `n3`. @param ports nine free ones. */
+  /**
+   * Writes what the servers need into the directory, which has a subdirectory for each of `n1` to `n3`. @param ports nine free
+   * ports.
+   */
   prepare(folder: string, ports: readonly number[]): Promise<PeerServers>;
   /** Rejects unless this server leads. */
   connect(address: Address): Promise<Put>;
@@ -24,8 +27,8 @@ export interface Peer {
 export const loopback = (port = 0): Address => ({ host: '127.0.0.1', port });
 
 /**
- * A connection whose answers are frames. What is sent in one turn leaves together, as with ours.
- * @param lengthOf of the frame at the beginning of these bytes, which are at least five.
+ * A connection with framed responses. Writes in one event loop turn are sent together, as with ours.
+ * @param lengthOf the length of the frame at the start of these bytes, of which there are at least five.
  */
 export async function framedConnection(
   address: Address,
@@ -51,7 +54,7 @@ export async function framedConnection(
   return { send: (bytes) => void (waiting.push(bytes) === 1 && process.nextTick(flush)), closed };
 }
 
-/** Resolves to `put` once it has put something. */
+/** Resolves to `put` after its first successful put. */
 export function whenItPuts(put: Put, closed: Promise<never>): Promise<Put> {
   const tried = new Promise<Put>((resolve, reject) =>
     put('first', new Uint8Array(1), (ok) => (ok ? resolve(put) : reject(new Error('it does not lead')))),

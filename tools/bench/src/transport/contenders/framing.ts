@@ -1,7 +1,7 @@
 /**
- * The limit: length-prefixed frames, copied into blocks of 64 KiB, one write per turn; on the other side views into what was
- * read, and a copy only of the frame that spans two chunks. This is what any transport has to do, and nothing else. With `reuses` no memory is
- * allocated for a message on either side: as fast as somebody can be who writes it for one program alone.
+ * The baseline: length-prefixed frames, copied into blocks of 64 KiB, one write per event loop turn. The receiver gets views into
+ * the read buffer, and copies only a frame that spans two chunks. This is the minimum work of any transport. With `reuses`, neither
+ * side allocates per message, as in code written for a single program.
  */
 import type { Duplex } from 'node:stream';
 import type { Link, Receive } from '../contender.ts';
@@ -10,7 +10,7 @@ import type { Link, Receive } from '../contender.ts';
 export interface ByteStream {
   /** `written` is called when the bytes have left this process. */
   write(bytes: Uint8Array, written: () => void): void;
-  /** Writes that should become one. */
+  /** Coalesces the writes into one. */
   together(writes: () => void): void;
   onData(receive: (chunk: Uint8Array) => void): void;
   close(): void;
@@ -29,14 +29,14 @@ export const duplexStream = (duplex: Duplex): ByteStream => ({
 
 const blockBytes = 65_536;
 const prefixBytes = 4;
-/** A larger message is written at once, and copied only where its memory is not its own. */
+/** A larger message is written immediately, and copied only if it does not own its buffer. */
 const smallBytesMax = blockBytes / 4 - prefixBytes;
 /** Above this a sender waits. */
 const pendingBytesMax = 512 * 1024;
 
 interface Block {
   readonly bytes: Buffer;
-  /** Writes of parts of it that have not left. */
+  /** Pending writes of parts of this block. */
   writing: number;
 }
 
@@ -46,7 +46,7 @@ export class FrameWriter {
   readonly #stream: ByteStream;
   readonly #reuses: boolean;
   readonly #free: Block[] = [];
-  /** Made when there is something to write: a connection that stays idle has none. */
+  /** Allocated on the first write: an idle connection has none. */
   #block = noBlock;
   #start = 0;
   #end = 0;
@@ -54,7 +54,10 @@ export class FrameWriter {
   #scheduled = false;
   #waiting: (() => void) | null = null;
 
-  /** @param reuses every frame is copied, to blocks that are filled again when `written` has been called: for streams that keep nothing. */
+  /**
+   * @param reuses every frame is copied to blocks that are reused once `written` has been called: for streams that retain no
+   * buffers.
+   */
   constructor(stream: ByteStream, reuses = false) {
     this.#stream = stream;
     this.#reuses = reuses;
@@ -134,8 +137,8 @@ export class FrameWriter {
 }
 
 /**
- * Calls back with each frame; what it is given is a view unless the frame came in pieces.
- * @param reuses pieces are gathered in the same memory again: for who looks at a frame until `onFrame` returns.
+ * Calls back with each frame, as a view unless the frame spans chunks.
+ * @param reuses chunks are reassembled in a reused buffer: a frame is valid only until `onFrame` returns.
  */
 export function frameReader(
   onFrame: (bytes: Uint8Array) => void,

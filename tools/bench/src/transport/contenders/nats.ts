@@ -1,5 +1,5 @@
 /**
- * nats.js through a nats-server: a broker, so a hop more, without TLS. Publishing knows no backpressure; the sender asks for a
+ * nats.js through a nats-server: a broker, so one more hop, without TLS. Publishing has no backpressure; the sender waits for a
  * round trip to the server after every mebibyte.
  */
 import { connect, type NatsConnection } from 'nats';

@@ -16,7 +16,7 @@ const options = ({ role, nodeId, clusterName, tls }: Place): StartOptions => ({
 
 const nothing = new Uint8Array(0);
 
-/** @param isDue whether a sender asks if there is room before this message. */
+/** @param isDue whether the sender checks for backpressure before this message. */
 const contender = (
   copies: boolean,
   handling: HandlerOptions,
@@ -50,15 +50,15 @@ const contender = (
   },
 });
 
-/** As the first example of the README has it: handlers without options, each message in memory of its own. */
+/** As in the first example of the README: handlers without options, and a new buffer for each message. */
 export const ours = contender(false, {}, () => true);
 
-/** How often a sender of small messages asks whether there is room: some more of them make no difference. */
+/** How often a sender of small messages checks for backpressure: a few extra messages make no difference. */
 const readyEvery = 8;
 const largeBytes = 4096;
 let posts = 0;
 
-/** With all that there is for speed: handlers that borrow their bytes, and messages that are encoded to the same memory again. */
+/** With every optimization: handlers that borrow their bytes, and messages encoded into a reused buffer. */
 export const oursBorrowed = contender(
   true,
   { lent: true },

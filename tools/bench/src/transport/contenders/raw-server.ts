@@ -1,4 +1,4 @@
-/** A listener for frames over TLS that may speak without being asked. */
+/** A server for frames over TLS that may send unsolicited frames. */
 import { createServer } from 'node:tls';
 import type { Address } from '@cluster/core';
 import type { Contender, Link, Place } from '../contender.ts';
@@ -8,7 +8,7 @@ import { listening, rawTls, tlsOptions } from './raw.ts';
 export interface Frames {
   readonly address: Address;
   receive: (bytes: Uint8Array) => void;
-  /** To everybody who has connected. */
+  /** Sends to every connected client. */
   broadcast(bytes: Uint8Array): void;
 }
 
@@ -33,7 +33,10 @@ export async function framesOver({ tls }: Place): Promise<Frames> {
 
 const ping = new Uint8Array(12);
 
-/** Carries nothing but pings from the listener, to all in one turn, and their answers: the least that shows a silent peer. */
+/**
+ * Carries only the server's pings, sent to all in one event loop turn, and their responses: the minimum needed to detect a silent
+ * peer.
+ */
 export const pinging = (everyMs: number): Contender => ({
   copies: true,
   listen: async (place) => {

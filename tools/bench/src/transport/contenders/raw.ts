@@ -1,11 +1,11 @@
-/** Frames over node:net and node:tls, the latter with a certificate from both sides: the limit. */
+/** The baseline: frames over node:net, and over node:tls with mTLS. */
 import { connect as connectPlain, createServer as createPlain, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTls, type SecureContextOptions } from 'node:tls';
 import type { Address } from '@cluster/core';
 import type { Contender, Credentials } from '../contender.ts';
 import { duplexStream, frameLink, serveFrames } from './framing.ts';
 
-/** As the transport has them. */
+/** The same options as the transport's. */
 export const tlsOptions = ({ ca, cert, key }: Credentials): SecureContextOptions => ({
   ca,
   cert,
@@ -47,8 +47,8 @@ export const rawTls = overTls(true);
 const fresh = overTls(false);
 
 /**
- * What the first example of the transport asks for, and no more: each message is in memory of its own, at both ends, and
- * each request has a promise and a time at which it would fail.
+ * Only what the transport's first example requires: a new buffer for each message at both ends, and a promise and a deadline for
+ * each request.
  */
 export const freshTls: Contender = {
   ...fresh,

@@ -1,6 +1,6 @@
 /**
- * A reader that stops reading while it is offered far more than anybody may keep: by how much the memory of both sides grows, and
- * whether all of it arrives once the reader goes on. Posts, calls and a stream offer a third each, at the same time.
+ * A reader stops reading while it is offered far more than can be buffered: how much does memory grow on both sides, and does
+ * everything arrive once the reader resumes? Posts, calls and a stream each offer a third, concurrently.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inTurn } from '../../measure.ts';
@@ -28,7 +28,7 @@ interface Trial {
   readonly senderBytes: number;
   readonly readerBytes: number;
   readonly recoveredMs: number;
-  /** Offered, and not accepted by the transport before the reader went on. */
+  /** Offered, but not accepted by the transport before the reader resumed. */
   readonly heldBack: number;
   readonly missing: number;
   readonly outOfOrder: number;
@@ -91,7 +91,7 @@ async function trial(
   const sender = place.start('sender', senderProgram, [], { core: 1, nodeFlags });
   const { address } = await reader.call<Listening>('listen', server);
   await sender.call('connect', { place: client, server: address });
-  // What is set up once does not count.
+  // One-time setup does not count.
   const few = Math.max(...Object.values(blockBytes));
   await offer(sender, few);
   await sender.call('finished');

@@ -1,4 +1,4 @@
-/** The process that stops reading: while it is stopped no handler completes, and nobody reads from the stream. */
+/** The process that stops reading: while it is stopped, no handler completes and the stream is not read. */
 import type { TransportStream } from '@cluster/transport';
 import { settledBytes } from '../../process/memory.ts';
 import { serveParent } from '../../process/remote.ts';
@@ -19,7 +19,7 @@ async function take(way: Way, bytes: Uint8Array): Promise<void> {
   due[way] = number + 1;
 }
 
-/** A stream has bytes and no messages: they are counted. Ends when the peer does, and says so. */
+/** A stream has no messages, so its bytes are counted. When the peer ends the stream, this side ends it too. */
 async function readAll(stream: TransportStream): Promise<void> {
   for (;;) {
     if (open !== null) await open;

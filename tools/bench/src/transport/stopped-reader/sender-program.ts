@@ -1,4 +1,4 @@
-/** The process that offers all it is allowed to. */
+/** The process that sends as much as backpressure allows. */
 import { type Address, ClusterError } from '@cluster/core';
 import type { Transport } from '@cluster/transport';
 import { settledBytes } from '../../process/memory.ts';
@@ -15,14 +15,17 @@ let offered = Promise.resolve();
 /** Bytes that the transport has taken. */
 let accepted = 0;
 
-/** Filled, for memory that nobody has written to costs nothing. */
+/** Filled, because untouched memory is not resident. */
 const blocks = {
   posts: new Uint8Array(blockBytes.posts).fill(0x5a),
   calls: new Uint8Array(blockBytes.calls).fill(0x5a),
   stream: new Uint8Array(blockBytes.stream).fill(0x5a),
 } as const;
 
-/** The transport copies what it takes, so that the next one may stand where the last one did: what grows is its memory, and not the garbage of this program. */
+/**
+ * The transport copies what it accepts, so the buffer can be reused: any growth is the transport's memory, not this program's
+ * garbage.
+ */
 function block(way: Way): Uint8Array {
   const bytes = blocks[way];
   new DataView(bytes.buffer).setUint32(0, numbers[way]++);
@@ -42,7 +45,7 @@ async function posts(count: number): Promise<void> {
   }
 }
 
-/** As many at once as are taken: when one is refused for lack of room, it is asked again once there is some. */
+/** As many concurrent calls as are accepted: a call rejected by backpressure is retried once there is room. */
 async function calls(count: number): Promise<void> {
   const answered: Promise<unknown>[] = [];
   for (let sent = 0; sent < count; sent++) {
@@ -86,7 +89,7 @@ serveParent({
   offer: (bytesOfEach: number): void => {
     const count = (way: Way): number => Math.ceil(bytesOfEach / blockBytes[way]);
     offered = Promise.all([posts(count('posts')), calls(count('calls')), stream(count('stream'))]).then(() =>
-      // Behind all posts, and answered when they have been handed on.
+      // Ordered after all posts, and answered once they have been delivered.
       transport.send(serverId, types.probe, new Uint8Array(0), { timeoutMs: callTimeoutMs }),
     );
     offered.catch(() => undefined);

@@ -15,7 +15,7 @@ export const blockBytes: Readonly<Record<Way, number>> = { posts: 16_384, calls:
 
 export interface Taken {
   readonly bytes: Readonly<Record<Way, number>>;
-  /** Messages that came when another was due. */
+  /** Messages that arrived out of order. */
   readonly outOfOrder: number;
 }
 

@@ -1,4 +1,4 @@
-/** Finds where the simulator can go on from a run of live nodes, and what happened to them from outside afterwards. */
+/** Finds the point from which the simulator can continue a run of live nodes, and the external events after it. */
 import { type CoreState, type TraceCheckpoint, type TraceStep, unpackPlain } from '@cluster/core';
 import type { LiveStart } from '@cluster/worlds/lab';
 import type { RunLog } from './run-log.ts';
@@ -7,7 +7,7 @@ import type { RunLog } from './run-log.ts';
 const silentMsMax = 1500;
 const writesMax = 2000;
 
-/** When the last step of a node was, if the others went on without it. */
+/** The time of a node's last step, if the other nodes continued without it. */
 export function diedAtMs(log: RunLog, node: string): number | null {
   const lastMs = log.timeAt(log.lastOf.get(node) ?? -1);
   return lastMs < log.endMs - silentMsMax ? lastMs : null;
@@ -62,7 +62,7 @@ export function liveStart(
     const { length: count = 0 } = (input as { readonly proposals?: readonly unknown[] }).proposals ?? {};
     if (count > 0) writes.push({ node, core, atMs: log.timeAt(at) - from, count });
   }
-  // The median, because a message is sometimes taken for an equal one that was sent much earlier.
+  // The median, because a message is sometimes mistaken for an identical one that was sent much earlier.
   const flights = log.messages
     .filter(({ sentAt }) => Math.abs(sentAt - from) < 2000)
     .map(({ sentAt, fates }) => (fates[0]?.at ?? sentAt) - sentAt)

@@ -17,7 +17,7 @@ const lineLettersMax = 4 * 2 ** 20;
 const checkpointLeadMs = 200;
 
 export class LiveSteps {
-  /** Checkpoints that have arrived, until somebody takes them. */
+  /** Received checkpoints that have not been consumed yet. */
   readonly states: TraceCheckpoint[] = [];
   /** The cores that have sent steps, by `trackKey`. */
   readonly cores = new Set<string>();
@@ -51,7 +51,7 @@ export class LiveSteps {
     return this.#steps.length === 0;
   }
 
-  /** @param text the next piece, which may end anywhere. @throws ClusterError `LAB_NODE_REFUSED` */
+  /** @param text the next chunk, which may end anywhere. @throws ClusterError `LAB_NODE_REFUSED` */
   add(text: string): void {
     const lines = (this.#incomplete + text).split('\n');
     this.#incomplete = lines.pop() ?? '';

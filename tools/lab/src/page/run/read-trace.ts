@@ -1,4 +1,4 @@
-/** Reads trace files piece by piece, and explains what is wrong with a file that cannot be opened. */
+/** Reads trace files in chunks, and explains what is wrong with a file that cannot be opened. */
 import { ClusterError, decodeTraceRecord, decodeTraceStart, nodeCore, type TraceEvent } from '@cluster/core';
 import { OpenRun } from './open-run.ts';
 import { RunLog } from './run-log.ts';
@@ -10,7 +10,7 @@ const stepsMax = 1_500_000;
 const lineLettersMax = 64 * 2 ** 20;
 /** The most records that wait for the end of their event. */
 const waitingMax = 80_000;
-/** The page answers keys in the pauses. It draws the run anew only in some of them, because that takes long. */
+/** The page handles key presses in the pauses. It redraws the run in only some of them, because that is slow. */
 const pauseEveryMs = 80;
 const pausesPerProgress = 15;
 
@@ -62,7 +62,7 @@ export async function readTraceFile(
     }
   } catch (error) {
     if (ClusterError.is(error)) throw error;
-    // A packed file that is cut off, e.g. because its writer was killed.
+    // A truncated compressed file, e.g. because its writer was killed.
     return reader.end(true);
   }
   return reader.end();
@@ -81,7 +81,7 @@ async function* textOf(stream: ReadableStream<Uint8Array<ArrayBuffer>>): AsyncGe
   const decoder = new TextDecoder();
   try {
     for (let { done, value } = await reader.read(); !done; { done, value } = await reader.read())
-      // Decoding as a stream is slower, and only needed where a piece may end within a letter.
+      // Streaming decode is slower, and only needed if a chunk may end within a character.
       yield decoder.decode(value, { stream: (value?.at(-1) ?? 0) > 127 });
   } finally {
     void reader.cancel().catch(() => undefined);
@@ -95,7 +95,7 @@ export function readTrace(name: string, text: string): OpenRun {
   return reader.end();
 }
 
-/** Makes a run of the text of a trace, which comes in pieces of any size. */
+/** Builds a run from the text of a trace, which arrives in chunks of any size. */
 class TraceReader {
   readonly #name: string;
   #run: OpenRun | null = null;
@@ -127,7 +127,7 @@ class TraceReader {
     for (const line of lines) this.#addLine(line);
   }
 
-  /** @param isCutOff Whether the file has not come whole. What has come is shown. */
+  /** @param isCutOff Whether the file is truncated. The part that was read is shown. */
   end(isCutOff = false): OpenRun {
     let isWhole = !isCutOff;
     if (this.#rest !== '') {
@@ -185,8 +185,8 @@ class TraceReader {
   }
 
   /**
-   * Whether the records so far may go to the log. Few should wait: those that the log does not keep cost nothing while they
-   * are young. But a message, and a step within another, are written before the step that made them.
+   * Whether the pending records may be appended to the log. Few should be pending: those that the log discards are cheap to collect
+   * while in the young generation. But a message, and a nested step, are written before the step that caused them.
    */
   #beginsEvent({ seq }: TraceEvent): boolean {
     const { length } = this.#records;
@@ -203,8 +203,8 @@ class TraceReader {
 const bytesBegin = '{"$bytes":"';
 
 /**
- * Puts their number in place of the bytes of a step, which is all that the page shows of them. They are most of a trace, and
- * reading them took longer than all the rest.
+ * Replaces a step's byte arrays with their length, which is all that the page shows of them. They are most of a trace, and parsing
+ * them took longer than all the rest.
  */
 function withoutBytes(line: string): string {
   if (!line.startsWith('{"kind":"step"')) return line;

@@ -58,7 +58,7 @@ export class RunLog {
   nodes: readonly string[] = [];
   /** By step (-1: before the first): the checkpoints after it that start a core, or are its first in a trace that begins later. */
   readonly begins = new Map<number, TraceCheckpoint[]>();
-  /** The checkpoints of live nodes, from which the simulator can go on. */
+  /** The checkpoints of live nodes, from which the simulator can continue. */
   readonly states: TraceCheckpoint[] = [];
   /** By node: the last step of its cores. */
   readonly lastOf = new Map<string, number>();
@@ -188,7 +188,7 @@ export class RunLog {
     return { past, future };
   }
 
-  /** Messages that may be on their way at a time, the latest first. */
+  /** Messages that may be in flight at a time, the latest first. */
   *around(fromMs: number, toMs: number): Generator<Sent> {
     const longest = Math.min(this.#longestFlightMs, longestFlightShownMs);
     for (let at = lastNotAfter(this.messages, toMs, (sent) => sent.sentAt); at >= 0; at--) {

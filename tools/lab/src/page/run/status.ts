@@ -64,7 +64,7 @@ function statusAfter(happening: string, before: string): string {
 function roleAfter({ view, machines }: TraceStep): string | undefined {
   if (typeof view?.['role'] === 'string') return view['role'];
   const election = machines.findLast(({ machine }) => machine === 'office');
-  // The steward confirms the lives of the other nodes, and cleans up after them.
+  // The lease controller confirms the other nodes' leases, and cleans up after them.
   if (election !== undefined) return election.to === 'serving' ? 'steward' : 'up';
   return machines.findLast(({ machine }) => machine === 'raft.role')?.to.split('.')[0];
 }

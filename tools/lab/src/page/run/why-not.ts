@@ -56,7 +56,7 @@ export function nameInTrace(path: string, { root }: MachineDefinition): string {
   return keys.slice(from).join('.');
 }
 
-/** @param source the state from which the transition leads. @param until the step after which somebody asks. */
+/** @param source the source state of the transition. @param until the last step to consider. */
 export function whyNot(
   run: OpenRun,
   until: number,

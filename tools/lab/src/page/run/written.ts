@@ -1,10 +1,10 @@
-/** Finds the steps that wrote a value, and those of which a broken invariant speaks. */
+/** Finds the steps that wrote a value, and those that an invariant violation refers to. */
 import type { MachineDefinition, TraceStep } from '@cluster/core';
 import type { RunLog } from './run-log.ts';
 import { activePaths } from './why-not.ts';
 import { brief, spaced } from './labels.ts';
 
-/** Where a value stands: in the view of a core, or in the context of one of its machines. */
+/** The location of a value: in the view of a core, or in the context of one of its machines. */
 export interface ValuePlace {
   readonly node: string;
   /** Undefined: whichever core of the node has such a value. */
@@ -56,7 +56,7 @@ export function writerOf(log: RunLog, until: number, place: ValuePlace): number 
   return -1;
 }
 
-/** What a step came from, the nearest first. */
+/** The causes of a step, the nearest first. */
 export function originsOf(log: RunLog, index: number): readonly number[] {
   const origins: number[] = [];
   for (let at = log.causeOf(index); at !== -1 && !origins.includes(at); at = log.causeOf(at))

@@ -1,4 +1,4 @@
-/** A run that broke beside the nearest one that went well, from the first step in which they differ. */
+/** A failing run beside the nearest passing one, from the first step in which they differ. */
 import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
 import { differencesOf } from '../run/difference.ts';

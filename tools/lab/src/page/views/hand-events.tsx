@@ -12,7 +12,7 @@ const machineOf = (): AnyStateMachine | null => ownRuns().get(run.value?.spec?.w
 
 export const isByHand = (): boolean => machineOf() !== null;
 
-/** What an event brings with it, as JSON. */
+/** The event's payload, as JSON. */
 const fields = signal('');
 
 /** Whether one of the active states has a transition for an event. */

@@ -32,7 +32,7 @@ export function LiveActions(): JSX.Element | null {
   );
 }
 
-/** @param spared a node that has died, and goes on in the fork. */
+/** @param spared a node that died, and stays alive in the fork. */
 async function forkLive(from: OpenRun, spared?: string): Promise<void> {
   try {
     const { log } = from;

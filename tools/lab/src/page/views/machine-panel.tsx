@@ -149,7 +149,7 @@ const labelOf = ({ machine, instance }: MachineNow): string => {
   return instance === name || instance === machine ? machine : `${machine} · ${instance}`;
 };
 
-/** The transition of which somebody wants to know why it has not happened. */
+/** The transition for which the user has asked why it was not taken. */
 const asked = signal<{
   readonly machine: string;
   readonly transition: ChartTransition;

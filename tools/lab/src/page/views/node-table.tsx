@@ -136,13 +136,13 @@ export function NodeTable(): JSX.Element | null {
 
 const othersMax = 30;
 
-/** What the shown node knows of single others, e.g. of its members, its peers or its slots. */
+/** What the shown node knows about individual members, peers or slots. */
 export function KnownOthers(): JSX.Element | null {
   const views = moment.value.nodes.get(shownNode.value)?.views;
   const { node, core = '', view: changed = {} } = step.value ?? {};
   const othersIn = (view: Values = {}): [string, unknown][] =>
     Object.entries(view).filter(([key]) => !isFigure(key));
-  // Several cores may know something of others. That of the step is the one to look at.
+  // Several cores may have such entries. Prefer the core of the current step.
   const all = [node === shownNode.value ? views?.get(core) : undefined, ...(views?.values() ?? [])];
   const known = all.map(othersIn).find((found) => found.length > 0);
   if (known === undefined) return null;

@@ -1,4 +1,4 @@
-/** The whole run in one strip: who led, what went wrong, its chapters, and where the reader is. */
+/** The whole run in one strip: leaders, failures, chapters, and the current position. */
 import type { JSX } from 'preact';
 import { colourOf, milliseconds, titleOf } from '../run/labels.ts';
 import { futures } from '../futures.ts';
@@ -59,7 +59,7 @@ function draw(surface: Surface): void {
   pen.strokeRect(timeMs.value / scale - 0.62 * shown, 0.75, Math.max(1, shown), height - 1.5);
 }
 
-/** The redder a part of the strip, the more futures from there break. */
+/** The redder a part of the strip, the more futures from there fail. */
 function drawFutures({ pen, height }: Surface, scale: number): void {
   if (futures.value?.of !== run.value) return;
   const { crossroads } = futures.value;

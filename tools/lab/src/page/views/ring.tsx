@@ -1,4 +1,4 @@
-/** Draws the nodes on a ring, with their status, the cuts between them, and the messages on their way. */
+/** Draws the nodes on a ring, with their status, the cut links between them, and the messages in flight. */
 import type { JSX } from 'preact';
 import { type Moment, reaches } from '../run/moments.ts';
 import type { RunLog, Sent } from '../run/run-log.ts';
@@ -47,7 +47,7 @@ function layOut(nodes: readonly string[], { width, height }: Surface): Ring {
   return { places, nodeRadius, centre };
 }
 
-/** The position of a message; null when it is not on its way. Messages of the two directions pass each other on the right. */
+/** The position of a message; null when it is not in flight. Messages of the two directions pass each other on the right. */
 function positionOf(
   sent: Sent,
   nowMs: number,
@@ -271,7 +271,7 @@ export function Ring(): JSX.Element {
   );
 }
 
-/** The kinds of messages that are on their way, or were a moment ago. */
+/** The kinds of messages that are in flight, or were a moment ago. */
 export function Legend(): JSX.Element {
   void growth.value;
   const log = run.value?.log;

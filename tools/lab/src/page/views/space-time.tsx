@@ -21,10 +21,7 @@ import {
 import { Canvas, colour, type Surface, themeChanges } from './canvas.tsx';
 import { messageColour } from './message-colours.ts';
 
-/**
- * True: all steps have the same distance. This helps with runs in which much happens at once, and then nothing. False:
- * distances show time.
- */
+/** True: steps are evenly spaced, which helps with bursty runs. False: distances show time. */
 export const isByStep = signal(false);
 /** How many pixels a millisecond or a step takes. */
 export const zoom = signal({ time: 3, step: 14 });
@@ -241,7 +238,7 @@ function drawSilences(pen: CanvasRenderingContext2D, view: View): void {
   }
 }
 
-/** The current step, what it came from, and what it led to. */
+/** The current step, its causes and its consequences. */
 const lit = computed(() => [...related.value.past, index.value, ...related.value.future]);
 
 /** Highlights the steps that belong to the current one, the messages between them, and the selected message. */

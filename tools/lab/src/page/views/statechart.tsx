@@ -24,9 +24,9 @@ export interface StatechartProps {
   /** Names of the transitions that the step shown has taken. */
   readonly taken: ReadonlySet<string>;
   readonly isWhole: boolean;
-  /** Called for a transition that somebody clicks, with the state from which it leads. */
+  /** Called when a transition is clicked, with its source state. */
   readonly onAsk: (transition: ChartTransition, source: string) => void;
-  /** Called for an active state that somebody clicks. */
+  /** Called when an active state is clicked. */
   readonly onAskState: (path: string) => void;
   /** Called for a shift-click, which toggles a breakpoint. */
   readonly onBreak: (transition: ChartTransition, source: string, target: string) => void;

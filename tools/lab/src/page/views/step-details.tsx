@@ -22,7 +22,7 @@ import {
 
 const listedMax = 6;
 
-/** Who wrote the value that somebody has clicked, and what that came from. */
+/** The step that wrote the clicked value, and its causes. */
 export function WhoWrote(): JSX.Element | null {
   const asked = askedValue.value;
   const log = run.value?.log;
@@ -134,7 +134,7 @@ function Fields({ title, value }: { title: string; value: object }): JSX.Element
   );
 }
 
-/** While a run plays, nobody waits for what is folded away. */
+/** Collapsed content must not slow down playback. */
 function Folded({ title, children }: { title: string; children: () => ComponentChildren }): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   return (
