@@ -1,6 +1,6 @@
 /**
  * The failure table of sessions and transactions, row by row: what callers get, which events are emitted, and which metrics change.
- * The session and transaction guides promise it. The last row also needs real Raft logs: see `failures.node.test.ts`.
+ * The session and transaction guides promise it. The last row also needs real Raft logs: see `failures.system.test.ts`.
  */
 import { nodeOfLease } from '@cluster/leases';
 import { slotOf, slotRecord } from '@cluster/sessions';
