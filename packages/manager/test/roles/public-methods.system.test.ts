@@ -333,8 +333,13 @@ it('covers every public method and property', () => {
       .map((name) => prefix + (name === Symbol.asyncDispose ? 'Symbol(Symbol.asyncDispose)' : String(name))),
   );
   expect(Object.keys(table).toSorted()).toEqual(members.filter((name) => !internal.has(name)).toSorted());
-  // These two concern the sockets of a real node, and use no Raft group.
-  expect(Reflect.ownKeys(ClusterNetworkManager.prototype)).toEqual(['constructor', 'adminAddress', 'rotate']);
+  // These concern the sockets and probes of a real node, and use no Raft group.
+  expect(Reflect.ownKeys(ClusterNetworkManager.prototype)).toEqual([
+    'constructor',
+    'holdReadiness',
+    'adminAddress',
+    'rotate',
+  ]);
   // A new field may hold further methods.
   const fields = Object.keys(classes).flatMap((prefix) => prefix.slice(0, -1) || []);
   expect(Object.keys(cluster.at('n1')).toSorted()).toEqual([...fields, 'database'].toSorted());
