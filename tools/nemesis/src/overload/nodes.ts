@@ -67,7 +67,8 @@ export class LimitedNode {
       [this.#program, JSON.stringify(this.config)],
       {
         prefix: ['prlimit', `--nofile=${descriptorsMax}`],
-        env: { SQLITE_TMPDIR: this.temporaryDir },
+        // As the sizing guide advises: glibc would keep large blocks that are freed.
+        env: { SQLITE_TMPDIR: this.temporaryDir, MALLOC_MMAP_THRESHOLD_: '262144' },
         onLine: (line) => this.#say(`${nodeId} logs: ${line}`),
         onFailure: this.#onFailure,
       },
