@@ -35,7 +35,7 @@ export class ServerLimits {
   /** Requests, from their first byte until they are executed. Parsing takes several times as much. */
   readonly requests = new MemoryBudget(32 * mebibyte);
   /** Results, until they are sent. */
-  readonly responses = new MemoryBudget(128 * mebibyte);
+  readonly responses = new MemoryBudget(64 * mebibyte);
   readonly resultSizes = new ResultSizes();
   readonly connections: HttpConnections;
   readonly #given: number | undefined;
