@@ -232,7 +232,8 @@ function ownChecks(input: HealthInput): HealthCheck[] {
       name: 'partition',
       ok: holdsQuorum,
       detail: `${holdsQuorum ? 'holds quorum' : 'does not hold quorum'} (${partition}${absent})`,
-      isRequired: true,
+      // A learner is not on the roster, so it never holds quorum.
+      isRequired: log?.status.standing !== 'learner' || partition !== 'joining',
     });
   }
   return checks;

@@ -69,6 +69,14 @@ it('a gateway whose listed voters have all been replaced says to update the list
   expect(assess(input).reasons).toEqual([expect.stringContaining('the voters n2, n3: update `voters`')]);
 });
 
+it.each([
+  ['learner', true],
+  ['voter', false],
+] as const)('a %s that is not on the quorum roster: ready is %s', (standing, ready) => {
+  const quorum = { holdsQuorum: false, partition: 'joining', missing: [] } as const;
+  expect(assess({ log: { ...log, status: { ...status, standing } }, quorum })).toMatchObject({ ready });
+});
+
 describe('a node is ready', () => {
   it('when nothing blocks its work', () => {
     expect(assess()).toMatchObject({ status: 'healthy', ready: true, reasons: [], nodeId: 'n1' });
