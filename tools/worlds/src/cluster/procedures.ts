@@ -106,7 +106,7 @@ const scaleIn: Procedure = async (operator) => {
   await machine.shutDown();
 };
 
-/** `new-machines.md`, with new node IDs. */
+/** Moves a voter to a new machine with a new node ID, as `start.md` describes. */
 const moveNode: Procedure = async (operator) => {
   const { deployment, prng } = operator;
   if (deployment.members.length >= nodesMax || (await operator.whenReady()) === null) return;
