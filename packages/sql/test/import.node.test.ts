@@ -184,7 +184,7 @@ it('migrate() reads the same files and scripts', async () => {
   const script =
     "BEGIN;\r\n.echo on\r\nCREATE TABLE migrated (a); INSERT INTO migrated VALUES ('é\r\n');\r\nCOMMIT;\r\n";
   expect(await migrate(manager, [Buffer.from(`\uFEFF${script}`, 'utf16le')])).toBe(1);
-  expect((await manager.query('SELECT a FROM migrated')).rows).toEqual([['é\n']]);
+  expect((await manager.query('SELECT a FROM migrated')).rows).toEqual([['é\r\n']]);
   expect(await migrate(manager, [script])).toBe(0);
   await expect(migrate(manager, [script, Buffer.from("SELECT 'é'", 'latin1')])).rejects.toThrow(
     /migration 2 .*UTF-8/,

@@ -51,13 +51,21 @@ export class Rehearsal {
 
   #run(statement: Write, isAdmitted: boolean): SqlResult {
     const executor = this.#executor;
-    const isQuery = executor.parse(statement.sql).every(({ readOnly }) => readOnly);
     const run = (): SqlResult => executor.write(statement, true);
     // An admitted query also tries the meter: its first run may have used it, with another plan and so another order of rows.
-    if ((isAdmitted && !isQuery) || executor.isBounded(statement.sql)) return run();
+    if ((isAdmitted && !this.#isQuery(statement.sql)) || executor.isBounded(statement.sql)) return run();
     executor.connection.counters = {};
     const result = executor.runIfCheap(statement, writeOptions, run);
     return result === mayBeLong && isAdmitted ? run() : result;
+  }
+
+  #isQuery(sql: string): boolean {
+    try {
+      return this.#executor.parse(sql).every(({ readOnly }) => readOnly);
+    } catch {
+      // Running the statement returns this error as its result.
+      return false;
+    }
   }
 
   end(): void {
