@@ -50,6 +50,33 @@ export function nightCommands({ seeds, seconds, kills }: NightOptions, out: stri
         alone: false,
       })),
     ),
+    {
+      name: 'sim-cluster',
+      part: 'sim',
+      // A seed of whole nodes takes seconds, not milliseconds.
+      args: [
+        'sim',
+        'cluster',
+        '--seeds',
+        `1..${Math.ceil(seeds / 50)}`,
+        '--trace',
+        join(out, 'failures'),
+        '--json',
+      ],
+      alone: false,
+    },
+    {
+      name: 'fuzz-sql-concurrent',
+      part: 'sim',
+      args: [
+        'sim',
+        './tools/fuzz/src/concurrent/world.ts',
+        '--seeds',
+        `1..${Math.ceil(seeds / 100)}`,
+        '--json',
+      ],
+      alone: false,
+    },
     ...['beats', 'slot'].map((model) => ({
       name: `model-${model}`,
       part: 'sim' as const,

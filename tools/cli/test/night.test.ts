@@ -24,6 +24,8 @@ describe('the nightly run', () => {
       'sim manager --seeds 1..1000 --trace o/failures --json',
       'sim manager --seeds 1001..2000 --trace o/failures --json',
       'sim manager --seeds 2001..2500 --trace o/failures --json',
+      'sim cluster --seeds 1..50 --trace o/failures --json',
+      'sim ./tools/fuzz/src/concurrent/world.ts --seeds 1..25 --json',
       'model beats',
       'model slot',
       'fuzz sql --inputs 100000 --json',
