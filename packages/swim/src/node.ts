@@ -108,6 +108,9 @@ export async function startDatacenter(
  * Starts a member. It resolves before the member has joined its seeds, or rejoined the members stored in `dataDir`.
  * @throws ClusterError `SWIM_CONFIG_INVALID`, `SWIM_KEY_INVALID`, `SWIM_PORT_IN_USE`, `SWIM_ABORTED`, or a disk or network error.
  */
+export function startSwim(options: SwimOptions, ports?: SwimExtras): Promise<Swim>;
+// The released signature comes last, because `Parameters<typeof startSwim>` resolves to the last overload.
+export function startSwim(options: StartSwimOptions, ports?: SwimExtras): Promise<Swim>;
 export async function startSwim(options: SwimOptions, ports: SwimExtras = {}): Promise<Swim> {
   calls.check('startSwim', { options, ports });
   const [{ signal, trace, inspect, join = [], ...settings }, extras] = splitTelemetry(options, ports);
