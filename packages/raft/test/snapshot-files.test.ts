@@ -74,8 +74,8 @@ const implementations: Readonly<Record<string, () => SnapshotHarness>> = {
 
 for (const [name, make] of Object.entries(implementations)) {
   describe(`SnapshotStorage: ${name}`, () => {
-    // oxlint-disable-next-line vitest/expect-expect -- the case expects
     for (const { name: claim, run } of snapshotConformance)
+      // oxlint-disable-next-line vitest/expect-expect -- the case expects
       it(`meets the contract: ${claim}`, () => run(make));
   });
 }

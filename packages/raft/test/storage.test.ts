@@ -68,16 +68,16 @@ const inMemory = (): StorageHarness => {
 
 for (const [name, make] of Object.entries({ 'the memory storage': inMemory, ...onDisks })) {
   describe(`LogStorage: ${name}`, () => {
-    // oxlint-disable-next-line vitest/expect-expect -- the case expects
     for (const { name: claim, run } of storageConformance)
+      // oxlint-disable-next-line vitest/expect-expect -- the case expects
       it(`meets the contract: ${claim}`, () => run(make()));
   });
 }
 
 for (const [name, make] of Object.entries(onDisks)) {
   describe(`LogStorage, corrupt: ${name}`, () => {
-    // oxlint-disable-next-line vitest/expect-expect -- the case expects
     for (const { name: claim, run } of damageConformance)
+      // oxlint-disable-next-line vitest/expect-expect -- the case expects
       it(`meets the contract: ${claim}`, () => run(make()));
   });
 }

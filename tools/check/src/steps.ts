@@ -33,11 +33,6 @@ const compareAll = async (
   return lines(found.flat().map(({ file, problem }) => `${file} is ${problem}`));
 };
 
-const inEachPackage =
-  (task: string): CheckStep['run'] =>
-  (root, cache) =>
-    runTurbo(root, [task, '--output-logs=errors-only'], { cache });
-
 /** In the order they run. */
 export const checkSteps: readonly CheckStep[] = [
   {
@@ -76,13 +71,14 @@ export const checkSteps: readonly CheckStep[] = [
     name: 'lint',
     what: 'lint rules, import cycles, and purity of the protocol cores',
     fix: 'pnpm run lint --fix',
-    run: inEachPackage('lint'),
+    // One process for the whole repository: the packages' own `lint` scripts each load the types of their dependencies again.
+    run: (root, cache) => runTurbo(root, ['//#lint', '--log-prefix=none', '--', '--format=unix'], { cache }),
   },
   {
     name: 'types',
     what: 'types of sources, tests and configuration',
     fix: 'pnpm run build',
-    run: inEachPackage('typecheck'),
+    run: (root, cache) => runTurbo(root, ['typecheck', '--output-logs=errors-only'], { cache }),
   },
   {
     name: 'diagrams',

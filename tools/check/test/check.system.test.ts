@@ -19,7 +19,7 @@ interface Said {
 const isSaid = (expected: string | Said, report: readonly string[]): boolean =>
   typeof expected === 'string'
     ? report.join('\n').includes(expected)
-    : report.some((line) => line.includes(expected.at) && line.includes(expected.words));
+    : report.some((line) => line.startsWith(expected.at) && line.includes(expected.words));
 
 const inCore = 'packages/swim/src/core/agent.ts';
 
@@ -48,7 +48,7 @@ const violations: Violation[] = [
     what: 'every clock, timer, randomness, console and promise in a pure core',
     files: { [impureFile]: impurities.map(([statement]) => `${statement}\n`).join('') },
     says: impurities.map(([, words], line) => ({
-      at: `@cluster/swim:lint: src/core/impure.ts:${line + 1}:`,
+      at: `${impureFile}:${line + 1}:`,
       words,
     })),
   },

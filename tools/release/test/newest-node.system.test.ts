@@ -25,8 +25,9 @@ describe.skipIf(node === '')(
     });
 
     it("runs the README's programs as example.mjs", async () => {
-      const { directory, remove } = await installPacked(packages);
-      onTestFinished(remove);
+      const project = await installPacked(packages);
+      onTestFinished(() => project.remove());
+      const { directory } = project;
       expect(programs.length).toBeGreaterThanOrEqual(4);
       for (const code of programs) {
         writeFileSync(join(directory, 'example.mjs'), code);
