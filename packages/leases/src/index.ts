@@ -84,3 +84,4 @@ export { decodeAnswer, encodeCommand, RecordsReplica } from './store/records-rep
 export { type Held, RecordsView, type RecordsViewOptions } from './store/records-view.ts';
 export { coordinationCodecHash } from './store/wire.ts';
 export { type LeaseTimings, leaseTimings } from './timings.ts';
+export { jobCalls } from './locks/jobs.ts';

@@ -106,6 +106,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     nodeId: rules.name,
     nodes,
     path: rules.name,
+    reason: rules.name,
     seeds,
     sql: rules.text,
     strategy,

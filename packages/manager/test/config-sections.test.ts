@@ -72,7 +72,10 @@ describe('an object that the application provides', () => {
     [{ database: {} }, 'create(database) must be an object with classify(), read()'],
     [{ database }, 'create(database.stateMachine) must be an object with restore(), apply() (it is null).'],
     [{ stateMachine: { restore: call } }, 'create(stateMachine) must be an object with restore(), apply()'],
-    [{ logger: call }, 'create(logger) must be an object with log() (it is a function).'],
+    [
+      { logger: call },
+      'create(logger) must be an object with log(), or with debug(), info(), warn() and error() (it is a function).',
+    ],
     [{ metrics: 5 }, 'create(metrics) must be an object with counter(), gauge(), histogram(), prometheus()'],
     [{ replicas: null }, 'create(replicas) must be an object with replicasOf() (it is null).'],
   ])('is rejected before anything is opened if it does not implement its interface: %j', (parts, message) => {

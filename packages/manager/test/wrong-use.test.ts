@@ -74,6 +74,14 @@ const needsRunning: Uses<ClusterNetworkManager> = {
   ],
   'leases.holder': [(m) => m.leases.holder('job'), (m) => m.leases.holder(wrong)],
   'leases.watch': [(m, options) => m.leases.watch('job', options).next(), (m) => m.leases.watch(wrong)],
+  'leases.singleton': [
+    (m, options) => m.leases.singleton('job', nothing, options),
+    (m) => m.leases.singleton('job', wrong),
+  ],
+  'leases.once': [
+    (m, options) => m.leases.once('job', 1, nothing, options),
+    (m) => m.leases.once('job', 1, wrong),
+  ],
   'transactions.begin': [(m, options) => m.transactions.begin(options), (m) => m.transactions.begin(wrong)],
   'transactions.run': [
     (m, options) => m.transactions.run(nothing, options),
@@ -112,6 +120,7 @@ const always: Uses<ClusterNetworkManager> = {
   onEvent: [(m) => m.onEvent(() => undefined), (m) => m.onEvent(wrong)],
   onMessage: [(m) => m.onMessage('Custom', () => undefined), (m) => m.onMessage('Custom', wrong)],
   healthCheck: [(m) => m.healthCheck()],
+  holdReadiness: [(m) => m.holdReadiness('draining')(), (m) => m.holdReadiness(wrong)],
   getAllMetrics: [(m) => m.getAllMetrics()],
   prometheus: [(m) => m.prometheus()],
   dumpTrace: [(m) => m.dumpTrace('trace'), (m) => m.dumpTrace(wrong)],
@@ -294,6 +303,7 @@ describe('a client', () => {
     paths: [(c, options) => c.paths(options), (c) => c.paths(wrong)],
     changes: [(c, options) => c.changes(options), (c) => c.changes(wrong)],
     rotate: [(c) => c.rotate()],
+    requestConnection: [(c) => c.requestConnection(encode('x'), null, 100)],
     explainRoute: [(c) => c.explainRoute('SELECT 1'), (c) => c.explainRoute(wrong)],
     setRoutingStrategy: [(c) => c.setRoutingStrategy('adaptive'), (c) => c.setRoutingStrategy(wrong)],
     'sessions.call': [

@@ -385,7 +385,11 @@ describe('functions that open a directory', () => {
     ['startRaft(dataDir) must be a non-empty string', () => startRaft({ nodeId: 'a' } as never, ports)],
     [
       'startRaft(channel) must be an object with send(), onMessage()',
-      () => startRaft({ nodeId: 'a', voters: ['a', 'b'], dataDir: join(folder, 'a') }, {} as never),
+      () =>
+        startRaft(
+          { nodeId: 'a', voters: ['a', 'b'], dataDir: join(folder, 'a') },
+          { stateMachine: new Ledger() },
+        ),
     ],
     ['openGroupStore(nodeId)', () => openGroupStore({ dataDir: join(folder, 'a') } as never)],
     ['inspectLog(dataDir)', () => inspectLog(undefined as never)],

@@ -171,7 +171,10 @@ describe('a member’s API call', () => {
       });
     };
     const before = swim.self;
-    await wrong(() => swim.join([7946] as never), 'join(seeds) must be "host:port", or an array of them');
+    await wrong(
+      () => swim.join([7946] as never),
+      'join(seeds) must be "host:port", { host, port }, or an array of them',
+    );
     await wrong(
       () => swim.join(['a:1'], { signal: 5 as never }),
       'join(options.signal) must be an AbortSignal',

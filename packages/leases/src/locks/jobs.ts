@@ -63,6 +63,7 @@ const key: ValueRule = {
   expected: `a well-formed string of 1 to ${keyBytesMax} bytes, a finite number or a valid Date`,
 };
 
+/** Validates the arguments of `singleton()` and `once()`. */
 export const jobCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   arguments: { name: lockName, key, job: rules.callable },
   options: {

@@ -2,6 +2,7 @@
 import type { CallOptions } from '@cluster/core';
 import {
   type HeldLease,
+  jobCalls,
   leaseCalls,
   type LeaseHolder,
   type Locks,
@@ -42,6 +43,7 @@ export class LeaseAccess implements Locks {
     job: (run: SingletonRun) => unknown,
     options?: Pick<CallOptions, 'signal'>,
   ): Promise<void> {
+    jobCalls.check('leases.singleton', { name, job }, options);
     return this.#running('leases.singleton').singleton(name, job, options);
   }
 
@@ -51,6 +53,7 @@ export class LeaseAccess implements Locks {
     job: (run: OnceRun) => T | PromiseLike<T>,
     options?: OnceOptions,
   ): Promise<OnceResult<T>> {
+    jobCalls.check('leases.once', { name, key, job }, options);
     return this.#running('leases.once').once(name, key, job, options);
   }
 

@@ -30,6 +30,7 @@ import {
 import type { SwimConfigInput } from '@cluster/swim';
 import type { Database, StateMachine } from '@cluster/transactions';
 import type { TransportConfigInput } from '@cluster/transport';
+import { calls } from '../arguments.ts';
 import { codecHashes, composeNode } from '../open-node.ts';
 import type { QuorumSettings } from '../quorum/open-quorum.ts';
 import { checkSections } from '../config-sections.ts';
@@ -231,6 +232,7 @@ export class ClusterNetworkManager extends PortableManager {
    * yet, or is draining. It also works before `start()`.
    */
   holdReadiness(reason: string): () => void {
+    calls.check('holdReadiness', { reason });
     const hold = { reason };
     this.#holds.add(hold);
     return () => void this.#holds.delete(hold);
