@@ -29,6 +29,7 @@ export class OnceExpiry {
   #previousRevision = 0;
   /** Whether a key was claimed since the last sweep began. */
   #isUsed = false;
+  #isPermanent = false;
   #isStopped = false;
 
   constructor(options: OnceExpiryOptions) {
@@ -36,9 +37,10 @@ export class OnceExpiry {
     this.#sweepMs = options.sweepMs ?? 60_000;
   }
 
-  /** Sweeps periodically, until no key is left. */
-  start(): void {
+  /** Sweeps periodically, until no key is left. @param isPermanent continues even then, until {@link stop}. */
+  start(isPermanent = false): void {
     this.#isUsed = true;
+    this.#isPermanent ||= isPermanent;
     if (this.#timer === null) this.#sweepLater(0);
   }
 
@@ -64,7 +66,7 @@ export class OnceExpiry {
       entry.revision <= this.#previousRevision && (onceRecord.tryDecode(entry)?.until ?? Infinity) < nowMs;
     this.#remove(entries.filter(isExpired));
     this.#previousRevision = revision;
-    if (entries.length > 0 || this.#isUsed) this.#sweepLater(entries.length);
+    if (entries.length > 0 || this.#isUsed || this.#isPermanent) this.#sweepLater(entries.length);
     else this.#timer = null;
   }
 

@@ -87,6 +87,8 @@ export class OnceKeys {
       this.#requests.run<T>(
         (respond) => (isOver ? respond({ ok: false, error: failure }) : send(respond)),
         (outcome) => {
+          // A slow write can commit after the last sweep found no keys, and a failed one at any later time.
+          this.expiry.start(!outcome.ok);
           if (outcome.ok) received(outcome.value);
           else if (outcome.error.retry === 'useless' || outcome.error.code === 'MANAGER_RECORDS_LIMIT')
             cancel(outcome.error);
