@@ -441,10 +441,8 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
   if (log !== null || reports === undefined) return check(true, detail);
   const hasLeader = reachable.some((id) => {
     const report = reports.get(id);
-    // A voter of an older release sends no report.
-    return typeof report === 'object'
-      ? report.hasLeader
-      : reachable.length >= majority && report === 'unknown';
+    // A voter of an older release sends no report, and that of a new connection has not arrived yet.
+    return typeof report === 'object' ? report.hasLeader : reachable.length >= majority;
   });
   return check(hasLeader, hasLeader ? detail : `${detail}, but none of them has a leader`);
 }
