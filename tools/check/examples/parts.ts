@@ -175,7 +175,7 @@ await until(() => manager.revoked().length === 1);
 
 // Start a cluster
 await manager.addNode({ id: 'n4' }); // votes once it has nearly caught up
-await manager.addNode({ id: 'n5' }, { voter: false }); // a copy of the data without a vote
+await manager.addNode({ id: 'n5' }, { voter: false }); // a non-voting replica
 await manager.removeNode('n1'); // the leader too: another node takes over
 await manager.removeNode('n2', { bar: true }); // its certificate is refused from now on
 console.log(manager.leadership.status().voters); // → [ 'n3', 'n4' ]

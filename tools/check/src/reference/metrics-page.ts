@@ -23,7 +23,7 @@ export function metricsPage(members: readonly WorkspacePackage[]): Page {
   const registry = new MetricsRegistry();
   for (const { folder } of members)
     for (const file of sourceFiles(join(folder, 'src')).filter((path) =>
-      /metrics|wal|certificate-watch/.test(path),
+      /metrics|wal|certificate-watch|disk-problems/.test(path),
     ))
       for (const [i, pattern] of patterns.entries())
         for (const [, kind, name = '', text, other] of readFileSync(file, 'utf8').matchAll(pattern))
