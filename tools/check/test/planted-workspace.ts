@@ -1,4 +1,5 @@
 import {
+  appendFileSync,
   copyFileSync,
   mkdirSync,
   mkdtempSync,
@@ -42,6 +43,8 @@ export function plantedWorkspace(): PlantedWorkspace {
 
   for (const file of [...settings, 'turbo.json', 'tsconfig.base.json']) copy(file);
   symlinkSync(join(here, 'node_modules'), join(root, 'node_modules'));
+  // The pattern `node_modules/` does not match a symbolic link, and turbo would hash all dependencies.
+  appendFileSync(join(root, '.gitignore'), '\nnode_modules\n');
   for (const name of members) {
     const folder = join('packages', name);
     plant(join(folder, 'src/index.ts'), `/** Its name. */\nexport const name = '${name}';\n`);
