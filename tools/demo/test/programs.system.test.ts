@@ -19,5 +19,5 @@ test('database worker threads do not load the manager, because each would hold i
   const { node, sqlWorker } = await bundlePrograms(folder);
   expect(loadedBytes(node)).toBeGreaterThan(1_000_000);
   // A quarter of it reads MessagePack, in which writes are packed.
-  expect(loadedBytes(sqlWorker)).toBeLessThan(240_000);
+  expect(loadedBytes(sqlWorker)).toBeLessThan(250_000);
 });

@@ -3,11 +3,7 @@ import { existsSync, fsyncSync, readFileSync, rmSync, writeFileSync } from 'node
 import type { ClusterError } from '@cluster/core';
 import { corrupt } from '../../errors.ts';
 import { syncDirectoryOf, withFile } from '../files/durable-files.ts';
-
-export const markerOf = (path: string): string => `${path}-corrupt`;
-
-/** Exists while the recomputed page checksums may cover a corrupt page. */
-export const unverifiedMarkerOf = (path: string): string => `${path}-unverified`;
+import { markerOf, unverifiedMarkerOf } from './markers.ts';
 
 export class Corruption {
   readonly #path: string;

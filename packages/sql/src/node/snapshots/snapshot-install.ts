@@ -7,7 +7,7 @@ import { renameDurably } from '@cluster/core/node';
 import type { StateImages } from '@cluster/transactions';
 import { DiskSpace } from '../apply/disk-space.ts';
 import { checksumFileOf, encodeChecksums } from '../integrity/checksum-file.ts';
-import { markerOf } from '../integrity/corruption.ts';
+import { markerOf } from '../integrity/markers.ts';
 import { DatabaseFile } from '../sqlite/driver.ts';
 import { checkpointedVersionOf } from '../files/file-inspection.ts';
 import {

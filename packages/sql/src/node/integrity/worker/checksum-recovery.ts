@@ -8,7 +8,7 @@
  */
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
 import type { Checksums } from '../checksum-file.ts';
-import { unverifiedMarkerOf } from '../corruption.ts';
+import { unverifiedMarkerOf } from '../markers.ts';
 import { generalError, resultCodeOf } from '../../sqlite/driver.ts';
 import { syncDirectoryOf } from '../../files/durable-files.ts';
 import {
