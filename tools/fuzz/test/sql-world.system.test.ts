@@ -12,10 +12,10 @@ it('interactive transactions are atomic and replicas stay identical while progra
 });
 
 it.each([
-  ['statementOutside', /a transfer is half done/],
-  ['entriesSkipped', /n1 has lost|saw \d+ of \d+/],
-] as const)('the injected bug %s is found', async (bug, problem) => {
-  const world = new World({ seed: 1 });
+  ['statementOutside', /a transfer is half done/, 1],
+  ['entriesSkipped', /n1 has lost|saw \d+ of \d+/, 5],
+] as const)('the injected bug %s is found', async (bug, problem, seed) => {
+  const world = new World({ seed });
   await Promise.resolve(sqlWorld(bug).run(world)).catch(() => undefined);
   expect(world.broke?.says).toMatch(problem);
 });

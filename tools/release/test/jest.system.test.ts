@@ -20,8 +20,11 @@ it('passes under Jest, which reports no open handles', async () => {
   const project = await installPacked(packages, ['jest', '@jest/globals']);
   onTestFinished(() => project.remove());
   const { directory } = project;
-  // The hook's own timeout would override `--testTimeout`, and fail on a busy machine.
-  const source = example.replace("'vitest'", "'@jest/globals'").replace('}, 30_000);', '});');
+  // The hook's own timeout would override `--testTimeout`, and fail on a busy machine. So would the query timeout.
+  const source = example
+    .replace("'vitest'", "'@jest/globals'")
+    .replace('}, 30_000);', '});')
+    .replace('join, database }', 'join, database, queryTimeoutMs: 100_000 }');
   const { code } = await transform(source, { loader: 'ts' });
   writeFileSync(join(directory, 'guide.test.js'), code);
   cpSync(join(import.meta.dirname, 'jest/packages.cjs'), join(directory, 'packages.test.cjs'));

@@ -34,7 +34,8 @@ const primaryCodes = new Map([
   [20, 'SQLITE_MISMATCH'],
 ]);
 const conflict: Result = {
-  error: 'a concurrent write changed data that the transaction has read, so it was rolled back',
+  error:
+    'The transaction was rolled back: a concurrent write changed data that it has read. Retry it from the start.',
   rawCode: 5,
 };
 
