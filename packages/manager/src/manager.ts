@@ -111,6 +111,7 @@ export class PortableManager implements AsyncDisposable {
       channel: runtime.gatewayChannel,
       tracer: environment.tracer,
       wroteElsewhere: () => runtime.own.transactionEnded(),
+      hasReplica: () => (runtime.node?.replicas.serving(0) ?? null) !== null,
     });
   }
 

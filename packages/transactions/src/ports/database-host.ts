@@ -44,4 +44,6 @@ export interface DatabaseHost {
   readonly tracer: Tracer | undefined;
   /** Reports that another node may have committed a write for this one, so that this node's next reads see it. */
   wroteElsewhere(): void;
+  /** Whether this node has a replica of the database that follows the leader. A removed voter keeps its data, but has none. */
+  hasReplica?(): boolean;
 }

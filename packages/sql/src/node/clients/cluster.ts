@@ -73,7 +73,7 @@ export class ClusterAccess {
       waitMaxMs: lockWaitMaxMs,
       acquire: (done) => void complete(() => this.#acquire(), done),
       lockHolder: () => local?.lockHolder ?? null,
-      barrier: (done) => void complete(() => this.barrier(), done),
+      barrier: (done) => void complete(() => this.barrier().catch(replicaLost), done),
       mayKeepLock: () => (local?.rules ?? 0) >= keptLockRules,
     });
     local?.onApplied((outcomes) => this.transactions.applied(outcomes));
@@ -92,10 +92,11 @@ export class ClusterAccess {
       return null;
     try {
       // A node that was removed from the Raft group keeps its data.
-      if (this.clock.nowMs() > this.#replicaSeenMs + replicaCheckedMs) await this.barrier();
+      const isRecent = this.clock.nowMs() <= this.#replicaSeenMs + replicaCheckedMs;
+      if (!isRecent || local.host?.hasReplica?.() === false) await this.barrier();
       return local;
     } catch (error) {
-      if (ClusterError.is(error) && error.code === 'MANAGER_NOT_VOTER') return null;
+      if (isNotVoter(error)) return null;
       throw error;
     }
   }
@@ -182,6 +183,15 @@ export class ClusterAccess {
     if (this.#local?.lockHolder === id) this.#replicaSeenMs = this.clock.nowMs();
     return { id, release: () => void transaction.abort('the node released the database lock') };
   }
+}
+
+const isNotVoter = (error: unknown): boolean => ClusterError.is(error) && error.code === 'MANAGER_NOT_VOTER';
+
+/** A transaction whose node loses its replica can be retried: the next attempt runs on another node. */
+function replicaLost(error: unknown): never {
+  if (!isNotVoter(error)) throw error;
+  const problem = 'The node lost its replica during the transaction.';
+  throw transactionsError('MANAGER_TRANSACTION_REFUSED', problem, { cause: error });
 }
 
 /** The script's only step, if it needs no setting and returns no rows. */
