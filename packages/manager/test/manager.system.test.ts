@@ -345,7 +345,7 @@ describe('a node that leaves', () => {
 
 describe('a node ID', () => {
   it('passes immediately to the newest process, both after a crash and from a process that still runs', async () => {
-    const [host, first] = (await makeCluster(['n1', 'n2'])) as [Node, Node];
+    const [host] = (await makeCluster(['n1'])) as [Node];
     const seed = formatAddress(host.manager.gossipAddress);
     const again = async (): Promise<Node> => {
       const node = await makeNode('n2', { voters: ['n1'] });
@@ -361,12 +361,12 @@ describe('a node ID', () => {
       return node;
     };
     // It stops without announcing a leave, and comes back at another address.
-    await first.manager.stop();
+    await (await again()).manager.stop();
     const second = await again();
     const third = await again();
     await until(() => second.manager.state === 'failed', 'the older process gives up');
     expect(second.events).toContainEqual(expect.objectContaining({ type: 'NameLost' }));
-    expect((await third.manager.healthCheck()).ready).toBe(true);
+    expect((await third.manager.healthCheck()).reasons).toEqual([]);
   });
 });
 

@@ -124,6 +124,8 @@ export interface HealthInput {
   readonly voters: readonly string[];
   /** The voter reports of this node and of the reachable ones. */
   readonly reports?: ReadonlyMap<string, PeerReport> | undefined;
+  /** Whether this process has ever had the report of a voter. */
+  readonly hasHeardVoter?: boolean | undefined;
   /** What to do if the quorum is permanently lost; null otherwise. */
   readonly recovery?: string | null;
   /** Whether this node has something that needs a replicated log: a database, a state machine, or sessions. */
@@ -439,6 +441,8 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
       searchProblem === null ? detail : `${detail}; no other node found yet: ${searchProblem}`,
     );
   if (log !== null || reports === undefined) return check(true, detail);
+  // Only a voter's report tells a gateway from a voter whose disk was wiped.
+  if (input.hasHeardVoter === false) return check(false, `${detail}, but none of them has reported yet`);
   const hasLeader = reachable.some((id) => {
     const report = reports.get(id);
     // A voter of an older release sends no report, and that of a new connection has not arrived yet.

@@ -141,6 +141,7 @@ export class HealthReporter {
       logFailure: started?.replicas.failure ?? null,
       voters: node?.replicas.voters() ?? [],
       reports,
+      hasHeardVoter: node?.reports.hasHeardVoter,
       unconfirmed: node?.divergence.unconfirmed,
       recovery: node && recoveryAdvice(votersOf(node.reports.voterSets()[0], node.reports.all)),
       needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),

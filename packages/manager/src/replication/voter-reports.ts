@@ -54,6 +54,7 @@ function stateOf(nodeId: string, status: LogStatus, isCaughtUp: boolean): Replic
 export class VoterReports {
   readonly #options: VoterReportsOptions;
   readonly #received = new Map<string, PeerReport>();
+  readonly #heard = new Set<string>();
   /** The sequence of the last report that each peer has acknowledged. */
   readonly #sent = new Map<string, number>();
   readonly #inFlight = new Map<string, Promise<void>>();
@@ -116,6 +117,11 @@ export class VoterReports {
     );
     const others = [...this.#received].filter(([id]) => messenger.isConnected(id) && !gone.has(id));
     return new Map([...others, [context.nodeId, this.own]]);
+  }
+
+  /** Whether this process has ever had the report of a voter, although it may have lost the connection since. */
+  get hasHeardVoter(): boolean {
+    return this.#options.replicas.voters().some((id) => this.#heard.has(id));
   }
 
   /** @param isAssumed whether to count a node as healthy that has sent no report. */
@@ -196,6 +202,7 @@ export class VoterReports {
     const known = this.#received.get(from);
     if (typeof known === 'object' && known.boot === report.boot && known.sequence > report.sequence) return;
     this.#received.set(from, report);
+    this.#heard.add(from);
     // The peer has opened the control store, which makes this node open it too.
     if (this.#hasBeenMember && report.replicas.length > this.#own.replicas.length)
       this.#pollAfter(pollMs.unsettled);
@@ -274,6 +281,7 @@ export class VoterReports {
       // A node that is still opening its Raft logs has no handlers either.
       if (isUnknownType(error) && (await this.#hasStarted(peer))) {
         if (!this.#received.has(peer)) this.#received.set(peer, 'unknown');
+        this.#heard.add(peer);
         this.#sent.set(peer, own.sequence);
       }
     }
