@@ -185,8 +185,11 @@ export class RollingRestart {
     // The last caller's hook may have stopped the node. In that case the node is coming back, and must not be restarted again.
     const wasRestarted = ['restarting', 'returning', 'soaking'].includes(step) && !records.stands(oldLease);
     this.#record = held;
+    // The new coordinator restarts itself last, because that ends its call.
+    const isSelf = (node: string): number => Number(node === this.#parts.nodeId);
+    const order = held.value.order.toSorted((a, b) => isSelf(a) - isSelf(b));
     this.#write(
-      (record) => ({ ...record, by: id, halted: null }),
+      (record) => ({ ...record, order, by: id, halted: null }),
       () => this.#driver.dispatch({ type: wasRestarted ? 'RESUMED' : 'BEGUN' }),
     );
   }

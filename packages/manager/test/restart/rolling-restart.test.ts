@@ -261,6 +261,14 @@ describe('a rolling restart', () => {
     expect(fleet.order[0]).toBe('a');
   });
 
+  test('restarts the coordinator last, also when it resumes the restart of another', async () => {
+    fleet.begin('c', { restart: () => Promise.reject(new Error('no such unit')) });
+    await fleet.clock.advance(3000);
+    fleet.begin('a');
+    await fleet.clock.advance(60_000);
+    expect([fleet.order.length, fleet.order.at(-1)]).toEqual([4, 'a']);
+  });
+
   test('halts before it starts when the control store is unreachable', async () => {
     const { lease } = fleet.node('a');
     lease.take();

@@ -31,6 +31,8 @@ export class Operator {
   readonly backups: Backup[] = [];
   /** A recovery has lost the control store, and with it the outcomes of prepared transactions. */
   hasLostDecisions = false;
+  /** The record of a rolling restart could not be removed, so the next one resumes it. */
+  hasUnfinishedRestart = false;
   lastAction = '';
   readonly #unreadySinceMs = new Map<Machine, number>();
   readonly #leaders = new Map<number, string>();

@@ -142,8 +142,9 @@ const rollingRestart: Procedure = async (operator) => {
   const [coordinator, beganMs] = [operator.anyMember(), world.nowMs];
   operator.did('rollingRestart', `at ${coordinator.name}`);
   const restarts: Promise<void>[] = [];
+  let lastRestarted = '';
   const restartMachine = async (name: string): Promise<void> => {
-    const machine = deployment.machines.get(name);
+    const machine = deployment.machines.get((lastRestarted = name));
     await operator.wait(0);
     if (machine?.isEnabled !== true) return;
     await machine.shutDown();
@@ -159,12 +160,16 @@ const rollingRestart: Procedure = async (operator) => {
   );
   await Promise.all(restarts);
   // The coordinator restarts itself last, which may end the call.
-  if (!result.ok && restarts.length < deployment.members.length && deployment.wasCalmSince(beganMs))
+  const isComplete = operator.hasUnfinishedRestart
+    ? lastRestarted === coordinator.name
+    : restarts.length >= deployment.members.length;
+  if (!result.ok && !isComplete && deployment.wasCalmSince(beganMs))
     await deployment.fail(invariants.available, `rollingRestart: ${result.error}`);
   await operator.whenReady();
   // Another node watches the coordinator return, and then ends the record.
   await operator.wait(2000);
-  await operator.anyMember().call((manager) => manager.rollingRestart({ abandon: true }));
+  const abandoned = await operator.anyMember().call((manager) => manager.rollingRestart({ abandon: true }));
+  operator.hasUnfinishedRestart = !abandoned.ok;
 };
 
 export const procedures = {
