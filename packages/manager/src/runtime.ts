@@ -134,7 +134,7 @@ export class Runtime {
       config.eventQueue,
       () => this.disableQuiescence(),
       {
-        term: () => (this.lifecycle.isOpen ? (this.node?.replicas.openLog?.status().term ?? 0) : 0),
+        term: () => (this.lifecycle.isOpen ? (this.node?.replicas.term ?? 0) : 0),
         askVoters: () => {
           const locator = this.node?.replicas.locate(0);
           // With automatic voters, the cluster may not exist yet.

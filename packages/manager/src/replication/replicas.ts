@@ -125,6 +125,11 @@ export class Replicas {
     return this.failure === null ? this.#options.log : null;
   }
 
+  /** The term of that log, also after it has failed. */
+  get term(): number {
+    return this.#options.log?.status().term ?? 0;
+  }
+
   /** The data group and the shards, whether or not this node is in their configuration, without those whose log has failed. */
   get groups(): readonly DataGroup[] {
     return [...this.#groups.values()].flatMap(({ failure, log, shard }) =>

@@ -62,6 +62,15 @@ it('a voter whose log has failed does not count, although it still gossips', asy
   });
 });
 
+it('a voter whose log has failed keeps reporting its term', async () => {
+  const cluster = await formed();
+  const { term } = cluster.at('n3').leadership.status();
+  cluster.world.perform({ type: 'diskFailing', node: 'n3', rate: 1 });
+  await cluster.query('n1', 'SET key 2');
+  await cluster.world.pass(500);
+  expect(cluster.at('n3').leadership.status()).toMatchObject({ role: 'none', term });
+});
+
 it('a spare is ready on the majority side of a partition, and not on the minority side', async () => {
   const cluster = await formed();
   await cluster.start('spare', { voters: automatic, join: cluster.seeds('n1') });
