@@ -4,6 +4,7 @@
  */
 import {
   type Address,
+  asClusterError,
   type Clock,
   type ClusterError,
   type Done,
@@ -122,7 +123,12 @@ export class SimulatedStreams implements SecureStreamPort {
     const direct = attempt((opened) => streams.dial(remote, noHandlers, timeoutMs, opened));
     const relayed = ({ through, to }: Relay): Attempt<SecureStream, ClusterError> =>
       attempt((opened) => {
-        const stream = duplexOf((transport as Transport).openStream(through, relayStreamType), remote);
+        let stream: Duplex;
+        try {
+          stream = duplexOf((transport as Transport).openStream(through, relayStreamType), remote);
+        } catch (error) {
+          return opened({ ok: false, error: asClusterError(error) });
+        }
         writeLine(stream, to);
         opened({ ok: true, value: stream });
       }, through);
