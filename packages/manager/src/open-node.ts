@@ -41,6 +41,7 @@ import { messengerComponent } from './messaging/transport-adapter.ts';
 import { announceAddresses } from './membership/announce-addresses.ts';
 import type { NodePorts, ProtocolPorts } from './node-ports.ts';
 import { openCoordination } from './coordination/open-coordination.ts';
+import { decodeClaim } from './bootstrap/log-claim.ts';
 import { openLocalLogs } from './bootstrap/open-local-logs.ts';
 import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
 import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from './health/paths.ts';
@@ -222,6 +223,7 @@ async function openNode(
       data: log,
       messenger,
       membership,
+      mayBeVoter: ({ tags }) => !['none', 'waiting'].includes(decodeClaim(tags[tagNames.log])?.type ?? ''),
       onError,
     });
     if (coordination !== null) closers.push(() => coordination.stop());

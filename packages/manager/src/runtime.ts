@@ -403,7 +403,7 @@ export class Runtime {
     const peers = this.#own(new PeerWatch({ ...components, context, replicas }));
     replicas.onChange(() => peers.refresh());
     membership.onEvent((change) => {
-      bootstrap.reconsider();
+      bootstrap.memberChanged(change.member);
       peers.refresh();
       if (change.type === 'Joined' && change.member?.id !== nodeId) lifecycle.memberSeen();
       events.memberChanged(change);

@@ -8,7 +8,12 @@ import {
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
-import { type BootstrapEvent, bootstrapMachine, type BootstrapTimings } from './bootstrap.machine.ts';
+import {
+  type BootstrapEvent,
+  bootstrapMachine,
+  type BootstrapTimings,
+  smallClusterPeersMax,
+} from './bootstrap.machine.ts';
 import { encodeClaim, type LogClaim } from './log-claim.ts';
 import { isForeign, type LogReport } from './precedence.ts';
 import {
@@ -289,6 +294,7 @@ export class BootstrapEngine {
   #execute(effect: Effect): void {
     switch (effect.type) {
       case 'noteRivals':
+      case 'countParticipants':
         // An assignment, which the machine has already applied.
         return;
       case 'askRivals':
@@ -480,13 +486,16 @@ export class BootstrapEngine {
 
   #scheduleSurvey(): void {
     const { state } = this;
-    const { log, claim } = this.#situation;
+    const { log, claim, peers } = this.#situation;
     const isChanging =
       this.#ports.isAwaited?.() === true ||
       ['opening', 'member.growing'].includes(state) ||
       (claim.type === 'kept' && claim.log === null && log?.hasLeader === true);
     const isSettled = log === null || (state === 'member.serving' && log.id !== null);
-    const intervalMs = surveyIntervalsMs[isChanging ? 'changing' : isSettled ? 'settled' : 'unsettled'];
+    // A survey scans all peers, so in a large cluster only the voters poll frequently.
+    const isFrequent = isChanging && (log?.standing === 'voter' || peers.length <= smallClusterPeersMax);
+    const intervalMs =
+      surveyIntervalsMs[isFrequent ? 'changing' : isSettled && !isChanging ? 'settled' : 'unsettled'];
     if (this.#timer?.intervalMs === intervalMs) return;
     this.#timer?.handle.cancel();
     const handle = this.#ports.clock.setTimer(intervalMs, () => {

@@ -39,6 +39,10 @@ export interface BootstrapTimings {
   readonly pollMs: number;
 }
 
+/** A proposal connects to every node, and fails if it omits one. So in a large cluster it waits until nodes have stopped joining. */
+export const smallClusterPeersMax = 12;
+const settleMsPerParticipant = 20;
+
 type Args = { readonly event: BootstrapEvent };
 const surveyed =
   (holds: (survey: Survey) => boolean) =>
@@ -52,7 +56,7 @@ const reported =
 /** Which Raft log a node uses: bootstrap, discovery of an existing cluster, and fencing after a split brain. */
 export const bootstrapMachine = setup({
   types: {
-    context: {} as BootstrapTimings & { readonly rivals: readonly string[] },
+    context: {} as BootstrapTimings & { readonly rivals: readonly string[]; readonly participants: number },
     input: {} as BootstrapTimings,
     events: {} as BootstrapEvent,
   },
@@ -70,6 +74,9 @@ export const bootstrapMachine = setup({
     knowsNoHolder: surveyed(({ holders }) => holders.length === 0),
     mayPropose: surveyed(({ participants }) => participants !== null),
     mustNotPropose: surveyed(({ participants }) => participants === null),
+    largeClusterHasGrown: ({ context, event }) =>
+      event.type === 'SURVEYED' &&
+      (event.participants?.length ?? 0) > Math.max(context.participants, smallClusterPeersMax),
     hasRivals: surveyed(({ rivals }) => rivals.length > 0),
     mustCompareNow: surveyed(({ rivals, isUrgent }) => rivals.length > 0 && isUrgent),
     hasNoRivals: surveyed(({ rivals }) => rivals.length === 0),
@@ -94,7 +101,7 @@ export const bootstrapMachine = setup({
     proposalIsComplete: ({ event }) => event.type === 'PROMISE_REQUESTED' && event.omitted.length === 0,
   },
   delays: {
-    settleTime: ({ context }) => context.settleMs,
+    settleTime: ({ context }) => Math.max(context.settleMs, settleMsPerParticipant * context.participants),
     discoveryTimeout: ({ context }) => context.discoveryMs,
     gracePeriod: ({ context }) => 3 * context.pollMs,
     pollInterval: ({ context }) => context.pollMs,
@@ -102,6 +109,9 @@ export const bootstrapMachine = setup({
   actions: {
     noteRivals: assign({
       rivals: ({ context, event }) => (event.type === 'SURVEYED' ? event.rivals : context.rivals),
+    }),
+    countParticipants: assign({
+      participants: ({ event }) => (event.type === 'SURVEYED' ? (event.participants?.length ?? 0) : 0),
     }),
     askRivals: effect(),
     rememberHolders: effect(),
@@ -116,7 +126,7 @@ export const bootstrapMachine = setup({
   },
 }).createMachine({
   id: 'manager.bootstrap',
-  context: ({ input }) => ({ ...input, rivals: [] }),
+  context: ({ input }) => ({ ...input, rivals: [], participants: 0 }),
   initial: 'opening',
   // A request for a promise that no state handles is refused.
   states: {
@@ -171,9 +181,13 @@ export const bootstrapMachine = setup({
         },
         settling: {
           description: 'Has the smallest ID of enough nodes without a log, and waits for more to appear.',
+          entry: 'countParticipants',
           after: { settleTime: 'proposing' },
           on: {
-            SURVEYED: { guard: 'mustNotPropose', target: 'searching' },
+            SURVEYED: [
+              { guard: 'mustNotPropose', target: 'searching' },
+              { guard: 'largeClusterHasGrown', target: 'settling', reenter: true },
+            ],
             PROMISE_REQUESTED: { guard: 'proposalIsComplete', actions: 'promise' },
           },
         },

@@ -60,6 +60,8 @@ const growthWaitMs = 5000;
 /** Without `expect`, nothing says how many nodes to wait for, and nodes of 0.3 rely on this delay alone. */
 const settleMs = { unknownSize: 5000, expected: 250 };
 
+const isUp = ({ state }: MemberView): boolean => state === 'Alive' || state === 'Suspect';
+
 export class NodeBootstrap {
   readonly #options: NodeBootstrapOptions;
   readonly #engine: BootstrapEngine | null;
@@ -135,6 +137,14 @@ export class NodeBootstrap {
   /** The members or the local Raft log have changed. */
   reconsider(): void {
     this.#engine?.refresh();
+  }
+
+  /** One gossip message can bring a hundred events. The survey after the first has seen them all. */
+  memberChanged(member: MemberView | null): void {
+    const seen = this.#engine?.situation.peers.find(({ id }) => id === member?.id);
+    const isSeen =
+      seen?.state === 'alive' && member !== null && isUp(member) && seen.incarnation >= member.incarnation;
+    if (!isSeen) this.reconsider();
   }
 
   connectionsChanged(): void {
@@ -350,7 +360,6 @@ export class NodeBootstrap {
   #peers(localLogs: LocalLogsComponent): readonly Peer[] {
     const { context, membership } = this.#options;
     const members = membership.members();
-    const isUp = ({ state }: MemberView): boolean => state === 'Alive' || state === 'Suspect';
     // A node whose address another one has taken is not merely paused.
     const isSuperseded = ({ address }: MemberView): boolean =>
       members.some(
@@ -474,12 +483,13 @@ export class NodeBootstrap {
 
   /** Whether this node has lost sight of a majority of the voters, or of all other nodes although it has `join` addresses. */
   #lacksVoters(): boolean {
-    const { context, members, replicas } = this.#options;
+    const { context, replicas } = this.#options;
     const voters = replicas.voters();
     const alive = voters.filter((id) => id === context.nodeId || this.#isAlive(id));
     if (voters.length > 0 && 2 * alive.length <= voters.length) return true;
     const hasSeeds = (context.config.join ?? []).length > 0;
-    return hasSeeds && this.#hasMetOthers && members.othersAlive().length === 0;
+    const { peers = [] } = this.#engine?.situation ?? {};
+    return hasSeeds && this.#hasMetOthers && !peers.some(({ state }) => state === 'alive');
   }
 
   async #rejoinSeeds(): Promise<readonly string[]> {

@@ -14,7 +14,7 @@ import {
 } from '@cluster/leases';
 import type { CoordinationComponent } from './ports.ts';
 import type { LogComponent } from '../replication/ports.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipComponent, MemberView } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
@@ -44,6 +44,8 @@ export interface OpenCoordinationInput {
   readonly data: LogComponent | null;
   readonly messenger: MessengerComponent;
   readonly membership: MembershipComponent;
+  /** False if the member gossips that it is no voter. Default: any member may be one. */
+  readonly mayBeVoter?: (member: MemberView) => boolean;
   readonly onError: (error: unknown) => void;
 }
 
@@ -55,10 +57,10 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
   const timings = leaseTimings(lifeTtlMs);
   const stateOf = (node: string): string | undefined =>
     membership.members().find(({ id }) => id === node)?.state;
-  const alive = (): string[] =>
+  const alive = (isWanted: (member: MemberView) => boolean = () => true): string[] =>
     membership
       .members()
-      .filter(({ id, state }) => id !== nodeId && state === 'Alive')
+      .filter((member) => member.id !== nodeId && member.state === 'Alive' && isWanted(member))
       .map(({ id }) => id);
   const isIsolated = (): boolean => etcd === undefined && input.isolation.isIsolated;
   const request = async (...call: Parameters<MessengerComponent['request']>): Promise<Uint8Array> => {
@@ -92,8 +94,9 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
   const members = (): string[] => {
     const known = [...(locator?.candidates() ?? []), ...(group?.members ?? []), ...(config.voters ?? [])];
     const others = [...new Set(known)].filter((id) => id !== nodeId);
-    // Any node can name the members. In a large cluster most have no replica, so they are asked only as a last resort.
-    return others.some((id) => stateOf(id) === 'Alive') ? others : [...new Set([...others, ...alive()])];
+    if (others.some((id) => stateOf(id) === 'Alive')) return others;
+    // As a last resort, any node can name the members. But while a cluster forms, each would dial all others in vain.
+    return [...new Set([...others, ...alive(etcd === undefined ? input.mayBeVoter : undefined)])];
   };
   const replica = (): LogStore | null =>
     isIsolated() || locator?.isDetached === true ? null : (group?.store() ?? null);
@@ -109,7 +112,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     ask,
     members,
     replica,
-    others: alive,
+    others: () => alive(),
     // Every release that agrees on command versions reads format 1, so no member has to be asked, and none has to be up.
     dataMembers: () => (input.commandVersion() > 0 ? [] : data && agreedMembers(data)),
     mayServe: () =>

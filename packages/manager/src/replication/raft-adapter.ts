@@ -85,7 +85,8 @@ function statusOf(
   const standing = standingOf(nodeId, leftOut, configuration);
   const { learners, outgoing, staging } = configuration;
   const isReconfiguring = outgoing.length > 0 || changes.begun > changes.ended;
-  return {
+  // `status` is a new object, and copying it would cost more than building it did.
+  return Object.assign(status, {
     learners,
     outgoing,
     staging,
@@ -94,6 +95,5 @@ function statusOf(
     membersIndex: status.configurationIndex,
     standing,
     isCutOff,
-    ...status,
-  };
+  });
 }

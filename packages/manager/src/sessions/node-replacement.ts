@@ -20,7 +20,7 @@ export interface NodeReplacementOptions {
   readonly records: RecordsView;
   readonly lease: Pick<NodeLease, 'id' | 'isHeld'>;
   readonly engine: Pick<SessionEngine, 'isServing' | 'stopServing' | 'slots'>;
-  readonly isAlive: (nodeId: string) => boolean;
+  readonly aliveNodes: () => readonly string[];
   /**
    * If the control store is unreachable for this long, it is assumed not to exist, because most members run a release
    * without one. Infinity with etcd, which does not depend on the members.
@@ -65,14 +65,15 @@ export class NodeReplacement {
    * ready, the node stays ready.
    */
   awaits(): string | null {
-    const { engine, isAlive, lease, nodeId, records } = this.#options;
+    const { aliveNodes, engine, lease, nodeId, records } = this.#options;
     if (this.#wasComplete || !engine.isServing || this.#lacksControlStore()) return null;
     const own = records.get(nodeLeaseRecord, nodeId)?.value;
     if (own === undefined || own.id !== lease.id || !own.sessions || !lease.isHeld())
       return 'this node cannot serve sessions yet';
+    const alive = new Set(aliveNodes());
     // The lease of a dead node stays valid for a few seconds.
     const stands = (one: string | null): boolean =>
-      one !== null && records.stands(one) && isAlive(nodeOfLease(one));
+      one !== null && records.stands(one) && alive.has(nodeOfLease(one));
     const obstacle = slotObstacle(records, stands);
     this.#wasComplete = obstacle === null;
     return obstacle;

@@ -106,17 +106,17 @@ export class NodeSessions {
       onMoved: options.onMoved,
       onMigrated: options.onMigrated,
     });
-    const isAlive = (id: string): boolean =>
-      options.members().some((member) => member.id === id && member.state === 'Alive');
+    const aliveNodes = (): string[] =>
+      options.members().flatMap(({ id, state }) => (state === 'Alive' ? id : []));
     this.#replacement = new NodeReplacement({
       ...shared,
       engine: this.#engine,
-      isAlive,
+      aliveNodes,
       withoutRecordsMs: options.withoutRecordsMs,
     });
     this.service = new SessionService({
       ...shared,
-      isAlive,
+      isAlive: (id) => aliveNodes().includes(id),
       engine: this.#engine,
       channel,
       timeoutMs,
