@@ -195,10 +195,12 @@ async function measureFirstCalls(
 ): Promise<FirstCalls> {
   const orders = await ordersOf(size);
   const { seeds = [] } = orders.at(-1) ?? {};
-  const groups = chunks(
-    orders.map((order) => ({ ...order, seeds })),
-    processes,
-  );
+  const managers = orders.map((order) => ({ ...order, seeds }));
+  // The lowest IDs become the voters. Each has its own process, because a listener accepts one connection per turn of the event loop.
+  const groups = [
+    ...chunks(managers.slice(0, seedCount), seedCount),
+    ...chunks(managers.slice(seedCount), processes),
+  ];
   const remotes = groups.map((_, i) => place.start(`automatic managers ${i}`, program, [], { core: null }));
   await Promise.all(remotes.map((remote) => remote.call('cpuUs')));
   say(`${size} managers start with automatic voters, and make their first calls`);
@@ -223,7 +225,7 @@ async function ordersOf(size: number): Promise<readonly ManagerOrder[]> {
   const seeds = ports.map((port) => `${host}:${port}`);
   return Promise.all(
     Array.from({ length: size }, async (_, i) => {
-      const nodeId = `n${i}`;
+      const nodeId = `n${String(i).padStart(3, '0')}`;
       const tls = await issueNodeCertificate(authority, { clusterName, nodeId });
       return { nodeId, tls, bind: { host, port: ports[i] ?? 0 }, seeds: i === 0 ? [] : seeds };
     }),

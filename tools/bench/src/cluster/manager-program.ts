@@ -63,7 +63,7 @@ async function firstCalls({
   gossipKey,
   managers: orders,
 }: FirstCallsOrder): Promise<readonly string[]> {
-  const call = { timeoutMs: 100_000 };
+  const call = { timeoutMs: 180_000 };
   const outcomes = await Promise.allSettled(
     orders.map(async ({ nodeId, tls, bind, seeds }) => {
       const manager = await ClusterNetworkManager.create({
@@ -73,6 +73,8 @@ async function firstCalls({
         bind,
         gossipKeys: [gossipKey],
         voters: { expect: 3 },
+        // Twenty managers share an event loop, which stalls for seconds while they start.
+        stallToleranceMs: 5000,
         join: [...seeds],
         database: countersDatabase(),
         shards: [{ group: 3, name: 'stock', database: countersDatabase() }],
