@@ -20,7 +20,7 @@ export interface NodeReplacementOptions {
   readonly records: RecordsView;
   readonly lease: Pick<NodeLease, 'id' | 'isHeld'>;
   readonly engine: Pick<SessionEngine, 'isServing' | 'stopServing' | 'slots'>;
-  readonly aliveNodes: () => readonly string[];
+  readonly isAlive: (nodeId: string) => boolean;
   /**
    * If the control store is unreachable for this long, it is assumed not to exist, because most members run a release
    * without one. Infinity with etcd, which does not depend on the members.
@@ -65,16 +65,19 @@ export class NodeReplacement {
    * ready, the node stays ready.
    */
   awaits(): string | null {
-    const { aliveNodes, engine, lease, nodeId, records } = this.#options;
+    const { engine, isAlive, lease, nodeId, records } = this.#options;
     if (this.#wasComplete || !engine.isServing || this.#lacksControlStore()) return null;
     const own = records.get(nodeLeaseRecord, nodeId)?.value;
     if (own === undefined || own.id !== lease.id || !own.sessions || !lease.isHeld())
       return 'this node cannot serve sessions yet';
-    const alive = new Set(aliveNodes());
-    // The lease of a dead node stays valid for a few seconds.
-    const stands = (one: string | null): boolean =>
-      one !== null && records.stands(one) && alive.has(nodeOfLease(one));
-    const obstacle = slotObstacle(records, stands);
+    // The lease of a dead node stays valid for a few seconds. `isAlive` scans the members, so it is asked last, and once per lease.
+    const alive = new Map<string | null, boolean>();
+    const isOfLiveNode = (one: string | null): boolean => {
+      if (one !== null && !alive.has(one)) alive.set(one, isAlive(nodeOfLease(one)));
+      return alive.get(one) === true;
+    };
+    const obstacle =
+      slotObstacle(records, (one) => records.stands(one)) ?? slotObstacle(records, isOfLiveNode);
     this.#wasComplete = obstacle === null;
     return obstacle;
   }

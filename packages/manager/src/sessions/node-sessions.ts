@@ -106,17 +106,17 @@ export class NodeSessions {
       onMoved: options.onMoved,
       onMigrated: options.onMigrated,
     });
-    const aliveNodes = (): string[] =>
-      options.members().flatMap(({ id, state }) => (state === 'Alive' ? id : []));
+    const isAlive = (id: string): boolean =>
+      options.members().some((member) => member.id === id && member.state === 'Alive');
     this.#replacement = new NodeReplacement({
       ...shared,
       engine: this.#engine,
-      aliveNodes,
+      isAlive,
       withoutRecordsMs: options.withoutRecordsMs,
     });
     this.service = new SessionService({
       ...shared,
-      isAlive: (id) => aliveNodes().includes(id),
+      isAlive,
       engine: this.#engine,
       channel,
       timeoutMs,

@@ -210,7 +210,7 @@ class SessionsPart implements Part {
       records: coordination.records,
       lease,
       engine,
-      aliveNodes: () => world.nodes.filter((other) => world.isUp(other)),
+      isAlive: (other) => world.isUp(other),
       withoutRecordsMs: Infinity,
     });
     this.#processes.set(name, { node, engine, replacement, numbers, caller: world.prng.u32(), open: 0 });
