@@ -302,7 +302,7 @@ export class Runtime {
     );
     const changes = this.#own(new NodeChanges({ ...shared, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
-    this.gatewayChannel.open(messenger, () => replicas.locate(0).candidates());
+    this.gatewayChannel.open(messenger, context.nodeId, replicas.locate(0));
     const queries = this.#own(
       new NodeQueries({
         ...shared,

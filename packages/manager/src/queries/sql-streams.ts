@@ -4,6 +4,7 @@ import { managerError } from '../errors.ts';
 import { type ControlMessage, handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import type { GroupLocator } from '../replication/group-locator.ts';
 
 /** The channel between the servers of `serveSql()`. Only nodes can send on it. */
 export interface SqlStreams {
@@ -44,14 +45,16 @@ export class SqlStreamChannel implements SqlStreams {
 /** The channel on which a gateway's database runs its transactions on a replica. */
 export class GatewayChannel extends SqlStreamChannel implements DatabaseChannel {
   replicas = (): readonly string[] => [];
+  learners = (): readonly string[] => [];
 
   constructor() {
     super(controlMessages.gatewayTransaction);
   }
 
-  /** As `attach`. @param others the other nodes with a replica, the best first. */
-  open(messenger: MessengerComponent, others: () => readonly string[]): void {
+  /** As `attach`. @param locator of the data group. */
+  open(messenger: MessengerComponent, nodeId: string, locator: GroupLocator): void {
     this.attach(messenger);
-    this.replicas = others;
+    this.replicas = () => locator.candidates();
+    this.learners = () => locator.view().learners.filter((id) => id !== nodeId);
   }
 }

@@ -30,6 +30,8 @@ export interface DatabaseManager {
 export interface DatabaseChannel {
   /** The other nodes with a replica, in order of preference: the Raft leader comes first if it is known. */
   replicas(): readonly string[];
+  /** The other nodes whose replica does not vote. `replicas()` leaves them out. */
+  learners?(): readonly string[];
   /** Sets the handler of the requests from other nodes. */
   serve(handler: (request: Uint8Array) => Promise<Uint8Array>): void;
   /** Sends a request to a node's handler, once. It fails as soon as the connection is lost. @throws ClusterError */

@@ -17,7 +17,7 @@ export async function checkVacuumSpace(
   channel: DatabaseChannel | undefined,
 ): Promise<void> {
   const neededBytes = vacuumBytesOf(own.usedBytes);
-  const others = (channel?.replicas() ?? []).map(async (nodeId) => {
+  const others = [...(channel?.replicas() ?? []), ...(channel?.learners?.() ?? [])].map(async (nodeId) => {
     const response = await channel
       ?.forward(nodeId, packRequest({ type: 'space' }), responseMaxMs)
       .then(readResponse, () => null);
