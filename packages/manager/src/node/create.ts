@@ -246,7 +246,8 @@ export class ClusterNetworkManager extends PortableManager {
   /**
    * Rotates the certificates to the given ones, or to the current contents of the files, without losing messages. A
    * running node also reloads them automatically a few seconds after the files change.
-   * @throws ClusterError `TRANSPORT_CERTIFICATE_*`, `MANAGER_CERTIFICATE_UNREADABLE`; the old certificates stay in use.
+   * @throws ClusterError `TRANSPORT_CERTIFICATE_*`, `TRANSPORT_IDENTITY_MISMATCH`, `MANAGER_CERTIFICATE_UNREADABLE`; the old
+   * certificates stay in use.
    */
   async rotate(tls?: TlsInput): Promise<void> {
     this.assertOpen('rotate');

@@ -333,7 +333,7 @@ it('covers every public method and property', () => {
       .map((name) => prefix + (name === Symbol.asyncDispose ? 'Symbol(Symbol.asyncDispose)' : String(name))),
   );
   expect(Object.keys(table).toSorted()).toEqual(members.filter((name) => !internal.has(name)).toSorted());
-  // These concern the sockets and probes of a real node, and use no Raft group.
+  // `real-nodes.system.test.ts` calls these.
   expect(Reflect.ownKeys(ClusterNetworkManager.prototype)).toEqual([
     'constructor',
     'holdReadiness',
