@@ -142,27 +142,30 @@ const rollingRestart: Procedure = async (operator) => {
   const [coordinator, beganMs] = [operator.anyMember(), world.nowMs];
   operator.did('rollingRestart', `at ${coordinator.name}`);
   const restarts: Promise<void>[] = [];
-  let lastRestarted = '';
+  const restarted: string[] = [];
+  let expected: readonly string[] = [];
   const restartMachine = async (name: string): Promise<void> => {
-    const machine = deployment.machines.get((lastRestarted = name));
+    const machine = deployment.machines.get(name);
+    restarted.push(name);
     await operator.wait(0);
     if (machine?.isEnabled !== true) return;
     await machine.shutDown();
     operator.start(machine);
   };
   const result = await coordinator.call(
-    (manager) =>
-      manager.rollingRestart({
+    (manager) => {
+      // A node that has only just started may not be known here yet, and is then left out.
+      if (!operator.hasUnfinishedRestart) expected = manager.getAliveMembers().map(({ id }) => id);
+      return manager.rollingRestart({
         soakMs: 200,
         restart: async ({ id }) => void restarts.push(restartMachine(id)),
-      }),
+      });
+    },
     120_000,
   );
   await Promise.all(restarts);
   // The coordinator restarts itself last, which may end the call.
-  const isComplete = operator.hasUnfinishedRestart
-    ? lastRestarted === coordinator.name
-    : restarts.length >= deployment.members.length;
+  const isComplete = restarted.at(-1) === coordinator.name && expected.every((id) => restarted.includes(id));
   if (!result.ok && !isComplete && deployment.wasCalmSince(beganMs))
     await deployment.fail(invariants.available, `rollingRestart: ${result.error}`);
   await operator.whenReady();
