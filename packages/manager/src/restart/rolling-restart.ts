@@ -186,8 +186,9 @@ export class RollingRestart {
     const wasRestarted = ['restarting', 'returning', 'soaking'].includes(step) && !records.stands(oldLease);
     this.#record = held;
     // The new coordinator restarts itself last, because that ends its call.
-    const isSelf = (node: string): number => Number(node === this.#parts.nodeId);
-    const order = held.value.order.toSorted((a, b) => isSelf(a) - isSelf(b));
+    const rank = (node: string): number =>
+      Number(node === this.#parts.nodeId && !held.value.done.includes(node));
+    const order = held.value.order.toSorted((a, b) => rank(a) - rank(b));
     this.#write(
       (record) => ({ ...record, order, by: id, halted: null }),
       () => this.#driver.dispatch({ type: wasRestarted ? 'RESUMED' : 'BEGUN' }),
