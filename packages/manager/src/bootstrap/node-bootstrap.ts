@@ -415,7 +415,7 @@ export class NodeBootstrap {
       this.#hasReachedLog = false;
       onDiscard();
     }
-    await Promise.all([coordination?.leaveGroup(), quorum?.stop()]);
+    await Promise.all([coordination?.leaveGroup(as === 'alone'), quorum?.stop()]);
     await localLogs.replace(as, term);
     coordination?.enterGroup();
     this.#watchCoordination();

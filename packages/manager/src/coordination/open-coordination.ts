@@ -166,10 +166,11 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
       });
       locator.check();
     },
-    leaveGroup: async () => {
+    leaveGroup: async (isBootstrapping = false) => {
       if (group === null) return;
       await closeGroup();
-      coordination.controlStore.forget();
+      // A node that has neither hosted nor read a control store need not outlast the leases in it.
+      if (!isBootstrapping || coordination.records.isKnown) coordination.controlStore.forget();
     },
     enterGroup: () => void (group ??= newGroup()),
     stop: async () => {

@@ -20,8 +20,11 @@ export interface CoordinationComponent {
   locateWith?(
     create: (parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>) => GroupLocator,
   ): void;
-  /** Discards the local control store replica along with the data log. The node then uses the replicas of other nodes. */
-  leaveGroup(): Promise<void>;
+  /**
+   * Discards the local control store replica along with the data log. The node then uses the replicas of other nodes.
+   * @param isBootstrapping the node was no member, and is about to create the cluster.
+   */
+  leaveGroup(isBootstrapping?: boolean): Promise<void>;
   /** Rejoins the control store group after the data log was reopened. */
   enterGroup(): void;
   stop(): Promise<void>;

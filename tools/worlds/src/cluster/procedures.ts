@@ -152,17 +152,14 @@ const rollingRestart: Procedure = async (operator) => {
     await machine.shutDown();
     operator.start(machine);
   };
-  const result = await coordinator.call(
-    (manager) => {
-      // A node that has only just started may not be known here yet, and is then left out.
-      if (!operator.hasUnfinishedRestart) expected = manager.getAliveMembers().map(({ id }) => id);
-      return manager.rollingRestart({
-        soakMs: 200,
-        restart: async ({ id }) => void restarts.push(restartMachine(id)),
-      });
-    },
-    120_000,
-  );
+  const result = await coordinator.call((manager) => {
+    // A node that has only just started may not be known here yet, and is then left out.
+    if (!operator.hasUnfinishedRestart) expected = manager.getAliveMembers().map(({ id }) => id);
+    return manager.rollingRestart({
+      soakMs: 200,
+      restart: async ({ id }) => void restarts.push(restartMachine(id)),
+    });
+  }, 120_000);
   await Promise.all(restarts);
   // The coordinator restarts itself last, which may end the call.
   const isComplete = restarted.at(-1) === coordinator.name && expected.every((id) => restarted.includes(id));
