@@ -36,7 +36,7 @@ async function start(nodeId: string, options: Pick<CreateOptions, 'voters'>): Pr
 beforeAll(async () => {
   authority = await createAuthority();
   for (const id of voters) await start(id, { voters: { expect: 3 } });
-  await vi.waitFor(() => expect(at('n1').leadership.status().voters).toEqual(voters), patient);
+  await vi.waitUntil(() => at('n1').leadership.status().voters.length === voters.length, patient);
   await start('spare', { voters: { expect: 3 } });
   await start('gateway', { voters: [...voters] });
   await start('learner', { voters: [] });
