@@ -130,6 +130,9 @@ export class MessageHandler {
     if (!isKnown) return this.reject(from, 'notAMember', out);
     const refusal = identity.checkSender(from, label, out);
     if (refusal !== null) return this.#refuseForeign(from, message, refusal, out);
+    // The log has a start ID only for a node that supports labels. Without one, its response may come from a wiped storage.
+    if (label === undefined && countsForQuorum(message) && identity.knownStart(from) !== undefined)
+      return this.#refuseForeign(from, message, 'namesNoLog', out);
     if (quiescence.isFollowing && message.type !== 'rest') quiescence.interrupt('PEER_ACTIVE', nowMs, out);
     if (message.type === 'hello') return this.#handleHello(from, message, out);
     // A correct leader has every committed entry, so it also knows the log ID (leader completeness, thesis 3.6.3).
@@ -372,3 +375,6 @@ const isFromLeader = ({ type }: RaftMessage): boolean =>
   type === 'snapshotPiece' ||
   type === 'rest' ||
   type === 'timeoutNow';
+
+const countsForQuorum = ({ type }: RaftMessage): boolean =>
+  type === 'voteResponse' || type === 'appendAccepted' || type === 'confirmed';
