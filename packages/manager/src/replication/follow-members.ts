@@ -25,15 +25,18 @@ export function nextChange(data: LogStatus, follower: LogStatus): MemberChange |
   return gone === undefined ? null : { nodeId: gone, becomes: 'removed' };
 }
 
+const silentVoters = ({ followers = [], voters }: LogStatus): readonly string[] =>
+  followers.flatMap(({ nodeId, heardMsAgo }) =>
+    voters.includes(nodeId) && (heardMsAgo ?? Infinity) > responsiveMs ? nodeId : [],
+  );
+
 /**
  * A silent voter whose replacement already votes in this group; undefined if there is none. It must lose its vote here before the data
  * group removes it: with four voters, a second failure would otherwise cost this group its quorum while the data group looks healthy.
  */
-function replacedVoter({ followers = [], voters }: LogStatus, expectedVoters: number): string | undefined {
-  const silent = followers.filter(
-    ({ nodeId, heardMsAgo }) => voters.includes(nodeId) && (heardMsAgo ?? Infinity) > responsiveMs,
-  );
-  return voters.length - silent.length >= expectedVoters ? silent[0]?.nodeId : undefined;
+function replacedVoter(status: LogStatus, expectedVoters: number): string | undefined {
+  const silent = silentVoters(status);
+  return status.voters.length - silent.length >= expectedVoters ? silent[0] : undefined;
 }
 
 function changesOf(data: LogStatus, follower: LogStatus, expectedVoters: number): readonly MemberChange[] {
@@ -91,9 +94,10 @@ export function followMembers(
   };
 }
 
-/** Only a member of the data group knows its current members. */
+/** Only a member of the data group knows its current members. A voter that has left may still be listed in both groups. */
 async function transferLeadership(data: LogStatus, own: LogStatus, follower: LogComponent): Promise<void> {
-  const others = own.voters.filter((node) => node !== own.leaderId);
+  const silent = silentVoters(own);
+  const others = own.voters.filter((node) => node !== own.leaderId && !silent.includes(node));
   const to = others.find((node) => data.voters.includes(node)) ?? others[0];
   if (to !== undefined)
     await follower.transferLeadership?.(to, { timeoutMs: checkIntervalMs }).catch(() => undefined);

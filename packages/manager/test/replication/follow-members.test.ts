@@ -64,4 +64,20 @@ describe('a Raft group that follows the membership of another', () => {
     following.cancel();
     expect(asked).toEqual(['n3']);
   });
+
+  it('does not have its leadership transferred to a voter that is down', async () => {
+    const [clock, data, own] = [new ManualClock(), new FakeLog(), new FakeLog()];
+    const asked: string[] = [];
+    own.transferPlan = async (to) => void asked.push(to);
+    const followers = [
+      { nodeId: 'n2', matchIndex: 0, heardMsAgo: 9000 },
+      { nodeId: 'n3', matchIndex: 0, heardMsAgo: 10 },
+    ];
+    own.state = { ...own.state, role: 'leader', leaderId: 'n1', voters: ['n1', 'n2', 'n3'], followers };
+    data.state = { ...data.state, standing: 'none', voters: ['n2', 'n3'] };
+    const following = followMembers(data, own, clock);
+    await clock.advance(1010);
+    following.cancel();
+    expect(asked).toEqual(['n3']);
+  });
 });
