@@ -136,7 +136,11 @@ export class HealthReporter {
               isCaughtUp: data.freshness.isCaughtUp,
               leaderlessMs: status.leaderId === null ? (data.freshness.leaderlessMs ?? 0) : null,
             },
-      corruption: (node?.replicas.groups ?? []).flatMap(({ name, log }) => corruptParts(name, log.status())),
+      // Nothing repairs the log of a spare, and nothing relies on it. It catches up like an empty one when the spare is promoted.
+      corruption:
+        node === null || (data === null && node.reports.hasHeardVoter)
+          ? []
+          : node.replicas.groups.flatMap(({ name, log }) => corruptParts(name, log.status())),
       failedGroups: node?.reports.failures,
       logFailure: started?.replicas.failure ?? null,
       voters: node?.replicas.voters() ?? [],

@@ -71,6 +71,22 @@ it('a voter whose log has failed keeps reporting its term', async () => {
   expect(cluster.at('n3').leadership.status()).toMatchObject({ role: 'none', term });
 });
 
+it('a spare whose unused log is corrupt becomes ready, and can be promoted', async () => {
+  const cluster = await formed();
+  await cluster.start('spare', { voters: automatic, join: cluster.seeds('n1') });
+  await cluster.untilReady('spare');
+  await cluster.start('spare');
+  cluster.world.crash('spare');
+  cluster.world.diskOf('spare').damage('shards/wal/0000000000000001.wal', 'delete');
+  await cluster.start('spare');
+  expect(cluster.warnings.join()).toContain('spare: Raft log may have lost acknowledged entries');
+  await cluster.untilReady('spare');
+  await cluster.world.settle(cluster.at('n1').removeNode('n3'));
+  expect(cluster.voters('n1')).toBe('n1,n2,spare');
+  await cluster.until('one failure is tolerated', () => cluster.at('n1').survives().nodes === 1);
+  expect(await cluster.isReady('spare')).toBe(true);
+});
+
 it('a spare is ready on the majority side of a partition, and not on the minority side', async () => {
   const cluster = await formed();
   await cluster.start('spare', { voters: automatic, join: cluster.seeds('n1') });
