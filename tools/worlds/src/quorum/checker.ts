@@ -20,6 +20,8 @@ export interface QuorumCheckerOptions {
   readonly decidedMs: number;
   /** Split-brain runs are counted, and do not fail. */
   readonly isBestEffort: boolean;
+  /** The coordinator outlives the process at its node, and two nodes that reach it are in contact. */
+  readonly leaseSeat?: () => string | null;
 }
 
 // How often contacts between nodes are computed again, in virtual time. Links change less often than messages are sent.
@@ -115,7 +117,8 @@ export class QuorumChecker {
 
   #computeContacts(): void {
     this.#computedAtMs = this.#world.nowMs;
-    const names = this.#world.nodes.filter((name) => this.#world.isUp(name));
+    const seat = this.#options.leaseSeat?.();
+    const names = this.#world.nodes.filter((name) => this.#world.isUp(name) || name === seat);
     const sideOf = new Map<string, number>();
     for (const [index, name] of names.entries())
       if (!sideOf.has(name)) this.#flood(name, names, sideOf, index);

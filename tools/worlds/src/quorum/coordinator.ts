@@ -47,6 +47,11 @@ export class Coordinator {
     return this.#roster;
   }
 
+  /** The node whose network the lease is granted from, also while its process is down. Null if all sides reach it, or there is no lease. */
+  get leaseSeat(): string | null {
+    return this.#options.arbitrates && !this.#options.isOutside ? this.#seat : null;
+  }
+
   /** The roster port of one node, which learns of changes with a delay. */
   rosterPort(ports: NodePorts): RosterPort {
     const { world } = this.#options;

@@ -172,6 +172,7 @@ class QuorumRun {
       graceMs: isBestEffort ? 0 : lastsMs,
       decidedMs: this.#decides ? decidedMs : 0,
       isBestEffort,
+      leaseSeat: () => this.#coordinator.leaseSeat,
     });
     this.#world.counters.add(`seeds.${this.#strategy}`);
   }
