@@ -31,6 +31,8 @@ export interface RestartAgentOptions {
   readonly transactions: () => { readonly count: number; readonly oldestMs: number };
   /** Called with each new state of the rolling restart, and with null when it ends. */
   readonly onProgress: (record: RestartRecord | null) => void;
+  /** Whether this process has begun to leave. It then takes and reports no lease, which would look like that of its successor. */
+  readonly isDeparting?: () => boolean;
 }
 
 const pauseMs = 500;
@@ -57,10 +59,10 @@ export class RestartAgent {
   }
 
   report(): NodeReport {
-    const { lease, groups, transactions } = this.#options;
+    const { groups, isDeparting, lease, transactions } = this.#options;
     const { count, oldestMs } = transactions();
     return {
-      life: lease.isHeld() ? lease.id : null,
+      life: lease.isHeld() && isDeparting?.() !== true ? lease.id : null,
       groups: groups().map((group) => group.report()),
       transactions: count,
       oldestTransactionMs: oldestMs,
@@ -88,7 +90,7 @@ export class RestartAgent {
   }
 
   #needLease(isNeeded: boolean): void {
-    if (isNeeded === this.#needsLease) return;
+    if (isNeeded === this.#needsLease || (isNeeded && this.#options.isDeparting?.() === true)) return;
     // Set before the call, because taking a lease changes the control store, which calls this method again.
     this.#needsLease = isNeeded;
     if (isNeeded) this.#need = this.#options.lease.need({});

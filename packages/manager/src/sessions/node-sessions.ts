@@ -137,6 +137,7 @@ export class NodeSessions {
       ...shared,
       groups: options.groups,
       transactions: options.transactions,
+      isDeparting: () => this.#isLeaving,
       onProgress: (record) => options.onRestartProgress(record === null ? null : progressOf(record)),
     });
     this.restarts = new RestartService({

@@ -60,6 +60,7 @@ class Fleet {
   readonly progress: RestartProgress[] = [];
   readonly #boots = new Map<string, number>();
   leader = 'b';
+  departing: string | null = null;
   isDurable = true;
   voters: readonly string[] = [];
   /** Each commit is applied, its response is lost, and its retry is refused. */
@@ -98,6 +99,7 @@ class Fleet {
       groups: () => [{ report: group, transferLeadership: (to) => void (this.leader = to) }],
       transactions: () => ({ count: 0, oldestMs: 0 }),
       onProgress: () => undefined,
+      isDeparting: () => this.departing === name,
     });
     this.nodes.set(name, { name, lease, records, agent, isUp: true, applied: 10 });
   }
@@ -267,6 +269,17 @@ describe('a rolling restart', () => {
     fleet.begin('a');
     await fleet.clock.advance(60_000);
     expect([fleet.order.length, fleet.order.at(-1)]).toEqual([4, 'a']);
+  });
+
+  test('does not take a process that is still leaving for the restarted node, even if it has a new lease', async () => {
+    const restart = async (name: string): Promise<void> => {
+      fleet.order.push((fleet.departing = name));
+      fleet.node(name).lease.end();
+      fleet.node(name).lease.take();
+    };
+    fleet.begin('c', { restart });
+    await fleet.clock.advance(10_000);
+    expect([fleet.order, fleet.record?.step]).toEqual([['a'], 'returning']);
   });
 
   test('halts before it starts when the control store is unreachable', async () => {
