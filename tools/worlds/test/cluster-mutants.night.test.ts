@@ -32,6 +32,17 @@ async function findSeed(mutant: ClusterMutant, first: number): Promise<number | 
   return null;
 }
 
+test.each([
+  [86, 'another coordinator resumes a rolling restart'],
+  [143, 'a relay shuts down'],
+  [817, 'the unused log of a spare is corrupt'],
+  [840, 'the leader of the control store is removed while a voter is down'],
+  [915, 'a node sees a rolling restart only while it leaves'],
+  [947, 'a voter misses its removal from the control store'],
+])('seed %i, which has found a bug, passes: %s', async (seed) => {
+  expect((await (await buildCluster()).runCluster(seed)).world.broke).toBeNull();
+});
+
 describe('the whole-node simulation finds each planted bug, in a seed that passes without it', () => {
   test.each(Object.entries(clusterMutants))(
     '%s',

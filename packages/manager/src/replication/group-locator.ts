@@ -74,7 +74,9 @@ export class GroupLocator {
     const { dataVoters, log, nodeId } = this.#options;
     const local = log();
     const voters = local === null ? dataVoters() : (local.position?.() ?? local.status()).voters;
-    return voters.filter((id) => id !== nodeId);
+    // A replica without a leader may have missed its own removal, and all voters that it knows may have been replaced.
+    const known = this.#timer === null ? voters : [...new Set([...voters, ...dataVoters()])];
+    return known.filter((id) => id !== nodeId);
   }
 
   /** The best node for a call: the leader if this node reaches it, or else a member that does. Null if unknown. */
