@@ -10,6 +10,7 @@ test.each([
   [470, 'a node crashes while it records a loss'],
   [531, 'a rolled-back node replays a configuration in which it was the only voter'],
   [818, 'a power cut follows a rollback'],
+  [1708, 'a lagging peer names the old start ID of a voter that was wiped twice and readmitted'],
   [2047, 'a wiped voter responds without a label before the leader knows that the log ID is committed'],
 ])(
   'seed %i: %s',

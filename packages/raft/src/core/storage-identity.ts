@@ -715,9 +715,11 @@ export class StorageIdentity {
    *
    * If it does not, the ID is not recorded as missing. A node that is catching up replays entries about its earlier storages, and
    * later entries may show that the group has accepted the current one. `#isComplete` checks the log itself.
+   *
+   * An ID that no longer binds is outnumbered too. A lagging peer may still name it, which must not look like a new loss.
    */
   #checkOwnStartId(): void {
-    const registered = this.#boundStart();
+    const registered = this.#lastRecordedStart();
     if (this.#own !== null && registered !== undefined && !holdsStart(this.#own, registered))
       this.#outnumber(registered);
     const { log } = this.storages ?? { log: 0 };
