@@ -269,6 +269,7 @@ export class Runtime {
         shardLogs: components.shards ?? new Map(),
         controlStoreStatus: () => components.coordination?.logStatus?.(),
         advertisedVoters: () => this.node?.bootstrap.advertisedVoters ?? [],
+        advertisedLogId: () => this.node?.bootstrap.advertisedLogId ?? null,
         onBug,
       }),
     );

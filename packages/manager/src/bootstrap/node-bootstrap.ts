@@ -163,6 +163,13 @@ export class NodeBootstrap {
     return this.#engine === null ? [] : votersOf(this.#engine.situation);
   }
 
+  /** The log ID of those voters; null if they have announced none. */
+  get advertisedLogId(): string | null {
+    const [voter] = this.advertisedVoters;
+    const claim = this.#engine?.situation.peers.find(({ id }) => id === voter)?.claim;
+    return claim ? logIdOf(claim) : null;
+  }
+
   /** Whether this node has fenced itself after a split brain. */
   get isFenced(): boolean {
     return this.#engine?.state === 'fenced';

@@ -44,6 +44,8 @@ export interface ReplicasOptions {
   readonly controlStoreStatus: () => LogStatus | null | undefined;
   /** The voters according to other nodes, for a node that knows none from its Raft log or its settings. */
   readonly advertisedVoters: () => readonly string[];
+  /** The log ID that those voters announce; null if they have none. */
+  readonly advertisedLogId: () => string | null;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -75,6 +77,8 @@ export class Replicas {
   readonly #listeners: ((group: number) => void)[] = [];
   /** On a gateway whose list of voters is outdated: those that it has followed since. */
   #followedVoters: readonly string[] | null = null;
+  /** On a gateway: the log ID that its voters have announced. */
+  #followedLogId: string | null = null;
   #isStopped = false;
 
   constructor(options: ReplicasOptions) {
@@ -240,12 +244,18 @@ export class Replicas {
     for (const replica of this.all) replica.stop();
   }
 
-  /** Follows the configuration changes that gossip shows, but never to a cluster that has none of the known voters. */
+  /**
+   * Follows the configuration changes that gossip shows, but never to a different cluster. Gossip can skip the configurations in which old
+   * and new voters overlap, so the log ID also identifies the cluster.
+   */
   #votersOfGateway(configured: readonly string[]): readonly string[] {
     const known = this.#followedVoters ?? configured;
     const advertised = this.#options.advertisedVoters();
     const kept = advertised.filter((id) => known.includes(id)).length;
-    if (kept === 0 || (kept === advertised.length && this.#followedVoters === null)) return known;
+    const logId = this.#options.advertisedLogId();
+    if (kept > 0) this.#followedLogId = logId;
+    const isSameCluster = kept > 0 || (logId !== null && logId === this.#followedLogId);
+    if (!isSameCluster || (kept === advertised.length && this.#followedVoters === null)) return known;
     return (this.#followedVoters = advertised);
   }
 

@@ -110,3 +110,23 @@ it('a gateway follows the voters that were added after its list was written', as
   expect(await cluster.query('gateway', 'SET key 1')).toBe('ok');
   expect(await cluster.isReady('gateway')).toBe(true);
 });
+
+it('a gateway follows its cluster if all its voters were replaced during a partition', async () => {
+  const cluster = new SimulatedCluster('n1', 'n2', 'gateway');
+  const join = cluster.seeds('n1');
+  await cluster.start('n1', { voters: ['n1'] });
+  await cluster.start('n2', { voters: [], join });
+  await cluster.start('gateway', { voters: ['n1'], join });
+  await cluster.untilReady('gateway');
+  expect(await cluster.query('gateway', 'SET key 1')).toBe('ok');
+  await cluster.world.pass(2000);
+  cluster.world.partition([['gateway'], ['n1', 'n2']]);
+  await cluster.world.settle(cluster.at('n1').addNode({ id: 'n2' }));
+  await cluster.world.settle(cluster.at('n2').removeNode('n1'));
+  await cluster.world.pass(15_000);
+  cluster.world.perform({ type: 'calm' });
+  await cluster.world.pass(40_000);
+  cluster.world.crash('n1');
+  expect(await cluster.query('gateway', 'SET key 2')).toBe('ok');
+  expect(await cluster.isReady('gateway')).toBe(true);
+});
