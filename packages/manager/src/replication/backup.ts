@@ -5,7 +5,6 @@ import { managerError } from '../errors.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { type BackupTransactions, type Cut, discard, tryCut } from './backup-cut.ts';
 import { BackupStreams } from './backup-streams.ts';
-import type { LogComponent } from './ports.ts';
 import type { Replica } from './replica.ts';
 import type { Replicas } from './replicas.ts';
 
@@ -80,7 +79,8 @@ export class Backups {
     const { context, transactions } = this.#options;
     const { clock, config, wallClock } = context;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      if (!isStale) await Promise.all(replicas.map(({ log }) => catchUp(log, config.queryTimeoutMs, signal)));
+      if (!isStale)
+        await Promise.all(replicas.map((replica) => catchUp(replica, config.queryTimeoutMs, signal)));
       const cut = await tryCut(
         { clock, isStale, replicas, signal, timeMs: wallClock.nowMs(), transactions },
         attempt,
@@ -97,9 +97,10 @@ export class Backups {
 }
 
 /** Resolves when this replica has applied every acknowledged write. */
-async function catchUp(log: LogComponent, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+async function catchUp(replica: Replica, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+  const { log } = replica;
   try {
-    await log.barrier({ timeoutMs, signal });
+    await Promise.all([log.barrier({ timeoutMs, signal }), replica.verified({ timeoutMs, signal })]);
   } catch (cause) {
     throwIfAborted(signal);
     if (!ClusterError.is(cause)) throw cause;

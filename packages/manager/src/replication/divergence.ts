@@ -12,6 +12,7 @@ import { groupName } from './fault-tolerance.ts';
 import type { LogComponent } from './ports.ts';
 import type { VoterReports } from './voter-reports.ts';
 import type { Replicas } from './replicas.ts';
+import type { Shard } from './shard.ts';
 import { verdictOn } from './unverified-replica.ts';
 
 const pollMs = 1000;
@@ -29,7 +30,7 @@ export interface DivergenceOptions {
 }
 
 interface Watched {
-  readonly name: string;
+  readonly shard: Shard;
   readonly checksums: ReplicaChecksums;
   readonly samples: DivergenceSamples;
   readonly vote: DivergenceVote;
@@ -51,9 +52,10 @@ export class Divergence {
     handleControl(messenger, controlMessages.dataSample, async (request) => ({
       checksum: (await this.#watched.get(request.group)?.samples.serve(request)) ?? null,
     }));
-    for (const { group, name, database } of replicas.databases)
-      if (database.checksums !== undefined)
-        this.#watched.set(group, this.#watch(group, name, database.checksums));
+    for (const shard of replicas.databases) {
+      const { checksums } = shard.database;
+      if (checksums !== undefined) this.#watched.set(shard.group, this.#watch(shard, checksums));
+    }
     if (this.#watched.size === 0) return;
     reports.onReport(() => this.#checkUnverified());
     this.#poll(1);
@@ -61,7 +63,7 @@ export class Divergence {
 
   /** The databases whose replica differs from so many others that no majority can confirm it. */
   get unconfirmed(): readonly string[] {
-    return [...this.#watched.values()].flatMap(({ name, vote }) => (vote.isUnconfirmed ? name : []));
+    return [...this.#watched.values()].flatMap(({ shard, vote }) => (vote.isUnconfirmed ? shard.name : []));
   }
 
   stop(): void {
@@ -70,7 +72,8 @@ export class Divergence {
     this.#watched.clear();
   }
 
-  #watch(group: number, name: string, checksums: ReplicaChecksums): Watched {
+  #watch(shard: Shard, checksums: ReplicaChecksums): Watched {
+    const { group, name } = shard;
     const { context, messenger, onBug, onDiverged, replicas } = this.#options;
     const { clock, nodeId, tracer } = context;
     const logOf = (): LogComponent | null => replicas.logOf(group);
@@ -118,7 +121,7 @@ export class Divergence {
       ?.log.onEvent(({ type }) => {
         if (type === 'StateCorrupt' || type === 'SnapshotInstalled') samples.clear();
       });
-    return { name, checksums, samples, vote, unverifiedSinceMs: null };
+    return { shard, checksums, samples, vote, unverifiedSinceMs: null };
   }
 
   #poll(count: number): void {
@@ -134,9 +137,10 @@ export class Divergence {
     const { context, replicas, reports } = this.#options;
     const { clock, logger, nodeId } = context;
     for (const [group, watched] of this.#watched) {
-      const { checksums, name } = watched;
+      const { checksums, shard } = watched;
       const log = replicas.logOf(group);
-      if (log === null || checksums.isUnverified?.() !== true) {
+      shard.isUnverified = checksums.isUnverified?.() === true;
+      if (log === null || !shard.isUnverified) {
         watched.unverifiedSinceMs = null;
         continue;
       }
@@ -144,6 +148,7 @@ export class Divergence {
       const others = log.status().voters.flatMap((id) => (id === nodeId ? [] : [all.get(id)]));
       const waitedMs = clock.nowMs() - (watched.unverifiedSinceMs ??= clock.nowMs());
       const verdict = verdictOn(groupName(group), others, waitedMs);
+      shard.isUnverified = verdict === 'wait';
       if (verdict === 'repair')
         checksums.markCorrupt('another program has changed its file, so its pages cannot be verified');
       if (verdict !== 'accept') continue;
@@ -152,7 +157,7 @@ export class Divergence {
         'warn',
         'accepting a database file that another program has changed: no healthy voter has a copy',
         {
-          database: name,
+          database: shard.name,
         },
       );
     }

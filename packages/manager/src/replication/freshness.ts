@@ -23,6 +23,7 @@ export interface FreshnessOptions {
   /** 0 = every replica is fresh enough, always. */
   readonly maxStalenessMs: number;
   readonly longWrites?: Pick<LongWrites, 'keptUpMs' | 'upToDateMs'> | null | undefined;
+  readonly shard?: { readonly isUnverified: boolean } | undefined;
 }
 
 export class Freshness {
@@ -53,7 +54,8 @@ export class Freshness {
   }
 
   get isFresh(): boolean {
-    const { log, longWrites, maxStalenessMs } = this.#options;
+    const { log, longWrites, maxStalenessMs, shard } = this.#options;
+    if (shard?.isUnverified === true) return false;
     if (maxStalenessMs === 0) return true;
     const position = log.position?.() ?? log.status();
     // Only a voter notices a disconnection, by its election timeout.

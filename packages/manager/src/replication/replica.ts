@@ -1,13 +1,15 @@
 /** This node's replica of one Raft group, the data group or a shard, while the node is in its configuration. */
-import { type Clock, ClusterError } from '@cluster/core';
+import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
-import type { Deadline } from '../deadline.ts';
+import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import { Freshness } from './freshness.ts';
 import type { Committed, LogComponent } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import { type CommandSource, Proposer, type ProposerOptions, withCommand } from './proposer.ts';
 import type { Shard } from './shard.ts';
+
+const verdictPollMs = 50;
 
 export interface ReplicaOptions extends Pick<
   ProposerOptions,
@@ -29,6 +31,7 @@ export class Replica {
   readonly proposer: Proposer;
   readonly freshness: Freshness;
   readonly #options: ReplicaOptions;
+  #isStopped = false;
 
   constructor(options: ReplicaOptions) {
     const { group, log, shard } = options;
@@ -73,6 +76,9 @@ export class Replica {
     decode: (committed: Committed) => T,
   ): Promise<T> {
     const { proposer, shard } = this;
+    // The result of a write comes from this replica.
+    if (shard?.isUnverified === true)
+      return this.#verdict(deadline).then(() => this.proposeFor(source, deadline, session, decode));
     const propose = (): Promise<T> =>
       session === undefined
         ? proposer.proposeFor(source, deadline, decode)
@@ -92,9 +98,20 @@ export class Replica {
     }
   }
 
-  /** Resolves once this replica has applied every acknowledged write. */
+  /** Resolves once this replica has applied every acknowledged write, and its data is verified. */
   barrier(call: Parameters<LogComponent['barrier']>[0], mayRedirect = false): Promise<number> {
-    return this.longWrites?.readBarrier(call, mayRedirect) ?? this.log.barrier(call);
+    const applied = this.longWrites?.readBarrier(call, mayRedirect) ?? this.log.barrier(call);
+    const verified = this.verified(call);
+    return verified === undefined ? applied : Promise.all([applied, verified]).then(([index]) => index);
+  }
+
+  /**
+   * Waits for the verdict on unverified data. Undefined: none is pending.
+   * @throws ClusterError `MANAGER_REPLICA_BEHIND` at the timeout, `MANAGER_ABORTED`
+   */
+  verified({ timeoutMs = Infinity, signal }: CallOptions): Promise<void> | undefined {
+    if (this.shard?.isUnverified !== true) return undefined;
+    return this.#verdict(new Deadline(this.#options.clock, timeoutMs, signal));
   }
 
   /** Ends the calls that wait for the leader, so that they continue at another member. */
@@ -104,6 +121,19 @@ export class Replica {
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.freshness.stop();
+  }
+
+  async #verdict(deadline: Deadline): Promise<void> {
+    while (this.shard?.isUnverified === true) {
+      if (this.#isStopped || deadline.leftMs <= 0)
+        throw managerError(
+          'MANAGER_REPLICA_BEHIND',
+          `Another program has changed this replica of ${this.shard.name}, which waits for a healthy voter to replace it.`,
+        );
+      deadline.check('MANAGER_QUERY_TIMEOUT');
+      await deadline.sleep(verdictPollMs);
+    }
   }
 }

@@ -1,5 +1,5 @@
 /** A replicated database at this node: the main one or a further shard. */
-import { type Clock, complete, type Done, toPromise } from '@cluster/core';
+import { type CallOptions, type Clock, complete, type Done, toPromise } from '@cluster/core';
 import {
   type Database,
   HolderWatch,
@@ -26,6 +26,8 @@ export interface ShardOptions {
 export interface ShardLog {
   readonly log: LogComponent;
   readonly proposer: Proposer;
+  /** Waits for the verdict on unverified data. Undefined: none is pending. */
+  verified?(call: CallOptions): Promise<void> | undefined;
 }
 
 export class Shard {
@@ -37,6 +39,8 @@ export class Shard {
   readonly watch: HolderWatch;
   /** Null before the start, on a gateway, and for a database that does not report long writes. */
   longWrites: LongWrites | null = null;
+  /** Another program has changed the data, and the verdict of `unverified-replica.ts` is pending. No result may be based on it meanwhile. */
+  isUnverified = false;
   readonly #clock: Clock;
 
   constructor({ name, group, database, clock }: ShardOptions) {
@@ -93,7 +97,10 @@ export class Shard {
           }, done),
         isOwn: (clientId) => current().proposer.isOwn(clientId),
         barrier: (timeoutMs, done) =>
-          void complete(async () => void (await current().log.barrier({ timeoutMs })), done),
+          void complete(async () => {
+            const replica = current();
+            await Promise.all([replica.log.barrier({ timeoutMs }), replica.verified?.({ timeoutMs })]);
+          }, done),
       },
     });
   }

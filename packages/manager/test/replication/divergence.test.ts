@@ -7,6 +7,18 @@ import { simulatedManager } from '../../src/simulated.ts';
 
 const voters = ['a', 'b', 'c'];
 const raft = { heartbeatMs: 200, electionTimeoutMinMs: 600, electionTimeoutMaxMs: 1000 };
+const writeBackup = async (_path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> => {
+  for await (const chunk of chunks) expect(chunk).toBeInstanceOf(Uint8Array);
+};
+const codesOf = (calls: readonly Promise<unknown>[]): Promise<string[]> =>
+  Promise.all(
+    calls.map((call) =>
+      call.then(
+        () => 'ok',
+        (error: { code: string }) => error.code,
+      ),
+    ),
+  );
 
 interface Script {
   /** The checksums of the parts of the data; `[1, 1]` is right. */
@@ -14,11 +26,11 @@ interface Script {
   isUnverified?: boolean;
 }
 
-async function started(scripts: Readonly<Record<string, Script>>) {
+async function started(scripts: Readonly<Record<string, Script>>, running = voters) {
   const world = new World({ seed: 7 });
   const managers = new Map<string, ReturnType<typeof simulatedManager>>();
   const [verdicts, errors]: [string[], string[]] = [[], []];
-  for (const name of voters)
+  for (const name of running)
     world.spawn(name, (ports) => {
       const script = scripts[name] ?? {};
       const settle = (verdict: string): void => {
@@ -35,7 +47,10 @@ async function started(scripts: Readonly<Record<string, Script>>) {
       };
       const logger = { log: (level: string) => void (level === 'error' && errors.push(name)) };
       const database = Object.assign(new KvDatabase(), { checksums });
-      managers.set(name, simulatedManager({ ...ports, logger }, { config: { raft, voters }, database }));
+      managers.set(
+        name,
+        simulatedManager({ ...ports, logger }, { config: { raft, voters }, database, writeBackup }),
+      );
       return {};
     });
   const all = [...managers.values()];
@@ -43,7 +58,7 @@ async function started(scripts: Readonly<Record<string, Script>>) {
   await world.settle(Promise.all(all.slice(1).map((one) => one.joinCluster(`${world.addressOf('a')}:7946`))));
   const ready = async (): Promise<boolean[]> =>
     (await Promise.all(all.map((manager) => manager.healthCheck()))).map((report) => report.ready);
-  return { world, verdicts, errors, ready };
+  return { world, verdicts, errors, ready, manager: all[0]! };
 }
 
 it.each(voters)(
@@ -78,4 +93,49 @@ it('if every replica is unverified, the cluster accepts one and becomes ready', 
   await world.pass(4000);
   expect(verdicts[0]).toMatch(/accepted$/);
   expect(await ready()).toEqual([true, true, true]);
+});
+
+it('unverified replicas return no results while a voter that is down may have healthy data', async () => {
+  const { world, verdicts, manager } = await started(
+    { a: { isUnverified: true }, b: { isUnverified: true } },
+    ['a', 'b'],
+  );
+  const outcomes = async (): Promise<string[]> => {
+    const calls = [
+      manager.query('GET key', { consistency: 'stale' }),
+      manager.query('GET key', { consistency: 'linearizable' }),
+      manager.read('GET key'),
+      manager.query('ADD key 1'),
+      manager.backup('file'),
+    ];
+    return world.settle(codesOf(calls));
+  };
+  await world.pass(10_000);
+  expect(manager.leadership.status().leaderId).not.toBeNull();
+  expect([await outcomes(), verdicts]).toEqual([
+    [
+      'MANAGER_QUERY_TIMEOUT',
+      'MANAGER_QUERY_TIMEOUT',
+      'MANAGER_REPLICA_BEHIND',
+      'MANAGER_REPLICA_BEHIND',
+      'MANAGER_BACKUP_FAILED',
+    ],
+    [],
+  ]);
+  await world.pass(15_000);
+  expect(await outcomes()).toEqual(Array(5).fill('ok'));
+});
+
+it('stop() ends the calls that wait for the verdict on a replica', async () => {
+  const { world, manager } = await started({ a: { isUnverified: true }, b: { isUnverified: true } }, [
+    'a',
+    'b',
+  ]);
+  await world.pass(10_000);
+  const options = { timeoutMs: 600_000 };
+  const calls = codesOf([manager.read('GET key', options), manager.query('ADD key 1', options)]);
+  await world.pass(1000);
+  await world.settle(manager.stop());
+  expect(await world.settle(calls)).toEqual(['MANAGER_REPLICA_BEHIND', 'MANAGER_REPLICA_BEHIND']);
+  expect(world.nowMs).toBeLessThan(30_000);
 });
