@@ -19,12 +19,14 @@ export function agreedRoster(
 ): RosterPort {
   const listeners = new Set<(roster: Roster) => void>();
   const { voters, membersIndex, commitIndex } = log.status();
+  // A node that waits to be added has no voters yet. It may get the initial ones, which have the same index.
   let roster: Roster =
-    membersIndex <= commitIndex
+    voters.length > 0 && membersIndex <= commitIndex
       ? { epoch: epochAt(membersIndex), members: voters }
       : { epoch: 0, members: [] };
   log.onEvent((event) => {
-    if (event.type !== 'MembersChanged' || epochAt(event.index) <= roster.epoch) return;
+    if (event.type !== 'MembersChanged' || event.voters.length === 0) return;
+    if (epochAt(event.index) <= roster.epoch) return;
     roster = { epoch: epochAt(event.index), members: event.voters };
     for (const listener of listeners) listener(roster);
   });

@@ -27,3 +27,13 @@ it('a node that waits for its cluster does not dial the others in search of the 
   expect(cluster.at('n29').getAliveMembers()).toHaveLength(20);
   expect(cluster.at('n29').getAllMetrics().communication['peers_connected']).toBeLessThan(4);
 });
+
+it('a listed voter that joins after the bootstrap holds the partition quorum', async () => {
+  const voters = namesOf(3);
+  const cluster = new SimulatedCluster(...voters);
+  await cluster.startAll(['n10', 'n11'], { voters, quorum: {} });
+  expect(await cluster.query('n10', 'SET key 1')).toBe('ok');
+  await cluster.start('n12', { voters, quorum: {}, bootstrap: 'never', join: cluster.seeds('n10') });
+  await cluster.untilReady('n12');
+  expect(cluster.at('n12').quorum).toMatchObject({ holdsQuorum: true, roster: { members: voters } });
+});
