@@ -14,12 +14,14 @@ import {
   type BootstrapTimings,
   smallClusterPeersMax,
 } from './bootstrap.machine.ts';
+import { Inquiry } from './inquiry.ts';
 import { encodeClaim, type LogClaim } from './log-claim.ts';
 import { isForeign, type LogReport } from './precedence.ts';
 import {
   awaitedHolders,
   type BootstrapSettings,
   type BootstrapState,
+  hasSeenLogId,
   holdsLog,
   isDiscardable,
   isLiveHolder,
@@ -97,13 +99,6 @@ type Effect = MachineEffect<typeof bootstrapMachine>;
 const surveyIntervalsMs = { changing: 100, unsettled: 1000, settled: 10_000 };
 const ignore = (): void => undefined;
 
-/** A live node without a log, which may remember a cluster. */
-function followerAmong(peers: readonly Peer[]): Peer | undefined {
-  const withClaim = (type: LogClaim['type']): Peer | undefined =>
-    peers.find(({ state, claim }) => state === 'alive' && claim?.type === type);
-  return withClaim('waiting') ?? withClaim('none');
-}
-
 /** Bootstrap at one node. */
 export class BootstrapEngine {
   readonly #ports: BootstrapPorts;
@@ -111,9 +106,7 @@ export class BootstrapEngine {
   readonly #driver: Driver<BootstrapEvent, Effect>;
   /** Peers with a request in flight. */
   readonly #asking = new Set<string>();
-  #unasked: readonly string[];
-  /** One node without a log has been asked which holders it waits for. All such nodes know the same. */
-  #hasAskedFollower = false;
+  readonly #inquiry: Inquiry;
   #awaitedElsewhere: readonly string[] = [];
   #stored: BootstrapState;
   #isDiscovering: boolean;
@@ -138,7 +131,7 @@ export class BootstrapEngine {
   constructor(ports: BootstrapPorts) {
     this.#ports = ports;
     this.#stored = ports.stored;
-    this.#unasked = ports.knownPeers;
+    this.#inquiry = new Inquiry(ports.knownPeers, ports.timings.discoveryMs);
     this.#isDiscovering = ports.mustDiscover;
     this.#core = new MachineCore(ports.machine ?? bootstrapMachine, ports.timings);
     this.#situation = this.#situationNow();
@@ -230,7 +223,7 @@ export class BootstrapEngine {
   peerConnected(nodeId: string): void {
     if (!this.state.startsWith('provisional') || this.#situation.peers.some(({ id }) => id === nodeId))
       return;
-    this.#unasked = [...new Set([...this.#unasked, nodeId])];
+    this.#inquiry.add(nodeId);
     this.refresh();
   }
 
@@ -261,6 +254,7 @@ export class BootstrapEngine {
     const { holders, fencedBy, voters } = this.#stored;
     const others = (ids: readonly string[]): readonly string[] => ids.filter((id) => id !== nodeId);
     this.#awaitedElsewhere = others(this.#awaitedElsewhere);
+    this.#inquiry.forget(nodeId);
     this.#update({ holders: others(holders), fencedBy: others(fencedBy), voters: voters && others(voters) });
     this.refresh();
   }
@@ -326,12 +320,19 @@ export class BootstrapEngine {
     if (this.#asking.has(id)) return;
     this.#asking.add(id);
     this.#ports.request(id, { report: this.#report() }, (outcome) => {
-      this.#asking.delete(id);
-      this.#unasked = this.#unasked.filter((other) => other !== id);
-      this.#hasAskedFollower ||= id === followerAmong(this.#situation.peers)?.id;
       const report = (outcome.ok ? outcome.value?.report : undefined) ?? this.#reportFromGossip(id);
-      if (report === null) this.refresh();
-      else this.#reported(report);
+      // The peer stays a rival until the machine has its report. A survey without it could let this node bootstrap.
+      if (report !== null) this.#reported(report);
+      this.#asking.delete(id);
+      const { peers } = this.#situation;
+      // A node that is restarting does not know the request yet, like an older release.
+      if (outcome.ok && (outcome.value !== null || !this.#inquiry.objects(id))) {
+        const lost = report !== null && this.#isDiscovering ? this.#lostOf(report) : [];
+        // After another restart, nothing else would show that this data directory is new.
+        if (lost.includes(this.#ports.nodeId)) this.#remember([this.#ports.nodeId]);
+        this.#inquiry.responded(id, lost, peers);
+      } else this.#inquiry.failed(id, this.#ports.clock.nowMs(), peers);
+      this.refresh();
     });
   }
 
@@ -371,7 +372,7 @@ export class BootstrapEngine {
     const { nodeId, peers } = this.#situation;
     return missing.filter((id) =>
       id === nodeId
-        ? this.#ports.isNew === true || this.#survey.log === 'none'
+        ? this.#ports.isNew === true || this.#stored.holders.includes(id) || this.#survey.log === 'none'
         : !peers.some((peer) => peer.id === id && isLiveHolder(peer)),
     );
   }
@@ -501,6 +502,7 @@ export class BootstrapEngine {
     const handle = this.#ports.clock.setTimer(intervalMs, () => {
       this.#timer = null;
       this.refresh();
+      for (const id of this.#survey.rivals) if (this.#inquiry.needsRetry(id)) this.#ask(id);
     });
     this.#timer = { handle, intervalMs };
   }
@@ -508,20 +510,21 @@ export class BootstrapEngine {
   #situationNow(): Situation {
     const ports = this.#ports;
     const [log, peers] = [ports.log(), ports.peers()];
-    const follower = this.#hasAskedFollower ? undefined : followerAmong(peers);
     if (this.state.startsWith('member') || this.state.startsWith('waiting')) this.#isDiscovering = false;
+    const claim = this.#claimOf(log);
+    const isInquiring = this.#isDiscovering || claim.type === 'empty';
     return {
       nodeId: ports.nodeId,
       settings: ports.settings,
       log,
-      claim: this.#claimOf(log),
+      claim,
       peers,
       stored: this.#stored,
       isDiscovering: this.#isDiscovering,
       hasAskedSeeds: ports.hasAskedSeeds(),
-      unasked: [...this.#unasked, ...(follower === undefined ? [] : [follower.id])],
+      unasked: isInquiring ? this.#inquiry.pending(peers, this.#isDiscovering) : [],
       isAlone: ports.isAlone(),
-      awaitedElsewhere: this.#awaitedElsewhere,
+      awaitedElsewhere: this.#isDiscovering ? this.#inquiry.awaited : this.#awaitedElsewhere,
       isJoining: ports.isJoining?.() === true,
     };
   }
@@ -543,9 +546,12 @@ export class BootstrapEngine {
       : { type: 'kept', log: log.id, isStored };
   }
 
-  /** Gossip may still show the log that a remembered voter had before it lost its disk. */
-  #reportTo({ claim, isDiscardable: isEmpty, nodeId }: LogReport): LogReport {
+  #reportTo({ claim, isDiscardable: isEmpty, nodeId, voters }: LogReport): LogReport {
     const report = this.#report();
+    // Before their first election, a majority of the listed voters need not wait for the rest.
+    if (voters.length > 1 && !hasSeenLogId(this.#situation))
+      return { ...report, missing: report.missing.filter((id) => !voters.includes(id)) };
+    // Gossip may still show the log that a remembered voter had before it lost its disk.
     const hasLostLog = claim.type !== 'kept' && isEmpty && this.#stored.voters?.includes(nodeId) === true;
     return hasLostLog ? { ...report, missing: [...new Set([...report.missing, nodeId])] } : report;
   }

@@ -90,9 +90,8 @@ export const bootstrapMachine = setup({
         (theirs.voters.length === 0 || theirs.voters.includes(ours.nodeId)),
     ),
     peerHasCluster: reported(
-      ({ ours, theirs: { claim }, isHolderDown, mayDiscard }) =>
-        mayDiscard &&
-        (isHolderDown || (claim.type === 'kept' && (claim.log !== null || ours.voters.length === 1))),
+      ({ ours, theirs: { claim }, mayDiscard }) =>
+        mayDiscard && claim.type === 'kept' && (claim.log !== null || ours.voters.length === 1),
     ),
     wasRemoved: reported(({ ours, theirs }) => wasRemoved(ours, theirs)),
     peerTakesPrecedence: reported(({ ours, theirs, isHolderDown }) => isHolderDown || yieldsTo(ours, theirs)),
@@ -144,7 +143,7 @@ export const bootstrapMachine = setup({
     },
     discovering: {
       description:
-        'An initial voter with an empty data directory asks its join addresses and peers for an existing cluster. Raft is muted.',
+        'An initial voter with an empty data directory asks its join addresses and peers for an existing cluster, and waits while one of them remembers a lost voter. Raft is muted.',
       after: {
         discoveryTimeout: [
           { guard: 'noClusterIsKnown', target: 'member' },

@@ -4,13 +4,14 @@ import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
 import { proposers, type Situation, type Survey } from './survey.ts';
 
-/** Why a node without a log does not bootstrap a cluster; null if it is about to, or has met no other node and `join` explains why. */
+/** Why a node without data does not bootstrap a cluster; null if it is about to, or has met no other node and `join` explains why. */
 export function obstacleOf(situation: Situation, survey: Survey): string | null {
   const { peers, settings } = situation;
-  if (survey.log !== 'none') return null;
+  if (survey.log !== 'none' && survey.log !== 'unconfirmed') return null;
   const holders = survey.holders.length > 0 ? survey.holders : situation.awaitedElsewhere;
   if (holders.length > 0)
     return `waiting for ${holders.join(', ')}, which may hold the cluster's data: start it on its data directory. If the data is lost for good, removeNode() or \`cluster remove\` allows a new, empty cluster`;
+  if (survey.log === 'unconfirmed') return null;
   if (!settings.mayPropose) return 'no cluster has been found, and this node never bootstraps one';
   const { expect, nodes } = proposers(situation);
   if (nodes.length < expect) return `${nodes.length} of ${expect} expected voters have met`;

@@ -48,7 +48,7 @@ export interface BootstrapHealth {
   readonly foreignMembers: readonly string[];
   /** The members of the cluster for which this node has fenced itself. */
   readonly fencedBy: readonly string[];
-  /** Why a node without a log does not bootstrap one. */
+  /** Why a node without data does not bootstrap a cluster. */
   readonly obstacle: string | null;
   /** Why the search for the lost voters fails; null if there is no such search. */
   readonly rejoinProblem: string | null;
@@ -208,9 +208,16 @@ export class NodeBootstrap {
     }
     const { awaitedElsewhere, peers, stored } = engine.situation;
     const isAwaited = [...engine.survey.holders, ...awaitedElsewhere].includes(nodeId);
+    if (isAwaited && engine.survey.log === 'unconfirmed') return true;
+    // A listed voter announces a log also when it is empty. That of the remembered cluster has an ID.
+    const hasData = (peer: Peer): boolean =>
+      isLiveHolder(peer) &&
+      (stored.voters === undefined ||
+        peer.claim?.type === 'empty' ||
+        (peer.claim !== null && logIdOf(peer.claim) !== null));
     return (
       (stored.fencedBy.includes(nodeId) && !this.#isAlive(nodeId)) ||
-      (isAwaited && engine.survey.log === 'none' && !peers.some(isLiveHolder))
+      (isAwaited && engine.survey.log === 'none' && !peers.some(hasData))
     );
   }
 

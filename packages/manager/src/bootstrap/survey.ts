@@ -147,6 +147,10 @@ export function awaitedHolders(situation: Pick<Situation, 'stored' | 'peers'>): 
   return [...new Set([...idsOf(down), ...missingHolders(situation), ...lostVoters(situation)])];
 }
 
+/** Whether a node without a log knows, by gossip or by memory, of a cluster that has elected a leader. */
+export const hasSeenLogId = ({ stored, peers }: Pick<Situation, 'stored' | 'peers'>): boolean =>
+  stored.voters !== undefined || peers.some(({ claim }) => claim !== null && logIdOf(claim) !== null);
+
 /** The voters to which a node without a log sends its requests. Of several working clusters, it stays with the one that it remembers. */
 export function votersOf({ peers, stored }: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
   const holders = peers.flatMap((peer) =>

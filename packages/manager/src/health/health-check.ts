@@ -89,7 +89,7 @@ export interface ChoiceHealth {
   readonly isShared: boolean;
   /** The members of the cluster for which this node has fenced itself. */
   readonly fencedBy?: readonly string[];
-  /** Why a node without a Raft log does not bootstrap one. */
+  /** Why a node without data does not bootstrap a cluster. */
   readonly obstacle?: string | null;
   readonly expectedVoters?: number | undefined;
 }
@@ -257,6 +257,7 @@ function logCheck({ choice, log, logFailure, searchProblem, voters, needsLog }: 
     isRequired: true,
   });
   if (logFailure !== null) return check(false, `the Raft log has failed: ${logFailure.line}`);
+  if (log !== null && choice?.obstacle) return check(false, `empty; ${choice.obstacle}`);
   if (log !== null) return check(true, log.status.standing);
   if (voters.length > 0) return check(true, `gateway to ${voters.join(', ')}`);
   if (choice?.isShared === true) {
@@ -430,10 +431,16 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
   const needed = log === null ? 1 : majority;
   const detail = `${reachable.length} of ${voters.length} voters reachable, ${needed} needed`;
   const others = (input.advertisedVoters ?? []).filter((id) => !voters.includes(id));
-  if (log === null && reachable.length === 0 && others.length > 0)
+  const hasNoReplica = (id: string): boolean => replicaIn(reports?.get(id), dataGroupName)?.state === 'none';
+  if (log === null && reachable.every(hasNoReplica) && others.length > 0)
     return check(
       false,
       `${detail}; gossip shows the voters ${others.join(', ')}: update \`voters\` if they are this cluster's`,
+    );
+  if (log === null && voters.every(hasNoReplica))
+    return check(
+      false,
+      `the voters are ${voters.join(', ')}, but none of them has a replica: start the current voters on their data directories, or run \`cluster restore\`. For a new, empty cluster, start all nodes on empty data directories, without \`bootstrap: "never"\``,
     );
   if (reachable.length < needed)
     return check(

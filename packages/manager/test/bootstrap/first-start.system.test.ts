@@ -37,3 +37,17 @@ it('a listed voter that joins after the bootstrap holds the partition quorum', a
   await cluster.untilReady('n12');
   expect(cluster.at('n12').quorum).toMatchObject({ holdsQuorum: true, roster: { members: voters } });
 });
+
+it('a majority of the listed voters bootstraps although a gateway has seen the third stop before the first election', async () => {
+  const voters = namesOf(3);
+  const cluster = new SimulatedCluster(...voters, 'gateway');
+  const config = { voters, join: cluster.seeds('gateway') };
+  await cluster.start('gateway', { voters });
+  await cluster.start('n10', config);
+  await cluster.world.pass(2000);
+  cluster.world.crash('n10');
+  await cluster.world.pass(20_000);
+  for (const name of ['n11', 'n12']) await cluster.start(name, config);
+  await cluster.untilReady('n11', 'gateway');
+  expect(await cluster.query('gateway', 'SET key 1')).toBe('ok');
+});

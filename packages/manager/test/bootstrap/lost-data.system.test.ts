@@ -58,3 +58,63 @@ it('a wiped voter without `join` does not serve the gateways that find it from a
   await cluster.world.pass(20_000);
   expect(await cluster.query('x', 'SET key 2', 2000)).not.toBe('ok');
 });
+
+/** All voters stop, and the gateway `x` restarts. `a` and `b` return with empty disks, and must not start over. */
+async function withWipedVoters(voters: string[]): Promise<SimulatedCluster> {
+  const cluster = new SimulatedCluster(...voters, 'new', 'x');
+  await cluster.startAll([...voters, 'x'], { voters });
+  expect(await cluster.query('a', 'SET key 1')).toBe('ok');
+  await cluster.world.pass(2000);
+  for (const name of voters) cluster.world.crash(name);
+  await cluster.start('x');
+  // This gateway remembers nothing.
+  await cluster.start('new', { voters, join: cluster.seeds('x') });
+  for (const name of voters.slice(0, 2)) {
+    cluster.wipe(name);
+    await cluster.start(name);
+  }
+  await cluster.world.pass(10_000);
+  await cluster.start('a');
+  await cluster.world.pass(10_000);
+  for (const name of ['a', 'x']) expect(await cluster.query(name, 'SET key 2', 2000)).not.toBe('ok');
+  expect((await cluster.failing('a'))['log']).toContain(`waiting for ${voters.at(-1)},`);
+  return cluster;
+}
+
+it.each([
+  [['a'], 'a'],
+  [['a'], 'x'],
+  [['a', 'b', 'c'], 'a'],
+  [['a', 'b', 'c'], 'x'],
+])('wiped voters of the list %j start over only after removeNode at %s', async (voters, at) => {
+  const cluster = await withWipedVoters(voters);
+  expect(await cluster.outcome(cluster.at(at).removeNode(voters.at(-1)!))).toMatchObject({ code: 'ok' });
+  await cluster.untilReady('a', 'x');
+  expect([await cluster.query('x', 'GET key'), await cluster.query('x', 'SET key 2')]).toEqual([null, 'ok']);
+});
+
+it('wiped voters of a list keep waiting after the gateway has stopped, and the last voter advises recovery', async () => {
+  const cluster = await withWipedVoters(['a', 'b', 'c']);
+  cluster.world.crash('x');
+  await cluster.world.pass(30_000);
+  expect(await cluster.query('a', 'SET key 2', 2000)).not.toBe('ok');
+  await cluster.start('c');
+  await cluster.world.pass(20_000);
+  expect((await cluster.failing('c'))['quorum']).toContain('cluster recover');
+});
+
+it('listed voters that have no log and never bootstrap name the way out', async () => {
+  const voters = ['a', 'b', 'c'];
+  const cluster = new SimulatedCluster(...voters);
+  await cluster.startAll(voters, { voters, bootstrap: 'never' });
+  await cluster.world.pass(5000);
+  expect((await cluster.failing('a'))['quorum']).toMatch(
+    /none of them has a replica.*`cluster restore`.*empty data directories/,
+  );
+  for (const name of voters) {
+    cluster.world.crash(name);
+    cluster.wipe(name);
+  }
+  await cluster.startAll(voters, { voters });
+  expect(await cluster.query('a', 'SET key 1')).toBe('ok');
+});
