@@ -39,6 +39,9 @@ test.each([
   [840, 'the leader of the control store is removed while a voter is down'],
   [915, 'a node sees a rolling restart only while it leaves'],
   [947, 'a voter misses its removal from the control store'],
+  [1223, 'gossip skips the configuration in which the old and the new voter overlap'],
+  [2103, 'the operator reads the status at a spare just after a readmission'],
+  [10_429, 'a power cut precedes the first election of a cluster with a partition quorum'],
 ])('seed %i, which has found a bug, passes: %s', async (seed) => {
   expect((await (await buildCluster()).runCluster(seed)).world.broke).toBeNull();
 });

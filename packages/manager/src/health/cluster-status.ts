@@ -77,7 +77,7 @@ export const nodeHealth = (
 export interface StatusSurvey {
   readonly nodeId: string;
   readonly leaderId: string | null;
-  readonly voters: readonly string[];
+  readonly voters: Promise<readonly string[]>;
   readonly members: readonly NodeInfo[];
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly own: { readonly health: NodeHealth; readonly activities: readonly NodeActivity[] };
@@ -86,7 +86,7 @@ export interface StatusSurvey {
 const timeoutMsDefault = 2000;
 
 export async function surveyStatus(
-  { nodeId, leaderId, voters, members, messenger, own }: StatusSurvey,
+  { nodeId, leaderId, voters: reportedVoters, members, messenger, own }: StatusSurvey,
   { timeoutMs = timeoutMsDefault, signal }: CallOptions,
 ): Promise<ClusterStatus> {
   const ask = async <T>(member: NodeInfo, typeId: number, schema: z.ZodType<T>): Promise<T | null> => {
@@ -113,13 +113,13 @@ export async function surveyStatus(
         id,
         addr,
         state,
-        votes: voters.includes(id),
+        votes: (await reportedVoters).includes(id),
         health,
         ...(activities?.length ? { activities } : {}),
       };
     }),
   );
-  const lost = voters.filter((voter) => !members.some(({ id }) => id === voter));
+  const lost = (await reportedVoters).filter((voter) => !members.some(({ id }) => id === voter));
   const nodes = [
     ...known,
     ...lost.map((id) => ({ id, addr: '', state: 'Dead' as const, votes: true, health: null })),

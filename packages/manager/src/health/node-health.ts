@@ -165,10 +165,14 @@ export class HealthReporter {
   }
 
   async status(node: MonitoredNode, options: CallOptions): Promise<ClusterStatus> {
+    const { replicas, reports } = node;
+    // Gossip lags behind the voters' own reports.
+    const voters = (): readonly string[] =>
+      replicas.data === null ? reports.voterSets()[0].voters : replicas.voters();
     const survey = {
       nodeId: this.#options.context.nodeId,
       leaderId: this.#options.leadership().leaderId,
-      voters: node.replicas.voters(),
+      voters: reports.exchanged().then(voters),
       members: node.members.nodes(),
       messenger: node.components.messenger,
       own: {
@@ -176,7 +180,7 @@ export class HealthReporter {
         activities: activitiesOf(node.replicas, this.#options.context.logger),
       },
     };
-    const [status] = await Promise.all([surveyStatus(survey, options), node.reports.exchanged()]);
+    const status = await surveyStatus(survey, options);
     return { ...status, survives: this.survives(node) };
   }
 

@@ -103,3 +103,29 @@ it('a gateway outlives all the voters in its list, and names their successors af
   await cluster.world.pass(5000);
   expect((await cluster.failing('gateway'))['quorum']).toMatch(/the voters m\d, m\d, m\d: update `voters`/);
 });
+
+it('a gateway whose listed voter still runs after its removal names the successor', async () => {
+  const cluster = new SimulatedCluster('n1', 'n2', 'gateway');
+  const join = cluster.seeds('n1');
+  await cluster.start('n1', { voters: ['n1'] });
+  await cluster.start('n2', { voters: [], join });
+  await cluster.world.settle(cluster.at('n1').addNode({ id: 'n2' }));
+  await cluster.world.settle(cluster.at('n1').removeNode('n1'));
+  await cluster.world.pass(2000);
+  await cluster.start('gateway', { voters: ['n1'], join });
+  await cluster.world.pass(5000);
+  expect((await cluster.failing('gateway'))['quorum']).toContain('the voters n2: update `voters`');
+});
+
+it('status() at a spare lists a new voter before gossip has announced it', async () => {
+  const cluster = await formed();
+  for (const name of ['m1', 'm2']) await startSpare(cluster, name);
+  await cluster.world.pass(3000);
+  const added = cluster.at('n1').addNode({ id: 'm1' });
+  while (!names.every((name) => cluster.voters(name).includes('m1'))) await cluster.world.pass(1);
+  await cluster.world.pass(20);
+  expect(cluster.voters('m2')).not.toContain('m1');
+  const { nodes } = await cluster.world.settle(cluster.at('m2').status());
+  expect(nodes.flatMap(({ id, votes }) => (votes ? id : []))).toEqual(['m1', ...names]);
+  await cluster.world.settle(added);
+});
