@@ -320,6 +320,11 @@ export class BootstrapEngine {
     if (this.#asking.has(id)) return;
     this.#asking.add(id);
     this.#ports.request(id, { report: this.#report() }, (outcome) => {
+      if (!outcome.ok && this.#mustRespond(id)) {
+        this.#asking.delete(id);
+        this.#inquiry.awaitHolder(id);
+        return this.refresh();
+      }
       const report = (outcome.ok ? outcome.value?.report : undefined) ?? this.#reportFromGossip(id);
       // The peer stays a rival until the machine has its report. A survey without it could let this node bootstrap.
       if (report !== null) this.#reported(report);
@@ -334,6 +339,18 @@ export class BootstrapEngine {
       } else this.#inquiry.failed(id, this.#ports.clock.nowMs(), peers);
       this.refresh();
     });
+  }
+
+  /** Gossip still shows a voter that has just failed. If wiped voters took that for a response, they would elect one of themselves. */
+  #mustRespond(nodeId: string): boolean {
+    const { log, peers } = this.#situation;
+    const claim = peers.find(({ id }) => id === nodeId)?.claim;
+    return (
+      this.#survey.log === 'unconfirmed' &&
+      log?.voters.length !== 1 &&
+      claim?.type === 'kept' &&
+      claim.log !== null
+    );
   }
 
   /** Stands in for a peer that does not respond. Only a node with an empty log acts on it. */

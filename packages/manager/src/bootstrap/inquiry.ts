@@ -46,6 +46,11 @@ export class Inquiry {
     this.#named.add(nodeId);
   }
 
+  /** Waits for a holder until it responds. */
+  awaitHolder(nodeId: string): void {
+    this.#setObjection(nodeId, [nodeId]);
+  }
+
   /** @param lost the holders for which the node objects to a bootstrap. */
   responded(nodeId: string, lost: readonly string[], peers: readonly Peer[]): void {
     this.#setObjection(nodeId, lost);

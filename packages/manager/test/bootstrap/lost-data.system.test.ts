@@ -118,3 +118,21 @@ it('listed voters that have no log and never bootstrap name the way out', async 
   await cluster.startAll(voters, { voters });
   expect(await cluster.query('a', 'SET key 1')).toBe('ok');
 });
+
+it('wiped voters of a list wait for a voter that has failed so recently that gossip still shows it', async () => {
+  const voters = ['a', 'b', 'c'];
+  const cluster = new SimulatedCluster(...voters, 'x');
+  await cluster.startAll([...voters, 'x'], { voters });
+  expect(await cluster.query('a', 'SET key 1')).toBe('ok');
+  await cluster.world.pass(2000);
+  for (const name of voters) cluster.world.crash(name);
+  for (const name of ['a', 'b']) {
+    cluster.wipe(name);
+    await cluster.start(name);
+  }
+  await cluster.world.pass(30_000);
+  expect(await cluster.query('a', 'SET key 2', 2000)).not.toBe('ok');
+  expect((await cluster.failing('a'))['log']).toContain('waiting for c,');
+  await cluster.world.settle(cluster.at('a').removeNode('c'));
+  expect(await cluster.query('a', 'SET key 2')).toBe('ok');
+});
