@@ -12,23 +12,42 @@ const soonMs = 50;
 const changeTimeoutMs = 30_000;
 const responsiveMs = 2000;
 
-/** The next change that gives `follower` the members of `data`; null when there is none. No member is removed before all are added. */
+/** The next change that gives `follower` the members of `data`; null when there is none now. Additions come before removals. */
 export function nextChange(data: LogStatus, follower: LogStatus): MemberChange | null {
   const wanted = [...data.voters, ...data.learners];
   const there = [...follower.voters, ...follower.learners];
   const missing = wanted.find((node) => !there.includes(node));
   if (missing !== undefined)
     return { nodeId: missing, becomes: data.voters.includes(missing) ? 'staged' : 'learner' };
-  const promoted = data.voters.find((node) => follower.learners.includes(node));
+  // Raft promotes a staged learner by itself.
+  const promoted = data.voters.find(
+    (node) => follower.learners.includes(node) && follower.staging?.includes(node) !== true,
+  );
   if (promoted !== undefined) return { nodeId: promoted, becomes: 'staged' };
+  if (!haveVotes(data.voters, follower, silentMembers(follower))) return null;
   const gone = there.find((node) => !wanted.includes(node));
   return gone === undefined ? null : { nodeId: gone, becomes: 'removed' };
 }
 
-const silentVoters = ({ followers = [], voters }: LogStatus): readonly string[] =>
-  followers.flatMap(({ nodeId, heardMsAgo }) =>
-    voters.includes(nodeId) && (heardMsAgo ?? Infinity) > responsiveMs ? nodeId : [],
+/** Whether these nodes vote in a group. A silent minority is excused: it cannot catch up, and would block every later change. */
+export function haveVotes(
+  nodes: readonly string[],
+  { voters }: LogStatus,
+  silent: readonly string[],
+): boolean {
+  const without = nodes.filter((node) => !voters.includes(node));
+  return (
+    without.length === 0 ||
+    (2 * without.length < nodes.length && without.every((node) => silent.includes(node)))
   );
+}
+
+/** The members that have not responded to this leader recently. */
+export const silentMembers = ({ followers = [] }: LogStatus): readonly string[] =>
+  followers.flatMap(({ nodeId, heardMsAgo }) => ((heardMsAgo ?? Infinity) > responsiveMs ? nodeId : []));
+
+const silentVoters = (status: LogStatus): readonly string[] =>
+  silentMembers(status).filter((node) => status.voters.includes(node));
 
 /**
  * A silent voter whose replacement already votes in this group; undefined if there is none. It must lose its vote here before the data
@@ -47,11 +66,7 @@ function changesOf(data: LogStatus, follower: LogStatus, expectedVoters: number)
       { nodeId, becomes: 'staged' },
     ];
   const change = nextChange(data, follower);
-  // Raft promotes a staged learner by itself.
-  return change === null ||
-    (change.becomes === 'staged' && follower.staging?.includes(change.nodeId) === true)
-    ? []
-    : [change];
+  return change === null ? [] : [change];
 }
 
 /** @param expectedVoters `voters.expect`, if the voters are managed automatically. */
@@ -79,7 +94,7 @@ export function followMembers(
       if (changes.length > 0)
         await follower.changeMembers(changes, { timeoutMs: changeTimeoutMs }).catch(() => undefined);
     }
-    const isSettled = isAgreed && nextChange(from, to) === null;
+    const isSettled = isAgreed && nextChange(from, to) === null && haveVotes(from.voters, to, []);
     checkAfter(isSettled || to.role !== 'leader' ? checkIntervalMs : soonMs);
   };
   data.onEvent(({ type }) => {

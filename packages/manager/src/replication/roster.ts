@@ -12,6 +12,7 @@ import { type Clock, ClusterError } from '@cluster/core';
 import type { LogComponent, LogStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
+import { haveVotes, silentMembers } from './follow-members.ts';
 
 const pauseMs = 20;
 
@@ -131,7 +132,7 @@ export class RosterChanges implements RosterComponent {
     await this.followed(others, nodeId, deadline);
   }
 
-  /** Resolves once these members vote in all other groups, and the former one does not. */
+  /** Resolves once these members, except for a silent minority, vote in all other groups, and the former one does not. */
   async followed(members: readonly string[], former: string | undefined, deadline: Deadline): Promise<void> {
     while (!this.#haveFollowed(members, former)) {
       deadline.check('MANAGER_CHANGE_UNFINISHED');
@@ -141,11 +142,12 @@ export class RosterChanges implements RosterComponent {
 
   /** Whether all other Raft groups have committed a configuration with these members, and without a former one. */
   #haveFollowed(members: readonly string[], former?: string): boolean {
+    const silent = silentMembers(this.#options.log.status());
     return (this.#options.followers?.() ?? []).every(
       (log) =>
         log !== null &&
         isCommitted(log) &&
-        members.every((id) => log.voters.includes(id)) &&
+        haveVotes(members, log, silent) &&
         (former === undefined || !log.voters.includes(former)),
     );
   }

@@ -27,6 +27,17 @@ describe('a Raft group that follows the membership of another', () => {
     });
   });
 
+  it.each([
+    ['promotes the next learner', ['a', 'b', 'down', 'new'], 9000, { nodeId: 'new', becomes: 'staged' }],
+    ['removes a former voter', ['a', 'b', 'down'], 9000, { nodeId: 'old', becomes: 'removed' }],
+    ['removes none while it responds', ['a', 'b', 'down'], 10, null],
+    ['removes none if the rest is no majority', ['a', 'down'], 9000, null],
+  ])('with a staged learner that has not caught up, %s', (_, voters, heardMsAgo, change) => {
+    const followers = [{ nodeId: 'down', matchIndex: 0, heardMsAgo }];
+    const own = { ...members(['a', 'b', 'old'], ['down', 'new']), staging: ['down'], followers };
+    expect(nextChange(members(voters), own)).toEqual(change);
+  });
+
   it('changes one member at a time while this node leads, and follows only committed configurations', async () => {
     const [clock, data, own] = [new ManualClock(), new FakeLog(), new FakeLog()];
     const changes: MemberChange[] = [];
