@@ -267,14 +267,17 @@ export class Runtime {
         ...shared,
         databases: context.shards ?? [],
         shardLogs: components.shards ?? new Map(),
-        controlStoreStatus: () => components.coordination?.logStatus?.(),
+        controlStoreStatus: () => {
+          const status = components.coordination?.logStatus?.();
+          return status === undefined && reports.isControlStoreStranded ? null : status;
+        },
         advertisedVoters: () => this.node?.bootstrap.advertisedVoters ?? [],
         advertisedLogId: () => this.node?.bootstrap.advertisedLogId ?? null,
         onBug,
       }),
     );
     components.coordination?.locateWith?.((parts) => replicas.addLocator(parts));
-    const reports = this.#own(new VoterReports({ ...shared, members, replicas }));
+    const reports: VoterReports = this.#own(new VoterReports({ ...shared, members, replicas }));
     const onDiverged = (problem: string): void => this.events.copyDiffers(problem);
     const divergence = this.#own(new Divergence({ ...shared, replicas, reports, onDiverged, onBug }));
     const bootstrap = this.#own(

@@ -40,7 +40,7 @@ export interface ReplicasOptions {
   readonly log: LogComponent | null;
   readonly shardLogs: ReadonlyMap<number, LogComponent>;
   readonly messenger: MessengerComponent;
-  /** The status of the control store group: null while it opens, undefined if there is none. */
+  /** The status of the control store group: null while it opens or cannot follow, undefined if there is none. */
   readonly controlStoreStatus: () => LogStatus | null | undefined;
   /** The voters according to other nodes, for a node that knows none from its Raft log or its settings. */
   readonly advertisedVoters: () => readonly string[];

@@ -13,7 +13,14 @@ import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { VoterReport } from '../messaging/control-schemas.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { dataGroupName, groupName, type PeerReport, type VoterSet, voterSetsOf } from './fault-tolerance.ts';
+import {
+  dataGroupName,
+  groupName,
+  marginOf,
+  type PeerReport,
+  type VoterSet,
+  voterSetsOf,
+} from './fault-tolerance.ts';
 import type { LogComponent, LogStatus } from './ports.ts';
 import type { Replicas } from './replicas.ts';
 
@@ -141,6 +148,14 @@ export class VoterReports {
       ['quorum', failureOf(quorum?.log)] as const,
     ];
     return new Map(all.flatMap(([group, error]) => (error ? [[group, error]] : [])));
+  }
+
+  /** Whether the control store has failed here, and has no quorum without this node. Its configuration then cannot change. */
+  get isControlStoreStranded(): boolean {
+    return (
+      this.failures.has('records') &&
+      this.voterSets().some((set) => set.group === 'records' && marginOf(set) < 0)
+    );
   }
 
   /** Calls the listener when a peer's report has arrived. */
