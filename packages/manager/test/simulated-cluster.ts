@@ -15,6 +15,8 @@ export class SimulatedCluster {
   readonly warnings: string[] = [];
   /** The contents of the files that `backup()` has written, by path. */
   readonly backups = new Map<string, Uint8Array>();
+  /** A node with a shard opens the control store at its start. */
+  hasShard = true;
   readonly #managers = new Map<string, Manager>();
   readonly #configs = new Map<string, ManagerConfigInput>();
 
@@ -27,7 +29,7 @@ export class SimulatedCluster {
           const log = (level: string, message: string): void => {
             if (level === 'warn' || level === 'error') this.warnings.push(`${name}: ${message}`);
           };
-          const shards = [{ group: 3, name: 'stock', database: new KvDatabase() }];
+          const shards = this.hasShard ? [{ group: 3, name: 'stock', database: new KvDatabase() }] : [];
           const options = {
             config: { raft, ...this.#configs.get(name) },
             database: new KvDatabase(),

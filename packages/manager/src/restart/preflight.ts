@@ -19,11 +19,20 @@ export interface Situation {
 
 const transactionMsMax = 10_000;
 
+/** Whether the node has left or was removed, and no Raft group counts on it. Its lease shows a node that gossip has yet to announce. */
+export function hasDeparted(node: string, { members, records, reports }: Situation): boolean {
+  if (members.has(node) || records.stands(records.get(nodeLeaseRecord, node)?.value.id ?? null)) return false;
+  return [...reports.values()].every(
+    (report) => report?.groups.every(({ voters }) => !voters.includes(node)) === true,
+  );
+}
+
 /** Why `node` may not start draining. */
 export function restartObstacle(node: string, situation: Situation): string | null {
   const { reports, records } = situation;
   const obstacle = stopObstacle(node, situation);
   if (obstacle !== null) return obstacle;
+  if (!reports.has(node)) return `${node} has left. If it will not come back, call removeNode('${node}')`;
   for (const [id, report] of reports) {
     if (!report?.life) return `${id} has no lease yet`;
     if (report.oldestTransactionMs > transactionMsMax)

@@ -32,6 +32,7 @@ import type { RestartProgress, RestartStep } from '../types.ts';
 import type { NodeReport } from '../messaging/control-schemas.ts';
 import {
   drainObstacle,
+  hasDeparted,
   highestCommits,
   lastingObstacle,
   restartObstacle,
@@ -53,6 +54,8 @@ export interface RollingRestartParts {
   readonly controlStore: Pick<ControlStore, 'read'>;
   /** Members that have not left, and whether each seems alive. */
   readonly members: () => ReadonlyMap<string, boolean>;
+  /** Whether the member list has no trace of a node, as after `removeNode`. */
+  readonly isForgotten?: (node: string) => boolean;
   readonly report: (node: string, done: Done<NodeReport>) => void;
   /** Whether this node is about to stop. */
   readonly isLeaving?: () => boolean;
@@ -184,6 +187,7 @@ export class RollingRestart {
     }
     // The last caller's hook may have stopped the node. In that case the node is coming back, and must not be restarted again.
     const wasRestarted = ['restarting', 'returning', 'soaking'].includes(step) && !records.stands(oldLease);
+    const wasRemoved = halted !== null && this.#parts.isForgotten?.(held.value.node ?? '') === true;
     this.#record = held;
     // The new coordinator restarts itself last, because that ends its call.
     const rank = (node: string): number =>
@@ -191,7 +195,7 @@ export class RollingRestart {
     const order = held.value.order.toSorted((a, b) => rank(a) - rank(b));
     this.#write(
       (record) => ({ ...record, order, by: id, halted: null }),
-      () => this.#driver.dispatch({ type: wasRestarted ? 'RESUMED' : 'BEGUN' }),
+      () => this.#driver.dispatch({ type: wasRestarted && !wasRemoved ? 'RESUMED' : 'BEGUN' }),
     );
   }
 
@@ -288,7 +292,10 @@ export class RollingRestart {
 
   #checkStep(step: RestartStep, situation: Situation): void {
     const { node, life: lease, order, done } = (this.#record as Held<RestartRecord>).value;
+    // The record is about to name another node.
+    if (step === 'preflight' && this.#isWriting) return;
     if (node === null) return this.#finish();
+    if (step === 'preflight' && hasDeparted(node, situation)) return this.#skip(node);
     const isLast = done.length === order.length - 1;
     if (step === 'returning' && isLast && node === this.#parts.nodeId && this.#staysUp) return this.#finish();
     const obstacle =
@@ -306,6 +313,17 @@ export class RollingRestart {
     if (step === 'preflight') this.#driver.dispatch({ type: 'READY' });
     if (step === 'draining') this.#driver.dispatch({ type: 'DRAINED' });
     if (step === 'returning') this.#driver.dispatch({ type: 'RETURNED' });
+  }
+
+  /** Continues the preflight with the next node. */
+  #skip(node: string): void {
+    this.#write(
+      (record) => {
+        const order = record.order.filter((id) => id !== node);
+        return { ...record, order, node: order.find((id) => !record.done.includes(id)) ?? null };
+      },
+      () => this.#report('preflight'),
+    );
   }
 
   /** Whether the hook for this node has left it running. */

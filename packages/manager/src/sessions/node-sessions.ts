@@ -152,6 +152,7 @@ export class NodeSessions {
             .filter(({ state }) => state !== 'Left')
             .map(({ id, state }) => [id, state === 'Alive']),
         ),
+      isForgotten: (node) => options.members().every(({ id }) => id !== node),
       report: (to, done) => {
         if (to === nodeId) return done({ ok: true, value: this.#agent.report() });
         const options = { timeoutMs: reportTimeoutMs };

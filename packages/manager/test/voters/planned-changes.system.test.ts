@@ -130,3 +130,66 @@ it('a gateway follows its cluster if all its voters were replaced during a parti
   expect(await cluster.query('gateway', 'SET key 2')).toBe('ok');
   expect(await cluster.isReady('gateway')).toBe(true);
 });
+
+it('a voter can be moved while another is down', async () => {
+  const cluster = await formed(['s1']);
+  await cluster.leave('n2');
+  await cluster.world.pass(5000);
+  await cluster.world.settle(cluster.at('n1').addNode({ id: 's1' }));
+  await cluster.world.pass(2000);
+  expect(await cluster.outcome(cluster.at('n1').removeNode('n3', { timeoutMs: 5000 }))).toMatchObject({
+    code: 'ok',
+  });
+  await cluster.leave('n3');
+  expect(await cluster.outcome(cluster.at('s1').leases.acquire('job'))).toMatchObject({ code: 'ok' });
+  await cluster.start('n2');
+  await cluster.until('one failure is tolerated', () => cluster.at('n1').survives().nodes === 1);
+});
+
+it('the only voter is not replaced before its control store has opened and moved', async () => {
+  const cluster = new SimulatedCluster('n1', 'n2');
+  const { world } = cluster;
+  cluster.hasShard = false;
+  await cluster.start('n1', { voters: ['n1'] });
+  await cluster.start('n2', { voters: [], join: cluster.seeds('n1') });
+  expect(await cluster.query('n1', 'SET key 1')).toBe('ok');
+  world.perform({ type: 'diskFull', node: 'n1', full: true });
+  const added = cluster.at('n1').addNode({ id: 'n2' });
+  await world.pass(1000);
+  world.perform({ type: 'diskFull', node: 'n1', full: false });
+  await world.settle(added);
+  expect(cluster.warnings.join()).toContain('the control store failed to open');
+  await world.settle(cluster.at('n1').removeNode('n1'));
+  world.crash('n1');
+  expect(await cluster.outcome(cluster.at('n2').leases.acquire('job', { timeoutMs: 20_000 }))).toMatchObject({
+    code: 'ok',
+  });
+});
+
+/** The first node that a rolling restart stops, or the code with which it halts before. */
+async function nextRestarted(
+  cluster: SimulatedCluster,
+  stop: (id: string) => Promise<void>,
+): Promise<string> {
+  const stopped: string[] = [];
+  const restart = async ({ id }: { readonly id: string }): Promise<void> => {
+    stopped.push(id);
+    await stop(id);
+    throw new Error('it did not start');
+  };
+  const { code } = await cluster.outcome(cluster.at('n1').rollingRestart({ restart, timeoutMs: 10_000 }));
+  return stopped[0] ?? code;
+}
+
+it('a rolling restart skips a node that has left before its turn, and a lost one only after its removal', async () => {
+  const cluster = await formed(['s1', 's2']);
+  const stop = async (id: string): Promise<void> => {
+    await cluster.at(id).leave();
+    await cluster.at(id).stop();
+  };
+  expect(await nextRestarted(cluster, stop)).toBe('s1');
+  await cluster.leave('s2');
+  expect(await nextRestarted(cluster, stop)).toBe('MANAGER_RESTART_HALTED');
+  await cluster.world.settle(cluster.at('n1').removeNode('s1'));
+  expect(await nextRestarted(cluster, stop)).toBe('n2');
+});

@@ -153,8 +153,11 @@ const rollingRestart: Procedure = async (operator) => {
     operator.start(machine);
   };
   const result = await coordinator.call((manager) => {
-    // A node that has only just started may not be known here yet, and is then left out.
-    if (!operator.hasUnfinishedRestart) expected = manager.getAliveMembers().map(({ id }) => id);
+    // A node that has only just started may not be known here yet, and is then left out. So is one that has only just left.
+    if (!operator.hasUnfinishedRestart)
+      expected = manager
+        .getAliveMembers()
+        .flatMap(({ id }) => (deployment.machines.get(id)?.isEnabled ? id : []));
     return manager.rollingRestart({
       soakMs: 200,
       restart: async ({ id }) => void restarts.push(restartMachine(id)),
