@@ -129,6 +129,22 @@ export class Operator {
       machine.settings = { ...machine.settings, join: [...join] };
     }
     machine.start();
+    if (this.#hasDeadSeeds(machine)) void this.#excuseIfAlone(machine);
+  }
+
+  #hasDeadSeeds(machine: Machine): boolean {
+    return !this.deployment.members.some(
+      (other) => other !== machine && machine.settings.join?.includes(other.address),
+    );
+  }
+
+  /** The guides demand a valid `join` address. A node that finds no peer without one is the operator's error, which its status must name. */
+  async #excuseIfAlone(machine: Machine): Promise<void> {
+    await this.wait(5000);
+    const result = await machine.call((manager) =>
+      manager.getAliveMembers().every(({ id }) => id === machine.name),
+    );
+    if (result.ok && result.value) this.deployment.disturb();
   }
 
   /** Runs one operation of a client at this machine. @returns its error. */
@@ -196,7 +212,6 @@ export class Operator {
   async #followAdvice(machine: Machine, problem: string): Promise<boolean> {
     const { members } = this.deployment;
     const others = members.filter((other) => other !== machine);
-    const hasDeadSeeds = !others.some(({ address }) => machine.settings.join?.includes(address));
     const shownVoters = advice.voters.exec(problem)?.[1];
     if (advice.wipe.test(problem) && others.length > 0) {
       this.did('advice.wipe', `${machine.name}: ${problem}`);
@@ -208,7 +223,7 @@ export class Operator {
       this.did('advice.voters', `${machine.name}: ${problem}`);
       await machine.shutDown(false);
       machine.settings = { ...machine.settings, voters: shownVoters.split(', ') };
-    } else if (hasDeadSeeds && others.length > 0 && advice.join.test(problem)) {
+    } else if (this.#hasDeadSeeds(machine) && others.length > 0 && advice.join.test(problem)) {
       this.did('advice.join', `${machine.name}: ${problem}`);
       await machine.shutDown(false);
       machine.settings = { ...machine.settings, join: others.map(({ address }) => address) };
