@@ -66,7 +66,11 @@ export class LogWrites {
       const replica = replicas.serving(group);
       if (session !== undefined) await replica?.proposer.authorize(session, replicas.self, deadline);
       const before = own.index;
-      const committed = await (replica ?? this.#remote(group)).propose(command, deadline, session);
+      const committed = await (replica?.propose(
+        command,
+        deadline,
+        session && { session, isRetried: false },
+      ) ?? this.#remote(group).propose(command, deadline, session));
       if (group !== 0) return committed;
       own.written(committed, before);
       if (context.database === null && !this.#isApplied(committed.index))

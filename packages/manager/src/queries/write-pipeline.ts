@@ -160,7 +160,8 @@ export class WritePipeline {
     const { nodeId } = this.#options;
     const decode = ({ index, result }: Committed): QueryResult =>
       Object.assign({}, database.decodeResult(result), { nodeId, index });
-    const propose = (): Promise<QueryResult> => replica.proposeFor(source, deadline, session, decode);
+    const mark = session && { session, isRetried: write.source !== 'application' };
+    const propose = (): Promise<QueryResult> => replica.proposeFor(source, deadline, mark, decode);
     try {
       return await (this.#queue !== null && isClient(actor)
         ? this.#queue.run(actor, deadline, propose)

@@ -125,7 +125,7 @@ export function serveRemoteLogs(
       if (owner !== null) await replica.proposer.authorize(session, owner, deadline);
       const { index, term, result } = await (owner === null
         ? replica.proposer.proposeAs(payload, session, deadline)
-        : replica.propose(payload, deadline, session));
+        : replica.propose(payload, deadline, { session, isRetried: true }));
       return { index, term, isHeld: replica.heldError(result) !== null, payload: result };
     }),
   );

@@ -10,6 +10,15 @@ import { type CommandSource, Proposer, type ProposerOptions, withCommand } from 
 import type { Shard } from './shard.ts';
 
 const verdictPollMs = 50;
+/** The time that a write in an explicit session reserves for its commit, at the end of its wait for the write lock. */
+const commitReserveMs = 250;
+
+/** The session mark of a caller. An earlier attempt with it may have been applied. */
+export interface CallerMark {
+  readonly session: SessionMark;
+  /** Whether the caller is another process, which retries with the same mark after a timeout. */
+  readonly isRetried: boolean;
+}
 
 export interface ReplicaOptions extends Pick<
   ProposerOptions,
@@ -57,12 +66,12 @@ export class Replica {
 
   /**
    * The second half of the write pipeline: waits for the write lock, then batches, numbers and proposes the command.
-   * @param session the caller's mark. Without one, the command is retried while a transaction holds the write lock.
+   * @param mark without one, the command is retried while a transaction holds the write lock.
    */
-  propose(command: Uint8Array, deadline: Deadline, session?: SessionMark): Promise<Committed> {
-    if (this.shard === undefined && session === undefined) return this.proposer.propose(command, deadline);
-    return this.proposeFor(command, deadline, session, (committed) => {
-      const held = session === undefined ? this.heldError(committed.result) : null;
+  propose(command: Uint8Array, deadline: Deadline, mark?: CallerMark): Promise<Committed> {
+    if (this.shard === undefined && mark === undefined) return this.proposer.propose(command, deadline);
+    return this.proposeFor(command, deadline, mark, (committed) => {
+      const held = mark === undefined ? this.heldError(committed.result) : null;
       if (held !== null) throw held;
       return committed;
     });
@@ -72,20 +81,16 @@ export class Replica {
   proposeFor<T>(
     source: CommandSource,
     deadline: Deadline,
-    session: SessionMark | undefined,
+    mark: CallerMark | undefined,
     decode: (committed: Committed) => T,
   ): Promise<T> {
     const { proposer, shard } = this;
     // The result of a write comes from this replica.
     if (shard?.isUnverified === true)
-      return this.#verdict(deadline).then(() => this.proposeFor(source, deadline, session, decode));
-    const propose = (): Promise<T> =>
-      session === undefined
-        ? proposer.proposeFor(source, deadline, decode)
-        : withCommand(source, (command) => proposer.proposeAs(command, session, deadline).then(decode));
-    const unlocked: Promise<unknown> | undefined =
-      session === undefined ? shard?.decided(deadline) : shard?.released(deadline);
-    return unlocked === undefined ? propose() : unlocked.then(propose);
+      return this.#verdict(deadline).then(() => this.proposeFor(source, deadline, mark, decode));
+    if (mark !== undefined) return this.#proposeAs(source, deadline, mark).then(decode);
+    const propose = (): Promise<T> => proposer.proposeFor(source, deadline, decode);
+    return shard?.decided(deadline)?.then(propose) ?? propose();
   }
 
   /** The error in the result of a command that the write lock has rejected. Null for every other result, which the caller decodes. */
@@ -123,6 +128,28 @@ export class Replica {
   stop(): void {
     this.#isStopped = true;
     this.freshness.stop();
+  }
+
+  /**
+   * `MANAGER_DATA_HELD` tells the caller to repeat the write with the next sequence number. Only the Raft log can tell that this is safe,
+   * so the error must be the result of the mark, and never that of the wait for the write lock.
+   */
+  #proposeAs(
+    source: CommandSource,
+    deadline: Deadline,
+    { isRetried, session }: CallerMark,
+  ): Promise<Committed> {
+    const propose = (): Promise<Committed> =>
+      withCommand(source, (command) => this.proposer.proposeAs(command, session, deadline));
+    if (this.shard === undefined) return propose();
+    const { leftMs } = deadline;
+    const waitMs = isRetried ? leftMs : Math.max(leftMs / 2, leftMs - commitReserveMs);
+    return this.shard.released({ leftMs: waitMs }).then(propose, async (cause: unknown) => {
+      if (isRetried) throw deadline.error('MANAGER_QUERY_TIMEOUT', cause);
+      const committed = await propose();
+      if (this.heldError(committed.result) !== null) throw cause;
+      return committed;
+    });
   }
 
   async #verdict(deadline: Deadline): Promise<void> {

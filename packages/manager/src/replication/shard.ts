@@ -60,7 +60,7 @@ export class Shard {
   }
 
   /** Waits until the transaction that now holds the write lock has ended, so that others may write. @returns whether there was one. */
-  async released(deadline: Deadline): Promise<boolean> {
+  async released(deadline: Pick<Deadline, 'leftMs'>): Promise<boolean> {
     if (this.watch.holderId === null) return false;
     await toPromise<void>((done) => this.watch.released(Math.max(1, deadline.leftMs), done));
     return true;

@@ -97,3 +97,37 @@ describe('a write to data that a transaction has locked', () => {
     expect(database.values.get('a')).toBeUndefined();
   });
 });
+
+describe('a write in an explicit session, while the lock outlasts its timeout', () => {
+  const session = { clientId: 9, sequence: 1 };
+  const write = (isRetried: boolean) =>
+    rig.replica.propose(encode('ADD a 1'), rig.deadline(), { session, isRetried });
+
+  test('gets the result of an earlier attempt', async () => {
+    const first = await write(false);
+    await rig.hold();
+    const retry = write(false);
+    await rig.clock.advance(1000);
+    expect(await retry).toEqual(first);
+  });
+
+  test('is refused for good, so that a delayed attempt cannot apply it', async () => {
+    await rig.hold();
+    const refused = rejection(write(false));
+    await rig.clock.advance(1000);
+    expect(await refused).toMatchObject({ code: 'MANAGER_DATA_HELD', retry: 'safe' });
+    await rig.release();
+    await write(true);
+    expect(rig.database.values.get('a')).toBeUndefined();
+  });
+
+  test('keeps its sequence number if another process retries it', async () => {
+    await rig.hold();
+    const attempt = rejection(write(true));
+    await rig.clock.advance(1000);
+    expect(await attempt).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'unsafe' });
+    await rig.release();
+    await write(true);
+    expect(rig.database.values.get('a')).toBe(1);
+  });
+});
