@@ -81,10 +81,16 @@ export class RemoteQueries {
     deadline: Deadline,
   ): Promise<QueryResult> {
     if (session !== undefined) return this.#askAs(query, session, priority, deadline);
+    let isSent = false;
     try {
-      return await this.#writer.use(deadline, (mark) => this.#askAs(query, mark, priority, deadline));
+      return await this.#writer.use(deadline, (mark) => {
+        isSent = true;
+        return this.#askAs(query, mark, priority, deadline);
+      });
     } catch (error) {
-      throw (this.#writer.marks === null && deadline.leftMs <= 0 ? this.#openBlocker : null) ?? error;
+      throw (
+        (!isSent && this.#writer.marks === null && deadline.leftMs <= 0 ? this.#openBlocker : null) ?? error
+      );
     }
   }
 

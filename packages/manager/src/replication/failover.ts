@@ -44,6 +44,8 @@ export class Failover {
     /** The node that has made the last attempt wait, and has not proposed it. */
     let waitingAt: string | null = null;
     let mayBeInLog = false;
+    /** Whether an attempt has ended with an unknown outcome. */
+    let isInDoubt = false;
     const outdated = new Set<string | undefined>();
     for (let attempt = 1; ; attempt++) {
       if (last !== undefined && waitingAt !== null) {
@@ -73,14 +75,16 @@ export class Failover {
         waitingAt = isWaiting(last) ? (to ?? null) : null;
         if (waitingAt !== null) continue;
         mayBeInLog = true;
+        isInDoubt ||= last.retry === 'unsafe';
         if (leader !== null) {
           this.#options.targets.failed(leader);
           continue;
         }
         if (this.#preferred === at) this.#preferred = (at + 1) % Math.max(1, targets.length);
         const haveAllFailed = attempt % Math.max(1, targets.length) === 0;
-        // More attempts would only be more load.
-        if (haveAllFailed && last.code === 'MANAGER_OVERLOADED') throw last;
+        // More attempts would only be more load. The refusal says nothing about an earlier attempt.
+        if (haveAllFailed && last.code === 'MANAGER_OVERLOADED')
+          throw isInDoubt ? deadline.error('MANAGER_QUERY_TIMEOUT', last) : last;
         // The cause needs time.
         if (haveAllFailed) await deadline.sleep(pauseMs);
       }

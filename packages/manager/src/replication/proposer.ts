@@ -171,8 +171,8 @@ export class Proposer {
     let last = sessionFailure(firstError, true);
     let mayBeInLog = false;
     for (;;) {
+      if (last.code === 'RAFT_STOPPED' && (mayBeInLog || !isOfCaller)) throw stoppedMeanwhile(last);
       mayBeInLog ||= !refusedBeforeLog.has(last.code);
-      if (last.code === 'RAFT_STOPPED' && !isOfCaller) throw stoppedMeanwhile(last);
       if (isFinal(last)) throw last;
       await deadline.sleep(pauseMs);
       if (mayBeInLog && deadline.leftMs <= 0) deadline = this.#renew(deadline) ?? deadline;

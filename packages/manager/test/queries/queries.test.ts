@@ -427,6 +427,30 @@ describe('a write', () => {
     expect(await waiting).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', cause: obstacle });
   });
 
+  it.each([
+    ['safe', 'MANAGER_OVERLOADED'],
+    ['unsafe', 'MANAGER_QUERY_TIMEOUT'],
+  ] as const)('stays %s to retry when the next voter is overloaded', async (retry, code) => {
+    const clock = new ManualClock();
+    const write = failoverAmong(clock, ['n2', 'n3'], null).call(
+      new Deadline(clock, 5000, undefined),
+      false,
+      (to) =>
+        Promise.reject(to === 'n2' ? failure('LINK_DOWN', retry) : failure('MANAGER_OVERLOADED', 'safe')),
+    );
+    expect(await rejection(write)).toMatchObject({ code, retry });
+  });
+
+  it('has an unknown outcome when the log stops between two attempts', async () => {
+    const { service, log, clock } = setUp();
+    log.owners.set(9, 'node/n1');
+    const errors = [failure('RAFT_TIMEOUT', 'unsafe'), failure('RAFT_STOPPED', 'safe')];
+    Object.assign(log, { propose: () => Promise.reject(errors.shift()) });
+    const write = rejection(service.query('write a', { session: { clientId: 9, sequence: 1 } }));
+    await clock.advance(100);
+    expect(await write).toMatchObject({ code: 'RAFT_STOPPED', retry: 'unsafe' });
+  });
+
   it('goes through a voter when this node is not one', async () => {
     const { service, asked } = setUp({ voting: false });
     expect((await service.query('write a')).nodeId).toBe('n2');
