@@ -437,10 +437,14 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
       false,
       `${detail}; gossip shows the voters ${others.join(', ')}: update \`voters\` if they are this cluster's`,
     );
+  // The voters of a cluster that has grown may be running elsewhere.
+  const search = input.members.every(({ id }) => id === nodeId)
+    ? 'no other node found: if the cluster has any, add them to `join`. Otherwise '
+    : '';
   if (log === null && voters.every(hasNoReplica))
     return check(
       false,
-      `the voters are ${voters.join(', ')}, but none of them has a replica: start the current voters on their data directories, or run \`cluster restore\`. For a new, empty cluster, start all nodes on empty data directories, without \`bootstrap: "never"\``,
+      `${search}the voters are ${voters.join(', ')}, but none of them has a replica: start the current voters on their data directories, or run \`cluster restore\`. For a new, empty cluster, start all nodes on empty data directories, without \`bootstrap: "never"\``,
     );
   if (reachable.length < needed)
     return check(

@@ -103,6 +103,13 @@ it('wiped voters of a list keep waiting after the gateway has stopped, and the l
   expect((await cluster.failing('c'))['quorum']).toContain('cluster recover');
 });
 
+it('the wiped first voter of a grown cluster names `join` before a restore', async () => {
+  const cluster = new SimulatedCluster('a');
+  await cluster.startAll(['a'], { voters: ['a'], bootstrap: 'never' });
+  await cluster.world.pass(5000);
+  expect((await cluster.failing('a'))['quorum']).toMatch(/^no other node found.*`join`.*`cluster restore`/);
+});
+
 it('listed voters that have no log and never bootstrap name the way out', async () => {
   const voters = ['a', 'b', 'c'];
   const cluster = new SimulatedCluster(...voters);
