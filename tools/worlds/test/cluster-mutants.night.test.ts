@@ -41,6 +41,10 @@ test.each([
   [947, 'a voter misses its removal from the control store'],
   [1223, 'gossip skips the configuration in which the old and the new voter overlap'],
   [2103, 'the operator reads the status at a spare just after a readmission'],
+  [2344, 'a spare fails during its promotion'],
+  [2359, 'a node of a rolling restart has left the cluster'],
+  [3031, 'the retry of a committed write waits for the write lock'],
+  [4177, 'the wiped first voter has only itself in its join list'],
   [10_429, 'a power cut precedes the first election of a cluster with a partition quorum'],
 ])('seed %i, which has found a bug, passes: %s', async (seed) => {
   expect((await (await buildCluster()).runCluster(seed)).world.broke).toBeNull();
