@@ -135,7 +135,10 @@ export class NodeProcess implements Host {
     const options = { database: main?.database, shards, config, writeBackup };
     const manager = (this.#manager = simulatedManager({ ...ports, logger }, options));
     await manager.start();
-    while (seeds.length > 0 && !(await manager.joinCluster(seeds).then(Boolean, () => false)))
+    // A restarted node also rejoins through its stored peers, even if the seeds are gone.
+    const hasRejoined = (): boolean =>
+      !this.isNew && manager.getAliveMembers().some(({ id }) => id !== this.name);
+    while (seeds.length > 0 && !(await manager.joinCluster(seeds).then(Boolean, hasRejoined)))
       await this.sleep(1000);
     onServing(this);
     while (manager.state !== 'failed') await this.sleep(1000);
