@@ -79,6 +79,7 @@ export class NodeBootstrap {
   #hasMetOthers = false;
   /** The joins in progress. */
   #joins = 0;
+  #isStopped = false;
   #hasReachedLog = false;
   #growingSinceMs: number | null = null;
   #hasWarned = false;
@@ -125,8 +126,10 @@ export class NodeBootstrap {
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#engine?.stop();
     this.#rejoin.stop();
+    for (const wake of this.#waiting) wake();
   }
 
   /** Resolves when no Raft log is being replaced, so that the open ones can be closed. */
@@ -580,7 +583,7 @@ export class NodeBootstrap {
   }
 
   async #until(isDone: () => boolean, deadline: Deadline): Promise<void> {
-    while (!isDone() && deadline.leftMs > 0 && deadline.signal?.aborted !== true)
+    while (!this.#isStopped && !isDone() && deadline.leftMs > 0 && deadline.signal?.aborted !== true)
       await deadline.sleep(deadline.leftMs, (wake) => {
         this.#waiting.add(wake);
         this.#engine?.hurry();
