@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { PeerContext } from '../../src/messaging/ports.ts';
 import { RetryBudget } from '../../src/queries/retry-budget.ts';
 import { Deadline } from '../../src/deadline.ts';
-import { askAnother } from '../../src/errors.ts';
+import { askAnother, managerError } from '../../src/errors.ts';
 import { LoadMeter } from '../../src/queries/load.ts';
 import { ManagerMetrics } from '../../src/base/metrics.ts';
 import { MessageCodec } from '../../src/messaging/codec.ts';
@@ -449,6 +449,43 @@ describe('a write', () => {
     const write = rejection(service.query('write a', { session: { clientId: 9, sequence: 1 } }));
     await clock.advance(100);
     expect(await write).toMatchObject({ code: 'RAFT_STOPPED', retry: 'unsafe' });
+  });
+
+  it('keeps its unknown outcome when a long write blocks the next client session', async () => {
+    const clock = new ManualClock();
+    const blocked = Object.assign(failure('TRANSPORT_REMOTE_ERROR', 'safe'), {
+      remoteCode: 'MANAGER_WRITES_BLOCKED',
+    });
+    const expired = answerFrom('n2', {
+      failure: failureOf(managerError('MANAGER_SESSION_EXPIRED', 'Expired.', { retry: 'safe' })),
+    });
+    let sessions = 0;
+    const remote = new RemoteQueries({
+      clock,
+      failover: failoverAmong(clock, ['n2'], 'n2'),
+      port: {
+        openWriter: () =>
+          sessions++ === 0
+            ? Promise.resolve(1)
+            : new Promise((_, reject) => void clock.setTimer(100, () => reject(blocked))),
+        query: (_, message) =>
+          querySchema.parse(message).sql === 'lost'
+            ? Promise.reject(failure('LINK_DOWN', 'unsafe'))
+            : Promise.resolve(expired),
+      },
+    });
+    const [lost] = ['lost', 'expired'].map((sql) =>
+      rejection(
+        remote.write(
+          querySchema.parse({ kind: 'Query', sql }),
+          undefined,
+          undefined,
+          new Deadline(clock, 500, undefined),
+        ),
+      ),
+    );
+    await clock.advance(600);
+    expect(await lost).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'unsafe' });
   });
 
   it('goes through a voter when this node is not one', async () => {
