@@ -94,8 +94,11 @@ export class NodeQueries {
 
   /** Opens a client session for writes that the application numbers itself. Resolves to its client id. */
   async openSession(group: number, deadline: Deadline): Promise<number> {
-    const { bootstrap, replicas } = this.#options;
-    if (!bootstrap.isDecided) await bootstrap.decided(deadline);
+    const { assertOpen, bootstrap, replicas } = this.#options;
+    if (!bootstrap.isDecided) {
+      await bootstrap.decided(deadline);
+      assertOpen('openSession');
+    }
     const { self } = replicas;
     const proposer = replicas.serving(group)?.proposer;
     // Older voters know only the request without a group.

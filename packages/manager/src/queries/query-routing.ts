@@ -90,6 +90,7 @@ export class QueryRouting {
       attemptTimeoutMs: config.attemptTimeoutMs,
       maxPending: config.maxPendingQueries,
       noVoters: (what) => this.#noVoters(what),
+      isStopped: () => replicas.isStopped,
       onRouted: () => this.heartbeats.routed(),
       replicas: () => replicas.hosts(),
       leader: () => replicas.locate(0).view().leaderId,

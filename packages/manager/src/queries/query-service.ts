@@ -26,7 +26,7 @@ import type { OwnWrites, ReadNeeds } from './own-writes.ts';
 import { longMs } from '../replication/progress/replica-progress.ts';
 import { RecentMaximum } from './recent-maximum.ts';
 import { databaseError, rowsToSend } from './database-error.ts';
-import { type ReadRequest, ReadRouter } from './read-router.ts';
+import { type ReadRequest, ReadRouter, type ReadRouterOptions } from './read-router.ts';
 import type { RemotePort } from './remote.ts';
 import { ReplicaChoice, type RouteRequest } from './replica-choice.ts';
 import { isClient, WritePipeline, type WritePipelineOptions } from './write-pipeline.ts';
@@ -67,7 +67,7 @@ export interface QueryOptions extends CallOptions {
   readonly priority?: Priority;
 }
 
-export interface QueryServiceOptions extends WritePipelineOptions {
+export interface QueryServiceOptions extends WritePipelineOptions, Pick<ReadRouterOptions, 'isStopped'> {
   readonly database: Database | null;
   readonly balancer: BalancerComponent;
   readonly budget: RetryBudget;

@@ -43,6 +43,8 @@ export interface ReadRouterOptions {
   readonly pick: (request: RouteRequest & Pick<ReadRequest, 'only'>) => Route | null;
   readonly send: RemotePort['query'];
   readonly ping: MessengerComponent['ping'];
+  /** Whether this node has stopped, so that no replica will become available. */
+  readonly isStopped?: () => boolean;
   /** The replica in this process. */
   readonly local?: {
     readonly nodeId: string;
@@ -88,7 +90,8 @@ export class ReadRouter {
       deadline.check('MANAGER_QUERY_TIMEOUT', last);
       const route = pick({ readOnly: true, exclude: failed, ...request });
       if (route === null) {
-        if (!isFree) throw last ?? managerError('MANAGER_NO_ENDPOINT', 'No replica is alive and connected.');
+        if (!isFree || this.#options.isStopped?.() === true)
+          throw last ?? managerError('MANAGER_NO_ENDPOINT', 'No replica is alive and connected.');
         // That is transient, for example after all replicas have just started.
         failed.length = 0;
         await deadline.sleep(allUnavailablePauseMs);

@@ -65,12 +65,14 @@ export async function openQuorum(parts: QuorumParts): Promise<QuorumComponent | 
   const raft: Raft | null = await logs.openSmall('coordinator', logSettings, machine);
   if (raft === null) return null;
   const log = logComponent(raft, onError);
+  let isStopped = false;
   const changesOf = (changed: LogComponent, name: 'data' | 'coordinator'): RosterChanges =>
     new RosterChanges({
       nodeId,
       clock,
       log: changed,
       attemptTimeoutMs: config.attemptTimeoutMs,
+      isStopped: () => isStopped,
       contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
       forward: forwardRosterChange(messenger, name),
     });
@@ -115,6 +117,7 @@ export async function openQuorum(parts: QuorumParts): Promise<QuorumComponent | 
       view: engine,
       onEvent: (listener) => void listeners.push(listener),
       stop: async () => {
+        isStopped = true;
         rejoining?.cancel();
         engine.stop();
         await raft.stop();

@@ -14,6 +14,7 @@ const attemptMsMax = 3_600_000;
 const unableCodes: ReadonlySet<string> = new Set([
   'MANAGER_NOT_VOTER',
   'MANAGER_LOG_FAILED',
+  'MANAGER_STOPPED',
   'RAFT_STOPPED',
   'TRANSPORT_CLOSED',
 ]);

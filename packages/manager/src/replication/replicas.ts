@@ -237,6 +237,10 @@ export class Replicas {
     for (const group of this.#groups.values()) this.#refresh(group);
   }
 
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
   stop(): void {
     this.#isStopped = true;
     for (const { longWrites } of this.databases) longWrites?.stop();
@@ -343,6 +347,7 @@ export class Replicas {
       clock: context.clock,
       log,
       attemptTimeoutMs: context.config.attemptTimeoutMs,
+      isStopped: () => this.#isStopped,
       contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
       forward: forwardRosterChange(messenger, 'data'),
       followers: () => {

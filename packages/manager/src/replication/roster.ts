@@ -21,6 +21,8 @@ export interface RosterOptions {
   readonly clock: Clock;
   readonly log: LogComponent;
   readonly attemptTimeoutMs: number;
+  /** Whether this node has stopped, which ends every wait. */
+  readonly isStopped: () => boolean;
   /** Connects to the node, which proves its identity by its certificate. */
   readonly contact: (nodeId: string, deadline: Deadline) => Promise<unknown>;
   /** Sends a change to the leader. Rejects with the reason if the leader refuses. */
@@ -35,6 +37,7 @@ const gossipMs = 3000;
 const transientCodes: ReadonlySet<string> = new Set([
   'MANAGER_NO_LEADER',
   'MANAGER_NOT_VOTER',
+  'MANAGER_STOPPED',
   'RAFT_NOT_LEADER',
   'RAFT_CHANGE_NOT_READY',
   'RAFT_CHANGE_UNDER_WAY',
@@ -76,7 +79,7 @@ export class RosterChanges implements RosterComponent {
         );
       wasLearner = isLearner;
       await deadline.sleep(pauseMs);
-      deadline.check('MANAGER_CHANGE_UNFINISHED');
+      this.#check(deadline);
     }
   }
 
@@ -105,7 +108,7 @@ export class RosterChanges implements RosterComponent {
   async change(change: RosterChange, deadline: Deadline): Promise<void> {
     let last: ClusterError | undefined;
     for (;;) {
-      deadline.check('MANAGER_CHANGE_UNFINISHED', last);
+      this.#check(deadline, last);
       try {
         return await this.#ask(change, deadline);
       } catch (error) {
@@ -135,9 +138,19 @@ export class RosterChanges implements RosterComponent {
   /** Resolves once these members, except for a silent minority, vote in all other groups, and the former one does not. */
   async followed(members: readonly string[], former: string | undefined, deadline: Deadline): Promise<void> {
     while (!this.#haveFollowed(members, former)) {
-      deadline.check('MANAGER_CHANGE_UNFINISHED');
+      this.#check(deadline);
       await deadline.sleep(pauseMs);
     }
+  }
+
+  #check(deadline: Deadline, last?: ClusterError): void {
+    if (this.#options.isStopped())
+      throw managerError('MANAGER_STOPPED', `${this.#options.nodeId} stopped during the membership change.`, {
+        advice: 'The change may still complete. Retry it on another node.',
+        retry: 'safe',
+        stateChanged: true,
+      });
+    deadline.check('MANAGER_CHANGE_UNFINISHED', last);
   }
 
   /** Whether all other Raft groups have committed a configuration with these members, and without a former one. */

@@ -31,6 +31,7 @@ function setUp() {
     clock,
     log,
     attemptTimeoutMs: 500,
+    isStopped: () => false,
     followers: () => followers,
     contact: (id) => plans.contact(id),
     forward: (to, change) => {
