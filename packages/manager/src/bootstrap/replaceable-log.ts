@@ -80,6 +80,7 @@ export class ReplaceableLog {
       applyAtOnce: () => this.#current?.applyAtOnce(),
       onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
       failCalls: (error) => this.#current?.failCalls(error),
+      hasFailed: () => this.#current?.hasFailed() ?? false,
       stayAwake: () => this.#current?.stayAwake(),
       restMs: () => this.#current?.restMs() ?? 0,
       applied: (fromIndex) => current().applied(fromIndex),

@@ -1,7 +1,7 @@
 /**
  * Makes the Raft configuration of one group follow that of another. The leader of the following group adds and removes
- * members one at a time. If it fails, the next leader completes the change. A leader that is being removed transfers
- * leadership first.
+ * members one at a time. If it fails, the next leader completes the change. A leader that is being removed, or whose
+ * data log has failed, no longer learns of changes, and transfers leadership instead.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import type { LogComponent, LogStatus, MemberChange } from './ports.ts';
@@ -11,6 +11,8 @@ const checkIntervalMs = 1000;
 const soonMs = 50;
 const changeTimeoutMs = 30_000;
 const responsiveMs = 2000;
+/** Limits the leader changes while the data logs of all voters have failed. */
+const transferBackoffMs = 30_000;
 
 /** The next change that gives `follower` the members of `data`; null when there is none now. Additions come before removals. */
 export function nextChange(data: LogStatus, follower: LogStatus): MemberChange | null {
@@ -78,6 +80,7 @@ export function followMembers(
 ): { cancel(): void } {
   let timer: TimerHandle | null = null;
   let isCancelled = false;
+  let nextTransferMs = -Infinity;
   const checkAfter = (ms: number): void => {
     timer?.cancel();
     if (!isCancelled) timer = clock.setTimer(ms, () => void check());
@@ -85,11 +88,20 @@ export function followMembers(
   const check = async (): Promise<void> => {
     timer = null;
     const [from, to] = [data.status(), follower.status()];
+    if (data.hasFailed?.() === true) {
+      const isDue = to.role === 'leader' && clock.nowMs() >= nextTransferMs;
+      if (isDue && (await transferLeadership(follower, successors(to)[0])))
+        nextTransferMs = clock.nowMs() + transferBackoffMs;
+      return checkAfter(checkIntervalMs);
+    }
     // Only committed configurations count: an uncommitted one may be overwritten.
     const isAgreed = from.membersIndex <= from.commitIndex && from.voters.length > 0;
     // If a change was refused or is late, the next check sees what is left to do.
-    if (to.role === 'leader' && from.standing === 'none') await transferLeadership(from, to, follower);
-    else if (to.role === 'leader' && isAgreed) {
+    if (to.role === 'leader' && from.standing === 'none') {
+      // A voter that has left may still be listed in both groups.
+      const others = successors(to);
+      await transferLeadership(follower, others.find((node) => from.voters.includes(node)) ?? others[0]);
+    } else if (to.role === 'leader' && isAgreed) {
       const changes = changesOf(from, to, expectedVoters);
       if (changes.length > 0)
         await follower.changeMembers(changes, { timeoutMs: changeTimeoutMs }).catch(() => undefined);
@@ -109,11 +121,21 @@ export function followMembers(
   };
 }
 
-/** Only a member of the data group knows its current members. A voter that has left may still be listed in both groups. */
-async function transferLeadership(data: LogStatus, own: LogStatus, follower: LogComponent): Promise<void> {
-  const silent = silentVoters(own);
-  const others = own.voters.filter((node) => node !== own.leaderId && !silent.includes(node));
-  const to = others.find((node) => data.voters.includes(node)) ?? others[0];
-  if (to !== undefined)
-    await follower.transferLeadership?.(to, { timeoutMs: checkIntervalMs }).catch(() => undefined);
+/** The responsive voters in ring order from the leader, so that repeated transfers reach each of them. */
+function successors(status: LogStatus): readonly string[] {
+  const { leaderId, voters } = status;
+  const at = voters.findIndex((node) => node === leaderId) + 1;
+  const silent = silentVoters(status);
+  return [...voters.slice(at), ...voters.slice(0, at)].filter(
+    (node) => node !== leaderId && !silent.includes(node),
+  );
+}
+
+/** @returns whether it has succeeded. */
+async function transferLeadership(log: LogComponent, to: string | undefined): Promise<boolean> {
+  if (to === undefined || log.transferLeadership === undefined) return false;
+  return log.transferLeadership(to, { timeoutMs: checkIntervalMs }).then(
+    () => true,
+    () => false,
+  );
 }

@@ -147,6 +147,8 @@ export interface LogComponent {
   onProgress?(listener: () => void): (() => void) | null;
   /** Rejects the proposals and barriers that are waiting. A proposal may still be committed. */
   failCalls?(error: ClusterError): void;
+  /** Whether the log has stopped with an error. Its status no longer changes. */
+  hasFailed?(): boolean;
   /** Disables quiescence, so that a leader change is detected as early as possible. */
   stayAwake?(): void;
   /** How much later this node may notice a partition because the group is quiesced. */

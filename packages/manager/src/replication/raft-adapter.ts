@@ -5,10 +5,12 @@ import { pump } from '../base/forward-events.ts';
 export function logComponent(raft: Raft, onError: (error: unknown) => void): Required<LogComponent> {
   const listeners: ((change: LogChange) => void)[] = [];
   const changeCalls = { begun: 0, ended: 0 };
+  let hasFailed = false;
   pump(
     raft.events(),
     (event) => {
       const change = changeOf(event);
+      hasFailed ||= change.type === 'Failed';
       for (const listener of listeners) listener(change);
     },
     onError,
@@ -29,6 +31,7 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Req
     applyAtOnce: () => raft.replica.applyAtOnce(),
     onProgress: (listener) => raft.replica.onProgress(listener),
     failCalls: (error) => raft.replica.failCalls(error),
+    hasFailed: () => hasFailed,
     stayAwake: () => raft.replica.stayAwake(),
     restMs: () => raft.replica.core.restMs,
     applied: (fromIndex) => raft.applied(fromIndex),

@@ -91,4 +91,19 @@ describe('a Raft group that follows the membership of another', () => {
     following.cancel();
     expect(asked).toEqual(['n3']);
   });
+
+  it('ignores the members of a failed data log, and transfers leadership to the next voter, with a backoff', async () => {
+    const [clock, own] = [new ManualClock(), new FakeLog()];
+    const data = Object.assign(new FakeLog(), { hasFailed: () => true });
+    const calls: unknown[] = [];
+    own.transferPlan = async (to) => void calls.push(to);
+    own.changePlan = async (changes) => void calls.push(changes);
+    own.state = { ...own.state, role: 'leader', leaderId: 'n2', voters: ['n1', 'n2', 'n3', 'n4'] };
+    const following = followMembers(data, own, clock);
+    await clock.advance(29_000);
+    expect(calls).toEqual(['n3']);
+    await clock.advance(5000);
+    following.cancel();
+    expect(calls).toEqual(['n3', 'n3']);
+  });
 });
