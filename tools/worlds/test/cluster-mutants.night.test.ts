@@ -46,6 +46,7 @@ test.each([
   [3031, 'the retry of a committed write waits for the write lock'],
   [4177, 'the wiped first voter has only itself in its join list'],
   [10_429, 'a power cut precedes the first election of a cluster with a partition quorum'],
+  [22_164, 'two voters are replaced while their logs have failed, and leave'],
 ])('seed %i, which has found a bug, passes: %s', async (seed) => {
   expect((await (await buildCluster()).runCluster(seed)).world.broke).toBeNull();
 });

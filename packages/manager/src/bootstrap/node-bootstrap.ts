@@ -449,7 +449,7 @@ export class NodeBootstrap {
     replicas.refresh();
     if (admission !== null) localLogs.admit(admission);
     this.#hasMetOthers ||= situation.peers.length > 0;
-    this.#rememberAddresses();
+    this.#rememberAddresses(localLogs);
     this.#rejoin.refresh();
     if (state !== this.#loggedState) {
       if (state === 'bootstrapping') logger.log('info', 'bootstrapping a new cluster');
@@ -487,9 +487,12 @@ export class NodeBootstrap {
     return [...addresses].filter(([id]) => voters.includes(id));
   }
 
-  #rememberAddresses(): void {
+  /** A removal that is not in the local Raft log is forgotten at a restart, so the node has to find the voters to learn of it again. */
+  #rememberAddresses(localLogs: LocalLogsComponent): void {
     const engine = this.#engine as BootstrapEngine;
-    const addresses = engine.situation.log?.standing === 'voter' ? this.#voterAddresses() : [];
+    const { standing, voters = [] } = engine.situation.log ?? localLogs.inspect() ?? {};
+    const isStoredVoter = standing === 'voter' || voters.includes(this.#options.context.nodeId);
+    const addresses = isStoredVoter ? this.#voterAddresses() : [];
     engine.rememberAddresses(addresses.length === 0 ? undefined : Object.fromEntries(addresses));
   }
 

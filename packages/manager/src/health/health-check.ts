@@ -418,9 +418,17 @@ function choiceChecks({ choice, log, members, nodeId, voters }: HealthInput): He
   return checks;
 }
 
+/** Nodes that have found only each other have no failed search to report. */
+function searchAdvice({ members, searchProblem, voters }: HealthInput): string {
+  if (searchProblem !== null) return `; no other node found yet: ${searchProblem}`;
+  const unknown = voters.filter((voter) => !members.some(({ id }) => id === voter));
+  if (members.length < 2 || unknown.length === 0) return '';
+  return `; gossip does not know ${unknown.join(', ')}: start the voters, or add a running one to \`join\``;
+}
+
 /** A member must reach a majority. A gateway needs one voter that has a leader. */
 function quorumChecks(input: HealthInput): HealthCheck[] {
-  const { nodeId, log, voters, isConnected, recovery = null, reports, searchProblem } = input;
+  const { nodeId, log, voters, isConnected, recovery = null, reports } = input;
   if (voters.length === 0) return [];
   const check = (ok: boolean, detail: string): HealthCheck[] => [
     { name: 'quorum', ok, detail, isRequired: true },
@@ -446,11 +454,7 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
       false,
       `${search}the voters are ${voters.join(', ')}, but none of them has a replica: start the current voters on their data directories, or run \`cluster restore\`. For a new, empty cluster, start all nodes on empty data directories, without \`bootstrap: "never"\``,
     );
-  if (reachable.length < needed)
-    return check(
-      false,
-      searchProblem === null ? detail : `${detail}; no other node found yet: ${searchProblem}`,
-    );
+  if (reachable.length < needed) return check(false, detail + searchAdvice(input));
   if (log !== null || reports === undefined) return check(true, detail);
   // Only a voter's report tells a gateway from a voter whose disk was wiped.
   if (input.hasHeardVoter === false) return check(false, `${detail}, but none of them has reported yet`);

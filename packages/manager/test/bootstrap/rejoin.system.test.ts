@@ -48,3 +48,29 @@ it('a voter without `join` rejoins after leave(), and a removed one does not', a
       .map(({ id }) => id),
   ).toEqual(['n4']);
 });
+
+it.each(['had a failed log', 'was down'])(
+  'a voter that was removed while it %s rejoins after leave()',
+  async (state) => {
+    const all = [...names, 'n4'];
+    const cluster = new SimulatedCluster(...all);
+    const { world } = cluster;
+    for (const name of all) await cluster.start(name, { voters: all });
+    for (const name of all.slice(1)) await cluster.join(name, 'n1');
+    await cluster.untilReady(...all);
+    await world.pass(2000);
+    if (state === 'was down') world.crash('n4');
+    else world.perform({ type: 'diskFailing', node: 'n4', rate: 1 });
+    await cluster.query('n1', 'SET key 1');
+    await world.pass(1000);
+    world.perform({ type: 'diskFailing', node: 'n4', rate: 0 });
+    await world.settle(cluster.at('n1').removeNode('n4'));
+    await world.pass(10_000);
+    if (state === 'was down') await cluster.start('n4');
+    await world.pass(10_000);
+    await cluster.leave('n4');
+    await cluster.start('n4');
+    await cluster.untilReady('n4');
+    expect(await cluster.query('n4', 'GET key')).toBe(1);
+  },
+);

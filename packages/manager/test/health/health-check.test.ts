@@ -141,6 +141,11 @@ describe('a node is not ready, and reports why', () => {
       { stuckMs: 7000 },
       /^database: queries are queued, and none has completed for 7 s$/,
     ],
+    [
+      'it has found a spare but no voter',
+      { isConnected: () => false, members: [info('n1', 'Alive'), info('s1', 'Alive')] },
+      /^quorum: .*gossip does not know n2, n3: .*`join`$/,
+    ],
     ['it reaches no majority', { isConnected: () => false }, /^quorum: 1 of 3 voters reachable, 2 needed$/],
     ['a gateway reaches no voter', { log: null, isConnected: () => false }, /^quorum: 0 of 3/],
     [
