@@ -257,19 +257,18 @@ function logCheck({ choice, log, logFailure, searchProblem, voters, needsLog }: 
     isRequired: true,
   });
   if (logFailure !== null) return check(false, `the Raft log has failed: ${logFailure.line}`);
-  if (log !== null && choice?.obstacle) return check(false, `empty; ${choice.obstacle}`);
+  const search = searchProblem === null ? [] : [`no other node found yet: ${searchProblem}`];
+  if (log !== null && choice?.obstacle) return check(false, ['empty', choice.obstacle, ...search].join('; '));
   if (log !== null) return check(true, log.status.standing);
   if (voters.length > 0) return check(true, `gateway to ${voters.join(', ')}`);
   if (choice?.isShared === true) {
-    const search = searchProblem === null ? [] : [`no other node found yet: ${searchProblem}`];
     const reasons = [choice.obstacle ?? [], ...search].flat();
     return check(false, `none; ${reasons.join('; ') || 'the cluster is about to be bootstrapped'}`);
   }
   if (!needsLog) return check(true, 'none, and no voters are known: this node accepts no writes');
-  return check(
-    false,
-    'none, and no voters are known: writes are rejected until this node is given `voters` or added with addNode()',
-  );
+  const detail =
+    'none, and no voters are known: writes are rejected until this node finds them through `join`, is given `voters` or is added with addNode()';
+  return check(false, [detail, ...search].join('; '));
 }
 
 function replicaChecks({ status, isCaughtUp, leaderlessMs }: LogHealth): HealthCheck[] {

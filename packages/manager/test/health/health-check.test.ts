@@ -146,6 +146,11 @@ describe('a node is not ready, and reports why', () => {
       { isConnected: () => false, members: [info('n1', 'Alive'), info('s1', 'Alive')] },
       /^quorum: .*gossip does not know n2, n3: .*`join`$/,
     ],
+    [
+      'it knows no voter, and its seeds are down',
+      { log: null, voters: [], searchProblem: 'refused' },
+      /^log: .*`join`.*; no other node found yet: refused$/,
+    ],
     ['it reaches no majority', { isConnected: () => false }, /^quorum: 1 of 3 voters reachable, 2 needed$/],
     ['a gateway reaches no voter', { log: null, isConnected: () => false }, /^quorum: 0 of 3/],
     [
