@@ -17,8 +17,9 @@ const countingPatienceMs = 60_000;
 const finalPatienceMs = 30_000;
 const finalReaders = 12;
 const hotKeys = 5;
-/** Then the clients move on to other keys, so that each key's history stays short and has few unknown outcomes. */
+/** After either count the clients move on to other keys: the checker's search is exponential in a key's unknown outcomes. */
 const operationsPerGeneration = 3000;
+const unknownPerGeneration = 40;
 const countEveryMs = 10;
 /** Of the ledger's values, so that entries are not all alike. */
 const largeEvery = 20;
@@ -73,7 +74,9 @@ export class Workload {
   async #operate(client: Client, prng: Prng): Promise<void> {
     const lastSeen = new Map<string, Value>();
     for (let i = 0; !this.#stopping; i++) {
-      const generation = Math.floor(this.#operations++ / operationsPerGeneration);
+      const generation =
+        Math.floor(this.#operations++ / operationsPerGeneration) +
+        Math.floor(this.unknown / unknownPerGeneration);
       const key = `hot ${generation}.${prng.below(hotKeys)}`;
       // Unique, so that each read names its write.
       const value = `${client.number}.${i}`;
