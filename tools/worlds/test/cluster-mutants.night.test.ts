@@ -47,6 +47,7 @@ test.each([
   [4177, 'the wiped first voter has only itself in its join list'],
   [10_429, 'a power cut precedes the first election of a cluster with a partition quorum'],
   [22_164, 'two voters are replaced while their logs have failed, and leave'],
+  [24_384, 'a spare is removed during its promotion, and restarts as a learner'],
   [25_057, 'a wiped node with an empty list of voters has only a retired seed'],
 ])('seed %i, which has found a bug, passes: %s', async (seed) => {
   expect((await (await buildCluster()).runCluster(seed)).world.broke).toBeNull();

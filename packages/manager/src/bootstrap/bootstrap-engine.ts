@@ -381,7 +381,7 @@ export class BootstrapEngine {
     if (theirs.claim.type === 'none' || theirs.claim.type === 'waiting') this.#awaitedElsewhere = lost;
     const isHolderDown = lost.length > 0 || (peer !== undefined && isLost(claim, peer));
     const mayDiscard = log !== null && isDiscardable(log);
-    this.#send({ type: 'PEER_REPORTED', ours, theirs, isHolderDown, mayDiscard });
+    this.#send({ type: 'PEER_REPORTED', ours, theirs, isHolderDown, mayDiscard, logId: log?.id ?? null });
   }
 
   /** The holders that a peer waits for, and that are down or have lost their log. This node may be one of them. */

@@ -23,6 +23,8 @@ export type BootstrapEvent =
       readonly isHolderDown: boolean;
       /** The local log can be deleted without losing a write, a vote or an acknowledgement. */
       readonly mayDiscard: boolean;
+      /** The ID of the local log, which the claim of a learner omits. */
+      readonly logId?: string | null;
     }
   /** `omitted`: nodes that this one knows or remembers, and that the proposer has not asked. */
   | { readonly type: 'PROMISE_REQUESTED'; readonly from: string; readonly omitted: readonly string[] }
@@ -93,7 +95,7 @@ export const bootstrapMachine = setup({
       ({ ours, theirs: { claim }, mayDiscard }) =>
         mayDiscard && claim.type === 'kept' && (claim.log !== null || ours.voters.length === 1),
     ),
-    wasRemoved: reported(({ ours, theirs }) => wasRemoved(ours, theirs)),
+    wasRemoved: reported(({ ours, theirs, logId }) => wasRemoved(ours, theirs, logId)),
     peerTakesPrecedence: reported(({ ours, theirs, isHolderDown }) => isHolderDown || yieldsTo(ours, theirs)),
     isOutrankedAndEmpty: reported(({ ours, theirs, mayDiscard }) => mayDiscard && isOutranked(ours, theirs)),
     isOutranked: reported(({ ours, theirs }) => isOutranked(ours, theirs)),

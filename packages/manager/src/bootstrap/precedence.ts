@@ -77,10 +77,14 @@ export function isOutranked(ours: LogReport, theirs: LogReport): boolean {
 }
 
 /** Whether the peer works in a later configuration of our log, which no longer includes this node. */
-export const wasRemoved = (ours: LogReport, theirs: LogReport): boolean =>
+export const wasRemoved = (
+  ours: LogReport,
+  theirs: LogReport,
+  logId: string | null = logIdOf(ours.claim),
+): boolean =>
   !ours.hasLeader &&
   theirs.hasLeader &&
   theirs.term >= ours.term &&
-  logIdOf(ours.claim) !== null &&
-  logIdOf(ours.claim) === logIdOf(theirs.claim) &&
+  logId !== null &&
+  logId === logIdOf(theirs.claim) &&
   ![...theirs.voters, ...theirs.learners].includes(ours.nodeId);

@@ -260,12 +260,13 @@ function rivalsOf(kind: Survey['log'], situation: Situation): readonly string[] 
     case 'kept': {
       const working = foreignPeers(claim, peers).filter((peer) => peer.claim?.type === 'kept');
       const fencing = peers.filter(({ id, state }) => state === 'alive' && stored.fencedBy.includes(id));
-      // Raft tells a removed voter only through the voters that it knows, and those may all have been replaced.
+      // Raft reports a removal only in response to a vote request. A learner or a failed log sends none, and the voters that this node
+      // knows may all have been replaced.
       const isSuccessor = ({ id, state, claim: theirs }: Peer): boolean =>
         state === 'alive' &&
         theirs?.type === 'kept' &&
         theirs.log === log?.id &&
-        (log.hasFailed === true || !log.voters.includes(id));
+        (log.hasFailed === true || log.standing === 'learner' || !log.voters.includes(id));
       const successors = log?.hasLeader === false && log.id !== null ? peers.filter(isSuccessor) : [];
       return idsOf([...working, ...fencing, ...successors]);
     }

@@ -74,3 +74,34 @@ it.each(['had a failed log', 'was down'])(
     expect(await cluster.query('n4', 'GET key')).toBe(1);
   },
 );
+
+it.each(['down', 'partitioned'])(
+  'a learner that was removed while it was %s becomes a gateway, and can be added again',
+  async (state) => {
+    const cluster = new SimulatedCluster('a', 'x');
+    const { world } = cluster;
+    const setLink = (type: 'cut' | 'mend') => {
+      world.perform({ type, from: 'a', to: 'x' });
+      world.perform({ type, from: 'x', to: 'a' });
+    };
+    await cluster.start('a', { voters: ['a'] });
+    await cluster.start('x', { voters: [], join: cluster.seeds('a') });
+    await world.settle(cluster.at('a').addNode({ id: 'x' }, { voter: false }));
+    await world.pass(3000);
+    if (state === 'down') world.crash('x');
+    else setLink('cut');
+    await world.settle(cluster.at('a').removeNode('x'));
+    await cluster.query('a', 'SET key 1');
+    await world.pass(5000);
+    if (state === 'down') await cluster.start('x');
+    else setLink('mend');
+    await world.pass(5000);
+    await cluster.untilReady('x');
+    const { checks } = await cluster.at('x').healthCheck();
+    expect(checks.find(({ name }) => name === 'log')?.detail).toBe('gateway to a');
+    expect(await cluster.query('x', 'GET key')).toBe(1);
+    await world.settle(cluster.at('a').addNode({ id: 'x' }));
+    await cluster.until('x votes', () => cluster.voters('x') === 'a,x');
+    await cluster.untilReady('x');
+  },
+);
