@@ -15,11 +15,14 @@ export function damageBytes(bytes: Uint8Array, how: FileDamage, prng: Prng): Uin
   const span = prng.chance(0.5) ? dataEnd : Math.min(dataEnd, sectorBytes);
   const at = dataEnd - prng.between(Math.min(1, span), span);
   const sector = at - (at % sectorBytes);
+  // Unlike a Uint8Array, a Buffer throws if it is filled beyond its end.
+  const fill = (value: number, start: number, length: number): Uint8Array =>
+    bytes.fill(value, start, Math.min(start + length, bytes.length));
   switch (how) {
     case 'flip':
-      return bytes.fill((bytes[at] ?? 0) ^ (1 << prng.below(8)), at, at + 1);
+      return fill((bytes[at] ?? 0) ^ (1 << prng.below(8)), at, 1);
     case 'zero':
-      return bytes.fill(0, sector, prng.chance(0.3) ? sector + sectorBytes : bytes.length);
+      return fill(0, sector, prng.chance(0.3) ? sectorBytes : bytes.length);
     case 'truncate':
       return bytes.subarray(0, at);
     case 'delete':
