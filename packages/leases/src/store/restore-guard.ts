@@ -24,7 +24,7 @@ export class RestoreGuard implements ControlStore {
   readonly #onNewHistory: (isExpected: boolean) => void;
   /** The highest numbers that this node has seen. */
   #seen: Required<Progress> = { revision: 0, commits: 0 };
-  /** Id of the history that this node knows. Null: none yet. */
+  /** ID of the history, from the first read, commit or watch event that showed it. Null: none yet. */
   #id: string | null = null;
   /**
    * This node has seen a restored store, and rejects it until a new history begins. A higher revision is no proof, because other
@@ -48,14 +48,15 @@ export class RestoreGuard implements ControlStore {
     if (this.#isStopped) return done({ ok: false, error: stopped() });
     const seen = this.#seen;
     const historyWhenAsked = this.#historyNumber;
+    const idWhenAsked = this.#id;
     const format = formatRecord.key();
     this.#store.read([...new Set([...spans, format])], (outcome) => {
       if (!outcome.ok) return done(outcome);
       if (historyWhenAsked !== this.#historyNumber) return done({ ok: false, error: replaced() });
       const { entries } = outcome.value;
-      const found = formatRecord.tryDecode(entries.find(({ key }) => key === format));
-      if (!this.#accepts(found?.id ?? null, outcome.value, seen))
-        return done({ ok: false, error: restored() });
+      // A read that was in flight while the history began may not show its ID yet.
+      const id = historyIdIn(entries) ?? (idWhenAsked === null ? this.#id : null);
+      if (!this.#accepts(id, outcome.value, seen)) return done({ ok: false, error: restored() });
       const wanted = spans.includes(format) ? entries : entries.filter(({ key }) => key !== format);
       done({ ok: true, value: { ...outcome.value, entries: wanted } });
     });
@@ -74,15 +75,25 @@ export class RestoreGuard implements ControlStore {
         return done({ ok: false, error: restored() });
       }
       if (outcome.ok) this.#note(outcome.value);
+      if (outcome.ok && outcome.value.committed) this.#id ??= historyIdIn(commit.put);
       done(outcome);
     });
   }
 
   watch(revision: number, listener: (news: News) => void): Cancellable {
-    return this.#store.watch(revision, (news) => {
-      if (news.type === 'changes') this.#note({ revision: news.revision });
+    const watch = this.#store.watch(revision, (news) => {
+      if (news.type === 'reset') return listener(news);
+      const id = historyIdIn(news.changes);
+      this.#id ??= id;
+      if (id !== null && id !== this.#id) {
+        // These changes are from another store than the last read. The listener's next read decides which one is current.
+        watch.cancel();
+        return listener({ type: 'reset' });
+      }
+      this.#note({ revision: news.revision });
       listener(news);
     });
+    return watch;
   }
 
   leader(): string | null {
@@ -121,6 +132,14 @@ export class RestoreGuard implements ControlStore {
     const seen = this.#seen;
     this.#seen = { revision: Math.max(seen.revision, revision), commits: Math.max(seen.commits, commits) };
   }
+}
+
+function historyIdIn(
+  records: readonly { readonly key: string; readonly value: string | null }[],
+): string | null {
+  const key = formatRecord.key();
+  const value = records.findLast((record) => record.key === key)?.value ?? null;
+  return value === null ? null : (formatRecord.tryDecode({ key, value })?.id ?? null);
 }
 
 const isBefore = (found: Progress, seen: Progress): boolean =>
