@@ -223,7 +223,7 @@ async function openNode(
       data: log,
       messenger,
       membership,
-      mayBeVoter: ({ tags }) => !['none', 'waiting'].includes(decodeClaim(tags[tagNames.log])?.type ?? ''),
+      mayBeVoter: ({ tags }) => (decodeClaim(tags[tagNames.log])?.type ?? 'kept') === 'kept',
       onError,
     });
     if (coordination !== null) closers.push(() => coordination.stop());

@@ -53,6 +53,12 @@ test.each([
   expect((await (await buildCluster()).runCluster(seed)).world.broke).toBeNull();
 });
 
+test('seed 30342: a node that discards its log does not use the provisional control store of a third node', async () => {
+  const { world, timeline } = await (await buildCluster()).runCluster(30_342);
+  expect(world.broke).toBeNull();
+  expect(timeline.filter((line) => line.includes('n2 warn: control store was replaced'))).toEqual([]);
+}, 900_000);
+
 describe('the whole-node simulation finds each planted bug, in a seed that passes without it', () => {
   test.each(Object.entries(clusterMutants))(
     '%s',

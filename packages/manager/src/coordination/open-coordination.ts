@@ -44,7 +44,10 @@ export interface OpenCoordinationInput {
   readonly data: LogComponent | null;
   readonly messenger: MessengerComponent;
   readonly membership: MembershipComponent;
-  /** False if the member gossips that it is no voter. Default: any member may be one. */
+  /**
+   * False if the member gossips that it is no voter of a permanent Raft log. A provisional log has its own control store, which is
+   * used only if the locator names it. Default: any member may be a voter.
+   */
   readonly mayBeVoter?: (member: MemberView) => boolean;
   readonly onError: (error: unknown) => void;
 }
