@@ -17,7 +17,7 @@ export type RollingRestartEvent =
   | { readonly type: 'DRAINED' }
   /** The caller's hook has completed. */
   | { readonly type: 'RESTARTED' }
-  /** The node has another lease, and its replicas are up to date. */
+  /** The node has another lease, its replicas are up to date, and it is ready. */
   | { readonly type: 'RETURNED' }
   /** The node has been healthy for long enough. `left`: the number of nodes that have yet to be restarted. */
   | { readonly type: 'HEALTHY'; readonly left: number }
@@ -82,7 +82,7 @@ export const rollingRestartMachine = setup({
       on: { RESTARTED: 'returning' },
     },
     returning: {
-      description: 'Waiting until the node has a new lease and its replicas have caught up.',
+      description: 'Waiting until the node has a new lease, its replicas have caught up and it is ready.',
       entry: { type: 'enter', params: { step: 'returning' } },
       after: { returnTimeout: 'halted' },
       on: { RETURNED: 'soaking' },

@@ -57,6 +57,8 @@ export interface RollingRestartParts {
   /** Whether the member list has no trace of a node, as after `removeNode`. */
   readonly isForgotten?: (node: string) => boolean;
   readonly report: (node: string, done: Done<NodeReport>) => void;
+  /** Completes with the reason why a node is not ready, or with null. Absent: every node counts as ready. */
+  readonly readiness?: (node: string, done: Done<string | null>) => void;
   /** Whether this node is about to stop. */
   readonly isLeaving?: () => boolean;
   readonly onBug: (error: unknown) => void;
@@ -112,6 +114,8 @@ export class RollingRestart {
   #soakedLease: string | null = null;
   /** Changes to the record that wait for the one in flight. */
   readonly #changes: (() => void)[] = [];
+  /** The last node for which this coordinator has called the hook. */
+  #hookedNode: string | null = null;
   #isWriting = false;
   #isOver = false;
 
@@ -264,6 +268,7 @@ export class RollingRestart {
   }
 
   #callHook(node: string, epoch: number): void {
+    this.#hookedNode = node;
     this.#reason = 'the restart hook did not complete in time';
     this.#plan.restart(node, { epoch, signal: this.#hook.signal }).then(
       () => this.#driver.dispatch({ type: 'RESTARTED' }),
@@ -273,14 +278,31 @@ export class RollingRestart {
 
   /** Polls until the obstacles of this step have cleared. */
   #poll(step: RestartStep, pauseMs: number): void {
-    this.#askNodes((situation) => {
-      if (this.#step !== step) return;
-      this.#checkStep(step, situation);
-      if (this.#step !== step || this.#isOver) return;
-      const nextMs = Math.min(pollMs, pauseMs * 2);
-      this.#timer = this.#parts.clock.setTimer(Math.min(pauseMs, this.#soakLeftMs()), () =>
-        this.#poll(step, nextMs),
-      );
+    this.#askNodes((situation) =>
+      this.#askReadiness(situation, (unready) => {
+        if (this.#step !== step || this.#isOver) return;
+        this.#checkStep(step, situation, unready);
+        if (this.#step !== step || this.#isOver) return;
+        const nextMs = Math.min(pollMs, pauseMs * 2);
+        this.#timer = this.#parts.clock.setTimer(Math.min(pauseMs, this.#soakLeftMs()), () =>
+          this.#poll(step, nextMs),
+        );
+      }),
+    );
+  }
+
+  /**
+   * Continues with the reason why the restarted node is not ready, or with null. Other nodes need not be ready, so that a rolling restart
+   * can replace a broken release.
+   */
+  #askReadiness({ reports }: Situation, then: (unready: string | null) => void): void {
+    const { readiness } = this.#parts;
+    const { node } = (this.#record as Held<RestartRecord>).value;
+    const isRestarted = this.#step === 'returning' || this.#step === 'soaking';
+    if (readiness === undefined || node === null || !isRestarted || !reports.get(node)) return then(null);
+    readiness(node, (outcome) => {
+      if (!outcome.ok) return then(`${node} does not respond to the readiness check`);
+      then(outcome.value === null ? null : `${node} is not ready (${outcome.value})`);
     });
   }
 
@@ -290,20 +312,22 @@ export class RollingRestart {
     return Math.max(1, this.#healthySinceMs + this.#plan.soakMs - this.#parts.clock.nowMs());
   }
 
-  #checkStep(step: RestartStep, situation: Situation): void {
+  #checkStep(step: RestartStep, situation: Situation, unready: string | null): void {
     const { node, life: lease, order, done } = (this.#record as Held<RestartRecord>).value;
     // The record is about to name another node.
     if (step === 'preflight' && this.#isWriting) return;
     if (node === null) return this.#finish();
     if (step === 'preflight' && hasDeparted(node, situation)) return this.#skip(node);
     const isLast = done.length === order.length - 1;
-    if (step === 'returning' && isLast && node === this.#parts.nodeId && this.#staysUp) return this.#finish();
+    const isOwnReturn = step === 'returning' && isLast && node === this.#parts.nodeId;
+    // A coordinator that resumes after its own restart waits for its readiness, as for that of any node.
+    if (isOwnReturn && this.#hookedNode === node && this.#staysUp) return this.#finish();
     const obstacle =
       step === 'preflight'
         ? restartObstacle(node, situation)
         : step === 'draining'
           ? (drainObstacle(node, lease ?? '', situation) ?? stopObstacle(node, situation))
-          : returnObstacle(node, lease, situation);
+          : (returnObstacle(node, lease, situation) ?? unready);
     if (obstacle !== null) this.#reason = obstacle;
     const obstacleForAll = step === 'preflight' ? lastingObstacle(situation) : null;
     if (obstacleForAll !== null) return this.#fail(obstacleForAll);
@@ -334,7 +358,7 @@ export class RollingRestart {
 
   /** Watches a node that has come back. A short obstacle is harmless. A lasting one, or another lease, means that the node is not healthy. */
   #soak(obstacle: string | null, left: number, lease: string | null): void {
-    const { patienceMs, soakMs } = this.#plan;
+    const { patienceMs, returnMs, soakMs } = this.#plan;
     const nowMs = this.#parts.clock.nowMs();
     this.#soakedLease ??= lease;
     if (lease !== null && lease !== this.#soakedLease)
@@ -347,7 +371,10 @@ export class RollingRestart {
     }
     this.#healthySinceMs = null;
     this.#unhealthySinceMs ??= nowMs;
-    if (nowMs - this.#unhealthySinceMs >= patienceMs) this.#fail(`during the soak time, ${obstacle}`);
+    // Readiness that flaps would otherwise restart the soak time forever.
+    const isOverdue = nowMs - this.#enteredMs >= soakMs + Math.max(patienceMs, returnMs);
+    if (isOverdue || nowMs - this.#unhealthySinceMs >= patienceMs)
+      this.#fail(`during the soak time, ${obstacle}`);
   }
 
   /** Asks every node for its report, and continues when all have answered or failed. */

@@ -29,7 +29,7 @@ export interface RollingRestartOptions extends CallOptions {
   ) => Promise<void>;
   /** Delay between two nodes. Default 0 ms. */
   readonly delayMs?: number;
-  /** How long a restarted node must stay healthy before the next node is restarted. Default 10,000 ms. */
+  /** How long a restarted node must stay ready before the next node is restarted. Default 10,000 ms. */
   readonly soakMs?: number;
   /** Called at each step. If it throws or rejects, the rolling restart halts. */
   readonly onProgress?: (progress: RestartProgress) => void;

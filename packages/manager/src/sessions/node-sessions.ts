@@ -24,6 +24,7 @@ import { controlMessages, controlTypeIds } from '../messaging/control-messages.t
 import { identityOf } from '../messaging/writer-wire.ts';
 import { RestartAgent, type RestartGroup } from '../restart/agent.ts';
 import { progressOf } from '../restart/progress.ts';
+import { readinessProblem } from '../restart/readiness.ts';
 import { RestartService } from '../restart/service.ts';
 import type { NodeInfo, RestartProgress } from '../types.ts';
 import type { NodeContext } from '../context.ts';
@@ -153,6 +154,8 @@ export class NodeSessions {
             .map(({ id, state }) => [id, state === 'Alive']),
         ),
       isForgotten: (node) => options.members().every(({ id }) => id !== node),
+      readiness: (to, done) =>
+        void complete(() => readinessProblem(messenger, to, { timeoutMs: reportTimeoutMs }), done),
       report: (to, done) => {
         if (to === nodeId) return done({ ok: true, value: this.#agent.report() });
         const options = { timeoutMs: reportTimeoutMs };

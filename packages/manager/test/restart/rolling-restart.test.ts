@@ -59,6 +59,7 @@ class Fleet {
   readonly epochs: number[] = [];
   readonly progress: RestartProgress[] = [];
   readonly #boots = new Map<string, number>();
+  readonly unready = new Set<string>();
   leader = 'b';
   departing: string | null = null;
   isDurable = true;
@@ -152,6 +153,8 @@ class Fleet {
           if (isUp) done({ ok: true, value: agent.report() });
           else done({ ok: false, error: new Error('down') as never });
         }),
+      readiness: (name: string, done: Done<string | null>) =>
+        done({ ok: true, value: this.unready.has(name) ? 'warming up' : null }),
       onBug: (error: unknown) => {
         throw error;
       },
@@ -205,6 +208,48 @@ describe('a rolling restart', () => {
       done: ['a', 'd', 'b', 'c'],
       left: [],
     });
+  });
+
+  test('halts at a node that never becomes ready, and resumes once it has been ready for the soak time', async () => {
+    fleet.unready.add('a');
+    const first = fleet.begin('c');
+    await fleet.clock.advance(30_000);
+    expect(first.message()).toBe('a: a is not ready (warming up).');
+    fleet.begin('c', { soakMs: 3000 });
+    await fleet.clock.advance(10_000);
+    fleet.unready.clear();
+    await fleet.clock.advance(2900);
+    expect(fleet.order).toEqual(['a']);
+    await fleet.clock.advance(1000);
+    expect(fleet.order).toEqual(['a', 'd']);
+  });
+
+  test('halts at a node whose readiness flaps', async () => {
+    const { message } = fleet.begin('c');
+    for (let i = 0; i < 60; i++) {
+      if (!fleet.unready.delete('a')) fleet.unready.add('a');
+      await fleet.clock.advance(500);
+    }
+    expect(message()).toBe('a: during the soak time, a is not ready (warming up).');
+    expect(fleet.order).toEqual(['a']);
+  });
+
+  test('replaces a release on which no node is ready', async () => {
+    for (const name of fleet.voters) fleet.unready.add(name);
+    fleet.begin('c', {
+      restart: (name, context) => fleet.restart(name, context).then(() => void fleet.unready.delete(name)),
+    });
+    await fleet.clock.advance(20_000);
+    expect(fleet.order).toEqual(['a', 'd', 'b', 'c']);
+  });
+
+  test('waits for the readiness of the last node, also if that node has resumed the restart', async () => {
+    fleet.unready.add('c');
+    fleet.begin('c');
+    await fleet.clock.advance(20_000);
+    const { message } = fleet.begin('c', { returnMs: 40_000 });
+    await fleet.clock.advance(45_000);
+    expect(message()).toBe('c: c is not ready (warming up).');
   });
 
   test.each(['draining', 'restarting'])(
