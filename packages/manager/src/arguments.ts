@@ -125,6 +125,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     broadcastMessage: sending,
     propose: { ...waitRules, group, session },
     openSession: { ...waitRules, group },
+    barrier: { ...waitRules, group },
     paths: waitRules,
     status: waitRules,
     backup: { signal: rules.signal, stale: rules.flag },

@@ -16,6 +16,7 @@ import { withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactio
 import { calls, certificateName } from './arguments.ts';
 import type { AllMetrics } from './base/metrics.ts';
 import type { ChangeOptions } from './changes/change-feed.ts';
+import { isWildcard, splitAddress } from './config.ts';
 import { queryDeadline } from './context.ts';
 import { LeaseAccess } from './coordination/lease-access.ts';
 import type { RevocationsComponent } from './coordination/ports.ts';
@@ -27,6 +28,7 @@ import type { HealthReport } from './health/health-check.ts';
 import type { Survival } from './health/survival.ts';
 import type { Lifecycle } from './lifecycle/lifecycle.ts';
 import { ClusterMetadata } from './membership/cluster-metadata.ts';
+import { tagNames } from './membership/node-info.ts';
 import {
   type BroadcastOutcome,
   type MessageHandler,
@@ -130,9 +132,11 @@ export class PortableManager implements AsyncDisposable {
     return this.#readable('gossipAddress').components.membership.address;
   }
 
-  /** The address to which clients and nodes connect. @throws ClusterError `MANAGER_NOT_RUNNING` */
+  /** The address to which clients and nodes connect: the advertised one with a wildcard bind. @throws ClusterError `MANAGER_NOT_RUNNING` */
   get transportAddress(): Address {
-    return this.#readable('transportAddress').components.messenger.address;
+    const { membership, messenger } = this.#readable('transportAddress').components;
+    if (!isWildcard(messenger.address.host)) return messenger.address;
+    return splitAddress(membership.self().tags[tagNames.transport] ?? '') ?? messenger.address;
   }
 
   /**
@@ -397,6 +401,20 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
+   * Waits until this node has applied every write that was acknowledged before the call, so that reading your `stateMachine` next is
+   * linearizable. It appends nothing to the Raft log, and resolves to the applied read index. `group` is as for `propose`. Default
+   * timeout: `queryTimeoutMs`.
+   * @throws ClusterError `MANAGER_NOT_VOTER` on a node without a replica, `MANAGER_LOG_FAILED`; without a quorum, `RAFT_TIMEOUT`,
+   * `RAFT_NO_LEADER` or `MANAGER_QUERY_TIMEOUT`.
+   */
+  async barrier(options: CallOptions & { readonly group?: number } = {}): Promise<number> {
+    calls.check('barrier', {}, options);
+    const { queries } = this.#runtime.running('barrier');
+    const deadline = queryDeadline(this.#environment, options).ofRead();
+    return this.#runtime.inFlight.during(() => queries.barrier(options.group ?? 0, deadline));
+  }
+
+  /**
    * Change data capture: yields every applied command once and in order, from `fromIndex` or from now. It works on any
    * node, and fails over to another replica when its source fails. To resume later, pass the index of the last change
    * plus one. It ends when the signal aborts or this node leaves.
@@ -569,7 +587,7 @@ export class PortableManager implements AsyncDisposable {
   rollingRestart(options: CallOptions & { readonly abandon: true }): Promise<void>;
   /**
    * Restarts all nodes one at a time with your `restart` function, this node last. Each node is drained first, and
-   * stopped only if the cluster keeps its quorum. The next one follows when it is healthy again. After a failure, call
+   * stopped only if the cluster keeps its quorum. The next one follows when it has been ready for `soakMs`. After a failure, call
    * this again on any node to resume.
    * @throws ClusterError `MANAGER_RESTART_HALTED` with the reason, `MANAGER_RESTART_RUNNING`,
    * `MANAGER_COORDINATION_REQUIRED`.

@@ -34,6 +34,7 @@ const needsRunning: Uses<ClusterNetworkManager> = {
   rows: [(m, options) => m.rows('SELECT 1', options).next(), (m) => m.rows(wrong).next()],
   propose: [(m, options) => m.propose(encode('x'), options), (m) => m.propose(wrong)],
   openSession: [(m, options) => m.openSession(options), (m) => m.openSession(wrong)],
+  barrier: [(m, options) => m.barrier(options), (m) => m.barrier({ group: -1 })],
   changes: [(m, options) => m.changes(options), (m) => m.changes({ fromIndex: 0 })],
   sendMessage: [(m, options) => m.sendMessage('n2', hello, options), (m) => m.sendMessage('n2', wrong)],
   broadcastMessage: [(m, options) => m.broadcastMessage(hello, options), (m) => m.broadcastMessage(wrong)],

@@ -3,7 +3,7 @@ import { type CallOptions, failureOf, TokenBuckets } from '@cluster/core';
 import type { QueryResult } from '@cluster/transactions';
 import { mainParticipant, withCapturedParams } from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';
-import { askAnother, managerError } from '../errors.ts';
+import { askAnother, logMissing, managerError } from '../errors.ts';
 import { toNodeInfo } from '../membership/node-info.ts';
 import type { MembershipComponent } from '../membership/ports.ts';
 import type { Callers } from '../messaging/callers.ts';
@@ -104,6 +104,20 @@ export class NodeQueries {
     // Older voters know only the request without a group.
     if (proposer === undefined && group === 0) return this.routing.openRemoteWriter(self, deadline);
     return (proposer ?? replicas.requireRemote(group, 'openSession')).openWriter(self, deadline);
+  }
+
+  /** Resolves to a log index that the local replica has applied, and that covers every acknowledged write. */
+  async barrier(group: number, deadline: Deadline): Promise<number> {
+    const { assertOpen, bootstrap, replicas } = this.#options;
+    if (!bootstrap.isDecided) {
+      await bootstrap.decided(deadline);
+      assertOpen('barrier');
+    }
+    const replica = replicas.of(group);
+    if (replica === null) throw logMissing('barrier', replicas.failure);
+    const index = await replica.barrier({ timeoutMs: deadline.leftMs, signal: deadline.signal });
+    await replica.shard?.decided(deadline);
+    return index;
   }
 
   /** Redirects further queries to other nodes, because this one is leaving. */

@@ -166,6 +166,16 @@ const table: Readonly<Record<string, Check>> = {
       expect(await codeOf(foreign)).toBe('MANAGER_SESSION_FORBIDDEN');
     }
   },
+  barrier: async ({ manager, key, role }) => {
+    for (const group of [0, 3]) {
+      const { index } = await cluster.at('n1').propose(encode(`ADD ${key} 1`), { group });
+      const outcome = await manager.barrier({ group }).then(
+        (applied) => applied >= index,
+        ({ code }: ClusterError) => code,
+      );
+      expect(outcome).toBe(hasReplica(role) ? true : 'MANAGER_NOT_VOTER');
+    }
+  },
   read: async ({ manager, key, role }) => {
     const local = manager.read(`GET ${key}`, { local: true }).then(
       () => 'read',
