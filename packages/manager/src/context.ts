@@ -36,6 +36,8 @@ export interface NodeContext {
     | undefined;
   /** Why the application holds readiness back. */
   readonly readinessHolds?: (() => readonly string[]) | undefined;
+  /** Sets the listener for changes of `readinessHolds`. */
+  readonly onReadinessHolds?: ((listener: () => void) => void) | undefined;
   /** Whether other code can block the event loop. False in virtual time. */
   readonly canStall?: boolean | undefined;
   /** Defers a function to the end of this event loop iteration. Absent: it runs immediately. */

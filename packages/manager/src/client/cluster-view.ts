@@ -5,6 +5,7 @@
  * and refreshes the topology. An idle client sends nothing.
  */
 import type { Clock } from '@cluster/core';
+import { isUnknownType } from '../errors.ts';
 import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -16,7 +17,7 @@ const topologyEveryMs = 5000;
 export interface ClusterViewOptions {
   readonly clock: Clock;
   readonly messenger: Pick<MessengerComponent, 'ping' | 'request'>;
-  readonly balancer: Pick<BalancerComponent, 'setEndpoints'>;
+  readonly balancer: Pick<BalancerComponent, 'setEndpoints' | 'setUnready'>;
   /** All nodes with a known address. */
   readonly nodes: () => readonly string[];
   readonly attemptTimeoutMs: number;
@@ -106,6 +107,7 @@ export class ClusterView {
     const { attemptTimeoutMs: timeoutMs, clock, messenger } = this.#options;
     this.#topologyMs = clock.nowMs();
     this.#topologyRequests++;
+    const readiness = this.#loadReadiness(nodeId);
     try {
       const call = { timeoutMs, failFast: true };
       const { replicas } = await requestControl(messenger, nodeId, controlMessages.topology, undefined, call);
@@ -113,6 +115,20 @@ export class ClusterView {
       this.#updateEndpoints();
     } catch {
       // A 0.3 node does not know this request. Without a topology, the client lets the nodes route its reads.
+    }
+    await readiness;
+  }
+
+  async #loadReadiness(nodeId: string): Promise<void> {
+    const { attemptTimeoutMs: timeoutMs, balancer, messenger } = this.#options;
+    const call = { timeoutMs, failFast: true };
+    try {
+      balancer.setUnready?.(
+        await requestControl(messenger, nodeId, controlMessages.unreadyNodes, undefined, call),
+      );
+    } catch (error) {
+      // After a downgrade, no node would ever correct the last list.
+      if (isUnknownType(error)) balancer.setUnready?.([]);
     }
   }
 

@@ -8,6 +8,7 @@ import type { CoordinationComponent } from '../coordination/ports.ts';
 import { corruptParts } from '../events/integrity-watch.ts';
 import type { Departure } from '../leave/departure.ts';
 import type { Lifecycle } from '../lifecycle/lifecycle.ts';
+import { unreadyAmong } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipComponent } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
@@ -35,6 +36,7 @@ import { activitiesOf } from './node-activity.ts';
 import { surveyPaths } from './path-survey.ts';
 import { encodeMatrix } from './path-wire.ts';
 import type { PathsComponent } from './ports.ts';
+import { ReadinessAnnouncer } from './readiness-announcer.ts';
 import { recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 
 /** What health reporting reads of a running node. */
@@ -69,6 +71,7 @@ export interface HealthReporterOptions {
 export class HealthReporter {
   readonly #options: HealthReporterOptions;
   #eventLoop: EventLoopWatch | null = null;
+  #announcer: ReadinessAnnouncer | null = null;
 
   constructor(options: HealthReporterOptions) {
     this.#options = options;
@@ -79,7 +82,18 @@ export class HealthReporter {
     const { context, guard, lifecycle } = this.#options;
     if (context.canStall === true)
       this.#eventLoop = new EventLoopWatch(context.clock, context.config.stallToleranceMs);
-    const { messenger } = node.components;
+    const { membership, messenger } = node.components;
+    this.#announcer = new ReadinessAnnouncer({
+      clock: context.clock,
+      logger: context.logger,
+      membership,
+      isReady: () => this.check(node).ready,
+      isHeld: () => (context.readinessHolds?.().length ?? 0) > 0,
+      isMember: () => lifecycle.state === 'starting' || lifecycle.state.startsWith('running'),
+    });
+    this.#announcer.refresh();
+    context.onReadinessHolds?.(() => this.#announcer?.refresh());
+    handleControl(messenger, controlMessages.unreadyNodes, () => unreadyAmong(membership.members()));
     /** A survey queries every node, so concurrent requests share one. */
     let survey: Promise<Uint8Array> | null = null;
     handleControl(messenger, controlMessages.pathMatrix, async (_bytes, peer) => {
@@ -99,6 +113,8 @@ export class HealthReporter {
 
   stop(): void {
     this.#eventLoop?.stop();
+    this.#announcer?.stop();
+    this.#announcer = null;
   }
 
   /** @param started null before the start. */

@@ -1,7 +1,7 @@
 /** Keeps the monitored paths and the endpoints of the balancer in step with the members and the connections. */
 import { BurstLimiter } from '../base/burst-limiter.ts';
 import type { NodeContext } from '../context.ts';
-import { capacityOf, tagNames } from '../membership/node-info.ts';
+import { capacityOf, tagNames, unreadyAmong } from '../membership/node-info.ts';
 import type { MembershipComponent, MemberView } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BalancerComponent, Endpoint } from '../queries/ports.ts';
@@ -86,6 +86,7 @@ export class PeerWatch {
         ? members.filter(({ state }) => state === 'Alive' || state === 'Suspect')
         : alive.filter(isUsable);
     balancer.setEndpoints(endpoints.map(toEndpoint));
+    balancer.setUnready?.(unreadyAmong(endpoints));
     for (const peer of measured) {
       if (this.#watched.has(peer)) continue;
       paths.watch(peer);

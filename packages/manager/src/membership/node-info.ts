@@ -13,6 +13,7 @@ export const tagNames = {
   boot: 'boot',
   log: '~log',
   expectedVoters: '~voters',
+  unready: '~unready',
 } as const;
 
 const own: ReadonlySet<string> = new Set([
@@ -22,6 +23,7 @@ const own: ReadonlySet<string> = new Set([
   tagNames.capacity,
   tagNames.log,
   tagNames.expectedVoters,
+  tagNames.unready,
 ]);
 
 export function toNodeInfo(member: MemberView, state: NodeState, wallNowMs: number): NodeInfo {
@@ -45,6 +47,14 @@ export function capacityOf(tags: Readonly<Record<string, string>>): number {
   const value = Number(tags[tagNames.capacity] ?? '1');
   return value >= 0.01 && value <= 1000 ? value : 1;
 }
+
+/** The IDs of the live members that announce that they are not ready. */
+export const unreadyAmong = (members: readonly MemberView[]): string[] =>
+  members
+    .filter(
+      ({ state, tags }) => (state === 'Alive' || state === 'Suspect') && tags[tagNames.unready] !== undefined,
+    )
+    .map(({ id }) => id);
 
 /** Whether a member is a manager. Members without a transport address are other software in the same gossip pool. */
 export const isManager = ({ tags }: MemberView): boolean => tags[tagNames.transport] !== undefined;

@@ -57,8 +57,8 @@ export interface MembershipComponent {
   probeNext?(nodeId: string): void;
   /** Forgets a member that is dead or has left, because it will not come back. */
   forget?(nodeId: string): void;
-  /** Replaces one tag of this node, and gossips the change. */
-  setTag?(name: string, value: string): void;
+  /** Replaces one tag of this node, and gossips the change. Null removes it. */
+  setTag?(name: string, value: string | null): void;
   /** Calls the listener when other nodes know this node at another address. */
   onKnownElsewhere?(listener: () => void): void;
   onEvent(listener: (change: MembershipChange) => void): void;

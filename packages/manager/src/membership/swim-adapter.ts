@@ -62,7 +62,10 @@ export function membershipComponent(
     vouch: (id, address) => swim.vouch(id, address),
     probeNext: (id) => swim.probeNext(id),
     forget: (id) => swim.forget(id),
-    setTag: (name, value) => swim.setTags({ ...swim.self.tags, [name]: value }),
+    setTag: (name, value) => {
+      const { [name]: _old, ...others } = swim.self.tags;
+      swim.setTags(value === null ? others : { ...swim.self.tags, [name]: value });
+    },
     onKnownElsewhere: (listener) => void swim.onKnownElsewhere(listener),
     onEvent: (listener) => void listeners.push(listener),
     ping: (id, options) => swim.ping(id, options),

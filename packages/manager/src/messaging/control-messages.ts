@@ -190,6 +190,13 @@ export const controlMessages = {
   },
   /** A request of `cluster sql` for `Database.serveConnection`. An empty response: the node has none for this client. */
   connection: { id: extended(7), from: clients, ...binary },
+  /** The nodes that a client should avoid for its reads. */
+  unreadyNodes: {
+    id: extended(8),
+    from: clients,
+    request: empty,
+    response: json('list of unready nodes', z.array(identity), kibi * kibi),
+  },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

@@ -204,6 +204,7 @@ export class ClusterNetworkManager extends PortableManager {
     const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
     const manager: ClusterNetworkManager = new ClusterNetworkManager({
       readinessHolds: () => [...manager.#holds].map(({ reason }) => reason),
+      onReadinessHolds: (listener) => void (manager.#onHolds = listener),
       ...composeNode({ ...parts, logger, metrics, tracer }, ports),
       recording,
       admin,
@@ -226,16 +227,20 @@ export class ClusterNetworkManager extends PortableManager {
   #renewal: CertificateRenewal<LoadedTls> | null = null;
   #admin: AdminServer | null = null;
   readonly #holds = new Set<{ readonly reason: string }>();
+  #onHolds: (() => void) | null = null;
 
   /**
    * Fails this node's readiness until the returned function is called, for example while your server is not listening
-   * yet, or is draining. It also works before `start()`.
+   * yet, or is draining. Routing then prefers other nodes, and a rolling restart waits for it. It also works before `start()`.
    */
   holdReadiness(reason: string): () => void {
     calls.check('holdReadiness', { reason });
     const hold = { reason };
     this.#holds.add(hold);
-    return () => void this.#holds.delete(hold);
+    this.#onHolds?.();
+    return () => {
+      if (this.#holds.delete(hold)) this.#onHolds?.();
+    };
   }
 
   /** The address of the health probes and metrics; null unless `admin.bind` is set and the node is running. */

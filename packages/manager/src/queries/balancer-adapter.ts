@@ -1,6 +1,6 @@
 import { Balancer, type BalancerConfigInput, type BalancerPorts, explanationLine } from '@cluster/balancer';
 import type { Clock } from '@cluster/core';
-import type { BalancerComponent, Endpoint, PathQuality } from './ports.ts';
+import type { BalancerComponent, Endpoint, PathQuality, PickRequest } from './ports.ts';
 
 /** How often the balancer gets the state of the paths, while there are queries. */
 const pathsEveryMs = 1000;
@@ -26,6 +26,8 @@ export function balancerComponent(
   let updatedMs = -Infinity;
   let hasRouted = false;
   let newEndpoints: readonly Endpoint[] | null = null;
+  let nodeIds: readonly string[] = [];
+  let unready: readonly string[] = [];
   /** The balancer with the latest endpoints. */
   const current = (): Balancer => {
     if (newEndpoints !== null && balancer.failure === null) {
@@ -41,14 +43,23 @@ export function balancerComponent(
     updatedMs = nowMs;
     balancer.setPaths(paths.paths().map((path) => [path.peer, qualityOf(path)]));
   };
+  /** Tries the ready nodes first. The replicas of a key, or a strict session, may rule out all of them. */
+  const preferringReady = <T>(request: PickRequest, choose: (request: PickRequest) => T | null): T | null => {
+    const exclude = [...(request.exclude ?? []), ...unready];
+    const hasReady =
+      unready.length > 0 && (request.candidates ?? nodeIds).some((id) => !exclude.includes(id));
+    return (hasReady ? choose({ ...request, exclude }) : null) ?? choose(request);
+  };
   return {
     isStrict: balancer.config.affinity.strict,
     setEndpoints: (endpoints) => {
       newEndpoints = endpoints;
+      nodeIds = endpoints.map(({ nodeId }) => nodeId);
       // Until the first query, no route or sticky session depends on a node. So while a cluster starts and its members keep
       // changing, the balancer gets them only on demand.
       if (hasRouted) current();
     },
+    setUnready: (ids) => void (unready = ids),
     get strategy() {
       return balancer.strategy;
     },
@@ -58,10 +69,12 @@ export function balancerComponent(
       hasRouted = true;
       current();
       updatePaths();
-      return balancer.pick(request);
+      return unready.length === 0
+        ? balancer.pick(request)
+        : preferringReady(request, (among) => balancer.pick(among));
     },
     explain: (request) => {
-      const explanation = current().explain(request);
+      const explanation = preferringReady(request, (among) => current().explain(among));
       return explanation && explanationLine(explanation);
     },
     isHotKey: (key) => balancer.isHotKey(key),

@@ -49,6 +49,8 @@ export interface BalancerComponent {
   /** Whether the queries of a session go to its node even while that node does not respond. */
   readonly isStrict?: boolean;
   setEndpoints(endpoints: readonly Endpoint[]): void;
+  /** These nodes get only the queries that no other node can take. */
+  setUnready?(nodeIds: readonly string[]): void;
   readonly strategy?: RoutingStrategy;
   setStrategy(name: RoutingStrategy): void;
   /** Records a load that a node has reported outside a query. */
