@@ -56,6 +56,13 @@ export function failureOf(error: unknown, command: string): Failure {
     return { exitCode: 2, line: usageError(capital(what), command).line };
   }
   if (ClusterError.is(error)) return { exitCode: error.fault === 'caller' ? 2 : 1, line: error.line };
+  if (isSqlMissing(error)) {
+    const instead = command === 'node' ? ', or pass --no-database' : '';
+    return {
+      exitCode: 2,
+      line: usageError(`This command needs @cluster/sql: install it${instead}`, command).line,
+    };
+  }
   // A package without our error codes reports an invalid choice as a RangeError.
   if (error instanceof RangeError && !isStackOverflow(error)) {
     return { exitCode: 2, line: usageError(capital(error.message), command).line };
@@ -66,5 +73,10 @@ export function failureOf(error: unknown, command: string): Failure {
   return { exitCode: 1, line };
 }
 
+/** The SQL package is an optional peer dependency, which each command imports when it needs it. */
+const isSqlMissing = (error: unknown): boolean =>
+  error instanceof Error &&
+  (error as NodeJS.ErrnoException).code === 'ERR_MODULE_NOT_FOUND' &&
+  error.message.includes("'@cluster/sql'");
 const isStackOverflow = (error: RangeError): boolean => error.message.startsWith('Maximum call stack');
 const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
