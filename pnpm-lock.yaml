@@ -883,6 +883,9 @@ importers:
       '@cluster/health':
         specifier: workspace:^
         version: link:../../packages/health
+      '@cluster/nemesis':
+        specifier: workspace:^
+        version: link:../nemesis
       '@cluster/raft':
         specifier: workspace:^
         version: link:../../packages/raft
