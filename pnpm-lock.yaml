@@ -25,8 +25,8 @@ catalogs:
       specifier: ^2.2.0
       version: 2.2.0
     '@photostructure/sqlite':
-      specifier: 1.2.1
-      version: 1.2.1
+      specifier: 2.6.0
+      version: 2.6.0
     '@preact/signals':
       specifier: ^2.11.4
       version: 2.11.4
@@ -108,6 +108,9 @@ catalogs:
     reflect-metadata:
       specifier: ^0.2.2
       version: 0.2.2
+    sqlite-previous:
+      specifier: npm:@photostructure/sqlite@1.2.1
+      version: 1.2.1
     vitest:
       specifier: ^4.1.12
       version: 4.1.12
@@ -130,6 +133,8 @@ catalogs:
 overrides:
   '@libsql/client': ^0.18.0
 
+pnpmfileChecksum: sha256-d9BqtaGTEqLgg/YMhiMYbna7QKHdtrInVrl8y61DOsw=
+
 importers:
 
   .:
@@ -138,8 +143,8 @@ importers:
         specifier: ^2.2.0
         version: 2.2.0
       '@photostructure/sqlite':
-        specifier: 1.2.1
-        version: 1.2.1
+        specifier: 2.6.0
+        version: 2.6.0
       '@swc/wasm-typescript':
         specifier: ^1.16.2
         version: 1.16.2
@@ -420,7 +425,7 @@ importers:
         version: link:../transactions
       '@photostructure/sqlite':
         specifier: 'catalog:'
-        version: 1.2.1
+        version: 2.6.0
       csv-parse:
         specifier: 'catalog:'
         version: 7.0.3
@@ -565,7 +570,7 @@ importers:
         version: 0.18.0
       '@photostructure/sqlite':
         specifier: 'catalog:'
-        version: 1.2.1
+        version: 2.6.0
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.3
@@ -714,7 +719,7 @@ importers:
         version: link:../../packages/transport
       '@photostructure/sqlite':
         specifier: 'catalog:'
-        version: 1.2.1
+        version: 2.6.0
       picocolors:
         specifier: 'catalog:'
         version: 1.1.1
@@ -845,7 +850,7 @@ importers:
         version: 0.18.0
       '@photostructure/sqlite':
         specifier: 'catalog:'
-        version: 1.2.1
+        version: 2.6.0
       zod:
         specifier: 'catalog:'
         version: 4.6.7
@@ -855,6 +860,9 @@ importers:
       esbuild:
         specifier: 'catalog:'
         version: 0.28.2
+      sqlite-previous:
+        specifier: 'catalog:'
+        version: '@photostructure/sqlite@1.2.1'
 
   tools/release:
     dependencies:
@@ -963,7 +971,7 @@ importers:
         version: link:../../packages/transport
       '@photostructure/sqlite':
         specifier: 'catalog:'
-        version: 1.2.1
+        version: 2.6.0
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
@@ -2171,7 +2179,13 @@ packages:
 
   '@photostructure/sqlite@1.2.1':
     resolution: {integrity: sha512-DfWwnfp9t4kCorSWsL0/d9pNvAC6n7kYWs239r325WeRllRg9FlTtVgdzz/P8HG1RM5VwCwn6FPp1a42q2gAMQ==}
-    engines: {node: '>=20.0.0'}
+    engines: {node: '>=20'}
+    cpu: [x64, arm64]
+    os: [darwin, linux, win32]
+
+  '@photostructure/sqlite@2.6.0':
+    resolution: {integrity: sha512-epnf3BkJCfp/RKkTLxTK7KX/d8lwVaq+/J9rlm84OcwxS86pD4xj9XZVZU4xWIjA8jalgPO0hc9Q33xurC4tHA==}
+    engines: {node: '>=20'}
     cpu: [x64, arm64]
     os: [darwin, linux, win32]
 
@@ -5535,6 +5549,11 @@ snapshots:
       tsyringe: 4.10.0
 
   '@photostructure/sqlite@1.2.1':
+    dependencies:
+      node-addon-api: 8.9.2
+      node-gyp-build: 4.8.4
+
+  '@photostructure/sqlite@2.6.0':
     dependencies:
       node-addon-api: 8.9.2
       node-gyp-build: 4.8.4

@@ -9,7 +9,7 @@ catalog:
   '@libsql/client': ^0.18.0
   '@libsql/kysely-libsql': ^0.4.1
   '@peculiar/x509': ^2.2.0
-  '@photostructure/sqlite': 1.2.1
+  '@photostructure/sqlite': 2.6.0
   '@preact/signals': ^2.11.4
   '@prisma/adapter-libsql': ^7.10.1
   '@statelyai/inspect': ^0.7.2
@@ -41,6 +41,8 @@ catalog:
   publint: 0.3.25
   re2js: ^2.10.0
   reflect-metadata: ^0.2.2
+  # The engine of earlier releases, for upgrade tests.
+  sqlite-previous: npm:@photostructure/sqlite@1.2.1
   tsx: ^4.23.15
   turbo: ^2.11.11
   typescript: 7.0.2

@@ -2,13 +2,11 @@
 import type { SqlValue } from '@cluster/transactions';
 import type { SqlColumn } from '../../results.ts';
 import { parkIfExiting } from '../threads/exit-gate.ts';
-import {
-  backup,
-  constants,
-  DatabaseSync,
-  type DatabaseSyncInstance,
-  type StatementSyncInstance,
-} from '@photostructure/sqlite';
+import { backup, constants, DatabaseSync } from './binding.ts';
+import { toParameters, toReadError, toRow } from './conversions.ts';
+
+type Database = InstanceType<typeof DatabaseSync>;
+type Statement = ReturnType<Database['prepare']>;
 
 /** Authorizer action codes and return codes. */
 export const codes = constants;
@@ -29,7 +27,7 @@ export const generalError = 1;
 export const foreignKeyError = 787;
 export const triggerError = 1811;
 
-/** SQLite's extended result code. The driver omits it for errors that occur while rows are read. */
+/** SQLite's extended result code. Errors that occur while rows are read have none; see `conversions.ts`. */
 export function resultCodeOf(error: unknown): number | undefined {
   const code = error instanceof Error && 'errcode' in error ? error.errcode : undefined;
   return typeof code === 'number' ? code : undefined;
@@ -41,7 +39,7 @@ export const isSqliteError = (error: unknown): boolean =>
 
 /** An open database file. */
 export class DatabaseFile {
-  readonly #database: DatabaseSyncInstance;
+  readonly #database: Database;
 
   constructor(path: string, options: { readonly readOnly?: boolean; readonly timeout?: number } = {}) {
     this.#database = new DatabaseSync(path, options);
@@ -56,12 +54,9 @@ export class DatabaseFile {
     this.#database.exec(sql);
   }
 
-  /** The value of a scalar query. It needs no statement object, which would keep the file open after {@link close}. */
+  /** The value of a scalar query. */
   scalar(sql: string): SqlValue {
-    let found: SqlValue = null;
-    this.define('keep_value', (value = null) => ((found = value), null), false);
-    this.exec(`SELECT keep_value((${sql}))`);
-    return found;
+    return this.prepare(`SELECT (${sql})`).first()?.[0] ?? null;
   }
 
   prepare(sql: string): PreparedStatement {
@@ -95,10 +90,9 @@ export class DatabaseFile {
 
   /** Replaces the database in another file by this one, in one transaction. */
   async copyInto(path: string): Promise<void> {
-    await backup(this.#database, path, { rate: -1 });
+    await backup(this.#database, path, { rate: 2 ** 31 - 1 });
   }
 
-  /** The file stays open until the statements of this connection have been garbage collected. */
   close(): void {
     // The driver would keep the authorizer, and with it the whole connection, in memory for ever.
     this.#database.setAuthorizer(null);
@@ -106,17 +100,11 @@ export class DatabaseFile {
   }
 }
 
-/**
- * The statements of iterators that are still in use. The driver would free a statement under its iterator, which crashes the
- * process.
- */
-const statementsInUse = new WeakMap<object, StatementSyncInstance>();
-
 /** A compiled statement. Integers in its rows are bigints. */
 export class PreparedStatement {
-  readonly #statement: StatementSyncInstance;
+  readonly #statement: Statement;
 
-  constructor(statement: StatementSyncInstance) {
+  constructor(statement: Statement) {
     statement.setReadBigInts(true);
     statement.setReturnArrays(true);
     this.#statement = statement;
@@ -137,34 +125,66 @@ export class PreparedStatement {
     readonly lastInsertRowid: number | bigint;
   } {
     parkIfExiting();
-    return this.#statement.run(...complete(values));
+    return this.#statement.run(...toParameters(values));
   }
 
   /** The first row. */
   first(values: readonly SqlValue[] = []): readonly SqlValue[] | undefined {
-    return this.#statement.get(...complete(values)) as readonly SqlValue[] | undefined;
+    const row = this.#statement.get(...toParameters(values)) as SqlValue[] | undefined;
+    return row && toRow(row);
   }
 
   all(values: readonly SqlValue[] = []): readonly (readonly SqlValue[])[] {
-    return this.#statement.all(...complete(values)) as SqlValue[][];
+    try {
+      return (this.#statement.all(...toParameters(values)) as SqlValue[][]).map(toRow);
+    } catch (error) {
+      throw toReadError(error);
+    }
   }
 
   /** Reads the rows one by one. A statement has one such iterator at a time. */
   rows(values: readonly SqlValue[] = []): IterableIterator<SqlValue[]> {
     parkIfExiting();
-    const rows = this.#statement.iterate(...complete(values)) as IterableIterator<SqlValue[]>;
-    statementsInUse.set(rows, this.#statement);
-    return rows;
+    return new Rows(this.#statement, values);
   }
 }
 
-/**
- * The driver treats an object in the first position as named parameters, and binds the values after it from the first parameter on.
- * The last parameter would keep its value from the previous call. Logs of older releases have such objects, where a caller passed a
- * Date.
- */
-function complete(values: readonly SqlValue[]): readonly SqlValue[] {
-  const [first] = values;
-  const hasNames = typeof first === 'object' && first !== null && !(first instanceof Uint8Array);
-  return hasNames ? [...values, null] : values;
+class Rows implements IterableIterator<SqlValue[]> {
+  /** Keeps the statement alive. The driver would free it under its iterator, which crashes the process. */
+  readonly statement: Statement;
+  readonly #rows: Iterator<SqlValue[]>;
+
+  constructor(statement: Statement, values: readonly SqlValue[]) {
+    this.statement = statement;
+    this.#rows = statement.iterate(...toParameters(values)) as Iterator<SqlValue[]>;
+  }
+
+  next(): IteratorResult<SqlValue[]> {
+    try {
+      const next = this.#rows.next();
+      if (next.done !== true) toRow(next.value);
+      return next;
+    } catch (error) {
+      throw toReadError(error);
+    }
+  }
+
+  return(): IteratorResult<SqlValue[]> {
+    this.#rows.return?.();
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.iterator](): this {
+    return this;
+  }
+}
+
+/** The version of SQLite, such as `3.53.4`. */
+export function sqliteVersion(): string {
+  const file = new DatabaseFile(':memory:');
+  try {
+    return String(file.scalar('sqlite_version()'));
+  } finally {
+    file.close();
+  }
 }
