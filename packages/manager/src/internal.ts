@@ -25,6 +25,7 @@ export type { PathsComponent, PathView } from './health/ports.ts';
 export type { QuorumComponent } from './quorum/ports.ts';
 export type { Environment } from './environment.ts';
 export { notAvailable, type UnavailableMethod } from './errors.ts';
+export { SimulatedStreams } from './messaging/simulated-streams.ts';
 export { messageTypeIds } from './messaging/messages.ts';
 export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/database';
 export { type SqlToken, sqlTokens } from '@cluster/transactions/thread';

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { buildCluster } from '../src/cluster/build.ts';
 import { type ClusterMutant, clusterMutants } from '../src/cluster/mutants.ts';
+import type { ClusterRun } from '../src/cluster/program.ts';
 
 /** A seed that has found each bug. When the nodes' timing changes, the search continues from there. */
 const recordedSeeds: Readonly<Record<string, number>> = {
@@ -19,8 +20,14 @@ const recordedSeeds: Readonly<Record<string, number>> = {
 };
 const runsMax = 40;
 
+const fixed = await buildCluster();
+
+/** Runs a seed with the plan under which it has found its bug. */
+const runBasic = (seed: number): Promise<ClusterRun> =>
+  fixed.runCluster(seed, false, fixed.drawBasicPlan(seed));
+
 async function findSeed(mutant: ClusterMutant, first: number): Promise<number | null> {
-  const [planted, fixed] = [await buildCluster(mutant), await buildCluster()];
+  const planted = await buildCluster(mutant);
   for (let [seed, runs] = [first, 0]; runs < runsMax; seed++) {
     if (!mutant.needs(planted.drawPlan(seed))) continue;
     runs++;
@@ -50,11 +57,11 @@ test.each([
   [24_384, 'a spare is removed during its promotion, and restarts as a learner'],
   [25_057, 'a wiped node with an empty list of voters has only a retired seed'],
 ])('seed %i, which has found a bug, passes: %s', async (seed) => {
-  expect((await (await buildCluster()).runCluster(seed)).world.broke).toBeNull();
+  expect((await runBasic(seed)).world.broke).toBeNull();
 });
 
 test('seed 30342: a node that discards its log does not use the provisional control store of a third node', async () => {
-  const { world, timeline } = await (await buildCluster()).runCluster(30_342);
+  const { world, timeline } = await runBasic(30_342);
   expect(world.broke).toBeNull();
   expect(timeline.filter((line) => line.includes('n2 warn: control store was replaced'))).toEqual([]);
 }, 900_000);

@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
 import { buildCluster } from '../src/cluster/build.ts';
 
-const { runCluster } = await buildCluster();
+const { drawBasicPlan, runCluster } = await buildCluster();
 
 // Small clusters, which are cheap. In 612, the first transaction of the cluster comes while a voter is down.
 test.each([612, 1202, 1561])('whole nodes keep every invariant in seed %i', async (seed) => {
-  const { world } = await runCluster(seed);
+  const { world } = await runCluster(seed, false, drawBasicPlan(seed));
   expect(world.broke).toBeNull();
   expect(world.counters.get('statements')).toBeGreaterThan(0);
   expect(world.counters.get('replicasRead')).toBeGreaterThan(0);
 });
 
 test('a seed runs the same way each time', async () => {
-  const [first, second] = [await runCluster(945), await runCluster(945)];
+  const [first, second] = [await runCluster(27), await runCluster(27)];
   expect(second.timeline).toEqual(first.timeline);
   expect(second.world.digest).toBe(first.world.digest);
 });

@@ -40,6 +40,8 @@ export interface SimulatedStreamsOptions {
   readonly streams: DuplexPort;
   readonly nodeId: string;
   readonly clusterName: string;
+  /** Default `node`. */
+  readonly role?: 'node' | 'client';
 }
 
 export class SimulatedStreams implements SecureStreamPort {
@@ -137,14 +139,14 @@ export class SimulatedStreams implements SecureStreamPort {
 
   /** Sends this node's identity, and waits for that of the other end. Null: the stream ended first. */
   #introduce(stream: Duplex, relay: string | undefined, done: (secure: SecureStream | null) => void): void {
-    const { clusterName, nodeId } = this.#options;
+    const { clusterName, nodeId, role } = this.#options;
     readLine(stream, (line) => {
       if (line === null) return done(null);
-      const [cluster = '', id = ''] = line.split(' ');
-      const identity = { clusterName: cluster, role: 'node' as const, id };
+      const [cluster = '', id = '', peerRole = 'node'] = line.split(' ');
+      const identity = { clusterName: cluster, role: peerRole as 'node' | 'client', id };
       done(Object.assign(stream, { relay, certified: { identity, refusal: null } }));
     });
-    writeLine(stream, `${clusterName} ${nodeId}`);
+    writeLine(stream, `${clusterName} ${nodeId}${role === undefined ? '' : ` ${role}`}`);
   }
 }
 

@@ -26,21 +26,51 @@ type Plugin = NonNullable<BundleOptions<string>['plugins']>[number];
 const driver = '@photostructure/sqlite';
 const source = (name: string): string => fileURLToPath(new URL(`../../src/cluster/${name}`, import.meta.url));
 
-const substitutes: Readonly<Record<string, string>> = {
-  '@cluster/core/node': 'core-node',
-  'node:crypto': 'crypto',
-  'node:fs': 'fs',
-  'node:fs/promises': 'fs-promises',
-  'node:timers/promises': 'timers-promises',
-  [driver]: 'sqlite',
+/** For the production files whose paths match: the imports to replace, each by a module of `host/`. */
+const substitutes: readonly (readonly [RegExp, Readonly<Record<string, string>>])[] = [
+  [
+    /packages\/(?:cli|manager|raft|sql)\/src/,
+    { '@cluster/core/node': 'core-node', 'node:crypto': 'crypto', 'node:timers/promises': 'timers-promises' },
+  ],
+  [/packages\/sql\/src/, { 'node:fs': 'fs', 'node:fs/promises': 'fs-promises', [driver]: 'sqlite' }],
+  [/packages\/cli\/src/, { '@cluster/manager/node': 'manager-node', '@cluster/sql': 'sql' }],
+  [/commands\/restart\.ts$/, { 'node:child_process': 'child-process' }],
+  [/manager\/src\/node\/backup-file\.ts$/, { 'node:fs/promises': 'fs-promises' }],
+  [
+    /manager\/src\/node\/admin-(?:client|commands)\.ts$/,
+    { 'node:http': 'admin-socket', 'node:readline': 'admin-socket', './data-socket.ts': 'admin-socket' },
+  ],
+  [
+    /manager\/src\/node\/connect\.ts$/,
+    {
+      '@cluster/transport/node': 'client-network',
+      './discover.ts': 'client-network',
+      './tls.ts': 'client-network',
+    },
+  ],
+];
+
+/** `host/admin-socket.ts` needs this private function. */
+const adminCommandsExported: Patch = {
+  file: 'manager/src/node.ts',
+  find: /$/,
+  replace: "export { adminCommands } from './node/admin-commands.ts';",
 };
 
 const simulatedHost: Plugin = {
   name: 'simulated-host',
   setup: (build) => {
     const installed = dirname(createRequire(import.meta.url).resolve(`${driver}/package.json`));
-    build.onResolve({ filter: /^(?:node:|@cluster\/core\/node$|@photostructure)/ }, ({ path, importer }) => {
-      const substitute = /packages[\\/]sql[\\/]src/.test(importer) ? substitutes[path] : undefined;
+    // The commands import their code lazily, which must not read a file in virtual time.
+    build.initialOptions.splitting = false;
+    const filter = new RegExp(
+      `^(?:${substitutes.flatMap(([, modules]) => Object.keys(modules)).join('|')})$`,
+    );
+    build.onResolve({ filter }, ({ path, importer }) => {
+      const from = importer.replaceAll('\\', '/');
+      const substitute = substitutes.find(([files, modules]) => files.test(from) && path in modules)?.[1][
+        path
+      ];
       if (substitute !== undefined) return { path: source(`host/${substitute}.ts`) };
       // The native driver is loaded from where it is installed.
       return path === driver ? { path: join(installed, 'dist/index.mjs'), external: true } : null;
@@ -79,7 +109,7 @@ export async function buildCluster({ patches = [], packagesOf }: BuildOptions = 
       outdir,
       packagesOf,
       inject: [source('host/globals.ts')],
-      plugins: [simulatedHost, patching(patches)],
+      plugins: [simulatedHost, patching([adminCommandsExported, ...patches])],
     });
     return (await import(pathToFileURL(cluster).href)) as ClusterProgram;
   } finally {

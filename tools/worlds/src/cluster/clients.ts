@@ -1,70 +1,105 @@
-/** The application: a client in every process of the cluster, whatever its role. It checks locks, sessions and availability as it goes. */
+/** The application: it runs in every node, whatever its role, and in services outside the cluster. */
 import { Prng } from '@cluster/core';
-import type { HeldLease, OpenSession } from '@cluster/manager';
 import type { Deployment } from './deployment.ts';
-import { History, type Lists } from './history.ts';
+import { History } from './history.ts';
 import { invariants } from './invariants.ts';
 import { pick, type Workload } from './mix.ts';
-import { errorText, type NodeProcess } from './node-process.ts';
-import { distributed, interactive, type SqlOperation, statement } from './sql-workload.ts';
+import { NodeProcess } from './node-process.ts';
+import type { Process } from './process.ts';
+import { errorText } from './result.ts';
+import { Locks } from './workloads/locks.ts';
+import { metadata } from './workloads/metadata.ts';
+import type { ClientApi, NodeOperation, Operation } from './workloads/operation.ts';
+import { Positions } from './workloads/positions.ts';
+import { openSession, Sessions } from './workloads/sessions.ts';
+import { append, command, distributed, interactive, read, stream } from './workloads/sql.ts';
 
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+export type Caller = Process<ClientApi>;
 
-/** Its state and its response list all the requests that it has applied. */
-const openSession: OpenSession = (_id, saved) => {
-  let state = saved === null ? '' : decoder.decode(saved);
-  return {
-    handle: async (request) => encoder.encode((state += `${decoder.decode(request)} `)),
-    save: () => encoder.encode(state),
-  };
-};
+type Workloads<Given> = Partial<Record<Workload, (operation: Given, writes: boolean) => Promise<unknown>>>;
+
+const spikeWorkloads: readonly Workload[] = [
+  'statements',
+  'interactive',
+  'distributed',
+  'numbered',
+  'idempotent',
+  'commands',
+];
 
 export class Clients {
   history = new History();
   /** Whether the clients begin operations. */
   isActive = false;
+  readonly locks: Locks;
   /** Until this time the clients hardly pause. */
   #busyUntilMs = 0;
   readonly #deployment: Deployment;
   readonly #prng: Prng;
-  readonly #holders = new Map<HeldLease, NodeProcess>();
-  /** The latest acknowledged request of each session. */
-  readonly #acknowledged = new Map<string, { readonly id: string; readonly calledMs: number }>();
-  readonly #serving = new Set<NodeProcess>();
-  #fence = 0;
+  readonly #positions = new Positions();
+  readonly #sessions = new Sessions();
+  readonly #serving = new Set<Caller>();
   #operations = 0;
+
+  readonly #anywhere: Workloads<Operation> = {
+    statements: (operation, writes) => this.#statement(operation, writes),
+    streams: stream,
+    idempotent: (operation) => append(operation, { idempotencyKey: operation.id }, 2),
+    numbered: (operation) => this.#positions.numbered(operation),
+    ownWrites: (operation) => this.#positions.ownWrites(operation),
+    changes: (operation) => this.#positions.changes(operation),
+    sessions: (operation) => this.#sessions.call(operation),
+    listeners: (operation) => this.#sessions.listen(operation),
+    sessionEnds: (operation) => this.#sessions.end(operation),
+  };
+
+  readonly #onNodes: Workloads<NodeOperation> = {
+    interactive,
+    distributed,
+    commands: command,
+    metadata,
+    locks: (operation) => this.locks.lock(operation),
+    once: (operation) => this.locks.once(operation),
+    singleton: (operation) => this.locks.singleton(operation),
+    migrations: (operation) => this.#sessions.migrate(operation),
+  };
 
   constructor(deployment: Deployment, prng: Prng) {
     this.#deployment = deployment;
     this.#prng = prng;
+    this.locks = new Locks(deployment);
     // That disables quiescence, which most seeds should have.
     const watchesLeadership = Prng.fromSeed(deployment.world.seed, 'leadership').chance(0.2);
     deployment.onServing = (process) => {
-      if (deployment.mix.workloads.includes('sessions')) process.manager.sessions.serve(openSession);
-      this.#serving.add(process);
+      const workloads = process.options.config.coordination === false ? [] : deployment.mix.workloads;
+      if (workloads.includes('sessions')) process.api.sessions.serve(openSession);
+      if (workloads.includes('singleton')) this.locks.campaign(process);
       void this.#run(process);
       if (watchesLeadership) void this.#watchTerm(process);
     };
   }
 
-  /** The node that holds the lock. */
-  get holder(): string | undefined {
-    return [...this.#holders].find(([lease, { isAlive }]) => isAlive && lease.isHeld())?.[1].name;
+  /** Starts another process of the service, if the seed has one. */
+  connect(): void {
+    if (!this.#deployment.mix.hasService) return;
+    const process = this.#deployment.addService();
+    process.clock.setTimer(50, () => void this.#run(process));
   }
 
-  /** Begins the history of a restored cluster, which also has a new control store. */
-  startOver(lists: Lists): void {
-    this.history = new History(lists);
-    this.#fence = 0;
+  /** The current workloads that can run in this process. */
+  workloadsOf(process: Caller): readonly Workload[] {
+    return this.#deployment.workloads.filter(
+      (name) => process instanceof NodeProcess || name in this.#anywhere,
+    );
   }
 
   /** A load spike: a few more clients work without a pause. Constant load like this would make seeds expensive. */
   spike(durationMs: number): void {
-    const { mix, world } = this.#deployment;
+    const { world } = this.#deployment;
     this.#busyUntilMs = world.nowMs + durationMs;
     const processes = [...this.#serving].filter(({ isAlive }) => isAlive);
-    const sql = mix.workloads.filter((name) => name !== 'locks' && name !== 'sessions');
-    const work = async (process: NodeProcess): Promise<void> => {
+    const work = async (process: Caller): Promise<void> => {
+      const sql = this.workloadsOf(process).filter((name) => spikeWorkloads.includes(name));
       while (this.isActive && world.nowMs < this.#busyUntilMs) {
         await this.perform(process, pick(this.#prng, sql)).catch(() => undefined);
         await process.sleep(this.#prng.exponential(10));
@@ -77,42 +112,34 @@ export class Clients {
   }
 
   /** Performs one operation in this process. @param writes makes a single statement a write. */
-  async perform(process: NodeProcess, workload: Workload, writes = this.#prng.chance(0.6)): Promise<void> {
-    const { databases, world } = this.#deployment;
+  async perform(process: Caller, workload: Workload, writes = this.#prng.chance(0.6)): Promise<void> {
+    const deployment = this.#deployment;
     const id = `${process.name}.${++this.#operations}`;
-    const think = (): Promise<void> => process.sleep(this.#prng.exponential(2));
-    const operation = {
-      manager: process.manager,
-      prng: this.#prng,
-      history: this.history,
-      id,
-      databases,
-      think,
-    };
+    const operation = { id, process, deployment, prng: this.#prng, history: () => this.history };
     try {
-      if (workload === 'locks') await this.#lock(process);
-      else if (workload === 'sessions') await this.#callSession(process, id);
-      else if (workload === 'statements') await this.#statement(process, operation, writes);
-      else await (workload === 'interactive' ? interactive : distributed)(operation);
-      world.counters.add(workload);
+      if (workload in this.#anywhere)
+        await this.#anywhere[workload]?.({ ...operation, api: process.api }, writes);
+      else await this.#onNodes[workload]?.({ ...operation, api: (process as NodeProcess).api }, writes);
+      deployment.world.counters.add(workload);
     } catch (error) {
-      this.#deployment.note(`  ${id} (${workload}) fails: ${errorText(error).slice(0, 200)}`);
+      deployment.note(`  ${id} (${workload}) fails: ${errorText(error).slice(0, 200)}`);
       throw error;
     }
   }
 
-  async #run(process: NodeProcess): Promise<void> {
-    const { thinkMs, workloads } = this.#deployment.mix;
+  async #run(process: Caller): Promise<void> {
+    this.#serving.add(process);
     while (!process.isStopping) {
       // A slow operation does not hold back the next one.
-      if (this.isActive) this.perform(process, pick(this.#prng, workloads)).catch(() => undefined);
-      await process.sleep(this.#prng.exponential(thinkMs));
+      if (this.isActive)
+        this.perform(process, pick(this.#prng, this.workloadsOf(process))).catch(() => undefined);
+      await process.sleep(this.#prng.exponential(this.#deployment.mix.thinkMs));
     }
   }
 
   async #watchTerm(process: NodeProcess): Promise<void> {
-    for (let highest = 0; process.manager.state.startsWith('running'); await process.sleep(200)) {
-      const { term } = process.manager.leadership.status();
+    for (let highest = 0; process.api.state.startsWith('running'); await process.sleep(200)) {
+      const { term } = process.api.leadership.status();
       if (term < highest)
         void this.#deployment.fail(
           invariants.risingTerms,
@@ -122,55 +149,20 @@ export class Clients {
     }
   }
 
-  async #statement(process: NodeProcess, operation: SqlOperation, writes: boolean): Promise<void> {
-    const deployment = this.#deployment;
+  async #statement(operation: Operation, writes: boolean): Promise<void> {
+    const { deployment, id, process } = operation;
     const calledMs = deployment.world.nowMs;
-    const mayLackData = process.isNew && !(await process.manager.healthCheck()).ready;
+    const mayLackData =
+      process instanceof NodeProcess && process.isNew && !(await process.api.healthCheck()).ready;
     try {
-      await statement(operation, writes);
+      await (writes ? append(operation) : read(operation));
     } catch (error) {
       if (errorText(error).includes('no such table'))
-        void deployment.fail(invariants.dataKept, `${operation.id} failed: ${errorText(error)}`);
+        void deployment.fail(invariants.dataKept, `${id} failed: ${errorText(error)}`);
       const hasHung = deployment.world.nowMs - calledMs > 9000;
       if (hasHung && !mayLackData && !process.isStopping && deployment.wasCalmSince(calledMs))
-        void deployment.fail(invariants.available, `${operation.id} failed: ${errorText(error)}`);
+        void deployment.fail(invariants.available, `${id} failed: ${errorText(error)}`);
       throw error;
     }
-  }
-
-  async #lock(process: NodeProcess): Promise<void> {
-    const lease = await process.manager.leases.acquire('job', { timeoutMs: 10_000 });
-    // After a pause, the lock may be lost before the caller sees it.
-    if (lease.isHeld()) {
-      const { holder } = this;
-      if (holder !== undefined)
-        void this.#deployment.fail(invariants.oneHolder, `${holder} and ${process.name} hold the lock`);
-      if (lease.fence <= this.#fence)
-        void this.#deployment.fail(
-          invariants.oneHolder,
-          `${process.name} got token ${lease.fence} after ${this.#fence}`,
-        );
-      this.#fence = lease.fence;
-    }
-    this.#holders.set(lease, process);
-    await process.sleep(this.#prng.exponential(200));
-    this.#holders.delete(lease);
-    lease.release().catch(() => undefined);
-  }
-
-  async #callSession(process: NodeProcess, id: string): Promise<void> {
-    const deployment = this.#deployment;
-    const session = `cart-${this.#prng.below(3)}`;
-    const [calledMs, before] = [deployment.world.nowMs, this.#acknowledged.get(session)];
-    const response = decoder.decode(await process.manager.sessions.call(session, encoder.encode(id)));
-    const applied = response.trimEnd().split(' ');
-    const hasLost =
-      before !== undefined && deployment.wasCalmSince(before.calledMs) && !applied.includes(before.id);
-    if (hasLost || applied.at(-1) !== id || new Set(applied).size < applied.length)
-      void deployment.fail(
-        invariants.sessionsExact,
-        `${session} answered ${id} after ${before?.id} with ${response}`,
-      );
-    this.#acknowledged.set(session, { id, calledMs });
   }
 }

@@ -4,12 +4,19 @@ import { join } from 'node:path';
 import { type Violation, writeTrace } from '../run-seeds.ts';
 import type { BundledKind } from '../sim-kind.ts';
 import { addCounts } from '../world-kind.ts';
+import { calledMethods } from './api-coverage.ts';
+import { workloads } from './mix.ts';
 import { clusterMutants } from './mutants.ts';
 
 const name = 'cluster';
 
 const mustHappen = [
-  ['statements', 'interactive', 'distributed', 'locks', 'sessions', 'replicasRead'],
+  workloads,
+  calledMethods,
+  ['status', 'add', 'remove', 'restart', 'revoke', 'readmit', 'backup', 'restore', 'recover'].map(
+    (command) => `cluster ${command}`,
+  ),
+  ['replicasRead', 'restoreTwice', 'resetControlStore', 'addShard', 'enableCoordination'],
   ['restartNode', 'restartAll', 'replaceDisk', 'scaleOut', 'scaleIn', 'moveNode', 'rollingRestart'],
   ['nemesis', 'killTolerated', 'breakLink', 'cutOffMinority', 'outage', 'loseDisk', 'loseQuorum'],
   ['fillDisks', 'failDisks', 'corruptLog', 'corruptDatabase', 'backup', 'restore', 'restoreWrongBackup'],

@@ -2,14 +2,17 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Address } from '@cluster/core';
 import type { ManagerConfigInput } from '@cluster/manager';
 import type { World } from '@cluster/sim';
+import { clientName, ClientProcess } from './client-process.ts';
 import { EventLoop } from './event-loop.ts';
-import { type Host, idleHost } from './host/ambient.ts';
+import type { Host } from './host/ambient.ts';
 import { invariants } from './invariants.ts';
 import { Machine } from './machine.ts';
-import type { Form, Mix } from './mix.ts';
+import { coordinatedWorkloads, type Form, type Mix, type Workload } from './mix.ts';
 import type { DatabaseName, NodeProcess, ProcessOptions } from './node-process.ts';
+import { Shell } from './shell.ts';
 
 const datacenterNames = ['north', 'south', 'west'];
 const agedRaft = {
@@ -28,7 +31,15 @@ export class Deployment {
   readonly world: World;
   readonly mix: Mix;
   readonly loop: EventLoop;
-  readonly databases: readonly DatabaseName[];
+  readonly shell: Shell;
+  /** The databases of each process that starts from now on, the main one first. */
+  readonly configuredDatabases: DatabaseName[] = [{ group: 0, name: 'main' }];
+  /** The databases that the clients use. */
+  databases: readonly DatabaseName[];
+  /** `configured`: new processes have a control store, but the clients do not rely on it yet. */
+  coordination: 'off' | 'configured' | 'used';
+  /** The processes outside the cluster. */
+  readonly services = new Map<string, ClientProcess>();
   readonly machines = new Map<string, Machine>();
   readonly timeline: string[] = [];
   /** The finished backups, by their paths. */
@@ -42,7 +53,6 @@ export class Deployment {
   expectsErrors = false;
   onServing: (process: NodeProcess) => void = () => undefined;
   readonly #root = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'cluster-sim-'));
-  readonly #console = idleHost();
   #directories = 0;
 
   constructor(world: World, mix: Mix) {
@@ -50,14 +60,16 @@ export class Deployment {
     this.mix = mix;
     this.form = mix.form;
     this.loop = new EventLoop(world);
-    const shards = Array.from({ length: mix.shards }, (_, at) => ({ group: 3 + at, name: `shard${3 + at}` }));
-    this.databases = [{ group: 0, name: 'main' }, ...shards];
+    this.shell = new Shell(this);
+    for (let shard = 0; shard < mix.shards; shard++) this.configureShard();
+    this.databases = [...this.configuredDatabases];
+    this.coordination = mix.startsCoordinated ? 'used' : 'off';
   }
 
   /** The host of the code that is running. */
   get host(): Host {
     const name = this.loop.isFrozen ? null : this.world.activeNode;
-    return this.machines.get(name ?? '')?.process ?? this.#console;
+    return this.machines.get(name ?? '')?.process ?? this.services.get(name ?? '') ?? this.shell;
   }
 
   /** The machines of the cluster that are meant to run, oldest first. */
@@ -67,6 +79,34 @@ export class Deployment {
 
   get hasAutopilot(): boolean {
     return this.form === 'expect' || this.form === 'alone';
+  }
+
+  /** The workloads of the seed that the cluster supports now. */
+  get workloads(): readonly Workload[] {
+    return this.mix.workloads.filter(
+      (name) => this.coordination === 'used' || !coordinatedWorkloads.includes(name),
+    );
+  }
+
+  configureShard(): DatabaseName {
+    const group = 2 + this.configuredDatabases.length;
+    const shard = { group, name: `shard${group}` };
+    this.configuredDatabases.push(shard);
+    return shard;
+  }
+
+  addService(): ClientProcess {
+    const { services, world } = this;
+    const name = `c${services.size + 1}`;
+    const resolve = (): ReadonlyMap<string, Address> =>
+      new Map(
+        this.members.map((member) => [member.name, { host: world.addressOf(member.name), port: 7947 }]),
+      );
+    world.spawn(name, (ports) => {
+      services.set(name, new ClientProcess(world, ports, resolve));
+      return {};
+    });
+    return services.get(name) as ClientProcess;
   }
 
   note(line: string): void {
@@ -116,7 +156,7 @@ export class Deployment {
 
   dispose(): void {
     for (const { process } of this.machines.values()) process?.dispose();
-    for (const connection of this.#console.connections) connection.dispose();
+    for (const connection of this.shell.connections) connection.dispose();
     rmSync(this.#root, { recursive: true, force: true });
   }
 
@@ -132,12 +172,14 @@ export class Deployment {
         ...(isSealed && { bootstrap: 'never' }),
         ...(hasQuorum && this.form === 'listed' && !machine.isStranger && { quorum: {} }),
         join: joinsByCall ? [] : seeds,
+        ...(this.coordination === 'off' && { coordination: false }),
+        clients: { [clientName]: { changes: true, sessions: true } },
         relay: hasRelays,
         spareMs,
         raft: { ...(isAged && agedRaft), ...(heartbeatMs !== 50 && timingsFor(heartbeatMs)) },
       },
       seeds: joinsByCall ? seeds.filter((seed) => seed !== machine.address) : [],
-      databases: this.databases,
+      databases: [...this.configuredDatabases],
       directory: this.newDirectory(),
       log: (level, message) => {
         this.note(`  ${machine.name} ${level}: ${message}`);

@@ -1,17 +1,16 @@
 /** Backups, restores and recovery from quorum loss, as in `backups.md`. The commands write real directories, which are copied to simulated disks. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { recoverLogs, restoreBackup } from '@cluster/raft/node';
-import { sqlite } from '@cluster/sql';
 import type { Deployment } from './deployment.ts';
-import { type Lists, readSteps } from './history.ts';
+import { type History, type Lists, readSteps } from './history.ts';
 import { invariants } from './invariants.ts';
 import { type Machine, namesOf } from './machine.ts';
 import { pick, sample } from './mix.ts';
 import { copyDatabases } from './node-process.ts';
-import type { Backup, Operator } from './operator.ts';
+import type { Backup, DurableRecords, Operator } from './operator.ts';
 import { isRedundant, type Procedure, whenTolerant } from './procedures.ts';
-import { scan } from './sql-workload.ts';
+import { dataDirOf } from './shell.ts';
+import { scan, scanReplica } from './workloads/sql.ts';
 
 /** Replaces the disk of a machine by the data directory that a command writes. */
 async function writeDisk(
@@ -20,7 +19,7 @@ async function writeDisk(
   command: (dataDir: string) => Promise<unknown>,
 ): Promise<void> {
   const dataDir = deployment.newDirectory();
-  await deployment.loop.freeze(() => command(dataDir));
+  await command(dataDir);
   machine.wipe();
   const files = readdirSync(dataDir, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   for (const path of files.map(({ name, parentPath }) => join(parentPath, name)).toSorted())
@@ -30,54 +29,72 @@ async function writeDisk(
 export function restoreTo(
   deployment: Deployment,
   machine: Machine,
-  { chunks }: Backup,
+  { file }: Backup,
   voters: readonly Machine[],
 ): Promise<void> {
-  async function* file(): AsyncGenerator<Uint8Array> {
-    yield* chunks;
-  }
+  const flags = ['--id', machine.name, '--voters', namesOf(voters).join()];
   return writeDisk(deployment, machine, (dataDir) =>
-    restoreBackup(file(), { dataDir, nodeId: machine.name, voters: namesOf(voters) }),
+    deployment.shell.runOffline(invariants.backupWorks, 'restore', file, dataDir, ...flags),
   );
 }
 
-/** Takes a backup during a load spike. */
+const recordsOf = ({ clients, revoked }: Operator): DurableRecords => ({
+  usedKeys: [...clients.locks.usedKeys],
+  revoked: [...revoked],
+});
+
+/** Takes a backup at any node during a load spike. Only a fault excuses its failure. */
 export async function takeBackup(operator: Operator): Promise<Backup | undefined> {
   const { clients, deployment, prng } = operator;
-  const status = await operator.status();
-  const machine = status === null ? undefined : prng.pick(operator.votersIn(status));
-  if (machine === undefined) return undefined;
+  const { mix, shell, world } = deployment;
+  if (deployment.calmSinceMs !== null && (await operator.whenReady()) === null) return undefined;
+  const machine = operator.anyMember();
   clients.spike(120);
   await operator.wait(100 * prng.float());
-  const path = `backup-${deployment.world.steps}`;
-  const { history } = clients;
-  const read = history.begin(path);
-  const result = await machine.call((manager) => manager.backup(path), 60_000);
+  const [file, records, beganMs] = [deployment.newDirectory(), recordsOf(operator), world.nowMs];
+  const [{ history }, { process }] = [clients, machine];
+  const read = history.begin(`backup-${world.steps}`);
+  if (process !== null) process.snapshotDelayMs = mix.backupDelayMs;
+  const result = await shell.run('backup', dataDirOf(machine), file);
+  if (process !== null) process.snapshotDelayMs = 0;
   history.end(read, 'ok');
-  if (!result.ok) return undefined;
-  operator.did('backup', `${path} at ${machine.name}`);
-  operator.backups.push({ chunks: deployment.backupFiles.get(path) ?? [], history, read });
+  if (!result.ok)
+    return deployment.wasCalmSince(beganMs)
+      ? deployment.fail(invariants.backupWorks, result.error)
+      : undefined;
+  await shell.runOffline(invariants.backupWorks, 'backup', 'verify', file);
+  operator.did('backup', `${read.id} at ${machine.name}`);
+  operator.backups.push({ file, records, history, read });
   return operator.backups.at(-1);
 }
 
 export const backup: Procedure = async (operator) => void (await takeBackup(operator));
 
-/** Stops every node for good. What the clients have seen so far must be consistent. */
-async function endCluster(operator: Operator): Promise<readonly Machine[]> {
+/**
+ * Stops every node for good, while the service keeps running. What the clients have seen so far must be consistent.
+ * @param records what the next cluster must still have.
+ */
+async function endCluster(operator: Operator, records: DurableRecords): Promise<readonly Machine[]> {
   const { clients, deployment } = operator;
   const { members } = deployment;
   deployment.disturb();
-  clients.isActive = false;
+  clients.spike(20);
+  await operator.wait(10);
   for (const machine of members) machine.kill();
   operator.forgetLeaders();
+  // The last responses are still on their way.
+  await operator.wait(500);
   const anomaly = clients.history.anomaly();
   if (anomaly !== null) await deployment.fail(invariants.serializable, anomaly);
+  clients.history = clients.history.next();
+  clients.locks.usedKeys = new Set(records.usedKeys);
+  operator.revoked = new Set(records.revoked);
   return members;
 }
 
-/** Reads the data of a new cluster, and lets the clients continue from there. */
-async function resumeClients(operator: Operator, voters: readonly Machine[]): Promise<Lists> {
-  const { clients, deployment } = operator;
+/** Reads the data of a new cluster, which the clients are already using. */
+async function readNewCluster(operator: Operator, voters: readonly Machine[]): Promise<Lists> {
+  const { deployment } = operator;
   const lists = new Map<number, readonly string[]>();
   for (const database of deployment.databases)
     await operator.expect(invariants.recovers, 60_000, async () => {
@@ -87,22 +104,45 @@ async function resumeClients(operator: Operator, voters: readonly Machine[]): Pr
       for (const [key, list] of result.value) lists.set(key, list);
       return null;
     });
-  clients.startOver(lists);
-  clients.isActive = true;
   return lists;
 }
 
 /** @param mayErr the operator restores one voter from the wrong backup. */
 async function restore(operator: Operator, mayErr: boolean): Promise<void> {
-  const { backups, deployment, prng } = operator;
+  const { backups, prng } = operator;
   if (backups.length === 0 || prng.chance(0.7)) await takeBackup(operator);
   const errs = mayErr && isRedundant(operator);
   if (errs && backups.length < 2) await takeBackup(operator);
   const [chosen, other] = sample(prng, backups.slice(-2), 2);
+  if (chosen !== undefined) await restoreFrom(operator, chosen, errs ? other : undefined);
+}
+
+/** Restores one backup, and later the same one again. */
+export const restoreTwice: Procedure = async (operator) => {
+  const chosen = await takeBackup(operator);
   if (chosen === undefined) return;
-  const machines = await endCluster(operator);
+  await restoreFrom(operator, chosen);
+  await operator.settle();
+  await restoreFrom(operator, chosen);
+  operator.did('restoreTwice');
+};
+
+/** The clients get positions that no backup has, one of them in a new process. */
+async function workOn(operator: Operator): Promise<void> {
+  operator.clients.connect();
+  await operator.wait(100);
+  operator.clients.spike(100);
+  await operator.wait(100);
+  await operator.expectClientsServed();
+}
+
+/** @param other the wrong backup, which one voter gets. */
+async function restoreFrom(operator: Operator, chosen: Backup, other?: Backup): Promise<void> {
+  const { clients, deployment, prng } = operator;
+  await workOn(operator);
+  const machines = await endCluster(operator, chosen.records);
   const voters = sample(prng, machines, deployment.mix.voters);
-  const odd = errs && other !== undefined ? voters[0] : undefined;
+  const odd = other && voters[0];
   operator.did(odd ? 'restoreWrongBackup' : 'restore', `${chosen.read.id} to ${namesOf(voters).join()}`);
   deployment.expectsErrors ||= odd !== undefined;
   if (!deployment.hasAutopilot && deployment.form !== 'listed') deployment.form = 'grown';
@@ -117,12 +157,12 @@ async function restore(operator: Operator, mayErr: boolean): Promise<void> {
     await operator.wait(prng.exponential(1000));
     machine.start();
   });
-  const lists = await resumeClients(
+  const lists = await readNewCluster(
     operator,
     voters.filter((voter) => voter !== odd),
   );
   await Promise.all(started);
-  chosen.read.steps.push(...readSteps(lists));
+  chosen.read.steps.push(...readSteps(clients.history.startFrom(lists)));
   const anomaly = chosen.history.anomaly();
   if (anomaly !== null) await deployment.fail(invariants.backupConsistent, anomaly);
   chosen.read.steps.length = 0;
@@ -135,26 +175,61 @@ function recoverFrom(deployment: Deployment, survivor: Machine): Promise<void> {
     mkdirSync(dirname(join(source, path)), { recursive: true });
     writeFileSync(join(source, path), bytes);
   }
+  for (const { group, name } of databases)
+    copyDatabases(join(survivor.databaseDirectory ?? '', name), join(source, group === 0 ? 'sql' : name));
   return writeDisk(deployment, survivor, (dataDir) =>
-    recoverLogs([source], {
+    deployment.shell.runOffline(
+      invariants.recoveryComplete,
+      'recover',
+      source,
+      '--to',
       dataDir,
-      nodeId: survivor.name,
-      voters: [survivor.name],
-      logs: databases.map(({ group }) => ({ groupId: group, folder: group === 0 ? '.' : 'shards' })),
-      openStateMachine: async (_source, { groupId }) => {
-        const dir = deployment.newDirectory();
-        const name = databases.find(({ group }) => group === groupId)?.name ?? '';
-        copyDatabases(join(survivor.databaseDirectory ?? '', name), dir);
-        const database = sqlite({ dir, worker: null });
-        return { stateMachine: database.stateMachine, close: () => database.released() };
-      },
-    }),
+      '--id',
+      survivor.name,
+    ),
   );
+}
+
+/** What a node's replicas have applied. */
+async function readSurvivor(operator: Operator, survivor: Machine): Promise<Lists> {
+  const lists = new Map<number, readonly string[]>();
+  for (const database of operator.deployment.databases)
+    await operator.expectCall(invariants.recovers, survivor, `a local read of ${database.name}`, async () => {
+      for (const [key, list] of await scanReplica(survivor, database)) lists.set(key, list);
+    });
+  return lists;
+}
+
+/** The recovered data begins with the survivor's. The rest, from the end of its logs, is from writes whose outcome was open or successful. */
+async function checkRecovered(
+  operator: Operator,
+  survivor: Machine,
+  survived: Lists,
+  before: History,
+): Promise<void> {
+  const { clients, deployment } = operator;
+  const recovered = await readNewCluster(operator, [survivor]);
+  for (const [key, list] of survived)
+    if (list.some((element, at) => recovered.get(key)?.[at] !== element))
+      await deployment.fail(
+        invariants.recoveryComplete,
+        `key ${key} was [${list.join()}], and is [${recovered.get(key)?.join()}]`,
+      );
+  const unwritten = [...clients.history.startFrom(recovered).values()]
+    .flat()
+    .find((element) => before.lacks(element));
+  if (unwritten !== undefined)
+    await deployment.fail(invariants.serializable, `${unwritten} was recovered, but its write had failed`);
 }
 
 /** All voters but one are lost for good, or return with empty disks. The status of the survivor must name `cluster recover`. */
 async function loseQuorum(operator: Operator, returnWiped: boolean): Promise<void> {
   const { deployment, prng } = operator;
+  if (!isRedundant(operator)) return;
+  await workOn(operator);
+  const records = recordsOf(operator);
+  // Time for the survivor to replicate them.
+  await operator.wait(300);
   const status = await whenTolerant(operator);
   if (status === null) return;
   const [survivor, ...lost] = prng.shuffle([...operator.votersIn(status)]) as [Machine, ...Machine[]];
@@ -176,8 +251,9 @@ async function loseQuorum(operator: Operator, returnWiped: boolean): Promise<voi
     const advice = returnWiped ? /waiting does not help.*cluster recover/ : /cluster recover/;
     return advice.test(text) ? null : `the quorum is lost for good, and ${survivor.name} says: ${text}`;
   });
+  const [survived, { history }] = [await readSurvivor(operator, survivor), operator.clients];
   const machines = [
-    ...(await endCluster(operator)),
+    ...(await endCluster(operator, records)),
     ...(returnWiped ? [] : lost.map(() => deployment.add({}))),
   ];
   await recoverFrom(deployment, survivor);
@@ -190,7 +266,7 @@ async function loseQuorum(operator: Operator, returnWiped: boolean): Promise<voi
     machine.settings = { ...machine.settings, voters: { expect, replaceAfterMs }, join: seeds };
     machine.start();
   }
-  await resumeClients(operator, [survivor]);
+  await checkRecovered(operator, survivor, survived, history);
   operator.hasLostDecisions = false;
 }
 

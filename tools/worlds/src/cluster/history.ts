@@ -10,37 +10,84 @@ export interface Pending {
   readonly call: number;
   return: number | null;
   status: Transaction['status'];
+  /** Only for a single statement: whether its caller is still waiting, and so may retry it. */
+  isInFlight?: () => boolean;
 }
 
-export class History {
-  readonly #transactions: Pending[] = [];
-  #ticks = 0;
+const elementsOf = ({ steps }: Pending): string[] =>
+  steps.flatMap((step) => (step[0] === 'append' ? step[2] : []));
 
-  /** @param restored the lists with which the cluster starts. */
-  constructor(restored: Lists = new Map()) {
-    const initial = this.begin('restore');
-    for (const [key, list] of restored)
-      for (const element of list) initial.steps.push(['append', key, element]);
-    this.end(initial, 'ok');
+export class History {
+  #transactions: Pending[] = [];
+  /** The histories of one run share their logical clock. */
+  #clock = { ticks: 0 };
+  /** The data with which the cluster starts, as one transaction before all others. */
+  readonly #initial: Pending = { id: 'restore', steps: [], call: -1, return: 0, status: 'ok' };
+  #isInitialKnown = true;
+
+  /** Ends this history. A statement that is in flight may take effect here, in the next cluster, or in both. @returns the next cluster's history. */
+  next(): History {
+    const next = new History();
+    next.#clock = this.#clock;
+    next.#isInitialKnown = false;
+    next.#transactions = this.#transactions.filter((one) => one.isInFlight?.() === true);
+    this.#transactions = this.#transactions.map((one) =>
+      next.#transactions.includes(one) ? { ...one } : one,
+    );
+    return next;
+  }
+
+  /** Learns the initial data from a read of the new cluster, to which clients may have appended already. @returns the initial data. */
+  startFrom(lists: Lists): Lists {
+    const own = new Set(this.#transactions.flatMap(elementsOf));
+    const initial = new Map(
+      [...lists].map(([key, list]) => [key, list.slice(0, 1 + list.findLastIndex((one) => !own.has(one)))]),
+    );
+    for (const [key, list] of initial)
+      for (const element of list) this.#initial.steps.push(['append', key, element]);
+    const restored = new Set(elementsOf(this.#initial));
+    this.#transactions = this.#transactions.filter(
+      (one) => !elementsOf(one).some((element) => restored.has(element)),
+    );
+    this.#isInitialKnown = true;
+    return initial;
+  }
+
+  /** Whether this cluster is known not to have this element. */
+  lacks(element: string): boolean {
+    return (
+      this.#isInitialKnown &&
+      ![this.#initial, ...this.#transactions].some(
+        (one) => one.status !== 'fail' && elementsOf(one).includes(element),
+      )
+    );
+  }
+
+  /** The elements of the single statements that began after `first` had ended, and were acknowledged before `last` began. */
+  statementsBetween(first: Pending, last: Pending): string[] {
+    return this.#transactions
+      .filter(({ isInFlight, status }) => isInFlight !== undefined && status === 'ok')
+      .filter((one) => one.call > (first.return ?? Infinity) && (one.return ?? Infinity) < last.call)
+      .flatMap(elementsOf);
   }
 
   /** Its outcome is unknown until {@link end}. */
   begin(id: string): Pending {
-    const transaction: Pending = { id, steps: [], call: ++this.#ticks, return: null, status: 'info' };
+    const transaction: Pending = { id, steps: [], call: ++this.#clock.ticks, return: null, status: 'info' };
     this.#transactions.push(transaction);
     return transaction;
   }
 
   end(transaction: Pending, status: Transaction['status']): void {
     transaction.status = status;
-    transaction.return = ++this.#ticks;
+    transaction.return = ++this.#clock.ticks;
   }
 
   /** The appends have no effect, but what the transaction has read of others counts like a committed read. */
   rolledBack(transaction: Pending): void {
     this.end(transaction, 'fail');
     const { id, steps } = transaction;
-    const own = new Set(steps.flatMap((step) => (step[0] === 'append' ? step[2] : [])));
+    const own = new Set(elementsOf(transaction));
     const reads = steps.flatMap((step): Step[] =>
       step[0] === 'read' ? [['read', step[1], (step[2] ?? []).filter((element) => !own.has(element))]] : [],
     );
@@ -49,7 +96,7 @@ export class History {
 
   /** The first anomaly; null if the history is strictly serializable. */
   anomaly(): string | null {
-    const [first] = checkListAppend(this.#transactions).anomalies;
+    const [first] = checkListAppend([this.#initial, ...this.#transactions]).anomalies;
     return first === undefined ? null : `${first.name}: ${first.example}`;
   }
 }

@@ -9,7 +9,7 @@ import { type Machine, namesOf } from './machine.ts';
 import { pick, sample } from './mix.ts';
 import type { Operator } from './operator.ts';
 import { type Procedure, reconfigure, victimIn, whenTolerant } from './procedures.ts';
-import { elementPrefix } from './sql-workload.ts';
+import { elementPrefix } from './workloads/sql.ts';
 
 /** Disks fill up or fail while the processes keep running: of one node, of the voters, or of all nodes. */
 const failDisks: Procedure = async (operator) => {
@@ -119,7 +119,7 @@ const breakLink: Procedure = async (operator) => {
   const { members, world } = deployment;
   const status = await whenTolerant(operator);
   if (status === null) return;
-  const holder = await operator.until(3000, async () => clients.holder ?? null);
+  const holder = await operator.until(3000, async () => clients.locks.holderOf('job') ?? null);
   const one = (prng.chance(0.7) ? status.leaderId : null) ?? operator.anyMember().name;
   const other =
     holder !== null && holder !== one
@@ -134,7 +134,7 @@ const breakLink: Procedure = async (operator) => {
   world.cut(other, one);
   await operator.wait(prng.between(1000, 8000));
   const bystanders = members.filter(({ name }) => name !== one && name !== other);
-  await operator.expectService(invariants.linkHarmless, [pick(prng, bystanders)], deployment.mix.workloads);
+  await operator.expectService(invariants.linkHarmless, [pick(prng, bystanders)]);
 };
 
 /** A minority of the voters, with any of the other nodes, is cut off. */

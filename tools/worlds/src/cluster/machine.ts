@@ -2,7 +2,8 @@
 import { rmSync } from 'node:fs';
 import type { ManagerConfigInput } from '@cluster/manager';
 import type { NodePorts, World } from '@cluster/sim';
-import { copyDatabases, NodeProcess, type ProcessOptions, type Result } from './node-process.ts';
+import { copyDatabases, NodeProcess, type ProcessOptions } from './node-process.ts';
+import type { Result } from './result.ts';
 
 const restartDelayMs = 2000;
 
@@ -85,6 +86,14 @@ export class Machine {
     this.kill();
     this.#world.diskOf(this.name).wipe();
     this.settings = { ...this.settings, bootstrap: 'never' };
+  }
+
+  /** `rm -r` in the data directory of a stopped node. */
+  removeDirectory(path: string): void {
+    const { names } = this.#world.diskOf(this.name);
+    if (names.get(path) === 'directory')
+      for (const name of names.list(path)) this.removeDirectory(`${path}/${name}`);
+    names.force(path, null);
   }
 
   readonly call: NodeProcess['call'] = (work, timeoutMs) =>

@@ -8,8 +8,36 @@ import type { NemesisFault } from '@cluster/sim';
  */
 export type Form = 'expect' | 'alone' | 'listed' | 'grown' | 'unset';
 
-export const workloads = ['statements', 'interactive', 'distributed', 'locks', 'sessions'] as const;
-export type Workload = (typeof workloads)[number];
+const basicWorkloads = ['statements', 'interactive', 'distributed', 'locks', 'sessions'] as const;
+const sessionWorkloads = ['listeners', 'sessionEnds', 'migrations'] as const;
+/** With the share of the seeds that draw each. */
+const furtherWorkloads = {
+  numbered: 0.4,
+  ownWrites: 0.3,
+  changes: 0.3,
+  idempotent: 0.2,
+  streams: 0.2,
+  commands: 0.2,
+  once: 0.35,
+  singleton: 0.2,
+  metadata: 0.05,
+};
+
+type FurtherWorkload = keyof typeof furtherWorkloads;
+export type Workload = (typeof basicWorkloads | typeof sessionWorkloads)[number] | FurtherWorkload;
+
+const furtherNames = Object.keys(furtherWorkloads) as FurtherWorkload[];
+export const workloads: readonly Workload[] = [...basicWorkloads, ...sessionWorkloads, ...furtherNames];
+
+/** These need the control store. */
+export const coordinatedWorkloads: readonly Workload[] = [
+  'distributed',
+  'locks',
+  'once',
+  'singleton',
+  'sessions',
+  ...sessionWorkloads,
+];
 
 const faults: readonly NemesisFault[] = [
   'crash',
@@ -53,6 +81,14 @@ export interface Mix {
   readonly heartbeatMs: number;
   /** A node is killed as soon as a growing cluster reports that it tolerates that. */
   readonly killsEarly: boolean;
+  /** Otherwise the nodes first run with `coordination: false`. */
+  readonly startsCoordinated: boolean;
+  /** A service outside the cluster uses `ClusterClient`. */
+  readonly hasService: boolean;
+  /** The operator changes members and restarts nodes with the `cluster` command, not with the manager's methods. */
+  readonly prefersCommands: boolean;
+  /** How long the main database needs for the snapshot of a backup. */
+  readonly backupDelayMs: number;
   readonly workloads: readonly Workload[];
   /** The mean pause of a client between two operations. */
   readonly thinkMs: number;
@@ -82,7 +118,9 @@ export function drawMix(prng: Prng): Mix {
     ? prng.between(12, 15)
     : Math.max(2, voters + pick(prng, [0, 0, 1, 1, 2, 3]));
   const shards = pick(prng, [0, 0, 1, 1, 2]);
-  const drawn = workloads.filter((name) => prng.chance(name === 'distributed' && shards > 0 ? 0.8 : 0.4));
+  const drawn = basicWorkloads.filter((name) =>
+    prng.chance(name === 'distributed' && shards > 0 ? 0.8 : 0.4),
+  );
   const enabled = sample(prng, faults, pick(prng, [0, 1, 2, 3, 6, faults.length]));
   return {
     form,
@@ -100,8 +138,27 @@ export function drawMix(prng: Prng): Mix {
     isAged: prng.chance(0.5),
     heartbeatMs: prng.chance(0.2) ? 50 : 100,
     killsEarly: prng.chance(0.4),
+    startsCoordinated: true,
+    hasService: false,
+    prefersCommands: false,
+    backupDelayMs: 0,
     workloads: [...new Set<Workload>(['statements', ...drawn])],
     thinkMs: pick(prng, [1000, 3000]) * Math.max(1, nodes / 3),
     faultWeights: Object.fromEntries(faults.map((name) => [name, enabled.includes(name) ? 1 : 0])),
+  };
+}
+
+/** Adds the further workloads and settings to a basic mix. */
+export function widenMix(prng: Prng, mix: Mix): Mix {
+  return {
+    ...mix,
+    hasService: prng.chance(0.7),
+    prefersCommands: prng.chance(0.6),
+    backupDelayMs: prng.chance(0.1) ? 3000 : 0,
+    workloads: [
+      ...mix.workloads,
+      ...furtherNames.filter((name) => prng.chance(furtherWorkloads[name])),
+      ...sessionWorkloads.filter(() => mix.workloads.includes('sessions') && prng.chance(0.4)),
+    ],
   };
 }

@@ -1,12 +1,13 @@
 /** One process of a node: the program that the guides show, with its SQLite databases. */
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { ClusterError, describeError, Prng } from '@cluster/core';
 import type { ManagerConfigInput } from '@cluster/manager';
 import { simulatedManager } from '@cluster/manager/simulated';
 import type { NodePorts, World } from '@cluster/sim';
-import { sqlite } from '@cluster/sql';
-import type { Host } from './host/ambient.ts';
+import { sqlite, type SqliteDatabase } from '@cluster/sql';
+import { countingCalls } from './api-coverage.ts';
+import { Process } from './process.ts';
+import { errorText } from './result.ts';
 
 export type Manager = ReturnType<typeof simulatedManager>;
 
@@ -14,13 +15,6 @@ export interface DatabaseName {
   readonly group: number;
   readonly name: string;
 }
-
-export type Result<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: string };
-
-export const errorText = (error: unknown): string =>
-  ClusterError.is(error) ? error.line : describeError(error);
 
 export interface ProcessOptions {
   readonly config: ManagerConfigInput;
@@ -43,89 +37,42 @@ export function copyDatabases(from: string, to: string): void {
   if (existsSync(from)) cpSync(from, to, { recursive: true, filter: (path) => !path.endsWith('-shm') });
 }
 
-export class NodeProcess implements Host {
-  readonly name: string;
-  readonly clock: NodePorts['clock'];
-  readonly wallClock: NodePorts['wallClock'];
-  readonly entropy: Prng;
-  readonly connections: Host['connections'] = new Set();
+export class NodeProcess extends Process<Manager> {
   readonly options: ProcessOptions;
   /** It has started without data, and may have to fetch a snapshot first. */
   readonly isNew: boolean;
-  /** Its program has called `leave()` or `stop()`. */
-  isStopping = false;
-  /** Its machine has booted again. */
-  isSuperseded = false;
-  readonly #world: World;
-  #manager: Manager | null = null;
+  /** Its replicas, by Raft group. */
+  readonly databases = new Map<number, SqliteDatabase>();
+  /** How long the main database needs to take a snapshot. */
+  snapshotDelayMs = 0;
 
   constructor(world: World, ports: NodePorts, options: ProcessOptions) {
-    this.#world = world;
+    super(world, ports);
     this.options = options;
-    this.name = ports.name;
-    this.clock = ports.clock;
-    this.wallClock = ports.wallClock;
-    this.entropy = Prng.fromSeed(ports.seed, 'entropy');
     this.isNew = !existsSync(options.directory);
     this.clock.setTimer(0, () => void this.#run(ports).catch((error) => options.onExit(errorText(error))));
   }
 
-  get isAlive(): boolean {
-    return !this.isSuperseded && this.#world.isUp(this.name);
-  }
-
-  /** Only for code that runs in this process; other code uses {@link call}. */
-  get manager(): Manager {
-    if (this.#manager === null) throw new Error(`${this.name} has not started`);
-    return this.#manager;
-  }
-
-  isDiskFull(): boolean {
-    return this.#world.diskOf(this.name).full;
-  }
-
-  warn(message: string): void {
+  override warn(message: string): void {
     this.options.log('warn', message.replaceAll(this.options.directory, ''));
   }
 
-  sleep(durationMs: number): Promise<void> {
-    return new Promise((resolve) => void this.clock.setTimer(durationMs, resolve));
-  }
-
-  /** Runs work in this process for a caller outside of it, such as the operator. */
-  call<T>(work: (manager: Manager) => T | Promise<T>, timeoutMs = 15_000): Promise<Result<T>> {
-    return new Promise((resolve) => {
-      const answer = (result: Result<T>): void => void this.#world.after(0.1, () => resolve(result));
-      const watch = (leftMs: number): void => {
-        if (!this.isAlive) answer({ ok: false, error: `${this.name} is not running` });
-        else if (leftMs <= 0) answer({ ok: false, error: `${this.name} did not respond in ${timeoutMs} ms` });
-        else timer = this.#world.after(500, () => watch(leftMs - 500));
-      };
-      let timer = this.#world.after(0, () => watch(timeoutMs));
-      const run = async (): Promise<void> => {
-        try {
-          answer({ ok: true, value: await work(this.manager) });
-        } catch (error) {
-          answer({ ok: false, error: errorText(error) });
-        }
-        timer.cancel();
-      };
-      this.clock.setTimer(0, () => void run());
-    });
-  }
-
-  /** Releases what the process has left open. */
-  dispose(): void {
-    for (const connection of this.connections) connection.dispose();
-    this.connections.clear();
+  #open({ group, name }: DatabaseName): SqliteDatabase {
+    const database = sqlite({ dir: join(this.options.directory, name), worker: null });
+    this.databases.set(group, database);
+    const { images } = database.stateMachine;
+    if (group !== 0 || images === undefined) return database;
+    const take = images.take.bind(images);
+    images.take = (done) =>
+      this.snapshotDelayMs === 0
+        ? take(done)
+        : void this.clock.setTimer(this.snapshotDelayMs, () => take(done));
+    return database;
   }
 
   async #run(ports: NodePorts): Promise<void> {
-    const { config, databases, directory, log, onExit, onServing, seeds, writeBackup } = this.options;
-    const [main, ...shards] = databases.map((one) => ({
-      ...one,
-      database: sqlite({ dir: join(directory, one.name), worker: null }),
-    }));
+    const { config, databases, log, onExit, onServing, seeds, writeBackup } = this.options;
+    const [main, ...shards] = databases.map((one) => ({ ...one, database: this.#open(one) }));
     const logger: NodePorts['logger'] = {
       log: (level, message, fields) => {
         if (level !== 'debug')
@@ -133,7 +80,12 @@ export class NodeProcess implements Host {
       },
     };
     const options = { database: main?.database, shards, config, writeBackup };
-    const manager = (this.#manager = simulatedManager({ ...ports, logger }, options));
+    const manager = countingCalls(
+      simulatedManager({ ...ports, logger }, options),
+      'manager',
+      this.world.counters,
+    );
+    this.started = manager;
     await manager.start();
     // A restarted node also rejoins through its stored peers, even if the seeds are gone.
     const hasRejoined = (): boolean =>

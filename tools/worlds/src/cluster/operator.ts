@@ -1,16 +1,25 @@
 /** The operator's view of the cluster, which comes only from `status()`, `healthCheck()` and `survives()`, and its response to what they say. */
 import type { Prng } from '@cluster/core';
 import type { ClusterStatus, ManagerConfigInput } from '@cluster/manager';
-import type { Clients } from './clients.ts';
+import { ClientProcess } from './client-process.ts';
+import type { Caller, Clients } from './clients.ts';
 import type { Deployment } from './deployment.ts';
 import type { History } from './history.ts';
 import { invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
 import { pick, type Workload } from './mix.ts';
-import type { NodeProcess } from './node-process.ts';
+import type { Manager } from './node-process.ts';
+
+/** The part of the control store that a restore or recovery must keep. */
+export interface DurableRecords {
+  readonly usedKeys: readonly number[];
+  readonly revoked: readonly string[];
+}
 
 export interface Backup {
-  readonly chunks: readonly Uint8Array[];
+  readonly file: string;
+  /** What the control store had before the backup began. */
+  readonly records: DurableRecords;
   /** The history of the cluster that it was taken of. */
   readonly history: History;
   /** The backup as a read in that history. What it has read shows when it is restored. */
@@ -29,6 +38,8 @@ export class Operator {
   readonly clients: Clients;
   readonly prng: Prng;
   readonly backups: Backup[] = [];
+  /** The certificates that the operator has revoked. */
+  revoked = new Set<string>();
   /** A recovery has lost the control store, and with it the outcomes of prepared transactions. */
   hasLostDecisions = false;
   /** The record of a rolling restart could not be removed, so the next one resumes it. */
@@ -70,6 +81,19 @@ export class Operator {
     let problem: string | null = null;
     await this.until(timeoutMs, async () => ((problem = await attempt()) === null ? true : null));
     if (problem !== null) await this.deployment.fail(invariant, problem);
+  }
+
+  /** A call at this machine must soon succeed. */
+  expectCall(
+    invariant: string,
+    machine: Machine,
+    what: string,
+    work: (manager: Manager) => Promise<unknown>,
+  ): Promise<void> {
+    return this.expect(invariant, callsMs, async () => {
+      const result = await machine.call(work);
+      return result.ok ? null : `${what} at ${machine.name}: ${result.error}`;
+    });
   }
 
   anyMember(): Machine {
@@ -147,21 +171,28 @@ export class Operator {
     if (result.ok && result.value) this.deployment.disturb();
   }
 
-  /** Runs one operation of a client at this machine. @returns its error. */
-  async attempt(machine: Machine, workload: Workload): Promise<string | null> {
-    const process = machine.process as NodeProcess;
-    const result = await machine.call(() => this.clients.perform(process, workload, true));
-    return result.ok ? null : `${workload} at ${machine.name}: ${result.error}`;
+  /** Runs one operation of a client at this host, if it supports the workload. @returns its error. */
+  async attempt(host: Machine | ClientProcess, workload: Workload): Promise<string | null> {
+    const process = (host instanceof ClientProcess ? host : host.process) as Caller;
+    if (!this.clients.workloadsOf(process).includes(workload)) return null;
+    const result = await process.call(() => this.clients.perform(process, workload, true));
+    return result.ok ? null : `${workload} at ${host.name}: ${result.error}`;
   }
 
-  /** Each of these workloads, if the seed uses it, must soon succeed at one of the machines. */
+  /** Each of these workloads, if the seed uses it, must soon succeed at one of the hosts. */
   async expectService(
     invariant: string,
-    machines: readonly Machine[],
-    workloads: readonly Workload[],
+    hosts: readonly (Machine | ClientProcess)[],
+    workloads: readonly Workload[] = this.deployment.workloads,
   ): Promise<void> {
-    for (const workload of workloads.filter((one) => this.deployment.mix.workloads.includes(one)))
-      await this.expect(invariant, callsMs, () => this.attempt(pick(this.prng, machines), workload));
+    for (const workload of workloads)
+      await this.expect(invariant, callsMs, () => this.attempt(pick(this.prng, hosts), workload));
+  }
+
+  /** Every workload must soon succeed at one node, and in each process of the service. */
+  async expectClientsServed(): Promise<void> {
+    const hosts = [this.anyMember(), ...this.deployment.services.values()];
+    await Promise.all(hosts.map((host) => this.expectService(invariants.serves, [host])));
   }
 
   /** Ends all faults, and waits until every node is ready. */

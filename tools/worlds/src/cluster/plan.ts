@@ -1,13 +1,15 @@
 /** What a seed has drawn before it runs. It does not depend on the code under test, so a sweep can skip the seeds that cannot matter to it. */
 import { Prng } from '@cluster/core';
-import { backup, disasters } from './disaster-recovery.ts';
+import { backup, disasters, restoreTwice } from './disaster-recovery.ts';
 import { incidents } from './incidents.ts';
-import { drawMix, type Mix, pick, sample } from './mix.ts';
-import { procedures } from './procedures.ts';
+import { drawMix, type Mix, pick, sample, widenMix } from './mix.ts';
+import { procedures, revoke } from './procedures.ts';
+import { foundings } from './raft-groups.ts';
 
 const planned = { ...procedures, backup };
 const unplanned = { ...incidents, ...disasters };
-export const actions = { ...planned, ...unplanned };
+const further = { ...foundings, restoreTwice, loseQuorum: disasters.loseQuorum };
+export const actions = { ...planned, ...unplanned, ...further, revoke };
 export type Action = keyof typeof actions;
 
 /** Some planned changes, or one incident. */
@@ -21,7 +23,8 @@ export interface Plan extends Mix {
   readonly rounds: readonly Round[];
 }
 
-export function drawPlan(seed: number): Plan {
+/** The regression seeds depend on the order of these draws. Add new ones to {@link drawPlan}. */
+export function drawBasicPlan(seed: number): Plan {
   const prng = Prng.fromSeed(seed, 'plan');
   const mix = drawMix(prng);
   const changes = sample(prng, Object.keys(planned) as Action[], prng.between(1, 3));
@@ -33,4 +36,15 @@ export function drawPlan(seed: number): Plan {
           test: pick(prng, ['nemesis', 'nemesis', 'kill', null] as const),
         };
   return { ...mix, rounds: Array.from({ length: prng.between(2, 3) }, drawRound) };
+}
+
+export function drawPlan(seed: number): Plan {
+  const prng = Prng.fromSeed(seed, 'wider plan');
+  const basic = drawBasicPlan(seed);
+  const rounds = [...basic.rounds];
+  const action = prng.chance(0.45) ? pick(prng, Object.keys(further) as Action[]) : null;
+  if (action !== null) rounds[prng.below(rounds.length)] = { actions: [action], test: null };
+  const [first] = rounds as [Round];
+  if (prng.chance(0.15)) rounds[0] = { ...first, actions: ['revoke', ...first.actions] };
+  return { ...widenMix(prng, basic), startsCoordinated: action !== 'enableCoordination', rounds };
 }

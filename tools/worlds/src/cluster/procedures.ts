@@ -4,6 +4,8 @@ import { invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
 import { pick } from './mix.ts';
 import type { Operator } from './operator.ts';
+import type { Result } from './result.ts';
+import { dataDirOf } from './shell.ts';
 
 export type Procedure = (operator: Operator) => Promise<void>;
 
@@ -26,12 +28,23 @@ export async function reconfigure(
   change: 'add' | 'addLearner' | 'remove',
   { name }: Machine,
 ): Promise<void> {
-  await operator.expect(invariants.recovers, 150_000, async () => {
-    const result = await operator.anyMember().call((manager) => {
+  const { mix, shell } = operator.deployment;
+  const attempt = async (at: Machine): Promise<Result<unknown>> => {
+    if (mix.prefersCommands && change !== 'addLearner') {
+      const result = await shell.run(change, name, '--data', dataDirOf(at));
+      // Unlike the method, the command rejects a node that has been removed already.
+      return change === 'remove' && !result.ok && result.error.includes('MANAGER_NODE_UNKNOWN')
+        ? { ok: true, value: '' }
+        : result;
+    }
+    return at.call((manager) => {
       const options = { timeoutMs: 20_000 };
       if (change === 'remove') return manager.removeNode(name, options);
       return manager.addNode({ id: name }, { ...options, voter: change === 'add' });
     }, 21_000);
+  };
+  await operator.expect(invariants.recovers, mix.prefersCommands ? 400_000 : 150_000, async () => {
+    const result = await attempt(operator.anyMember());
     if (!result.ok) await operator.repair();
     return result.ok ? null : `${change} ${name}: ${result.error}`;
   });
@@ -138,7 +151,12 @@ const moveNode: Procedure = async (operator) => {
 const rollingRestart: Procedure = async (operator) => {
   const { deployment } = operator;
   const { world } = deployment;
-  if (deployment.members.length > 6 || (await whenTolerant(operator)) === null) return;
+  if (
+    deployment.coordination === 'off' ||
+    deployment.members.length > 6 ||
+    (await whenTolerant(operator)) === null
+  )
+    return;
   const [coordinator, beganMs] = [operator.anyMember(), world.nowMs];
   operator.did('rollingRestart', `at ${coordinator.name}`);
   const restarts: Promise<void>[] = [];
@@ -152,20 +170,37 @@ const rollingRestart: Procedure = async (operator) => {
     await machine.shutDown();
     operator.start(machine);
   };
-  const result = await coordinator.call((manager) => {
-    // A node that has only just started may not be known here yet, and is then left out. So is one that has only just left.
-    if (!operator.hasUnfinishedRestart)
-      expected = manager
-        .getAliveMembers()
-        .flatMap(({ id }) => (deployment.machines.get(id)?.isEnabled ? id : []));
-    return manager.rollingRestart({
-      soakMs: 200,
-      restart: async ({ id }) => void restarts.push(restartMachine(id)),
-    });
-  }, 120_000);
+  const restartByMethod = (): Promise<Result<void>> =>
+    coordinator.call((manager) => {
+      // A node that has only just started may not be known here yet, and is then left out. So is one that has only just left.
+      if (!operator.hasUnfinishedRestart)
+        expected = manager
+          .getAliveMembers()
+          .flatMap(({ id }) => (deployment.machines.get(id)?.isEnabled ? id : []));
+      return manager.rollingRestart({
+        soakMs: 200,
+        restart: async ({ id }) => void restarts.push(restartMachine(id)),
+      });
+    }, 120_000);
+  deployment.shell.restartNode = restartMachine;
+  const { prefersCommands } = deployment.mix;
+  const result = await (prefersCommands
+    ? deployment.shell.run(
+        'restart',
+        '--run',
+        'systemctl --host "$NODE" restart database',
+        '--soak',
+        '0',
+        '--data',
+        dataDirOf(coordinator),
+      )
+    : restartByMethod());
   await Promise.all(restarts);
-  // The coordinator restarts itself last, which may end the call.
-  const isComplete = restarted.at(-1) === coordinator.name && expected.every((id) => restarted.includes(id));
+  // The coordinator restarts itself last, which may end the method's call.
+  const isComplete =
+    !prefersCommands &&
+    restarted.at(-1) === coordinator.name &&
+    expected.every((id) => restarted.includes(id));
   if (!result.ok && !isComplete && deployment.wasCalmSince(beganMs))
     await deployment.fail(invariants.available, `rollingRestart: ${result.error}`);
   await operator.whenReady();
@@ -173,6 +208,24 @@ const rollingRestart: Procedure = async (operator) => {
   await operator.wait(2000);
   const abandoned = await operator.anyMember().call((manager) => manager.rollingRestart({ abandon: true }));
   operator.hasUnfinishedRestart = !abandoned.ok;
+};
+
+/** Revokes two certificates, and readmits one. The other must stay revoked until the end of the run. */
+export const revoke: Procedure = async (operator) => {
+  const { coordination, shell } = operator.deployment;
+  if (coordination === 'off') return;
+  operator.did('revoke');
+  for (const args of [
+    ['revoke', 'client/stolen'],
+    ['revoke', 'client/found'],
+    ['readmit', 'client/found'],
+  ])
+    await operator.expect(invariants.serves, 150_000, async () => {
+      const result = await shell.run(...args, '--data', dataDirOf(operator.anyMember()));
+      if (!result.ok) await operator.repair();
+      return result.ok ? null : result.error;
+    });
+  operator.revoked.add('client/stolen');
 };
 
 export const procedures = {

@@ -8,10 +8,10 @@ import { Deployment } from './deployment.ts';
 import { ambient } from './host/ambient.ts';
 import { invariants } from './invariants.ts';
 import { Operator } from './operator.ts';
-import { drawPlan } from './plan.ts';
+import { drawBasicPlan, drawPlan, type Plan } from './plan.ts';
 import { runScenario } from './scenario.ts';
 
-export { drawPlan };
+export { drawBasicPlan, drawPlan };
 
 export interface ClusterRun {
   /** After its end. `broke` is the violation, if there is one. */
@@ -21,10 +21,13 @@ export interface ClusterRun {
 }
 
 /** Runs one seed. Runs must not overlap. */
-export async function runCluster(seed: number, trace = false): Promise<ClusterRun> {
+export async function runCluster(
+  seed: number,
+  trace = false,
+  plan: Plan = drawPlan(seed),
+): Promise<ClusterRun> {
   const world = new World({ seed, trace });
   const { prng } = world;
-  const plan = drawPlan(seed);
   const deployment = new Deployment(world, plan);
   const operator = new Operator(
     deployment,

@@ -4,6 +4,7 @@
  */
 import { nemesis } from '@cluster/sim';
 import type { ManagerConfigInput } from '@cluster/manager';
+import { takeBackup } from './disaster-recovery.ts';
 import { readSteps } from './history.ts';
 import { invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
@@ -11,7 +12,8 @@ import { type Mix, sample } from './mix.ts';
 import type { Operator } from './operator.ts';
 import { actions, type Round } from './plan.ts';
 import { isRedundant, reconfigure } from './procedures.ts';
-import { createTable, scan } from './sql-workload.ts';
+import { dataDirOf } from './shell.ts';
+import { createTable, createTableSql, scan, scanReplica } from './workloads/sql.ts';
 
 /** A node under the usual load handles a fifth of this. */
 const busyEventsPerSecond = 1500;
@@ -28,14 +30,25 @@ export async function runScenario(operator: Operator, rounds: readonly Round[]):
     await faults;
     if (round.test === 'kill') await killIfTolerated(operator);
     await operator.settle();
-    await operator.expectService(invariants.serves, [operator.anyMember()], deployment.mix.workloads);
+    await operator.expectClientsServed();
+    await checkRecords(operator);
     await checkHistory(operator);
   }
-  for (const machine of deployment.members)
-    await operator.expectService(invariants.serves, [machine], deployment.mix.workloads);
+  await Promise.all(
+    deployment.members.map((machine) => operator.expectService(invariants.serves, [machine])),
+  );
   clients.isActive = false;
   await checkVoters(operator);
   await checkHistory(operator);
+  await takeBackup(operator);
+  await operator.expect(invariants.recovers, 15_000, async () => {
+    const result = await deployment.shell.run('status', '--data', dataDirOf(operator.anyMember()));
+    return result.ok ? null : result.error;
+  });
+  for (const service of deployment.services.values()) {
+    const result = await service.call((client) => client.stop());
+    if (!result.ok) await deployment.fail(invariants.serves, result.error);
+  }
 }
 
 /** Nodes that retry or forward in a loop show as CPU load. */
@@ -92,19 +105,18 @@ async function form(operator: Operator): Promise<void> {
   await operator.settle();
   if (!clients.isActive) await createTables(operator, first);
   deployment.isFormed = true;
+  clients.connect();
 }
 
 async function createTables(operator: Operator, machine: Machine): Promise<void> {
   const { clients, deployment } = operator;
-  for (const { name: participant } of deployment.databases)
-    await operator.expect(invariants.serves, 45_000, async () => {
-      const result = await machine.call(async (manager) => {
-        // A transaction opens the control store, which a seed without shards may never do.
-        if (participant === 'main') await manager.query(createTable);
-        else await manager.transactions.run((transaction) => transaction.query(createTable, { participant }));
-      });
-      return result.ok ? null : `CREATE TABLE in ${participant} at ${machine.name}: ${result.error}`;
-    });
+  for (const { group, name: participant } of deployment.databases)
+    await operator.expectCall(invariants.serves, machine, `CREATE TABLE in ${participant}`, (manager) =>
+      // A transaction opens the control store, which a seed without shards may never do.
+      group === 0 || deployment.coordination === 'off'
+        ? createTable(manager, group)
+        : manager.transactions.run((transaction) => transaction.query(createTableSql, { participant })),
+    );
   clients.isActive = true;
   await operator.expectService(invariants.serves, [machine], ['locks']);
   clients.spike(deployment.mix.isAged ? 150 : 30);
@@ -165,21 +177,41 @@ async function kill(operator: Operator): Promise<void> {
   operator.start(victim);
 }
 
-/** Adds a read of every replica to the history, and checks it. */
+/** The control store still has the oldest key of `once()`, and every node knows the revocations. */
+async function checkRecords(operator: Operator): Promise<void> {
+  const { clients, deployment, revoked } = operator;
+  const [key] = clients.locks.usedKeys;
+  if (key !== undefined)
+    await operator.expectCall(invariants.serves, operator.anyMember(), 'once()', (manager) =>
+      clients.locks.runOnce(manager, manager.nodeId, key),
+    );
+  for (const machine of revoked.size > 0 ? deployment.members : [])
+    await operator.expectCall(invariants.revocationsKept, machine, 'revoked()', async (manager) => {
+      if (manager.revoked().join() !== [...revoked].join())
+        throw new Error(`it returns [${manager.revoked().join()}]`);
+    });
+}
+
+/** Adds a read of every replica to the history, and checks it. The faults have ended, so each read must succeed. */
 async function checkHistory(operator: Operator): Promise<void> {
   const { clients, deployment } = operator;
   const { history } = clients;
-  const status = await operator.status();
+  const status = (await operator.status()) ?? (await deployment.fail(invariants.serves, 'status() fails'));
   const replicas = deployment.members.filter(({ name }) =>
-    status?.nodes.some(({ id, health }) => id === name && health?.role !== 'none'),
+    status.nodes.some(({ id, health }) => id === name && health?.role !== 'none'),
   );
   const reads = replicas.flatMap((machine) =>
     deployment.databases.map(async (database) => {
       const read = history.begin(`${machine.name} reads ${database.name}`);
-      const result = await machine.call((manager) => scan(manager, database));
-      if (result.ok) read.steps.push(...readSteps(result.value));
-      if (result.ok) deployment.world.counters.add('replicasRead');
-      history.end(read, result.ok ? 'ok' : 'fail');
+      const result = await machine.call(async (manager) => {
+        if (machine !== replicas[1]) return scan(manager, database);
+        await manager.barrier({ group: database.group });
+        return scanReplica(machine, database);
+      });
+      if (!result.ok) return deployment.fail(invariants.serves, `${read.id}: ${result.error}`);
+      read.steps.push(...readSteps(result.value));
+      deployment.world.counters.add('replicasRead');
+      history.end(read, 'ok');
     }),
   );
   await Promise.all(reads);

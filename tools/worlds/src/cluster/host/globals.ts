@@ -47,8 +47,13 @@ const monotonicMs = (): number => ambient.host().clock.nowMs();
 const wallMs = (): number => Math.floor(ambient.host().wallClock.nowMs());
 const emitWarning = (message: string): void => ambient.host().warn(message);
 const resourceUsage = (): { readonly fsRead: number } => ({ fsRead: 0 });
+const random = (): number => ambient.host().entropy.float();
+/** A simulated command must not catch the signals of the real process. */
+const once = (): object => ({ once });
 
 export {
+  once as 'process.once',
+  random as 'Math.random',
   clearTimeout as clearImmediate,
   clearTimeout as clearInterval,
   emitWarning as 'process.emitWarning',

@@ -1,0 +1,70 @@
+/** Which public methods the simulation calls. A test compares these lists with the real classes, and with the calls of a run. */
+import type { World } from '@cluster/sim';
+
+/** The properties of the manager and the client that have methods of their own. */
+export const apiParts: readonly string[] = ['leadership', 'leases', 'metadata', 'sessions', 'transactions'];
+
+const of = (owner: string, methods: string): string[] =>
+  methods.split(' ').map((method) => `${owner}.${method}`);
+
+export const calledMethods: readonly string[] = [
+  of(
+    'manager',
+    'start joinCluster leave stop addNode removeNode rollingRestart backup revoke readmit revoked',
+  ),
+  of('manager', 'query read rows propose barrier openSession changes'),
+  of('manager', 'healthCheck status survives getAliveMembers onEvent leadership.status'),
+  of('manager.leases', 'acquire tryAcquire holder watch once singleton'),
+  of('manager.metadata', 'set delete get entries'),
+  of('manager.sessions', 'serve call listen end get list migrate'),
+  of('manager.transactions', 'begin run inDoubt'),
+  of('client', 'query rows openSession changes stop sessions.call sessions.listen sessions.end'),
+].flat();
+
+/** The other methods, by the reason. */
+export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
+  'It only reports measurements.': [
+    ...of('manager', 'getAllMetrics prometheus paths measureBandwidth dumpTrace'),
+    ...of('client', 'getAllMetrics prometheus paths'),
+  ],
+  'It is another view of what a called method reports.': of(
+    'manager',
+    'getClusterMembers events leadership.events leadership.waitForLeader',
+  ),
+  'It only affects where or when a query runs. The `balancer` world covers routing.': [
+    ...of('manager', 'routeQuery explainRoute setRoutingStrategy forClient'),
+    ...of('client', 'explainRoute setRoutingStrategy'),
+  ],
+  'A message holds no state after its call. The `transport` world covers delivery.': of(
+    'manager',
+    'onMessage sendMessage broadcastMessage',
+  ),
+  'It exists only with real sockets and certificates.': [
+    'manager.rotate',
+    'manager.holdReadiness',
+    'client.rotate',
+  ],
+  'It is called only in the few seeds in which a recovery or reset leaves a transaction in doubt.': [
+    'manager.transactions.force',
+  ],
+  'It is a deprecated alias.': ['manager.subscribeToEvents', 'client.close'],
+  'It is not for applications.': [
+    ...of('manager', 'assertOpen leadership.publish leadership.close'),
+    ...of('client', 'assertOpen connected requestConnection'),
+  ],
+};
+
+/** Counts each call of a method under its name, such as `manager.leases.once`. */
+export function countingCalls<Api extends object>(api: Api, name: string, counters: World['counters']): Api {
+  return new Proxy(api, {
+    get: (target, key) => {
+      const [member, path] = [Reflect.get(target, key) as unknown, `${name}.${String(key)}`];
+      if (apiParts.includes(String(key))) return countingCalls(member as object, path, counters);
+      if (typeof member !== 'function') return member;
+      return (...args: unknown[]): unknown => {
+        counters.add(path);
+        return member.apply(target, args);
+      };
+    },
+  });
+}

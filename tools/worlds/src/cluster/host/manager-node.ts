@@ -1,0 +1,8 @@
+/** Replaces `@cluster/manager/node` in the `cluster` command: a backup comes from the node without a socket. */
+import { facility } from './ambient.ts';
+
+export * from '@cluster/manager/node';
+
+export async function* backupOfRunning(dataDir: string): AsyncGenerator<Uint8Array> {
+  yield* await facility('shell').backupOf(dataDir);
+}

@@ -1,0 +1,108 @@
+/** Procedures that found a Raft group in a cluster that already exists, as in `failover.md` and `transactions.md`. */
+import { invariants } from './invariants.ts';
+import { type Machine, namesOf } from './machine.ts';
+import { pick } from './mix.ts';
+import type { Operator } from './operator.ts';
+import type { Procedure } from './procedures.ts';
+import { createTable } from './workloads/sql.ts';
+
+/** Starts machines in any order. Often one of them meets the others only later. */
+async function startApart(operator: Operator, machines: readonly Machine[]): Promise<void> {
+  const { deployment, prng } = operator;
+  const late = machines.length > 1 ? pick(prng, [undefined, machines[0], prng.pick(machines)]) : undefined;
+  if (late !== undefined) {
+    deployment.note(`${late.name} is cut off`);
+    deployment.world.partition([
+      [late.name],
+      namesOf(deployment.members.concat(machines)).filter((name) => name !== late.name),
+    ]);
+  }
+  for (const machine of prng.shuffle([...machines])) {
+    await operator.wait(prng.exponential(500));
+    operator.start(machine);
+  }
+  if (late !== undefined) await operator.wait(prng.between(2000, 6000));
+}
+
+/** Restarts every node with the current settings, all together or one by one. */
+async function rollOut(operator: Operator): Promise<void> {
+  const { deployment, prng } = operator;
+  const { members } = deployment;
+  deployment.disturb();
+  if (prng.chance(0.5)) {
+    await Promise.all(members.map((machine) => machine.shutDown(false)));
+    await startApart(operator, members);
+  } else
+    for (const machine of prng.shuffle([...members])) {
+      await machine.shutDown(false);
+      operator.start(machine);
+      await operator.wait(prng.between(500, 2000));
+    }
+  await operator.settle();
+}
+
+const addShard: Procedure = async (operator) => {
+  const { deployment } = operator;
+  if ((await operator.whenReady()) === null) return;
+  const { group, name } = deployment.configureShard();
+  operator.did('addShard', name);
+  await rollOut(operator);
+  await operator.expectCall(invariants.serves, operator.anyMember(), `CREATE TABLE in ${name}`, (manager) =>
+    createTable(manager, group),
+  );
+  deployment.databases = [...deployment.configuredDatabases];
+  // They lack the table that the clients now expect.
+  operator.backups.length = 0;
+};
+
+const enableCoordination: Procedure = async (operator) => {
+  const { deployment } = operator;
+  if (deployment.coordination !== 'off' || (await operator.whenReady()) === null) return;
+  operator.did('enableCoordination');
+  deployment.coordination = 'configured';
+  await rollOut(operator);
+  deployment.coordination = 'used';
+};
+
+const resetControlStore: Procedure = async (operator) => {
+  const { clients, deployment } = operator;
+  if (deployment.coordination === 'off') return;
+  // The operator could only guess the outcome of a transaction whose decision is deleted, so it lets them finish first.
+  clients.isActive = false;
+  await operator.wait(500);
+  if (deployment.workloads.includes('distributed'))
+    await operator.expectCall(
+      invariants.recovers,
+      operator.anyMember(),
+      'inDoubt()',
+      async ({ transactions }) => {
+        const [id] = await transactions.inDoubt();
+        if (id !== undefined) throw new Error(`${id} is still in doubt`);
+      },
+    );
+  const status = await operator.whenReady();
+  const voters = status === null ? [] : operator.votersIn(status);
+  const bystander = deployment.members.find((machine) => !voters.includes(machine))?.process;
+  if (deployment.workloads.includes('locks'))
+    await bystander?.call(() => clients.locks.hold(bystander, 5000));
+  if (voters.length > 0) {
+    operator.did('resetControlStore', namesOf(voters).join());
+    deployment.disturb();
+    deployment.expectsErrors = true;
+    await Promise.all(voters.map((machine) => machine.shutDown(false)));
+    await operator.wait(100);
+    for (const machine of voters) machine.removeDirectory('records');
+    clients.locks.usedKeys.clear();
+    operator.revoked.clear();
+  }
+  clients.isActive = true;
+  await startApart(operator, voters);
+  if (voters.length === deployment.members.length || !deployment.workloads.includes('distributed')) return;
+  // Until its lease ends, a node that has kept running prepares transactions that only the old store could decide.
+  await operator.settle();
+  deployment.disturb();
+  await operator.wait(6000);
+  await operator.resolveInDoubt();
+};
+
+export const foundings = { addShard, enableCoordination, resetControlStore };

@@ -1,0 +1,225 @@
+/** The SQL operations of clients. Each appends unique elements to lists and reads them, and records what it saw in the history. */
+import { ClusterError } from '@cluster/core';
+import type { Database, QueryOptions, SqlValue } from '@cluster/manager';
+import { libsqlClient, type SqliteDatabase } from '@cluster/sql';
+import type { History, Lists, Pending } from '../history.ts';
+import { invariants } from '../invariants.ts';
+import type { Machine } from '../machine.ts';
+import { pick } from '../mix.ts';
+import type { DatabaseName, Manager } from '../node-process.ts';
+import { codeOf, type NodeOperation, type Operation } from './operation.ts';
+
+export const createTableSql = 'CREATE TABLE IF NOT EXISTS lists (key INTEGER, element TEXT)';
+/** Begins every element, so that a disk fault can find one in a database file. */
+export const elementPrefix = 'el-';
+
+const appendSql = 'INSERT INTO lists VALUES (?, ?)';
+const readSql = 'SELECT element FROM lists WHERE key = ? ORDER BY rowid';
+const scanSql = 'SELECT key, element FROM lists ORDER BY rowid';
+const keysPerDatabase = 3;
+
+const keysOf = ({ group }: DatabaseName): number[] =>
+  Array.from({ length: keysPerDatabase }, (_, at) => 10 * group + at);
+
+type Rows = readonly ArrayLike<unknown>[];
+type Execute = (
+  sql: string,
+  params: (number | string)[],
+  database: DatabaseName,
+) => Promise<{ readonly rows: Rows }>;
+
+/** An acknowledged write to the main database. */
+export interface Appended {
+  readonly key: number;
+  readonly element: string;
+  readonly index: number;
+  readonly pending: Pending;
+  /** The history of the cluster that has acknowledged it. */
+  readonly history: History;
+}
+
+const mainOf = ({ deployment }: Operation): DatabaseName => deployment.databases[0] as DatabaseName;
+
+/** The client's pause between two statements. */
+const think = ({ prng, process }: Operation): Promise<void> => process.sleep(prng.exponential(2));
+
+/** All databases of a node encode a statement alike. */
+const encode = ({ database }: Manager, sql: string, params: readonly SqlValue[] = []): Uint8Array =>
+  (database as Database).encodeWrite(sql, params);
+
+export const createTable = (manager: Manager, group: number): Promise<unknown> =>
+  group === 0 ? manager.query(createTableSql) : manager.propose(encode(manager, createTableSql), { group });
+
+async function runStep(
+  { prng }: Operation,
+  { id, steps }: Pending,
+  database: DatabaseName,
+  appends: boolean,
+  execute: Execute,
+): Promise<void> {
+  const key = pick(prng, keysOf(database));
+  if (appends) {
+    const element = `${elementPrefix}${id}.${steps.length}`;
+    steps.push(['append', key, element]);
+    await execute(appendSql, [key, element], database);
+  } else {
+    const { rows } = await execute(readSql, [key], database);
+    steps.push(['read', key, rows.map((row) => String(row[0]))]);
+  }
+}
+
+/** Records one statement on the main database. */
+async function statement(operation: Operation, appends: boolean, execute: Execute): Promise<Pending> {
+  const { history, id, process } = operation;
+  const pending = history().begin(id);
+  pending.isInFlight = () => process.isAlive;
+  try {
+    await runStep(operation, pending, mainOf(operation), appends, execute);
+    history().end(pending, 'ok');
+    return pending;
+  } catch (error) {
+    if (ClusterError.is(error) && error.retry === 'safe') history().end(pending, 'fail');
+    throw error;
+  } finally {
+    pending.isInFlight = () => false;
+  }
+}
+
+/** A single write. @param times how often it is sent. The options must then make it idempotent. */
+export async function append(operation: Operation, options: QueryOptions = {}, times = 1): Promise<Appended> {
+  const { api, deployment, history, id } = operation;
+  let index = 0;
+  const pending = await statement(operation, true, async (sql, params) => {
+    const send = async (): Promise<void> => {
+      const result = await api.query(`${sql} RETURNING element`, { ...options, params });
+      if (result.rows.join() !== params[1])
+        await deployment.fail(invariants.ownResult, `${id} got [${result.rows.join()}]`);
+      index = result.index ?? 0;
+    };
+    await send();
+    for (let sent = 1; sent < times; sent++)
+      await send().catch((cause: unknown) => {
+        // Whatever this error says, the first attempt was applied.
+        throw new Error(`the retry failed with ${String(codeOf(cause))}`, { cause });
+      });
+    return { rows: [] };
+  });
+  const [, key, element] = pending.steps[0] as readonly ['append', number, string];
+  return { key, element, index, pending, history: history() };
+}
+
+/** A linearizable read. */
+export const read = (operation: Operation): Promise<unknown> =>
+  statement(operation, false, (sql, params) =>
+    operation.api.query(sql, { params, consistency: 'linearizable' }),
+  );
+
+/** A read by `rows()`, which is linearizable too. */
+export const stream = (operation: Operation): Promise<unknown> =>
+  statement(operation, false, async (sql, params) => {
+    const rows: (readonly SqlValue[])[] = [];
+    for await (const row of operation.api.rows(sql, { params })) rows.push(row);
+    return { rows };
+  });
+
+/** A read that may be stale, and so is not part of the history. */
+export async function readList({ api }: Operation, key: number, options: QueryOptions): Promise<string[]> {
+  const { rows } = await api.query(readSql, { ...options, params: [key] });
+  return rows.map(([element]) => String(element));
+}
+
+/** `propose()` or `read()` on any database. */
+export async function command(operation: NodeOperation, appends: boolean): Promise<void> {
+  const { api, deployment, history, id, prng } = operation;
+  const pending = history().begin(id);
+  await runStep(
+    operation,
+    pending,
+    pick(prng, deployment.databases),
+    appends,
+    async (sql, params, { group }) => {
+      if (!appends) return api.read(sql, { params, group });
+      const { result } = await api.propose(encode(api, sql, params), { group });
+      // This throws the statement's error.
+      return (api.database as Database).decodeResult(result);
+    },
+  );
+  history().end(pending, 'ok');
+}
+
+/** An interactive transaction of the libSQL client, which commits or rolls back. */
+export async function interactive(operation: NodeOperation): Promise<void> {
+  const { api: manager, id, prng } = operation;
+  const history = operation.history();
+  const pending = history.begin(id);
+  let isCommitting = false;
+  try {
+    const transaction = await libsqlClient(manager).transaction(pick(prng, ['write', 'deferred'] as const));
+    try {
+      for (let left = prng.between(1, 3); left > 0; left--) {
+        await runStep(operation, pending, mainOf(operation), prng.chance(0.5), (sql, args) =>
+          transaction.execute({ sql, args }),
+        );
+        await think(operation);
+      }
+    } catch (error) {
+      await transaction.rollback().catch(() => undefined);
+      throw error;
+    }
+    isCommitting = prng.chance(0.7);
+    await (isCommitting ? transaction.commit() : transaction.rollback());
+    if (isCommitting) history.end(pending, 'ok');
+    else history.rolledBack(pending);
+  } catch (error) {
+    if (!isCommitting || codeOf(error) === 'SQLITE_BUSY') history.end(pending, 'fail');
+    throw error;
+  }
+}
+
+/** A transaction over all databases, by two-phase commit. */
+export async function distributed(operation: NodeOperation): Promise<void> {
+  const { api: manager, id, prng } = operation;
+  const [{ databases }, history] = [operation.deployment, operation.history()];
+  const pending = history.begin(id);
+  let isCommitting = false;
+  try {
+    const transaction = await manager.transactions.begin();
+    try {
+      for (const database of [...databases, pick(prng, databases)]) {
+        await runStep(operation, pending, database, prng.chance(0.7), (sql, params, { name }) =>
+          transaction.query(sql, { params, participant: name }),
+        );
+        await think(operation);
+      }
+    } catch (error) {
+      await transaction.abort().catch(() => undefined);
+      throw error;
+    }
+    isCommitting = true;
+    await transaction.commit();
+    history.end(pending, 'ok');
+  } catch (error) {
+    if (!isCommitting || codeOf(error) === 'MANAGER_TRANSACTION_REFUSED') history.end(pending, 'fail');
+    throw error;
+  }
+}
+
+/** All lists of one database, by a linearizable read of the node's own replica. */
+export async function scan(manager: Manager, database: DatabaseName): Promise<Lists> {
+  return listsIn(await manager.read(scanSql, { group: database.group }), database);
+}
+
+/** All lists of one replica as it is, which needs no quorum. */
+export async function scanReplica({ process }: Machine, database: DatabaseName): Promise<Lists> {
+  const replica = process?.databases.get(database.group) as SqliteDatabase;
+  return listsIn(await replica.read(scanSql), database);
+}
+
+function listsIn(
+  { rows }: { readonly rows: readonly (readonly SqlValue[])[] },
+  database: DatabaseName,
+): Lists {
+  const listOf = (key: SqlValue): string[] =>
+    rows.flatMap(([at, element]) => (at === key ? String(element) : []));
+  return new Map(keysOf(database).map((key) => [key, listOf(key)]));
+}
