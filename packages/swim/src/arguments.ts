@@ -54,6 +54,7 @@ export const calls = new CallChecks('SWIM_ARGUMENT_INVALID', {
     join: { ...signal, retry: rules.flag },
     changeKey: signal,
     changePoolKey: signal,
+    forget: { redial: rules.flag },
     leave: signal,
     sendEvent: { coalesce: rules.flag },
     ping: { ...signal, count: rules.whole(1, 1000), timeoutMs: rules.timeoutMs },

@@ -186,7 +186,7 @@ const shape = z.strictObject({
       advice: 'Costs one round trip, and keeps out members whose UDP is blocked or whose address is wrong.',
     }),
   rejoinPeriodMs: ms(0, day, 5000).describe(
-    'Retry interval of an isolated member that looks for its pool; 0 disables it. After a restart it tries members that it knew. When all others have died, it also tries the seeds of its last join, up to twelve times less often.',
+    'Retry interval of an isolated member that looks for its pool; 0 disables it. After a restart it tries members that it knew. When all others have died, it also tries the seeds of its last join, up to twelve times less often. A seed that is not a member is redialed five times per interval.',
   ),
   rejoinAfterLeave: z
     .boolean()

@@ -31,7 +31,7 @@ import { ownMeta } from './engine/own-meta.ts';
 import { Packets, wireOptions } from './engine/packets.ts';
 import { PathPings, type PingTrain } from './engine/path-pings.ts';
 import { SavedState } from './engine/saved-state.ts';
-import { resolveSeeds } from './engine/seeds.ts';
+import { GivenSeeds, resolveSeeds } from './engine/seeds.ts';
 import { Streams } from './engine/streams.ts';
 import { type QueryHandler, type QuerySink, SerfLayer } from './engine/serf-layer.ts';
 import { UserMessages } from './engine/user-messages.ts';
@@ -79,8 +79,7 @@ export class SwimEngine {
   readonly #elsewhereListeners: Listeners<Address>;
   // The other address at which the pool last had this member on record.
   #addressElsewhere: Address | null = null;
-  /** The seeds of the last successful join, with unresolved names. */
-  #seeds: readonly Address[] = [];
+  readonly #seeds: GivenSeeds;
   readonly #calls = new OpenCalls();
   readonly #packets: Packets;
   readonly #pathPings: PathPings;
@@ -173,6 +172,7 @@ export class SwimEngine {
       isOurs: (name) => this.#core.records().some((record) => record.name === name && isOurs(record)),
     });
     this.#savedState = new SavedState(context, () => this.#core.missing);
+    this.#seeds = new GivenSeeds(context, (address) => this.#isOther(address));
     this.#executor = new Executor({
       ...context,
       core: this.#core,
@@ -188,14 +188,7 @@ export class SwimEngine {
         this.#addressElsewhere = address;
         this.#elsewhereListeners.notify(address);
       },
-      resolveSeeds: () => {
-        runTask(resolveSeeds(this.#seeds, ports.resolver, this.#admissionFilter), (resolved) => {
-          if (!resolved.ok) return;
-          const seeds = resolved.value.addresses.filter((address) => this.#isOther(address));
-          if (seeds.length > 0)
-            this.#dispatch({ type: 'SEEDS_RESOLVED', seeds: seeds.slice(0, config.seedsMax) });
-        });
-      },
+      seeds: this.#seeds,
     });
   }
 
@@ -221,7 +214,7 @@ export class SwimEngine {
       return () => undefined;
     }
     const join = this.#calls.openJoin((outcome) => {
-      if (outcome.ok && outcome.value > 0) this.#seeds = seeds;
+      if (outcome.ok && outcome.value > 0) this.#seeds.last = seeds;
       done(outcome);
     });
     runTask(this.#join(join, seeds), (outcome) => {
@@ -308,10 +301,10 @@ export class SwimEngine {
 
   /**
    * Forgets a member that is dead or has left, because it will not come back. Other members that still know it forget it later, or
-   * when this is called on them.
+   * when this is called on them. A seed is no longer redialed, unless `redial` is set.
    */
-  forget(name: string): void {
-    this.#dispatch({ type: 'FORGOTTEN', name });
+  forget(name: string, { redial = false }: { readonly redial?: boolean | undefined } = {}): void {
+    this.#dispatch({ type: 'FORGOTTEN', name, redial });
     this.#savedState.peersChanged();
   }
 
@@ -437,7 +430,7 @@ export class SwimEngine {
 
   *#start(): Task<Address> {
     try {
-      const { incarnation, reserved, peers } = yield* this.#savedState.load();
+      const { incarnation, reserved, peers, isAfterLeave } = yield* this.#savedState.load();
       const handlers = {
         onMessage: (bytes: Uint8Array, from: Address) => this.#receive(bytes, from),
         onError: (error: ClusterError) => this.#logger.log('debug', error.message),
@@ -457,7 +450,11 @@ export class SwimEngine {
       this.#dispatch({ type: 'START', address: this.#self, incarnation, reserved });
       this.#serf?.start(this.#self);
       this.metadata?.start(incarnation);
-      this.#dispatch({ type: 'REMEMBERED', peers: peers.filter(({ address }) => this.#isOther(address)) });
+      this.#dispatch({
+        type: 'REMEMBERED',
+        peers: peers.filter(({ address }) => this.#isOther(address)),
+        hasLeft: isAfterLeave && !this.#config.rejoinAfterLeave,
+      });
       return this.#self;
     } catch (error) {
       this.stop();
@@ -469,6 +466,8 @@ export class SwimEngine {
     const { addresses, failures } = yield* resolveSeeds(seeds, this.#ports.resolver, this.#admissionFilter);
     if (!this.#calls.noteFailures(join, failures)) return;
     const others = addresses.filter((address) => this.#isOther(address)).slice(0, this.#config.seedsMax);
+    this.#seeds.add(seeds);
+    this.#dispatch({ type: 'SEEDS_GIVEN', seeds: others });
     if (others.length > 0) this.#dispatch({ type: 'JOIN', join, seeds: others });
     else this.#executor.execute({ type: 'joinFinished', join, reached: 0, failures: [], aborted: false });
   }

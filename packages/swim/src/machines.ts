@@ -4,6 +4,7 @@ export { checkMachine } from './core/check.machine.ts';
 export { memberMachine } from './core/member.machine.ts';
 export { probeMachine } from './core/probe.machine.ts';
 export { rejoinMachine } from './core/rejoin.machine.ts';
+export { seedMachine } from './core/seed.machine.ts';
 export { conflictMachine } from './serf/conflict.machine.ts';
 export { intentMachine } from './serf/intent.machine.ts';
 export { metadataMachine } from './metadata/metadata.machine.ts';

@@ -341,12 +341,13 @@ export class Swim {
   }
 
   /**
-   * Removes a member that will not return, so that it is no longer dialled or expected in a key rotation. No effect if it is alive or
-   * suspect. It changes only this member's list, so call it on every member.
+   * Removes a member that will not return, so that it is no longer dialled or expected in a key rotation. A live member stays listed, but
+   * is not redialed as a seed once it is gone. It changes only this member's list, so call it on every member.
+   * @param options `redial: true` drops the member from the list, but keeps redialing it if it is a seed.
    */
-  forget(member: string): void {
-    calls.check('forget', { member });
-    this.#engine.forget(member);
+  forget(member: string, options: { readonly redial?: boolean | undefined } = {}): void {
+    calls.check('forget', { member }, options);
+    this.#engine.forget(member, options);
   }
 
   /** Calls the listener if other members have a different address for this one. Call {@link Swim.vouch} on them to correct it. */

@@ -118,7 +118,12 @@ describe('a pool', () => {
   });
 
   it('does not redial forgotten members when that is disabled, nor members that left', () => {
-    const pool = new Pool(4, 5, { reapAfterMs: 40_000, reconnectPeriodMs: 2000, forgottenMax: 0 });
+    const pool = new Pool(4, 5, {
+      reapAfterMs: 40_000,
+      reconnectPeriodMs: 2000,
+      forgottenMax: 0,
+      rejoinPeriodMs: 0,
+    });
     pool.world.runFor(3000);
     pool.world.partition([
       ['n1', 'n2'],

@@ -290,8 +290,8 @@ describe('a member that is left alone', () => {
     expect(pool.world.runWhileNot(both, 120_000)).toBe(true);
   });
 
-  it('does not redial a seed that has left', () => {
-    const pool = new Pool(0, 15);
+  it('does not bring back a seed that has stored its leave', () => {
+    const pool = new Pool(0, 15, {}, {}, (_name, ports) => ({ peers: diskPeers(ports.disk, 'swim') }));
     for (const name of ['seed', 'victim', 'last']) pool.spawn(name);
     pool.world.runFor(50);
     for (const name of ['victim', 'last']) pool.join(name, 'seed');
@@ -299,6 +299,7 @@ describe('a member that is left alone', () => {
     let left = false;
     pool.engine('seed').leave(() => (left = true));
     expect(pool.world.runWhileNot(() => left, 10_000)).toBe(true);
+    pool.world.runFor(1000);
     pool.world.crash('seed');
     pool.world.crash('victim');
     pool.world.runFor(1000);

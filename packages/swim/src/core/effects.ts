@@ -45,14 +45,18 @@ export type SwimInput =
   | { readonly type: 'INTRODUCED'; readonly members: readonly PeerRecord[] }
   /** The application has proof that a member is at this address. */
   | { readonly type: 'VOUCHED'; readonly name: string; readonly address: Address }
-  /** This member will not come back. */
-  | { readonly type: 'FORGOTTEN'; readonly name: string }
+  /** This member is removed. With `redial`, it is still redialed if it is a seed. */
+  | { readonly type: 'FORGOTTEN'; readonly name: string; readonly redial?: boolean }
   /** The application has a reason to doubt that this member is alive. */
   | { readonly type: 'DOUBTED'; readonly name: string }
-  /** Members known before the last restart. */
-  | { readonly type: 'REMEMBERED'; readonly peers: readonly SavedPeer[] }
+  /** Members known before the last restart. `hasLeft`: this member left before it, and stays out until it is given seeds. */
+  | { readonly type: 'REMEMBERED'; readonly peers: readonly SavedPeer[]; readonly hasLeft?: boolean }
   /** The result of the effect `resolveSeeds`. */
   | { readonly type: 'SEEDS_RESOLVED'; readonly seeds: readonly Address[] }
+  /** The addresses of a join, without our own. */
+  | { readonly type: 'SEEDS_GIVEN'; readonly seeds: readonly Address[] }
+  /** The result of the effect `resolveSeedNames`. */
+  | { readonly type: 'SEED_NAMES_RESOLVED'; readonly seeds: readonly Address[] }
   | { readonly type: 'TAGS_SET'; readonly meta: Uint8Array }
   | { readonly type: 'INCARNATION_STORED'; readonly reserved: number }
   /** The upper layer broadcasts a payload to all members. */
@@ -130,6 +134,8 @@ export type SwimEffect =
   | { readonly type: 'rejoined' }
   /** All other members are gone. Resolve the seeds of our last join again. */
   | { readonly type: 'resolveSeeds' }
+  /** A seed is absent. Resolve the seeds that are host names again. */
+  | { readonly type: 'resolveSeedNames' }
   /** Other members have our name on record at another address, possibly our own from before a restart. */
   | { readonly type: 'knownElsewhere'; readonly address: Address }
   /** Another process responds under our name at this address. */

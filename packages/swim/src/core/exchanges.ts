@@ -6,7 +6,7 @@ import type { Self } from './core-context.ts';
 
 /**
  * - `join`: with a seed of a join.
- * - `rejoin`: with a member known before a restart.
+ * - `rejoin`: with a member known before a restart, or one that knows this member from before it.
  * - `sync`: periodic, to keep the records of the pool equal.
  * - `search`: with a seed or a dead member, when no other member is alive.
  */
@@ -53,6 +53,10 @@ export class Exchanges {
     const found = this.#open.get(exchange);
     this.#open.delete(exchange);
     return found;
+  }
+
+  isOpenWith(address: Address): boolean {
+    return [...this.#open.values()].some(({ to }) => sameAddress(to, address));
   }
 
   cancelJoins(out: Sink<SwimEffect>): void {

@@ -41,6 +41,7 @@ export interface OldPlace {
 
 export interface MembershipParts {
   readonly spread: (claim: Claim, out: Out) => void;
+  readonly onChange: (name: string) => void;
   /** Pings the old address; the result comes by `oldPlaceChecked`. @returns whether a new check began. */
   readonly askOldPlace: (place: OldPlace, nowMs: number, out: Out) => boolean;
 }
@@ -435,6 +436,7 @@ export class Membership {
   }
 
   #notify(notice: MemberEventType, row: MemberData, out: Out): void {
+    this.#parts.onChange(row.name);
     out.emit({ type: 'notify', notice, member: recordOf(row) });
   }
 }

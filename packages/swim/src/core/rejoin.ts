@@ -11,14 +11,17 @@ import type { SavedPeer } from '../member.ts';
 import type { SwimEffect } from './effects.ts';
 import type { Exchanges } from './exchanges.ts';
 import type { Membership } from './membership.ts';
-import { sameAddress } from './messages.ts';
+import { type Ping, sameAddress } from './messages.ts';
 import type { CoreContext } from './core-context.ts';
+import { dialsPerPeriod, redialSeqNo } from './redial.ts';
 import { rejoinMachine } from './rejoin.machine.ts';
 
 type Out = Sink<SwimEffect>;
 
 // Enough to find a member that is up, and few enough to cause no storm of connections when a whole pool restarts.
 const attemptsPerPeriod = 4;
+/** In a larger pool, a probe from an unknown member usually means that the gossip of its join is still on the way. */
+const probedPoolMax = 8;
 const stepper = new Stepper(rejoinMachine);
 
 export class Rejoin {
@@ -29,6 +32,9 @@ export class Rejoin {
   /** Addresses to try: first members that were alive, then failed ones, each in random order. */
   #addresses: readonly Address[] = [];
   #next = 0;
+  #invitedMs = -Infinity;
+  /** This member left before its restart, and has neither been given seeds nor been joined since. */
+  staysOut = false;
 
   constructor(context: CoreContext, members: Membership, exchanges: Exchanges) {
     this.#context = context;
@@ -47,6 +53,7 @@ export class Rejoin {
   checkAlone(nowMs: number, out: Out): void {
     const { counts, forgotten, size } = this.#members;
     if (size > 1) {
+      this.staysOut = false;
       if (this.#machine.in('deserted')) this.#machine.send({ type: 'FOUND' }, nowMs, out);
       return;
     }
@@ -63,6 +70,22 @@ export class Rejoin {
     const hasLeft = (seed: Address): boolean =>
       [...this.#members.rows()].some(({ address, state }) => state === 'left' && sameAddress(address, seed));
     for (const seed of seeds) if (!hasLeft(seed)) this.#exchanges.start(seed, 'search', out);
+  }
+
+  /**
+   * Rejoins through the sender of a ping for our name, if that is a redial. A probe from an unknown member counts too: this member has
+   * then restarted before the pool noticed its crash.
+   */
+  pinged({ seqNo, source }: Ping, nowMs: number, out: Out): void {
+    const { size } = this.#members;
+    const periodMs = this.#context.options.config.rejoinPeriodMs;
+    const isRedial = seqNo === redialSeqNo;
+    if (source === null || periodMs === 0 || this.staysOut || (!isRedial && size > probedPoolMax)) return;
+    const isKnown = source.node === this.#context.self.name || this.#members.find(source.node) !== undefined;
+    if ((isKnown && !isRedial) || nowMs - this.#invitedMs < periodMs / dialsPerPeriod) return;
+    if (this.#exchanges.isOpenWith(source.address)) return;
+    this.#invitedMs = nowMs;
+    this.#exchanges.start(source.address, isKnown ? 'search' : 'rejoin', out);
   }
 
   get isSearching(): boolean {
@@ -95,13 +118,21 @@ export class Rejoin {
   }
 
   checkpoint() {
-    return { machine: this.#machine.checkpoint(), addresses: this.#addresses, next: this.#next };
+    return {
+      machine: this.#machine.checkpoint(),
+      addresses: this.#addresses,
+      next: this.#next,
+      invitedMs: this.#invitedMs,
+      staysOut: this.staysOut,
+    };
   }
 
-  restore({ machine, addresses, next }: CheckpointOf<Rejoin>): void {
+  restore({ machine, addresses, next, invitedMs, staysOut }: CheckpointOf<Rejoin>): void {
     this.#machine.restore(machine);
     this.#addresses = addresses;
     this.#next = next;
+    this.#invitedMs = invitedMs;
+    this.staysOut = staysOut;
   }
 
   #perform(action: ActionOf<typeof rejoinMachine>, nowMs: number, out: Out): void {

@@ -41,6 +41,7 @@ import type { SavedPeer } from '../member.ts';
 import type { CoreOptions, CoreContext } from './core-context.ts';
 import { Prober } from './prober.ts';
 import { DeathNotifier } from './death-notifier.ts';
+import { Redial, redialSeqNo } from './redial.ts';
 import { Rejoin } from './rejoin.ts';
 import { Schedule } from './schedule.ts';
 import { versionMismatch, versionsAgree } from './versions.ts';
@@ -64,6 +65,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
   readonly #schedule: Schedule;
   readonly #checks: Checks;
   readonly #rejoin: Rejoin;
+  readonly #redial: Redial;
   readonly #deathNotifier: DeathNotifier;
   readonly #agent: Agent;
   readonly #shown = new OwnValues();
@@ -80,6 +82,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     this.#gossip = new Gossip(this.#context, () => this.#members.size);
     this.#members = new Membership(this.#context, {
       spread: (claim, out) => this.#gossip.spread(claim, out),
+      onChange: (member) => this.#redial.memberChanged(member),
       askOldPlace: (place, nowMs, out) => this.#checks.beginOldPlace(place, nowMs, out),
     });
     this.#prober = new Prober(this.#context, this.#members, this.#gossip);
@@ -90,6 +93,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     );
     this.#deathNotifier = new DeathNotifier(this.#context, this.#members, this.#gossip);
     this.#rejoin = new Rejoin(this.#context, this.#members, this.#exchanges);
+    this.#redial = new Redial(this.#context, this.#members, this.#prober, this.#exchanges);
     this.#agent = new Agent(this.#context, {
       checks: this.#checks,
       members: this.#members,
@@ -176,6 +180,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     this.#handleInput(input, nowMs, out);
     this.#schedule.resumeGossip(nowMs, out);
     this.#agent.checkLeaving(nowMs, out);
+    this.#redial.update(nowMs, out);
     if (this.#agent.isRunning) this.#rejoin.checkAlone(nowMs, out);
   }
 
@@ -194,6 +199,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       exchanges: this.#exchanges.checkpoint(),
       checks: this.#checks.checkpoint(),
       rejoin: this.#rejoin.checkpoint(),
+      redial: this.#redial.checkpoint(),
       recall: this.#deathNotifier.checkpoint(),
       schedule: this.#schedule.checkpoint(),
     };
@@ -213,6 +219,8 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     this.#exchanges.restore(checkpoint.exchanges);
     this.#checks.restore(checkpoint.checks);
     this.#rejoin.restore(checkpoint.rejoin);
+    // The checkpoints in traces of older releases lack it.
+    if (checkpoint.redial !== undefined) this.#redial.restore(checkpoint.redial);
     this.#deathNotifier.restore(checkpoint.recall);
     this.#schedule.restore(checkpoint.schedule);
   }
@@ -263,14 +271,23 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       case 'VOUCHED':
         return this.#members.vouch(input.name, input.address, nowMs, out);
       case 'FORGOTTEN':
+        if (input.redial !== true) this.#redial.remove(input.name, nowMs, out);
         return this.#members.forgetNow(input.name, nowMs, out);
       case 'DOUBTED':
         return this.#prober.probeNext(input.name);
       case 'REMEMBERED':
+        this.#rejoin.staysOut = input.hasLeft === true;
         if (this.#agent.isActive) this.#rejoin.remember(input.peers, nowMs, out);
         return;
       case 'SEEDS_RESOLVED':
         return this.#rejoin.seedsResolved(input.seeds, out);
+      case 'SEEDS_GIVEN':
+        this.#rejoin.staysOut = false;
+        if (this.#agent.isRunning) this.#redial.addAddresses(input.seeds);
+        return;
+      case 'SEED_NAMES_RESOLVED':
+        if (this.#agent.isRunning) this.#redial.resolved(input.seeds, out);
+        return;
       case 'TAGS_SET':
         return this.#agent.setTags(input.meta, nowMs, out);
       case 'INCARNATION_STORED':
@@ -293,9 +310,11 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       case 'DECLARED_LEFT':
         return this.#members.declareLeft(input.name, nowMs, out);
       case 'LEAVE':
+        this.#redial.stop(out);
         this.#rejoin.giveUp(nowMs, out);
         return this.#agent.leave(nowMs, out);
       case 'STOP':
+        this.#redial.stop(out);
         this.#rejoin.giveUp(nowMs, out);
         return this.#agent.stop(nowMs, out);
     }
@@ -306,6 +325,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     if (this.#agent.isActive && this.#schedule.fire(timer, nowMs, out)) return;
     if (this.#members.fire(timer, nowMs, out) || this.#agent.fire(timer, nowMs, out)) return;
     if (this.#checks.fire(timer, nowMs, out) || this.#rejoin.fire(timer, nowMs, out)) return;
+    if (this.#redial.fire(timer, nowMs, out)) return;
     this.#prober.fire(timer, nowMs, out);
   }
 
@@ -318,6 +338,10 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     const { from } = packet;
     switch (message.type) {
       case 'ping':
+        if (message.node === this.#context.self.name && this.#agent.isRunning)
+          this.#rejoin.pinged(message, nowMs, out);
+        // An ack would carry our gossip, and so bring back a member that must stay out.
+        if (message.seqNo === redialSeqNo) return this.#redial.notified(message, nowMs);
         return this.#prober.answer(message, from, out);
       case 'indirectPing': {
         const reason = this.#prober.relay(message, from, out);
@@ -325,6 +349,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
         return;
       }
       case 'ack':
+        if (message.seqNo === redialSeqNo) return this.#redial.acked(from, out);
         if (this.#checks.ackReceived(message.seqNo, nowMs, out)) return;
         return this.#prober.ackReceived(message.seqNo, message.payload, nowMs, out);
       case 'nack':
@@ -434,6 +459,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     if (purpose !== 'join') return;
     if (agree) this.#schedule.joined(out);
     const seed = exchange.to;
+    if (agree) this.#redial.joined(seed, input.content.members, nowMs, out);
     const failure = {
       seed,
       code: versionMismatch,

@@ -11,6 +11,7 @@ import type { EngineContext } from './engine-context.ts';
 import type { MetadataLayer } from './metadata-layer.ts';
 import type { OpenCalls } from './open-calls.ts';
 import type { Packets } from './packets.ts';
+import type { GivenSeeds } from './seeds.ts';
 import type { SerfLayer } from './serf-layer.ts';
 import type { Streams } from './streams.ts';
 import { memberOf, readMeta } from './views.ts';
@@ -39,7 +40,7 @@ export interface ExecutorParts extends EngineContext {
   readonly storeIncarnation: (incarnation: number, done: Done<void>) => void;
   readonly onEvent: (event: MemberHappening) => void;
   readonly onKnownElsewhere: (address: Address) => void;
-  readonly resolveSeeds: () => void;
+  readonly seeds: GivenSeeds;
 }
 
 export class Executor {
@@ -84,7 +85,9 @@ export class Executor {
       case 'rejoined':
         return serf?.joined();
       case 'resolveSeeds':
-        return this.#parts.resolveSeeds();
+        return this.#parts.seeds.resolveLast();
+      case 'resolveSeedNames':
+        return this.#parts.seeds.resolveNames();
       case 'knownElsewhere':
         return this.#parts.onKnownElsewhere(effect.address);
       case 'rivalAnswered':

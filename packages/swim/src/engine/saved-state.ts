@@ -12,6 +12,8 @@ export interface RestoredState {
   /** The highest incarnation that may be used before more are reserved on disk. */
   readonly reserved: number;
   readonly peers: readonly SavedPeer[];
+  /** An earlier process has stored an empty member list, as a leave does. */
+  readonly isAfterLeave: boolean;
 }
 
 export class SavedState {
@@ -36,13 +38,14 @@ export class SavedState {
     const { ports, keys } = this.#context;
     const { incarnations } = ports;
     keys.restore(yield* this.#read('gossip keys', ports.keys, null));
-    const peers = yield* this.#read('member list', ports.peers, []);
+    const peers = yield* this.#read<readonly SavedPeer[] | null>('member list', ports.peers, null);
     const former = incarnations ? yield* wait<number>((done) => incarnations.load(done)) : 0;
     const incarnation = Math.min(former + 1, incarnationMax);
     const reserved = incarnations ? blockEnd(incarnation) : incarnationMax;
     // On disk before the incarnation is announced, or the next start could begin below it.
     yield* wait<void>((done) => this.storeIncarnation(reserved, done));
-    return { incarnation, reserved, peers };
+    const isAfterLeave = peers?.length === 0 && (former > 0 || incarnations === undefined);
+    return { incarnation, reserved, peers: peers ?? [], isAfterLeave };
   }
 
   handleEvent({ type, member }: MemberHappening): void {
