@@ -88,6 +88,7 @@ export function nightCommands({ seeds, seconds, kills }: NightOptions, out: stri
       'sql-guards': 20_000,
       'sql-differential': 20_000,
       'sql-differential-single': 100_000,
+      'sql-differential-sqlite3': 20_000,
     }).map(([target, inputs]) => ({
       name: `fuzz-${target}`,
       part: 'sim' as const,

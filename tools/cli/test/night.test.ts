@@ -32,6 +32,7 @@ describe('the nightly run', () => {
       'fuzz sql-guards --inputs 20000 --json',
       'fuzz sql-differential --inputs 20000 --json',
       'fuzz sql-differential-single --inputs 100000 --json',
+      'fuzz sql-differential-sqlite3 --inputs 20000 --json',
       'test --all --no-check --json',
       'nemesis --seconds 60 --out o --json',
       'nemesis --greedy --seconds 60 --out o --json',

@@ -18,6 +18,8 @@ export interface FuzzSubject {
 
 export interface FuzzTarget {
   readonly name: string;
+  /** A program that must be on the PATH. */
+  readonly program?: string;
   /** Keys of `reached` that a run of a hundred thousand inputs or more must cover, or it fails. */
   readonly mustReach?: readonly string[];
   make(seed: number): FuzzSubject | Promise<FuzzSubject>;

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { Command } from 'commander';
 import { integer, type MakeCommand, usageError } from '@cluster/cli/internal';
 
@@ -14,7 +15,7 @@ export const fuzzCommand: MakeCommand = ({ out, err }, done) =>
     )
     .argument(
       '[targets...]',
-      'swim, transport, raft, raft-snapshots, manager, sql, sql-guards, sql-differential, sql-differential-single; default: all',
+      'swim, transport, raft, raft-snapshots, manager, sql, sql-guards, sql-differential, sql-differential-single, sql-differential-sqlite3; default: all',
     )
     .option('--inputs <n>', 'number of inputs for each target', integer(1, 1_000_000_000), 100_000)
     .option('--seed <n>', 'random seed; the same seed generates the same inputs', integer(0, 0xffff_ffff), 1)
@@ -25,7 +26,14 @@ export const fuzzCommand: MakeCommand = ({ out, err }, done) =>
         if (!fuzzTargets.some((target) => target.name === name))
           throw usageError(`Unknown fuzz target '${name}'`, 'fuzz');
       }
-      const chosen = fuzzTargets.filter(({ name }) => names.length === 0 || names.includes(name));
+      const chosen = fuzzTargets.filter(({ name, program }) => {
+        if (names.length > 0 && !names.includes(name)) return false;
+        if (program === undefined || spawnSync(program, ['--version']).error === undefined) return true;
+        const problem = `Fuzz target '${name}' needs ${program}, which is not installed`;
+        if (names.length > 0) throw usageError(problem, 'fuzz');
+        err(`${problem}: skipped.\n`);
+        return false;
+      });
       let toldMs = performance.now();
       const progress = (target: string, count: number): void => {
         if (performance.now() - toldMs < 5000) return;

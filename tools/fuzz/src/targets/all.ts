@@ -4,6 +4,7 @@ import { raftSnapshotsTarget } from './raft-snapshots.ts';
 import { raftTarget } from './raft.ts';
 import { sqlDifferentialSingleTarget, sqlDifferentialTarget } from './sql-differential.ts';
 import { sqlGuardsTarget } from './sql-guards.ts';
+import { sqlOracleTarget } from './sql-oracle.ts';
 import { sqlTarget } from './sql.ts';
 import { swimTarget } from './swim.ts';
 import { transportTarget } from './transport.ts';
@@ -18,4 +19,5 @@ export const fuzzTargets: readonly FuzzTarget[] = [
   sqlGuardsTarget,
   sqlDifferentialTarget,
   sqlDifferentialSingleTarget,
+  sqlOracleTarget,
 ];
