@@ -19,6 +19,7 @@ import type { LeaseControllerCore } from './controller/lease-controller-core.ts'
 import { LeaseController } from './controller/lease-controller.ts';
 import { ClaimReconciler } from './locks/claim-reconciler.ts';
 import type { ClaimsCore } from './locks/claims-core.ts';
+import { FencingFloor } from './locks/fencing-floor.ts';
 import { Leases } from './locks/leases.ts';
 import { LeaseKeeper } from './node-lease/lease-keeper.ts';
 import type { ControlStore } from './store/control-store.ts';
@@ -82,6 +83,8 @@ export class Coordination {
   readonly controller: LeaseController;
   /** Distributed locks. */
   readonly leases: Leases;
+  /** Keeps the locks' fencing tokens rising across control stores. */
+  readonly fencing: FencingFloor;
   readonly #options: CoordinationOptions;
   readonly #stopping = new AbortController();
   #timer: TimerHandle | null = null;
@@ -106,9 +109,14 @@ export class Coordination {
     });
     const shared = { ...options, controlStore, records: this.records };
     this.controller = new LeaseController(shared);
+    this.fencing = new FencingFloor({
+      ...shared,
+      askSupport: (node, done) => this.#supportsFenceEra(node, done),
+    });
     this.lease = new LeaseKeeper({
       ...shared,
       version: formatVersion,
+      mustWait: () => this.fencing.isRaising,
       heartbeat: (to, lease, done) =>
         to === nodeId
           ? this.controller.heartbeat(lease, done)
@@ -120,7 +128,11 @@ export class Coordination {
           this.#request(next, { type: 'pass', life: lease, to }, options.timings.ttlMs, done);
       },
     });
-    this.leases = new Leases({ ...shared, lease: this.lease });
+    this.leases = new Leases({
+      ...shared,
+      lease: this.lease,
+      onGranted: (token) => this.fencing.granted(token),
+    });
     this.records.onChange(() => this.#updateElection());
     this.addReconciler(new ClaimReconciler(controlStore));
     this.addReconciler(
@@ -182,6 +194,8 @@ export class Coordination {
           return answer(true);
         case 'version':
           return answer(formatVersion);
+        case 'fenceEra':
+          return answer(true);
         case 'read':
         case 'commit':
         case 'watch':
@@ -204,6 +218,7 @@ export class Coordination {
     this.#stopping.abort();
     this.#timer?.cancel();
     this.leases.stop();
+    this.fencing.stop();
     this.lease.stop();
     this.controller.stop();
     this.records.stop();
@@ -221,6 +236,7 @@ export class Coordination {
     const hadOthers = [...records.all(nodeLeaseRecord).keys()].some((node) => node !== this.#options.nodeId);
     // A node that was alone until it joined can take part immediately.
     const wasAlone = isExpected && !hadOthers && (records.isKnown || !this.#inUse);
+    this.fencing.storeReplaced(wasAlone);
     this.lease.forget(wasAlone);
     this.records.restart();
   }
@@ -252,7 +268,17 @@ export class Coordination {
     else this.#request(node, { type: 'version' }, this.#options.timings.callMs, done);
   }
 
-  #request<T extends 'beat' | 'pass' | 'version'>(
+  /** Every release answers `version`, which tells an older node from an unreachable one. */
+  #supportsFenceEra(node: string, done: Done<boolean>): void {
+    this.#versionOf(node, (reached) => {
+      if (!reached.ok) return done(reached);
+      this.#request(node, { type: 'fenceEra' }, this.#options.timings.callMs, ({ ok }) =>
+        done({ ok: true, value: ok }),
+      );
+    });
+  }
+
+  #request<T extends 'beat' | 'pass' | 'version' | 'fenceEra'>(
     to: string,
     question: Question & { readonly type: T },
     timeoutMs: number,

@@ -6,3 +6,4 @@ export { onceMachine } from './locks/once.machine.ts';
 export { singletonMachine } from './locks/singleton.machine.ts';
 export { suspicionMachine } from './controller/suspicion.machine.ts';
 export { nodeLeaseMachine } from './node-lease/node-lease.machine.ts';
+export { fencingFloorMachine } from './locks/fencing-floor.machine.ts';

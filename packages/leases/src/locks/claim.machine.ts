@@ -12,6 +12,8 @@ export type ClaimEvent =
   | { readonly type: 'FAILED' }
   /** No earlier claim counts any more, and the lease of this node is valid. */
   | { readonly type: 'FIRST' }
+  /** The claim is first, but the era of the fencing tokens was raised after it was written. */
+  | { readonly type: 'ERA_RAISED' }
   /** The caller released the lock or cancelled the wait. */
   | { readonly type: 'RELEASED' }
   /** This node's lease may have expired, so another caller may already hold the lock. */
@@ -54,7 +56,18 @@ export const claimMachine = setup({
       description: 'Queued. Checks for earlier claims now and after each change.',
       entry: 'look',
       // A claim that ended with its node's lease has lost its position in the queue.
-      on: { FIRST: 'held', RELEASED: 'leaving', ENDED: 'writing', REMOVED: 'writing' },
+      on: {
+        FIRST: 'held',
+        ERA_RAISED: 'requeuing',
+        RELEASED: 'leaving',
+        ENDED: 'writing',
+        REMOVED: 'writing',
+      },
+    },
+    requeuing: {
+      description: 'Its fencing token would be too low. Removing the claim, to write a new one.',
+      entry: 'remove',
+      on: { REMOVED: 'writing', ENDED: 'writing', RELEASED: 'leaving' },
     },
     held: {
       description: 'This caller holds the lock exclusively.',

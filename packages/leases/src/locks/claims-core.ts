@@ -35,9 +35,10 @@ export class ClaimsCore implements ProtocolCore<ClaimsInput, ClaimsEffect> {
     (claim, action, _now, out) => out.emit({ type: action.type, claim }),
   );
 
-  /** Undefined if the claim no longer exists. */
+  /** Undefined if the claim no longer exists. One that is being requeued counts as `writing`. */
   stateOf(claim: string): 'writing' | 'withdrawing' | 'waiting' | 'held' | 'leaving' | undefined {
-    return this.#claims.state(claim) as 'writing' | undefined;
+    const state = this.#claims.state(claim);
+    return (state === 'requeuing' ? 'writing' : state) as 'writing' | undefined;
   }
 
   handle(input: ClaimsInput | TimerInput, nowMs: number, out: Sink<ClaimsEffect>): void {

@@ -15,7 +15,7 @@ import {
 import { nodeStopped } from '../errors.ts';
 import type { NodeLease, NodeLeaseChange } from '../node-lease/node-lease.ts';
 import type { Cancellable, Commit, ControlStore } from '../store/control-store.ts';
-import { claimRecord } from '../store/keys.ts';
+import { claimRecord, formatRecord } from '../store/keys.ts';
 import type { OwnedCommit } from '../store/own-record.ts';
 import type { RecordsView } from '../store/records-view.ts';
 import { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './claims-core.ts';
@@ -30,6 +30,8 @@ export interface ClaimsOptions {
   readonly controlStore: ControlStore;
   readonly records: RecordsView;
   readonly lease: NodeLease;
+  /** Receives the fencing token of each lock that this node acquires. */
+  readonly onGranted?: ((token: number) => void) | undefined;
   /** A core with an injected bug, for testing the invariant checkers. */
   readonly claimsCore?: ClaimsCore | undefined;
   readonly onBug: (error: unknown) => void;
@@ -66,6 +68,8 @@ interface OwnClaim {
   /** Revision at which the claim was in the control store. Older queue snapshots do not show it. */
   writtenAt: number;
   fence: number;
+  /** The raised era according to the last read of the queue, which may be ahead of the view. */
+  fenceEra?: number | undefined;
 }
 
 const pauseMs = 200;
@@ -196,6 +200,7 @@ export class Claims {
       case 'remove':
         return this.#remove(claim, own);
       case 'tellHeld':
+        this.#options.onGranted?.(own.fence);
         return own.listener.held(own.fence);
       case 'tellLost':
         return own.listener.lost();
@@ -212,7 +217,7 @@ export class Claims {
     // Without a lease the claim waits for the next one.
     if (lease.id === null) return;
     const key = `${encodeName(own.name)}${ownMark(lease.id)}${++this.#written}`;
-    const put = claimRecord.put(key, { by: lease.id });
+    const put = claimRecord.put(key, { by: lease.id, fenceEra: this.#fenceEra(own.fenceEra) });
     const sent = (own.sent = { key: put.key, by: lease.id });
     this.#keys.set(put.key, false);
     const change = { if: [{ key: put.key, revision: 0 }], put: [put], remove: [] };
@@ -235,13 +240,14 @@ export class Claims {
     const { clock, lease } = this.#options;
     const { sent } = own;
     if (sent === null || sent.by !== lease.id)
-      return void clock.setTimer(0, () => this.#dispatch('ENDED', claim));
+      return void clock.setTimer(0, () => own.sent === sent && this.#dispatch('ENDED', claim));
     this.#removals.run<OwnedCommit>(
       (done) => this.#commit(sent.by, { ...nothing, remove: [sent.key] }, done),
       (outcome) => {
-        if (this.#isStopped) return;
+        // A requeued claim may have a new record by now.
+        if (this.#isStopped || own.sent !== sent) return;
         if (outcome.ok) this.#dispatch('REMOVED', claim);
-        else clock.setTimer(pauseMs, () => this.#remove(claim, own));
+        else clock.setTimer(pauseMs, () => own.sent === sent && this.#remove(claim, own));
       },
     );
   }
@@ -253,12 +259,19 @@ export class Claims {
     else lease.commit(change, done, { timeoutMs: Infinity });
   }
 
+  /** The newer of a raised era that was read, and the one in the view. A queue advances by the view's watch, without a read. */
+  #fenceEra(read = 0): number | undefined {
+    const { records } = this.#options;
+    const watched = records.isKnown ? records.get(formatRecord)?.value.fenceEra : undefined;
+    return Math.max(read, watched ?? 0) || undefined;
+  }
+
   #isUnderHeldLease({ sent }: OwnClaim): boolean {
     const { lease } = this.#options;
     return sent !== null && sent.by === lease.id && lease.isHeld();
   }
 
-  #queueChanged(claim: string, { revision, places, ended }: Line): void {
+  #queueChanged(claim: string, { revision, places, ended, fenceEra }: Line): void {
     const own = this.#claims.get(claim);
     const state = this.#core.stateOf(claim);
     if (own === undefined || revision < own.writtenAt || !this.#isUnderHeldLease(own)) return;
@@ -268,6 +281,8 @@ export class Claims {
     if (place === undefined) return this.#dispatch('REMOVED', claim);
     if (state === 'held') return;
     if (places.values().next().value !== place) return own.listener.behind?.();
+    own.fenceEra = fenceEra;
+    if (place.fenceEra !== this.#fenceEra(fenceEra)) return this.#dispatch('ERA_RAISED', claim);
     own.fence = place.fence;
     this.#dispatch('FIRST', claim);
     if (ended.length > 0)

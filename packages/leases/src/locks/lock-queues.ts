@@ -4,8 +4,9 @@
  */
 import type { Clock, Done } from '@cluster/core';
 import type { Cancellable, ControlStore, Snapshot } from '../store/control-store.ts';
-import { claimRecord, formatRecord, nodeLeaseRecord, nodeOfLease } from '../store/keys.ts';
+import { claimRecord, formatRecord, nodeLeaseRecord, nodeOfLease, type RecordOf } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';
+import { tokenOf } from './fencing-tokens.ts';
 import { Throttle } from './throttle.ts';
 
 /** A valid claim in a lock's wait queue: its node lease has not ended. */
@@ -14,6 +15,7 @@ export interface Place {
   readonly by: string;
   /** Fencing token: increases with each claim on this lock. */
   readonly fence: number;
+  readonly fenceEra?: number | undefined;
 }
 
 /** A snapshot of a lock's wait queue. */
@@ -24,6 +26,8 @@ export interface Line {
   readonly places: ReadonlyMap<string, Place>;
   /** Keys of claims whose nodes have lost their leases. */
   readonly ended: readonly string[];
+  /** The raised era of the control store, if any. */
+  readonly fenceEra?: number | undefined;
 }
 
 export interface LockQueuesOptions {
@@ -59,8 +63,6 @@ interface Followed {
 }
 
 const pauseMs = 200;
-/** Revisions restart with a new control store, and eras increase by one each second. No store makes this many commits in a second. */
-const revisionsPerEra = 2 ** 20;
 
 const prefixOf = (name: string): string => claimRecord.key(`${encodeName(name)}/`);
 
@@ -205,16 +207,16 @@ function queueIn({ revision, entries }: Snapshot): Queue {
   /** The lease of each node. Undefined: its record cannot be read, so any claim of the node may count. */
   const leases = new Map<string, string | null | undefined>();
   const claims: (Place & { readonly key: string })[] = [];
-  let era = 0;
+  let format: RecordOf<typeof formatRecord> | undefined;
   for (const entry of entries) {
     const node = nodeLeaseRecord.nameOf(entry.key);
     if (node !== null) {
       const lease = nodeLeaseRecord.tryDecode(entry);
       leases.set(node, lease?.ended === true ? null : lease?.id);
-    } else if (entry.key === formatRecord.key()) era = formatRecord.tryDecode(entry)?.era ?? 0;
+    } else if (entry.key === formatRecord.key()) format = formatRecord.tryDecode(entry);
     else {
-      const by = claimRecord.tryDecode(entry)?.by;
-      if (by !== undefined) claims.push({ key: entry.key, by, fence: entry.revision });
+      const { by, fenceEra } = claimRecord.tryDecode(entry) ?? {};
+      if (by !== undefined) claims.push({ key: entry.key, by, fenceEra, fence: entry.revision });
     }
   }
   // A claim was written while its node's lease was active. So if these later records do not name that lease, it has ended.
@@ -225,11 +227,15 @@ function queueIn({ revision, entries }: Snapshot): Queue {
   };
   return {
     revision,
+    fenceEra: format?.fenceEra,
     places: new Map(
       claims
         .filter(stands)
         .sort((a, b) => a.fence - b.fence)
-        .map(({ key, by, fence }) => [key, { by, fence: era * revisionsPerEra + fence, revision: fence }]),
+        .map(({ key, by, fence, fenceEra }) => [
+          key,
+          { by, fenceEra, fence: tokenOf(fenceEra ?? format?.era ?? 0, fence), revision: fence },
+        ]),
     ),
     ended: claims.filter((claim) => !stands(claim)).map(({ key }) => key),
   };

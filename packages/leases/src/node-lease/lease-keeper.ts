@@ -52,6 +52,8 @@ export interface LeaseKeeperOptions {
   readonly heartbeat: (controller: string, lease: string, done: Done<boolean>) => void;
   /** Relays a heartbeat through another node. Used while heartbeats go unanswered, in case the direct path is broken. */
   readonly passHeartbeat?: (controller: string, lease: string, done: Done<boolean>) => void;
+  /** While it returns true, no new lease is acquired. */
+  readonly mustWait?: () => boolean;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -241,7 +243,8 @@ export class LeaseKeeper implements NodeLease {
     const key = nodeLeaseRecord.key(nodeId);
     controlStore.read([key, formatRecord.key()], (outcome) => {
       if (this.#stopped) return;
-      if (!outcome.ok || clock.nowMs() < this.#nextLeaseFromMs) return retryLater(firstAttemptMs);
+      if (!outcome.ok || clock.nowMs() < this.#nextLeaseFromMs || this.#options.mustWait?.() === true)
+        return retryLater(firstAttemptMs);
       const { entries } = outcome.value;
       const last = entries.find((entry) => entry.key === key);
       const format = entries.find((entry) => entry.key === formatRecord.key());

@@ -100,6 +100,8 @@ export const formatRecord = new RecordKind(
     version: z.number().int().min(0),
     /** Wall-clock time, in seconds, at which the control store was created. Slot epochs start at era * 2^20. */
     era: z.number().int().min(0),
+    /** Replaces `era` in fencing tokens once it has been raised. `era` is part of transaction IDs, so it never changes. */
+    fenceEra: z.number().int().min(0).optional(),
     /** Random, and different in every history of the control store. */
     id: z.string().min(1).max(64).default('first'),
   }),
@@ -134,7 +136,14 @@ export const nodeLeaseRecord = new RecordKind(
  * `lease/<name>/<random part of the node lease>.<number>`: a lock claim. It is written once, so its revision is its
  * position in the wait queue. Older releases ignore these records.
  */
-export const claimRecord = new RecordKind('lease/', z.looseObject({ by: leaseId }));
+export const claimRecord = new RecordKind(
+  'lease/',
+  z.looseObject({
+    by: leaseId,
+    /** That of the `format` record when the claim was written, so that a holder's token never changes. */
+    fenceEra: z.number().int().min(0).optional(),
+  }),
+);
 
 export const failoverSteps = ['sessions', 'transactions', 'load', 'done'] as const;
 /** A step of a failover. */

@@ -26,6 +26,8 @@ const requestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('wake') }),
   /** The newest control store format that the node understands. */
   z.object({ type: z.literal('version') }),
+  /** Whether the node supports `fenceEra`. Older releases reject this request. */
+  z.object({ type: z.literal('fenceEra') }),
   z.object({ type: z.literal('read'), spans: z.array(z.string()).max(recordLimits.conditionsMax) }),
   z.object({ type: z.literal('commit'), commit: commitSchema }),
   /** Answered as soon as there is a watch event, or with null after `waitMs`. */
@@ -37,6 +39,7 @@ export const answerSchemas = {
   beat: z.boolean(),
   pass: z.boolean(),
   wake: z.boolean(),
+  fenceEra: z.boolean(),
   version: z.number().int().min(0),
   read: z.object({ revision, entries: z.array(entrySchema) }),
   commit: z.object({ committed: z.boolean(), revision }),

@@ -274,6 +274,11 @@ export class NodeBootstrap {
       new Deadline(clock, requestTimeoutMs, request.signal),
     );
     this.#refuseSecondCluster(engine);
+    // Locks that are granted after the join must have higher fencing tokens than those that this node granted alone.
+    await this.#until(
+      () => this.#options.coordination?.coordination.fencing.isRaising !== true || isStuck(),
+      new Deadline(clock, config.joinTimeoutMs / 2, request.signal),
+    );
     return answered;
   }
 

@@ -1,0 +1,63 @@
+/** Raises the era of a control store's fencing tokens, with one conditional write. Any number of nodes may try concurrently. */
+import { effect } from '@cluster/core';
+import { setup } from 'xstate';
+
+export type FencingFloorEvent =
+  /** The floor has risen, or the control store was replaced. */
+  | { readonly type: 'FLOOR_SET' }
+  | { readonly type: 'ERA_READ'; readonly era: 'sufficient' | 'low' | 'none' }
+  | { readonly type: 'PEERS_ANSWERED'; readonly hasOlderNode: boolean }
+  /** The write was committed, or its condition has failed. */
+  | { readonly type: 'WRITTEN' }
+  | { readonly type: 'FAILED' };
+
+/** Keeps fencing tokens rising when a node moves to another control store. */
+export const fencingFloorMachine = setup({
+  types: { events: {} as FencingFloorEvent },
+  actions: { readEra: effect(), askPeers: effect(), writeEra: effect(), resumeCallers: effect() },
+  guards: {
+    eraIsSufficient: ({ event }) => event.type === 'ERA_READ' && event.era === 'sufficient',
+    storeIsNew: ({ event }) => event.type === 'ERA_READ' && event.era === 'none',
+    hasOlderNode: ({ event }) => event.type === 'PEERS_ANSWERED' && event.hasOlderNode,
+  },
+  delays: { retryPause: 100, upgradePoll: 10_000 },
+}).createMachine({
+  id: 'leases.fencingFloor',
+  initial: 'settled',
+  on: { FLOOR_SET: '.reading', FAILED: '.pausing' },
+  states: {
+    settled: { description: 'Every new token exceeds the floor.' },
+    reading: {
+      description: 'Reading the era of the control store.',
+      entry: 'readEra',
+      on: {
+        ERA_READ: [
+          { guard: 'eraIsSufficient', target: 'settled', actions: 'resumeCallers' },
+          { guard: 'storeIsNew', target: 'writing' },
+          { target: 'asking' },
+        ],
+      },
+    },
+    asking: {
+      description: 'Asking the other nodes whether they support a raised era.',
+      entry: 'askPeers',
+      on: {
+        PEERS_ANSWERED: [
+          { guard: 'hasOlderNode', target: 'postponed', actions: 'resumeCallers' },
+          { target: 'writing' },
+        ],
+      },
+    },
+    writing: {
+      description: 'Writing the era, unless the record has changed since it was read.',
+      entry: 'writeEra',
+      on: { WRITTEN: 'reading' },
+    },
+    pausing: { description: 'The control store or a peer is unavailable.', after: { retryPause: 'reading' } },
+    postponed: {
+      description:
+        'An older node would ignore the new era, and grant lower tokens than the rest. Locks keep the old era until it is upgraded.',
+      after: { upgradePoll: 'reading' },
+    },
+  },
+});

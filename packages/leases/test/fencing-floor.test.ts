@@ -1,0 +1,74 @@
+import { setImmediate } from 'node:timers/promises';
+import { failure } from '@cluster/sim/testing';
+import { expect, it, vi } from 'vitest';
+import { decodeQuestion } from '../src/store/wire.ts';
+import { TestCluster } from './cluster.ts';
+
+const floor = 2 ** 40;
+
+function twoNodes() {
+  const cluster = new TestCluster();
+  const settle = async <T>(call: Promise<T>, ms = 500): Promise<T> => {
+    for (let passed = 0; passed < ms; passed += 100) {
+      cluster.clock.advance(100);
+      await setImmediate();
+    }
+    return call;
+  };
+  const pass = (ms: number): Promise<void> => settle(Promise.resolve(), ms);
+  return { cluster, settle, pass, a: cluster.add('a'), b: cluster.add('b') };
+}
+
+it('a new control store starts above the floor, whatever the clock says', async () => {
+  const { a, b, settle } = twoNodes();
+  a.fencing.raiseAbove(floor);
+  expect((await settle(b.leases.acquire('job'))).fence).toBeGreaterThan(floor);
+});
+
+it('a raise keeps the token of the holder, and gives the waiters higher ones in their order', async () => {
+  const { a, b, cluster, pass, settle } = twoNodes();
+  const first = await settle(a.leases.acquire('job'));
+  const waiting = b.leases.acquire('job');
+  await pass(500);
+  const last = a.leases.acquire('job');
+  await pass(500);
+  cluster.add('c').fencing.raiseAbove(floor);
+  await pass(500);
+  expect(first.isHeld()).toBe(true);
+  expect(await settle(b.leases.holder('job'))).toEqual({ nodeId: 'a', fence: first.fence, waiting: 2 });
+  await settle(first.release());
+  const second = await waiting;
+  expect(second.fence).toBeGreaterThan(floor);
+  expect(await settle(a.leases.holder('job'))).toEqual({ nodeId: 'b', fence: second.fence, waiting: 1 });
+  await settle(second.release());
+  expect((await last).fence).toBeGreaterThan(second.fence);
+});
+
+it('of concurrent raises the highest wins, also with an unreachable peer', async () => {
+  const { a, b, cluster, pass, settle } = twoNodes();
+  await settle(a.leases.acquire('other'));
+  cluster.add('c');
+  cluster.cut.add('c');
+  a.fencing.raiseAbove(2 * floor);
+  b.fencing.raiseAbove(floor);
+  await pass(2000);
+  expect((await settle(b.leases.acquire('job'))).fence).toBeGreaterThan(2 * floor);
+});
+
+it('a raise waits for the upgrade of an older node, and locks work meanwhile', async () => {
+  const { a, b, pass, settle } = twoNodes();
+  await settle(a.leases.acquire('other'));
+  const answer = a.answer.bind(a);
+  const older = vi
+    .spyOn(a, 'answer')
+    .mockImplementation((bytes, done) =>
+      decodeQuestion(bytes).type === 'fenceEra'
+        ? done({ ok: false, error: failure('MANAGER_MESSAGE_REFUSED', 'useless') })
+        : answer(bytes, done),
+    );
+  b.fencing.raiseAbove(floor);
+  expect((await settle(b.leases.acquire('before'))).fence).toBeLessThan(floor);
+  older.mockRestore();
+  await pass(11_000);
+  expect((await settle(a.leases.acquire('after'))).fence).toBeGreaterThan(floor);
+});
