@@ -10,7 +10,7 @@ import { silentLogger } from '@cluster/core';
 import type { SqlValue } from '@cluster/manager';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { dropTables, type OptimizerCase, OptimizerCases } from '../differential/optimizer-cases.ts';
-import { demand, type FuzzSubject, type FuzzTarget } from '../target.ts';
+import { demand, type FuzzSubject, type FuzzTarget, type Verdict } from '../target.ts';
 import { type SqlVersion, today } from './sql-version.ts';
 
 const isRead = (sql: string): boolean => sql.startsWith('SELECT');
@@ -43,7 +43,7 @@ async function startNode({ sqlite }: SqlVersion): Promise<FuzzSubject> {
   const reached = { statements: 0, readsWithRows: 0, writesWithChanges: 0 };
   return {
     reached: () => reached,
-    feed: async (prng) => {
+    feed: async (prng): Promise<Verdict> => {
       const generated = new OptimizerCases(prng).next();
       const expected = resultsOfSqlite3(generated);
       const history = [...generated.tables, ...generated.tuning];
