@@ -9,6 +9,7 @@ export {
 export { leavePermitsMachine } from './leave/leave-permits.machine.ts';
 export { leaveMachine } from './leave/leave.machine.ts';
 export { commandVersionMachine } from './replication/command-version.machine.ts';
+export { comparisonMachine } from './replication/comparison.machine.ts';
 export { divergenceMachine } from './replication/divergence.machine.ts';
 export { replicaProgressMachine } from './replication/progress/progress.machine.ts';
 export { bootstrapMachine } from './bootstrap/bootstrap.machine.ts';

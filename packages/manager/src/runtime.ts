@@ -383,7 +383,7 @@ export class Runtime {
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
     if (this.#isQuiescenceDisabled) this.disableQuiescence();
     this.#own(this.health).serve(node);
-    this.#own({ stop: events.watch(components, replicas.databases) });
+    events.watch(components);
     this.#own(
       new CommandVersions({
         nodeId,

@@ -84,6 +84,8 @@ describe.each([0, 2, newestRules])('under command version %i', (rules) => {
 it.each(attachments)('a replica on which 0.3 has applied %s starts, with its sessions', (sql) => {
   replica.engine.close();
   const file = new DatabaseSync(replica.path);
+  // 0.3 does not write this row.
+  file.exec("DELETE FROM _cluster_meta WHERE key = 'comparison'");
   file.exec(sql);
   file.close();
   replica = new Replica(replica.path);

@@ -22,6 +22,8 @@ export type {
   DatabaseStorage,
   DatabaseWriting,
   DatabaseRules,
+  ComparisonState,
+  DatabaseEngine,
   DataSample,
   ReplicaChecksums,
   StateMachine,

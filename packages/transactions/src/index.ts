@@ -47,6 +47,8 @@ export type {
   Database,
   DatabaseLoad,
   DatabaseRules,
+  ComparisonState,
+  DatabaseEngine,
   DataSample,
   ReplicaChecksums,
   SessionChange,

@@ -4,7 +4,6 @@ import { type FailoverNews, watchFailovers } from '@cluster/leases';
 import type { CoordinationComponent } from '../coordination/ports.ts';
 import type { BalancerComponent } from '../queries/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
-import type { Shard } from '../replication/shard.ts';
 import type { LogChange, LogComponent } from '../replication/ports.ts';
 import type { MembershipChange, MembershipComponent } from '../membership/ports.ts';
 import { managerError } from '../errors.ts';
@@ -53,25 +52,13 @@ export class NodeEvents {
     this.hub.publish(this.#now(news));
   }
 
-  /**
-   * Publishes the events of these components. @returns a function that removes the listeners from the databases, which may outlive
-   * the node.
-   */
-  watch(
-    { balancer, coordination, membership, quorum }: EventSources,
-    databases: readonly Shard[],
-  ): () => void {
+  /** Publishes the events of these components. */
+  watch({ balancer, coordination, membership, quorum }: EventSources): void {
     membership.metadata.onChange((change) => this.publish({ type: 'MetadataChanged', ...change }));
     balancer.onEvent?.((change) => this.publish(change));
     quorum?.onEvent((change) => this.publish(change));
     if (coordination)
       watchFailovers(coordination.coordination.records, (news) => this.#failover(news), this.#context.logger);
-    const watches = databases.map(({ database }) =>
-      database.onProblem?.((problem) => this.copyDiffers(problem)),
-    );
-    return () => {
-      for (const stop of watches.splice(0)) stop?.();
-    };
   }
 
   memberChanged({ type, member }: MembershipChange): void {

@@ -40,6 +40,8 @@ export interface NodeStatus {
   readonly health: NodeHealth | null;
   /** Snapshots that it sends, and long entries that it applies. Absent if there are none, or it does not report them. */
   readonly activities?: readonly NodeActivity[];
+  /** The engine of its main database, such as `SQLite 3.53.4`. Absent if it has none, or did not respond. */
+  readonly engine?: string;
 }
 
 /** The result of `status()`. */
@@ -80,13 +82,15 @@ export interface StatusSurvey {
   readonly voters: Promise<readonly string[]>;
   readonly members: readonly NodeInfo[];
   readonly messenger: Pick<MessengerComponent, 'request'>;
+  /** Asks a node for its engine. `hasReplica` tells whether a node of an older release, which cannot say, has one at all. */
+  readonly engineOf: (nodeId: string, hasReplica: boolean) => Promise<string | null>;
   readonly own: { readonly health: NodeHealth; readonly activities: readonly NodeActivity[] };
 }
 
 const timeoutMsDefault = 2000;
 
 export async function surveyStatus(
-  { nodeId, leaderId, voters: reportedVoters, members, messenger, own }: StatusSurvey,
+  { nodeId, leaderId, voters: reportedVoters, members, messenger, engineOf, own }: StatusSurvey,
   { timeoutMs = timeoutMsDefault, signal }: CallOptions,
 ): Promise<ClusterStatus> {
   const ask = async <T>(member: NodeInfo, typeId: number, schema: z.ZodType<T>): Promise<T | null> => {
@@ -109,6 +113,7 @@ export async function surveyStatus(
               ask(member, controlTypeIds.nodeHealth, nodeHealthSchema),
               ask(member, controlTypeIds.nodeActivity, activitiesSchema),
             ]);
+      const engine = health && (await engineOf(id, health.role !== 'none'));
       return {
         id,
         addr,
@@ -116,6 +121,7 @@ export async function surveyStatus(
         votes: (await reportedVoters).includes(id),
         health,
         ...(activities?.length ? { activities } : {}),
+        ...(engine === null ? {} : { engine }),
       };
     }),
   );

@@ -32,6 +32,7 @@ import {
 } from './cluster-status.ts';
 import { EventLoopWatch } from './event-loop-watch.ts';
 import { assessHealth, type HealthReport } from './health-check.ts';
+import { requestEngine } from '../replication/engine-versions.ts';
 import { activitiesOf } from './node-activity.ts';
 import { surveyPaths } from './path-survey.ts';
 import { encodeMatrix } from './path-wire.ts';
@@ -191,6 +192,7 @@ export class HealthReporter {
       voters: reports.exchanged().then(voters),
       members: node.members.nodes(),
       messenger: node.components.messenger,
+      engineOf: (id: string, hasReplica: boolean) => this.#engineOf(node, id, hasReplica, options),
       own: {
         health: this.#summary(node),
         activities: activitiesOf(node.replicas, this.#options.context.logger),
@@ -214,6 +216,19 @@ export class HealthReporter {
       .filter(({ state, transportAddr }) => state === 'Alive' && transportAddr !== null)
       .map(({ id }) => id);
     return surveyPaths({ nodeId: this.#options.context.nodeId, nodes, paths: components.paths }, options);
+  }
+
+  async #engineOf(
+    { components }: MonitoredNode,
+    id: string,
+    hasReplica: boolean,
+    call: CallOptions,
+  ): Promise<string | null> {
+    const { database, nodeId } = this.#options.context;
+    const own = database?.checksums?.engine;
+    if (id === nodeId) return own?.version ?? null;
+    const unannounced = hasReplica ? own?.unannouncedVersion : undefined;
+    return (await requestEngine(components.messenger, id, { group: 0, index: 0 }, unannounced, call)).engine;
   }
 
   #searchProblem(node: MonitoredNode | null): string | null {

@@ -197,6 +197,19 @@ export const controlMessages = {
     request: empty,
     response: json('list of unready nodes', z.array(identity), kibi * kibi),
   },
+  /** The version of a database's engine, and the state of its full comparison: `replication/engine-versions.ts`. */
+  engine: {
+    id: extended(9),
+    from: nodes,
+    request: json('engine request', z.object({ group: index, index })),
+    response: json(
+      'engine response',
+      z.object({
+        engine: z.string().max(128).nullable(),
+        state: z.enum(['due', 'scanning', 'scanned', 'compared']).nullable(),
+      }),
+    ),
+  },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

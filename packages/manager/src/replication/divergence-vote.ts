@@ -60,9 +60,14 @@ export class DivergenceVote {
     this.#unsubscribe = checksums.onMismatch((block) => this.mismatch(block));
   }
 
+  /** Whether some member is known to differ from this replica, or has yet to respond in a vote. */
+  get isOpen(): boolean {
+    return this.#core.state === 'comparing';
+  }
+
   /** Whether this replica differs from so many others that no majority can confirm it. */
   get isUnconfirmed(): boolean {
-    if (this.#core.state !== 'comparing') return false;
+    if (!this.isOpen) return false;
     return (this.#core.view['disputes'] as readonly Dispute[]).some(
       ({ isUnconfirmed }) => isUnconfirmed === true,
     );

@@ -6,8 +6,10 @@ import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { agreedMembers } from './committed-members.ts';
+import { Comparison } from './comparison.ts';
 import { DivergenceSamples } from './divergence-samples.ts';
 import { DivergenceVote } from './divergence-vote.ts';
+import { EngineVersions, noEngine } from './engine-versions.ts';
 import { groupName } from './fault-tolerance.ts';
 import type { LogComponent } from './ports.ts';
 import type { VoterReports } from './voter-reports.ts';
@@ -24,7 +26,7 @@ export interface DivergenceOptions {
   readonly messenger: MessengerComponent;
   readonly replicas: Pick<Replicas, 'databases' | 'groups' | 'logOf'>;
   readonly reports: Pick<VoterReports, 'all' | 'onReport'>;
-  /** A sample has shown that this replica and another differ. */
+  /** This replica and another differ. */
   readonly onDiverged: (problem: string) => void;
   readonly onBug: (error: unknown) => void;
 }
@@ -34,6 +36,9 @@ interface Watched {
   readonly checksums: ReplicaChecksums;
   readonly samples: DivergenceSamples;
   readonly vote: DivergenceVote;
+  /** Both are undefined for a database that does not name its engine. */
+  readonly versions: EngineVersions | undefined;
+  readonly comparison: Comparison | undefined;
   unverifiedSinceMs: number | null;
 }
 
@@ -41,6 +46,8 @@ interface Watched {
 export class Divergence {
   readonly #options: DivergenceOptions;
   readonly #watched = new Map<number, Watched>();
+  /** Remove the listeners from the databases, which may outlive the node. */
+  readonly #unsubscribes: ((() => void) | undefined)[] = [];
   #timer: TimerHandle | null = null;
 
   constructor(options: DivergenceOptions) {
@@ -52,7 +59,13 @@ export class Divergence {
     handleControl(messenger, controlMessages.dataSample, async (request) => ({
       checksum: (await this.#watched.get(request.group)?.samples.serve(request)) ?? null,
     }));
+    handleControl(
+      messenger,
+      controlMessages.engine,
+      ({ group, index }) => this.#watched.get(group)?.versions?.status(index) ?? noEngine,
+    );
     for (const shard of replicas.databases) {
+      this.#unsubscribes.push(shard.database.onProblem?.((problem) => this.#report(shard.group, problem)));
       const { checksums } = shard.database;
       if (checksums !== undefined) this.#watched.set(shard.group, this.#watch(shard, checksums));
     }
@@ -68,15 +81,39 @@ export class Divergence {
 
   stop(): void {
     this.#timer?.cancel();
-    for (const { vote } of this.#watched.values()) vote.stop();
+    for (const unsubscribe of this.#unsubscribes.splice(0)) unsubscribe?.();
+    for (const { comparison, vote } of this.#watched.values()) {
+      comparison?.stop();
+      vote.stop();
+    }
     this.#watched.clear();
+  }
+
+  #report(group: number, problem: string): void {
+    this.#withVersions(group, () =>
+      this.#options.onDiverged(this.#watched.get(group)?.versions?.withCause(problem) ?? problem),
+    );
+  }
+
+  /** Calls back once the members' engine versions are known, so that a divergence can name them. */
+  #withVersions(group: number, then: () => void): void {
+    const versions = this.#watched.get(group)?.versions;
+    if (versions === undefined) then();
+    else
+      versions
+        .refresh()
+        .then(() => this.#watched.has(group) && then())
+        .catch(this.#options.onBug);
   }
 
   #watch(shard: Shard, checksums: ReplicaChecksums): Watched {
     const { group, name } = shard;
-    const { context, messenger, onBug, onDiverged, replicas } = this.#options;
+    const { context, messenger, onBug, replicas } = this.#options;
     const { clock, nodeId, tracer } = context;
     const logOf = (): LogComponent | null => replicas.logOf(group);
+    const { engine } = checksums;
+    const versions = engine && new EngineVersions({ nodeId, group, engine, messenger, log: logOf });
+    const comparison = versions && new Comparison({ context, shard, engine, versions, log: logOf, onBug });
     const samples = new DivergenceSamples({
       nodeId,
       checksums,
@@ -87,7 +124,7 @@ export class Divergence {
           () => null,
         ),
       onMismatch: (block, index) => {
-        onDiverged(`this replica and another have diverged, at or before Raft log entry ${index}`);
+        this.#report(group, `this replica and another have diverged, at or before Raft log entry ${index}`);
         vote.mismatch(block);
       },
     });
@@ -103,7 +140,7 @@ export class Divergence {
         onMismatch: (listener) => checksums.onMismatch(listener),
         markCorrupt: (reason) => {
           samples.clear();
-          checksums.markCorrupt(reason);
+          checksums.markCorrupt(versions?.withCause(reason) ?? reason);
         },
       },
       members: () => {
@@ -111,9 +148,13 @@ export class Divergence {
         return log && agreedMembers(log);
       },
       request: (to, request, respond) =>
-        void requestControl(messenger, to, controlMessages.checksum, { group, ...request }, call).then(
-          ({ checksum }) => respond(checksum),
-          () => undefined,
+        this.#withVersions(
+          group,
+          () =>
+            void requestControl(messenger, to, controlMessages.checksum, { group, ...request }, call).then(
+              ({ checksum }) => respond(checksum),
+              () => undefined,
+            ),
         ),
     });
     replicas.groups
@@ -121,14 +162,18 @@ export class Divergence {
       ?.log.onEvent(({ type }) => {
         if (type === 'StateCorrupt' || type === 'SnapshotInstalled') samples.clear();
       });
-    return { shard, checksums, samples, vote, unverifiedSinceMs: null };
+    return { shard, checksums, samples, vote, versions, comparison, unverifiedSinceMs: null };
   }
 
   #poll(count: number): void {
     const { context, onBug } = this.#options;
     this.#timer = context.clock.setTimer(pollMs, () => this.#poll(count + 1));
     this.#checkUnverified();
-    if (count % pollsPerSample !== 0) return;
+    const isSampleDue = count % pollsPerSample === 0;
+    for (const { checksums, comparison, vote } of this.#watched.values())
+      if (!vote.isOpen && (isSampleDue || checksums.engine?.comparisonState() !== 'compared'))
+        comparison?.check();
+    if (!isSampleDue) return;
     for (const { samples } of this.#watched.values())
       samples.compare(Math.max(0, Math.floor(context.wallClock.nowMs()))).catch(onBug);
   }

@@ -45,7 +45,7 @@ import { outdated, type Settings, takeSettings } from '../settings.ts';
 import { checkClockIndexes, checkCount, checkDeferredKeys, parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
 import type { Batch } from './apply/batch-parts.ts';
-import { BlockChecksums } from './integrity/block-checksums.ts';
+import { BlockChecksums, endOfBlock } from './integrity/block-checksums.ts';
 import { serveGateways } from './clients/gateway-service.ts';
 import { ShellService } from './shell/shell-service.ts';
 import { savepointStatement } from './sqlite/control-statements.ts';
@@ -415,7 +415,7 @@ export class SqliteDatabase implements Database {
   /** Calls the listener when this replica has diverged from another. */
   onProblem(listener: (problem: string) => void): () => void {
     return this.#checksums.onMismatch((block) =>
-      listener(`this replica and another have diverged, at or before Raft log entry ${(block + 1) * 1024}`),
+      listener(`this replica and another have diverged, at or before Raft log entry ${endOfBlock(block)}`),
     );
   }
 
@@ -446,9 +446,12 @@ export class SqliteDatabase implements Database {
   readonly stateMachine: StateMachine = {
     restore: (done) =>
       this.#write('restore', [], (outcome) => {
-        if (outcome.ok) this.#rules = this.#appliedRules = outcome.value.rules;
-        if (outcome.ok) this.#dryRuns?.removeCopies();
-        done(outcome);
+        if (!outcome.ok) return done(outcome);
+        const { comparison, ...restored } = outcome.value;
+        this.#rules = this.#appliedRules = restored.rules;
+        this.#checksums.engine.comparison = comparison;
+        this.#dryRuns?.removeCopies();
+        done({ ok: true, value: restored });
       }),
     apply: (batch, done) =>
       withApplyRetry<Applied>(
@@ -558,9 +561,10 @@ export class SqliteDatabase implements Database {
     await this.#files.replace();
     // The snapshot may come from a different cluster.
     this.#dryRuns?.schemaChanged();
-    const { rules } = await toPromise<{ readonly rules: number }>((done) =>
+    const { comparison, rules } = await toPromise<ReturnType<WriterCalls['installed']>>((done) =>
       this.#write('installed', [index], done),
     );
+    this.#checksums.engine.comparison = comparison;
     this.#local.applied(['write']);
     this.#rules = this.#appliedRules = rules;
   }

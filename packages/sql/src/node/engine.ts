@@ -27,6 +27,8 @@ import { usualSettings } from '../settings.ts';
 import { type Batch, type Part, partsOf } from './apply/batch-parts.ts';
 import { Connection } from './sqlite/connection.ts';
 import { DivergenceCheck } from './integrity/worker/divergence-check.ts';
+import type { ComparisonStatus } from './integrity/comparison-commands.ts';
+import { FullComparison } from './integrity/worker/full-comparison.ts';
 import { Executor } from './apply/worker/executor.ts';
 import { FaultRecovery } from './apply/worker/fault-recovery.ts';
 import { writeOnce } from './apply/worker/idempotency-keys.ts';
@@ -70,7 +72,8 @@ export interface Applied {
   readonly differsIn: number | null;
   readonly mark: CopyMark | null;
   /** The checksums of the blocks that this batch has completed. */
-  readonly checksums: readonly CopyMark[];
+  readonly checksums: readonly Pick<CopyMark, 'block' | 'sum'>[];
+  readonly comparison: ComparisonStatus;
   /** The highest command version that this replica has applied. */
   readonly rules: number;
   /** Changes whenever the schema may have changed. */
@@ -106,6 +109,7 @@ export class SqlEngine {
   readonly #rehearsal: Rehearsal;
   readonly #speculation: Speculation;
   readonly #divergence: DivergenceCheck;
+  readonly #comparison: FullComparison;
   readonly #faults: FaultRecovery;
   #holder: RuledHolder | null = null;
   #rules = 0;
@@ -141,6 +145,7 @@ export class SqlEngine {
     );
     this.wal = new WalFile(this.#connection.database, path, pageChecksums);
     this.#faults = new FaultRecovery(this.#connection, this.wal, path);
+    this.#comparison = new FullComparison(this.#connection);
     openInternalTables(this.#connection);
     this.#loadState();
     checkRules(this.#rules);
@@ -156,6 +161,10 @@ export class SqlEngine {
   /** The latest checksum of this replica; see {@link CopyMark}. */
   get mark(): CopyMark | null {
     return this.#divergence.newest;
+  }
+
+  get comparison(): ComparisonStatus {
+    return this.#comparison.status;
   }
 
   restore(): {
@@ -185,6 +194,7 @@ export class SqlEngine {
   skipTo(index: number): void {
     this.suspend();
     setMetaValue(this.#connection, 'applied', index);
+    this.#comparison.store(index);
     this.wal.committed(index);
   }
 
@@ -311,7 +321,7 @@ export class SqlEngine {
     const versionBefore = this.#version;
     let at = 0;
     let differsIn: number | null = null;
-    const checksums: CopyMark[] = [];
+    const checksums: Applied['checksums'][number][] = [];
     const lockOutcomes: LockOutcome[] = [];
     const perform = (index: number, command: SingleCommand | null): SqlResult => {
       const mark = command !== null && 'copy' in command ? command.copy : undefined;
@@ -328,6 +338,9 @@ export class SqlEngine {
       this.#lockOutcome = null;
       const completed = this.#divergence.reach(index);
       if (completed !== null) checksums.push(completed);
+      const verdict = command === null ? this.#comparison.apply(index, entry.command) : null;
+      if (verdict !== null) checksums.push(verdict);
+      if (verdict?.agrees === false) differsIn = verdict.block;
       const bytes =
         command !== null && 'writes' in command
           ? packResults(command.writes.map((write) => perform(index, write)))
@@ -340,6 +353,7 @@ export class SqlEngine {
     this.#divergence.store();
     if (this.#version !== versionBefore) setMetaValue(this.#connection, 'version', this.#version);
     setMetaValue(this.#connection, 'applied', part.lastIndex);
+    this.#comparison.store(part.lastIndex);
     this.#connection.run('COMMIT');
     const { schemaEpoch } = this.#connection;
     return {
@@ -347,6 +361,7 @@ export class SqlEngine {
       lockOutcomes,
       differsIn,
       checksums,
+      comparison: this.comparison,
       mark: this.#divergence.newest,
       rules: this.#rules,
       schemaEpoch,
@@ -443,6 +458,7 @@ export class SqlEngine {
   }
 
   #loadState(): void {
+    this.#comparison.load();
     this.#rules = metaValue(this.#connection, 'rules');
     this.#version = metaValue(this.#connection, 'version');
     const [row] = this.#connection.all<{ holder: Uint8Array }>('SELECT holder FROM _cluster_holder');

@@ -138,6 +138,32 @@ export interface ReplicaChecksums {
   isUnverified?(): boolean;
   /** Takes unverified data as it is. */
   accept?(): void;
+  /** With it, `status()` shows the engine's version, and the replicas compare all their data once after that has changed. */
+  readonly engine?: DatabaseEngine;
+}
+
+/**
+ * The progress of a replica in the full comparison after an engine upgrade:
+ *
+ * - `due`: another version has written its data, or the last comparison found a difference.
+ * - `scanning`, `scanned`: it has checksummed a part of its data, or all of it.
+ * - `compared`: it was equal to the leader's, or only this version has written it.
+ */
+export type ComparisonState = 'due' | 'scanning' | 'scanned' | 'compared';
+
+/** The software that executes a database's statements. Two versions of it may give one statement different results. */
+export interface DatabaseEngine {
+  /** Its name and version, such as `SQLite 3.53.4`. */
+  readonly version: string;
+  /** The version at nodes whose release announces none. */
+  readonly unannouncedVersion?: string;
+  /** The state after the last applied entry. It must be stored with the data. */
+  comparisonState(): ComparisonState;
+  /**
+   * Encodes a command that makes every replica checksum the first or the next part of its data. In the state `scanned`, the next command carries this
+   * replica's checksum instead: a replica with another one must report a mismatch, and all must keep theirs as the checksum of a block.
+   */
+  encodeComparisonStep(isFirst: boolean): Uint8Array;
 }
 
 /** The checksum of a part of a database's data. */

@@ -65,10 +65,19 @@ export function statusText({ nodeId, nodes, survives }: ClusterStatus): string {
   const head = ['node', 'state', 'role', 'ready', 'applied', 'certificate', 'address'];
   return [
     table(head, rows),
+    ...engineLines(nodes),
     ...nodes.flatMap((node) => problems(node, (survives?.nodes ?? 0) >= 0)),
     ...nodes.flatMap(({ id, activities = [] }) => activities.map((activity) => activityText(id, activity))),
     survives === undefined ? '' : survivalText(survives),
   ].join('');
+}
+
+/** One line for each version, so that an unfinished upgrade stands out. */
+function engineLines(nodes: readonly NodeStatus[]): readonly string[] {
+  return [...new Set(nodes.flatMap(({ engine }) => engine ?? []))].map(
+    (version) =>
+      line`${version} runs on ${nodes.flatMap(({ id, engine }) => (engine === version ? id : [])).join(', ')}`,
+  );
 }
 
 const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);

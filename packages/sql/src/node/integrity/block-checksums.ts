@@ -2,13 +2,20 @@
 import type { DataSample, ReplicaChecksums } from '@cluster/transactions';
 import type { CopyMark } from '../../commands.ts';
 import type { Corruption } from './corruption.ts';
+import { firstComparisonBlock } from './comparison-commands.ts';
+import { EngineStatus } from './engine-status.ts';
 import type { Applied } from '../engine.ts';
 import type { ReplicaFiles } from '../files/replica-files.ts';
 
 /** A member that was unreachable during a mismatch can be outvoted for a million further entries. */
 const blocksKept = 1024;
 
+/** The last Raft log entry that the checksum of a block can cover. */
+export const endOfBlock = (block: number): number =>
+  block < firstComparisonBlock ? (block + 1) * 1024 : block - firstComparisonBlock;
+
 export class BlockChecksums implements ReplicaChecksums {
+  readonly engine: EngineStatus = new EngineStatus();
   readonly #files: ReplicaFiles;
   readonly #corruption: Corruption;
   readonly #sums = new Map<number, number>();
@@ -56,7 +63,8 @@ export class BlockChecksums implements ReplicaChecksums {
     return mark;
   }
 
-  applied({ checksums, differsIn, mark }: Applied): void {
+  applied({ checksums, comparison, differsIn, mark }: Applied): void {
+    this.engine.comparison = comparison;
     this.#mark = mark ?? this.#mark;
     for (const { block, sum } of checksums) this.#sums.set(block, sum);
     for (const oldest of this.#sums.keys()) {

@@ -179,11 +179,14 @@ class Rows implements IterableIterator<SqlValue[]> {
   }
 }
 
+let version: string | undefined;
+
 /** The version of SQLite, such as `3.53.4`. */
 export function sqliteVersion(): string {
+  if (version !== undefined) return version;
   const file = new DatabaseFile(':memory:');
   try {
-    return String(file.scalar('sqlite_version()'));
+    return (version = String(file.scalar('sqlite_version()')));
   } finally {
     file.close();
   }

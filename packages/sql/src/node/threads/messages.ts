@@ -5,6 +5,7 @@ import type { SqlResult } from '../../results.ts';
 import type { Counters, Precondition, Script, SqlStep, Step } from '../../script.ts';
 import type { Batch } from '../apply/batch-parts.ts';
 import type { Applied, ApplyOptions, SessionRow } from '../engine.ts';
+import type { ComparisonStatus } from '../integrity/comparison-commands.ts';
 import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
 import type { Rehearsed } from '../transactions/worker/rehearsal.ts';
 import type { Sealed, Speculated, SpeculationCall } from '../transactions/worker/speculation.ts';
@@ -26,6 +27,7 @@ export interface WriterCalls extends Starting {
     readonly appliedIndex: number;
     readonly sessions: readonly SessionRow[];
     readonly rules: number;
+    readonly comparison: ComparisonStatus;
   };
   apply(batch: Batch): Applied;
   /** Null: nothing has happened, because that would roll back a long transaction. */
@@ -48,7 +50,7 @@ export interface WriterCalls extends Starting {
   pin(path: string): PinnedPages;
   unpin(path: string): void;
   /** Completes the installation of a snapshot that covers the Raft log up to `index`. */
-  installed(index: number): { readonly rules: number };
+  installed(index: number): Pick<Applied, 'comparison' | 'rules'>;
 }
 
 /** Calls to a reader thread or process. */

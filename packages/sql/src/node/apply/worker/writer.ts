@@ -34,7 +34,7 @@ export class Writer implements WriterCalls {
   }
 
   restore(): ReturnType<WriterCalls['restore']> {
-    return this.#engine.restore();
+    return { ...this.#engine.restore(), comparison: this.#engine.comparison };
   }
 
   apply(...[batch]: Parameters<WriterCalls['apply']>): ReturnType<WriterCalls['apply']> {
@@ -115,7 +115,7 @@ export class Writer implements WriterCalls {
     const { appliedIndex, rules } = this.#engine.restore();
     if (appliedIndex < index) this.#engine.skipTo(index);
     this.flush();
-    return { rules };
+    return { rules, comparison: this.#engine.comparison };
   }
 
   close(): void {

@@ -1,0 +1,25 @@
+/** The main thread's side of `full-comparison.ts`: tells the manager the SQLite version, and the next step of a comparison. */
+import type { ComparisonState, DatabaseEngine } from '@cluster/transactions';
+import { sqliteVersion } from '../sqlite/driver.ts';
+import { type ComparisonStatus, encodeComparisonStep } from './comparison-commands.ts';
+
+export class EngineStatus implements DatabaseEngine {
+  readonly unannouncedVersion = 'SQLite 3.53.0';
+  /** As the writer thread has last reported it. */
+  comparison: ComparisonStatus = { state: 'compared' };
+
+  get version(): string {
+    return `SQLite ${sqliteVersion()}`;
+  }
+
+  comparisonState(): ComparisonState {
+    return this.comparison.state;
+  }
+
+  encodeComparisonStep(isFirst: boolean): Uint8Array {
+    const { comparison } = this;
+    if (isFirst || comparison.state !== 'scanned')
+      return encodeComparisonStep({ step: isFirst ? 'start' : 'continue' });
+    return encodeComparisonStep({ step: 'finish', index: comparison.index, sum: comparison.sum });
+  }
+}
