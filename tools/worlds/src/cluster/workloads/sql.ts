@@ -7,6 +7,7 @@ import { invariants } from '../invariants.ts';
 import type { Machine } from '../machine.ts';
 import { pick } from '../mix.ts';
 import type { DatabaseName, Manager } from '../node-process.ts';
+import { errorText } from '../result.ts';
 import { codeOf, type NodeOperation, type Operation } from './operation.ts';
 
 export const createTableSql = 'CREATE TABLE IF NOT EXISTS lists (key INTEGER, element TEXT)';
@@ -96,11 +97,11 @@ export async function append(operation: Operation, options: QueryOptions = {}, t
         await deployment.fail(invariants.ownResult, `${id} got [${result.rows.join()}]`);
       index = result.index ?? 0;
     };
-    await send();
-    for (let sent = 1; sent < times; sent++)
-      await send().catch((cause: unknown) => {
-        // Whatever this error says, the first attempt was applied.
-        throw new Error(`the retry failed with ${String(codeOf(cause))}`, { cause });
+    const isIdempotent = options.session !== undefined || options.idempotencyKey !== undefined;
+    for (let sent = 0; sent < times; sent++)
+      await send().catch((error: unknown) => {
+        // Such a write is safe to retry even if it was applied, so its error must not count as a definite failure.
+        throw isIdempotent ? Object.assign(new Error(errorText(error)), { code: codeOf(error) }) : error;
       });
     return { rows: [] };
   });
