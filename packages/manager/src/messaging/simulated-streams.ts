@@ -44,6 +44,7 @@ export interface SimulatedStreamsOptions {
   readonly role?: 'node' | 'client';
 }
 
+/** The secure streams of a simulated node or client. */
 export class SimulatedStreams implements SecureStreamPort {
   readonly #options: SimulatedStreamsOptions;
   /** The transport that carries streams to relays; null if relays are off. */
