@@ -22,6 +22,32 @@ const intMode = {
   expected: "'number', 'bigint' or 'string'",
 };
 
+const isTextInput = (value: unknown): boolean =>
+  typeof value === 'string' ||
+  value instanceof Uint8Array ||
+  typeof (value as { readonly [Symbol.asyncIterator]?: unknown } | null)?.[Symbol.asyncIterator] ===
+    'function';
+
+const callback = {
+  accepts: (value: unknown): boolean => typeof value === 'function',
+  expected: 'a function',
+};
+
+const delimiter = {
+  accepts: (value: unknown): boolean => typeof value === 'string' && /^[^"\r\n]$/u.test(value),
+  expected: 'one character',
+};
+
+const importOptions = {
+  onProgress: rules.any,
+  onResume: callback,
+  foreignKeys: rules.flag,
+  unfinished: {
+    accepts: (value: unknown): boolean => value === 'resume' || value === 'restart',
+    expected: "'resume' or 'restart'",
+  },
+};
+
 export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
   arguments: {
     options: { accepts: hasDirectory, expected: '{ dir }, with the data directory' },
@@ -30,13 +56,10 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
         typeof (value as { readonly query?: unknown } | null | undefined)?.query === 'function',
       expected: 'a manager',
     },
-    script: {
-      accepts: (value) =>
-        typeof value === 'string' ||
-        value instanceof Uint8Array ||
-        typeof (value as { readonly [Symbol.asyncIterator]?: unknown } | null)?.[Symbol.asyncIterator] ===
-          'function',
-      expected: 'a string, bytes, or a stream of either',
+    script: { accepts: isTextInput, expected: 'a string, bytes, or a stream of either' },
+    csv: {
+      accepts: (value) => isTextInput(value) || callback.accepts(value),
+      expected: 'a string, bytes, a stream of either, or a function that opens one',
     },
     sql: rules.text,
     table: rules.name,
@@ -57,17 +80,15 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       worker: rules.any,
     },
     migrate: {
-      onProgress: { accepts: (value) => typeof value === 'function', expected: 'a function' },
+      onProgress: callback,
       signal: rules.signal,
     },
-    importSql: { onProgress: rules.any, foreignKeys: rules.flag },
+    importSql: importOptions,
     importCsv: {
-      onProgress: rules.any,
-      foreignKeys: rules.flag,
-      delimiter: {
-        accepts: (value) => typeof value === 'string' && /^[^"\r\n]$/u.test(value),
-        expected: 'one character',
-      },
+      ...importOptions,
+      delimiter,
+      expectedDelimiter: delimiter,
+      quote: { accepts: (value) => value === 'double' || value === 'none', expected: "'double' or 'none'" },
       decimal: { accepts: (value) => value === '.' || value === ',', expected: "'.' or ','" },
       nullText: { accepts: (value) => typeof value === 'string', expected: 'a string' },
     },

@@ -37,6 +37,8 @@ export class StatementSplitter {
   /** The line number at `#counted` of the text. */
   #line = 1;
   #counted = 0;
+  /** The first token of the unfinished statement. */
+  #first: { readonly line: number; at: number } | null = null;
 
   /**
    * @param onStatement receives the line number of each statement's first token, as soon as that is read. With it, the text is a script of the
@@ -57,6 +59,12 @@ export class StatementSplitter {
     return this.#text + this.#more;
   }
 
+  /** The line of the unfinished statement, and how many of its characters have been read. */
+  get partial(): { readonly line: number; readonly length: number } {
+    const { line = this.#line, at = this.#text.length } = this.#first ?? {};
+    return { line, length: this.#text.length - at };
+  }
+
   /** @returns the rest. */
   end(): string[] {
     const statements = this.#read(true);
@@ -68,6 +76,8 @@ export class StatementSplitter {
     this.#more = '';
     const statements: string[] = [];
     let start = 0;
+    // What looked like a token at the end of the last chunk may begin a comment.
+    if (this.#isEmpty) this.#first = null;
     let tokens = sqlTokens(text, this.#at);
     for (let next = tokens.next(); next.done !== true; next = tokens.next()) {
       const { kind, start: from, end } = next.value;
@@ -81,6 +91,7 @@ export class StatementSplitter {
         statements.push(text.slice(from, start).trim());
         continue;
       }
+      if (this.#onStatement !== undefined) this.#first ??= { line: this.#lineAt(text, from), at: from };
       // The next chunk may continue this token.
       if (end === text.length && !isEnd && text[from] !== ';') break;
       this.#at = end;
@@ -88,6 +99,7 @@ export class StatementSplitter {
         if (!this.#isEmpty) statements.push(withPlainSpaces(text.slice(start, from).trim()));
         start = end;
         this.#isEmpty = true;
+        this.#first = null;
       } else if (this.#isEmpty) {
         this.#isEmpty = false;
         this.#onStatement?.(this.#lineAt(text, from));
@@ -98,6 +110,7 @@ export class StatementSplitter {
     this.#counted -= start;
     this.#text = text.slice(start);
     this.#at -= start;
+    if (this.#first !== null) this.#first.at -= start;
     return statements;
   }
 

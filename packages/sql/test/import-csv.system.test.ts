@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
@@ -81,6 +82,8 @@ it.each([
   [/^Line 1 .*no column nmae/, plain.replace('name', 'nmae')],
   [/^Line 1 .*twice/, 'id,ID\n1,2'],
   [/^Line 4 of the CSV file: .*UNIQUE/, `${plain}1,again,,,\n`],
+  [/^Line 1 .*limit of 20000 columns/, `a${','.repeat(100_000)}`],
+  [/^Line 2 .*joins 2 lines/, 'id\tname\n1\t"Open\n2\t12"\n'],
   [/is empty/, '\n'],
 ])('rejects a file with %s', async (message, csv) => {
   await expect(importCsv(manager, 't', csv)).rejects.toThrow(message);
@@ -91,8 +94,86 @@ it('resumes after a bad row is corrected, without loading a row twice', async ()
   const csv = `n,text\n${Array.from({ length: 900 }, (_, n) => `${n},${'x'.repeat(600)}\n`).join('')}`;
   const count = async (): Promise<unknown> =>
     (await manager.query('SELECT count(*) FROM fresh')).rows[0]?.[0];
-  await expect(importCsv(manager, 'fresh', `${csv}cut\n`)).rejects.toThrow('Line 902');
+  await expect(importCsv(manager, 'fresh', Readable.from([`${csv}cut\n`]))).rejects.toThrow('Line 902');
   expect(await count()).toBeGreaterThan(0);
   expect(await importCsv(manager, 'fresh', `${csv}900,whole\n`)).toMatchObject({ rows: 901 });
   expect(await count()).toBe(901);
+});
+
+async function importValue(type: string, field: string): Promise<readonly string[] | undefined> {
+  await manager.query(`CREATE TABLE fresh (id, v ${type})`);
+  return (await importCsv(manager, 'fresh', `id;v\n1;${field}\n2;${field}\n`)).warnings;
+}
+
+it.each([
+  ['BOOLEAN', 't', 'v', 1],
+  ['BOOL', 'No', 'v', 0],
+  ['TIMESTAMPTZ', '2024-01-31 10:00:00.5-08', 'datetime(v)', '2024-01-31 18:00:00'],
+  ['TIMESTAMP', '2024-01-31 10:00:00 UTC', 'datetime(v)', '2024-01-31 10:00:00'],
+  ['DATETIME', '2024-01-31T11:00:00+0130', 'datetime(v)', '2024-01-31 09:30:00'],
+  ['DATETIME', '2024-02-29T11:00:00Z', 'v', '2024-02-29T11:00:00Z'],
+  ['TIMETZ', '10:00:00+02', 'time(v)', '08:00:00'],
+  ['MONEY', '-$1,234.50', 'v', -1234.5],
+  ['BIGINT', '-9223372036854775808', 'v', -(2n ** 63n)],
+  ['FLOAT8', '-Infinity', 'v', -Infinity],
+  ['REAL', '0.1000000000000000055', 'v', 0.1],
+  ['BLOB', '\\x00ff', 'quote(v)', "X'00FF'"],
+  ['TEXT', "x'00'", 'v', "x'00'"],
+  ['INTEGER[]', '{1,2}', 'v', '{1,2}'],
+])('a %s column reads %s', async (type, field, expression, value) => {
+  expect(await importValue(type, field)).toBeUndefined();
+  expect((await manager.query(`SELECT DISTINCT ${expression} FROM fresh`)).rows).toEqual([[value]]);
+});
+
+it.each([
+  ['REAL', '45.000', 'thousands separator'],
+  ['DECIMAL(30,2)', '12345678901234567.89', 'rounded'],
+  ['REAL', '1e999', 'rounded'],
+  ['BOOLEAN', 'WAHR', 'not a boolean'],
+  ['DATE', '20240131', 'YYYYMMDD'],
+  ['TIME', '1:30 PM', 'not a time'],
+  ['STRING', '007', 'stored as a number'],
+  ['TEXT', '\\N', '--null'],
+])('a %s column warns once about %s', async (type, field, cause) => {
+  expect(await importValue(type, field)).toEqual([expect.stringContaining(cause)]);
+});
+
+it.each([
+  ['MONEY', '1,5', 'not a number'],
+  ['BIGINT', '12345678901234567890', '64-bit integer'],
+  ['DATE', '2023-02-29', 'not a date'],
+  ['DATETIME', '0000-00-00 00:00:00', 'not a date'],
+  ['TIMESTAMP', '2024-01-31 10:00:00 CST', 'not a date'],
+  ['TIMESTAMP', '2024-01-31 10:00 PM', 'not a date'],
+])('a %s column rejects %s', async (type, field, cause) => {
+  await expect(importValue(type, field)).rejects.toThrow(cause);
+});
+
+const layouts: [name: string, csv: string, table: string, options?: CsvImportOptions][] = [
+  ['tabs between text with commas', 'a, b\tc\nx, y\tz\n', 'a, b|c / x, y|z'],
+  ['a TSV file with one column', 'a\nx,y\nv,w\n', 'a / x,y / v,w', { expectedDelimiter: '\t' }],
+  ['a TSV file that has only commas', 'a,b\nx,y\n', 'a|b / x|y', { expectedDelimiter: '\t' }],
+  ['quotes as characters', 'a\tb\n1\t"x\n2\ty"\n', 'a|b / 1|"x / 2|y"', { quote: 'none' }],
+  ['quotes around rows', 'a\tb\n1\t"x\n2\ty"\n', 'a|b / 1|x\n2\ty', { quote: 'double' }],
+  ['a line break in quoted TSV', 'a\tb\n1\t"x\ny"\n', 'a|b / 1|x\ny'],
+  ['an apostrophe in each row', "a\tb\n1\t'x\n2\ty'\n", "a|b / 1|'x / 2|y'"],
+  ['a title with a date', 'Report,,2024-01-31\na,b,c\nx,y,z\n', 'a|b|c / x|y|z'],
+  ['a title with a gap', 'Report,,draft\na,b,c\n1,y,z\n', 'a|b|c / 1|y|z'],
+  ['a header with a gap', 'a,,c\nx,y,z\nu,v,w\n', 'a|column2|c / x|y|z / u|v|w'],
+  ['a name and a row that look like NULL', 'a,NA\nNA,NA\n', 'a|NA / null|null', { nullText: 'NA' }],
+  ['one column with empty values', 'a\n\n""\nx\n', 'a / null /  / x', { nullText: '' }],
+];
+
+it.each(layouts)('finds the columns and rows of %s', async (...[, csv, table, options]) => {
+  await importCsv(manager, 'fresh', csv, options);
+  const result = await manager.query('SELECT * FROM fresh');
+  expect([result.columns, ...result.rows].map((row) => row.map(String).join('|')).join(' / ')).toBe(table);
+});
+
+it('picks the columns of a table from a very wide file, and creates no table from it', async () => {
+  const surplus = Array.from({ length: 16_000 }, (_, at) => `,c${at}`).join('');
+  const csv = plain.replaceAll('\n', `${surplus}\n`);
+  expect((await importCsv(manager, 't', csv)).warnings).toEqual([expect.stringContaining('15980 more')]);
+  expect(await rowsOf('t')).toEqual(expected);
+  await expect(importCsv(manager, 'fresh', csv)).rejects.toThrow('limit of a table is 2000');
 });

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -110,7 +111,7 @@ it('reports which statement of a script the database rejected, and what to do', 
   ).rejects.toMatchObject({
     code: 'SQL_REJECTED',
     message: expect.stringMatching(/^Line 1 of the script .*a\.b/) as string,
-    advice: expect.stringContaining('same script') as string,
+    advice: expect.stringContaining('imported 0 statements') as string,
   });
   await expect(importSql(manager, 'SQLite format 3\0\u0010')).rejects.toThrow('a SQLite database file');
   await expect(importSql(manager, 7 as never)).rejects.toMatchObject({ code: 'SQL_ARGUMENT_INVALID' });
@@ -192,4 +193,43 @@ it('migrate() reads the same files and scripts', async () => {
   await expect(migrate(manager, [script, '\n.read other.sql'])).rejects.toThrow(
     /migration 2 .*Line 2 .*\.read/,
   );
+});
+
+it('accepts Latin-1 in comments, and nowhere else', async () => {
+  const bytes = Buffer.concat([
+    Buffer.from('-- Größe\nCREATE TABLE latin (a /* é */); -- é\n', 'latin1'),
+    Buffer.from("INSERT INTO latin VALUES ('é\uFFFD😀');\n"),
+    Buffer.from('-- é', 'latin1'),
+  ]);
+  for (const script of [bytes, Readable.from(Array.from(bytes, (byte) => Buffer.of(byte)))]) {
+    await importSql(manager, script);
+    expect((await manager.query('SELECT a FROM latin')).rows).toEqual([['é\uFFFD😀']]);
+    await manager.query('DROP TABLE latin');
+  }
+  for (const sql of ["-- é\nSELECT\n'-- é';", '\n\nCREATE TABLE café (a);'])
+    await expect(importSql(manager, Buffer.from(sql, 'latin1'))).rejects.toThrow(/^Line 3 .*not valid UTF-8/);
+});
+
+it('stops reading a statement soon after the limit of a write', async () => {
+  let megabytes = 0;
+  async function* endless(): AsyncGenerator<string> {
+    yield 'CREATE TABLE huge (a);\nINSERT INTO huge VALUES ';
+    for (; megabytes < 100; megabytes++) yield `('${'x'.repeat(995)}'),`.repeat(1000);
+  }
+  await expect(importSql(manager, endless())).rejects.toThrow(/^Line 2 .*too large.*limit of 8388608/);
+  expect(megabytes).toBeLessThan(23);
+});
+
+it('loads a longer statement if the cluster has a higher limit', async () => {
+  const messageBytesMax = 64 * 2 ** 20;
+  await using large = await ClusterNetworkManager.create({
+    database: sqlite({ dir: join(folder, 'large') }),
+    raft: { commandBytesMax: 16 * 2 ** 20, messageBytesMax },
+    queryTimeoutMs: 60_000,
+    logger: silentLogger,
+  });
+  await large.start();
+  const rows = Array.from({ length: 12 }, () => `(X'${'ab'.repeat(1e6)}')`);
+  await importSql(large, `CREATE TABLE huge (a); INSERT INTO huge VALUES ${rows.join()};`);
+  expect((await large.query('SELECT sum(length(a)) FROM huge')).rows).toEqual([[12e6]]);
 });

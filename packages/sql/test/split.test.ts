@@ -39,8 +39,15 @@ describe('the script reader', () => {
     for (const pieces of [[text], text]) expect(read(pieces)).toMatchObject([{ sql }]);
   });
 
-  it('rejects a script whose comment never ends, because its lines end with CR', () => {
-    expect(() => read(['SELECT 1;\r-- note\rSELECT 2;\r'])).toThrow('CR alone');
+  it('ends comments and dot commands at CR if the lines end so, and keeps a CR in a string', () => {
+    const text = "-- it's\r.print it's\r# it's\rSELECT 'a\r--b\n', -- c\r2;\r/* ' */ SELECT 3;\r";
+    for (const pieces of [[text], text])
+      expect(read(pieces)).toEqual([
+        { sql: ".print it's", line: 2 },
+        { sql: "SELECT 'a\r--b\n', -- c\n2", line: 4 },
+        { sql: 'SELECT 3', line: 7 },
+      ]);
+    expect(read(['SELECT 1;\n-- note\rSELECT 2;\n'])).toHaveLength(1);
     expect(read(['/* a\rb */ SELECT 1;\rSELECT 2;\r-- end\r'])).toHaveLength(2);
   });
 

@@ -2,30 +2,47 @@
 import { pipeline } from 'node:stream';
 import { CsvError, type Options, parse } from 'csv-parse';
 import { parse as parseAll } from 'csv-parse/sync';
+import { delimiterOf, type Fields, headerIndex, isFilled, type LayoutHints } from './csv-layout.ts';
 import { invalidInput, invalidLine } from './import-errors.ts';
 
-/** A record that is not blank. */
 export interface CsvRow {
-  /** Null: the field is `nullText`. */
-  readonly fields: readonly (string | null)[];
+  readonly fields: Fields;
   /** The line on which it begins. */
   readonly line: number;
+}
+
+/** Consecutive rows of a file. */
+export interface CsvBatch {
+  readonly delimiter: string;
+  readonly header: CsvRow;
+  readonly rows: readonly CsvRow[];
 }
 
 export interface CsvFormat {
   /** The field separator. Default: whichever of comma, semicolon, tab and `|` the first lines use. */
   readonly delimiter?: string | undefined;
+  /** The delimiter that the file's name suggests, such as a tab for `.tsv`. It is used if the first lines contain it. */
+  readonly expectedDelimiter?: string | undefined;
+  /** `none`: a double quote is an ordinary character. `double`: it encloses fields. By default it does, and quotes that seem to merge rows are reported. */
+  readonly quote?: 'double' | 'none' | undefined;
   /** A field without quotes that means NULL, such as `\N` or the empty string. By default, only an empty field outside a text column is NULL. */
   readonly nullText?: string | undefined;
 }
 
-const delimiters = [',', ';', '\t', '|'];
 /** The delimiter and the header are found in so many characters and records. */
 const sample = { length: 64 * 1024, records: 50 };
 const recordLengthMax = 16 * 1024 * 1024;
+/** More than a spreadsheet has. */
+const fieldsMax = 20_000;
+const batchMax = { rows: 200, length: 256 * 1024 };
+const lineBreak = /\r\n?|\n/g;
+const plainQuotes = 'If quotes are ordinary characters in this file, pass `--quote none`.';
 
-const optionsOf = (delimiter: string): Options => ({
+const optionsOf = (delimiter: string, { quote }: CsvFormat): Options => ({
   delimiter,
+  quote: quote === 'none' ? false : '"',
+  // Empty fields do not count towards `max_record_size`.
+  ignore_last_delimiters: fieldsMax + 1,
   record_delimiter: ['\r\n', '\n', '\r'],
   relax_column_count: true,
   relax_quotes: true,
@@ -34,15 +51,14 @@ const optionsOf = (delimiter: string): Options => ({
 });
 
 /**
- * Yields the header, and then the rows. Blank rows are skipped.
- * @param warn is told about the lines above the header, such as a title.
+ * Yields the rows below the header, in at least one batch. Blank rows are skipped, unless `nullText` makes them rows of NULLs.
  * @throws ClusterError `SQL_ARGUMENT_INVALID`
  */
-export async function* csvRows(
+export async function* csvBatches(
   text: AsyncGenerator<string>,
   format: CsvFormat,
-  warn: (warning: string) => void,
-): AsyncGenerator<CsvRow> {
+  hints: LayoutHints,
+): AsyncGenerator<CsvBatch> {
   const start = await take(
     text,
     (pieces) => pieces.reduce((sum, { length }) => sum + length, 0) >= sample.length,
@@ -51,14 +67,65 @@ export async function* csvRows(
   // Excel's way to declare the delimiter. Its line break stays, so that lines keep their numbers.
   const [declaration = '', declared] = /^sep=(.)(?=[\r\n])/i.exec(head) ?? [];
   const body = head.slice(declaration.length);
-  const delimiter = format.delimiter ?? declared ?? delimiterOf(body.slice(0, sample.length));
-  const rows = records(followedBy([body], text), delimiter, format.nullText);
-  const first = await take(rows, ({ length }) => length >= sample.records);
-  const at = headerIndex(first);
-  const header = first[at];
-  if (header === undefined) throw invalidInput('The CSV file is empty.', 'It needs at least a header line.');
-  if (at > 0) warn(`The header is on line ${header.line}. The lines above it were skipped.`);
-  yield* followedBy(first.slice(at), rows);
+  const delimiter =
+    format.delimiter ?? declared ?? detectDelimiter(body.slice(0, sample.length), format, hints);
+  const all = records(followedBy([body], text), delimiter, format);
+  const hasText = ({ fields }: CsvRow): boolean => fields.some(isFilled);
+  const first = await take(all, ({ length }) => length >= sample.records);
+  const candidates = first.filter(hasText);
+  const at = headerIndex(
+    candidates.map(({ fields }) => fields),
+    hints,
+  );
+  const found = candidates[at];
+  if (found === undefined) throw invalidInput('The CSV file is empty.', 'It needs at least a header line.');
+  if (at > 0) hints.warn(`The header is on line ${found.line}. The lines above it were skipped.`);
+  const header = { ...found, fields: found.fields.map((name) => name ?? format.nullText ?? '') };
+  const checkQuotes = format.quote === undefined ? strayQuoteCheck(header, delimiter, hints) : null;
+  let rows: CsvRow[] = [];
+  let length = 0;
+  for await (const row of followedBy(first.slice(first.indexOf(found) + 1), all)) {
+    if (!hasText(row) && row.fields.length !== header.fields.length) continue;
+    checkQuotes?.(row);
+    for (const field of row.fields) length += field?.length ?? 0;
+    if (rows.push(row) < batchMax.rows && length < batchMax.length) continue;
+    yield { delimiter, header, rows };
+    [rows, length] = [[], 0];
+  }
+  yield { delimiter, header, rows };
+}
+
+function detectDelimiter(text: string, format: CsvFormat, hints: LayoutHints): string {
+  const { expectedDelimiter: expected } = format;
+  if (expected !== undefined && text.includes(expected)) return expected;
+  const recordsWith = (delimiter: string): readonly Fields[] =>
+    parseAll(text, { ...optionsOf(delimiter, format), skip_records_with_error: true, to: sample.records });
+  const found = delimiterOf(recordsWith, hints);
+  if (expected === undefined) return found;
+  if (!/^.*/.exec(text)?.[0].includes(found)) return expected;
+  hints.warn(
+    `The file has no ${JSON.stringify(expected)}, so it was split at "${found}". \`--delimiter\` overrides that.`,
+  );
+  return found;
+}
+
+/** Many programs write TSV without quoting. A field that begins with a quote then swallows the rows up to the next quote. */
+function strayQuoteCheck(header: CsvRow, delimiter: string, { warn }: LayoutHints): (row: CsvRow) => void {
+  const [width, isTsv] = [header.fields.length, delimiter === '\t'];
+  const isSuspect = (field: string | null): boolean =>
+    field !== null && (field.includes(delimiter) || (isTsv && width === 1)) && /[\r\n]/.test(field);
+  let hasWarned = false;
+  return ({ fields, line }) => {
+    if (!fields.some(isSuspect)) return;
+    const lines = fields.join(delimiter).split(lineBreak);
+    const areRows = width > 1 && lines.every((one) => one === '' || one.split(delimiter).length === width);
+    const problem = `a pair of quotes joins ${lines.length} lines that look like separate rows.`;
+    if (areRows && isTsv)
+      throw invalidLine('CSV file', line, problem, `${plainQuotes} Otherwise pass \`--quote double\`.`);
+    if (hasWarned || !(areRows || isTsv)) return;
+    hasWarned = true;
+    warn(`First on line ${line}: ${problem} ${plainQuotes}`);
+  };
 }
 
 async function take<T>(source: AsyncIterator<T>, isEnough: (taken: readonly T[]) => boolean): Promise<T[]> {
@@ -83,57 +150,40 @@ async function* followedBy<T>(first: readonly T[], rest: AsyncGenerator<T>): Asy
 async function* records(
   text: AsyncIterable<string>,
   delimiter: string,
-  nullText: string | undefined,
+  format: CsvFormat,
 ): AsyncGenerator<CsvRow> {
-  const options = optionsOf(delimiter);
+  const [options, { nullText }] = [optionsOf(delimiter, format), format];
   if (nullText !== undefined)
     options.cast = (value, { quoting }) => (!quoting && value === nullText ? null : value);
-  let line = 1;
+  let [line, hasBegun] = [1, false];
   try {
     // The iterator reports the error.
     for await (const record of pipeline(text, parse(options), () => undefined)) {
       const fields = record as CsvRow['fields'];
-      if (filled(fields) > 0) yield { fields, line };
+      if (fields.length > fieldsMax)
+        throw invalidLine(
+          'CSV file',
+          line,
+          `the row exceeds the limit of ${fieldsMax} columns.`,
+          'Check the delimiter and the line endings.',
+        );
+      hasBegun ||= fields.some(isFilled);
+      if (hasBegun && (nullText === '' || fields.some((field) => field !== ''))) yield { fields, line };
       line++;
-      for (const field of fields) line += field?.match(/\r\n?|\n/g)?.length ?? 0;
+      for (const field of fields) line += field?.match(lineBreak)?.length ?? 0;
     }
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
-    const isOpen = error.code === 'CSV_QUOTE_NOT_CLOSED' || error.code === 'CSV_MAX_RECORD_SIZE';
-    throw invalidLine(
-      'CSV file',
-      isOpen ? line : Number(error['lines']),
-      isOpen ? 'a quote on this line or a later one is not closed.' : 'text follows a closing quote.',
-      'Check that the file is complete, and that quotes within a field are doubled.',
-    );
+    const advice = `Check that the file is complete, and that quotes within a field are doubled. ${plainQuotes}`;
+    const open = 'a quote on this line or a later one is not closed';
+    if (error.code === 'CSV_QUOTE_NOT_CLOSED') throw invalidLine('CSV file', line, `${open}.`, advice);
+    if (error.code === 'CSV_MAX_RECORD_SIZE')
+      throw invalidLine(
+        'CSV file',
+        line,
+        `a row exceeds the limit of ${recordLengthMax} bytes, or ${open}.`,
+        advice,
+      );
+    throw invalidLine('CSV file', Number(error['lines']), 'text follows a closing quote.', advice);
   }
-}
-
-const filled = (fields: CsvRow['fields']): number =>
-  fields.filter((field) => field !== '' && field !== null).length;
-
-/** The delimiter with which most records have the same number of fields. A header tells it from a decimal comma. */
-function delimiterOf(text: string): string {
-  const scores = delimiters.map((delimiter) => {
-    const options = { ...optionsOf(delimiter), skip_records_with_error: true, to: sample.records };
-    const widths = parseAll(text, options).flatMap((fields) => (filled(fields) > 0 ? fields.length : []));
-    const counts = new Map<number, number>();
-    for (const width of widths) counts.set(width, (counts.get(width) ?? 0) + 1);
-    // A file with one column may have a delimiter in some of its values, or in all but its header.
-    if (
-      widths[0] === 1 &&
-      widths.slice(1).includes(1) &&
-      widths.filter((width) => width > 1).length < widths.length / 2
-    )
-      return 0;
-    return Math.max(0, ...Array.from(counts, ([width, count]) => (width > 1 ? count + width / 1e6 : 0)));
-  });
-  return delimiters[scores.indexOf(Math.max(...scores))] ?? ',';
-}
-
-/** Titles and notes above the header fill at most half of the columns. Only the first column may lack a name, as the index of a data frame does. */
-function headerIndex(rows: readonly CsvRow[]): number {
-  const counts = rows.map(({ fields }) => filled(fields));
-  const usual = counts.toSorted((a, b) => a - b)[counts.length >> 1] ?? 0;
-  return rows.findIndex(({ fields }) => 2 * filled(fields) > usual || (usual === 2 && fields[0] === ''));
 }

@@ -3,6 +3,7 @@ import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { describeError } from '@cluster/core';
 import { type InputKind, invalidInput, invalidLine } from './import-errors.ts';
+import { convertAdvice, MarkingDecoder } from './invalid-bytes.ts';
 
 /** A string, the bytes of a file, or a stream of either. */
 export type TextInput = string | Uint8Array | AsyncIterable<string | Uint8Array>;
@@ -32,13 +33,22 @@ const signatureBytes = 16;
 
 /**
  * The text in chunks, without a byte order mark.
+ * @param invalidBytes `mark` leaves bytes that are not UTF-8 to `withoutInvalidBytes()`.
  * @throws ClusterError `SQL_ARGUMENT_INVALID`
  */
-export async function* decodeText(input: TextInput, kind: InputKind): AsyncGenerator<string> {
+export async function* decodeText(
+  input: TextInput,
+  kind: InputKind,
+  invalidBytes: 'reject' | 'mark' = 'reject',
+): AsyncGenerator<string> {
   const isWhole = typeof input === 'string' || input instanceof Uint8Array;
-  const { start, pieces } = await peek(isWhole ? chunksOf(input) : input);
-  if (start.startsWith('\x1F\x8B')) return yield* decodeText(gunzip(pieces), kind);
-  const decoder = new StrictDecoder(encodingOf(start), kind);
+  const { start, pieces } = await peek(chunksOf(isWhole ? [input] : input));
+  if (start.startsWith('\x1F\x8B')) return yield* decodeText(gunzip(pieces), kind, invalidBytes);
+  const encoding = encodingOf(start);
+  const decoder =
+    invalidBytes === 'mark' && encoding === 'UTF-8'
+      ? new MarkingDecoder()
+      : new StrictDecoder(encoding, kind);
   let isFirst = true;
   let carried = '';
   for await (const piece of pieces) {
@@ -50,7 +60,7 @@ export async function* decodeText(input: TextInput, kind: InputKind): AsyncGener
     yield isFirst ? text.replace(/^\uFEFF/, '') : text;
     isFirst = false;
   }
-  decoder.decode();
+  carried += decoder.decode();
   if (carried !== '') yield carried;
 }
 
@@ -133,7 +143,7 @@ class StrictDecoder {
         `the text is not valid ${this.#encoding}.`,
         bytes === undefined || this.#encoding !== 'UTF-8'
           ? 'The file is truncated or corrupt: create it again.'
-          : 'It has another encoding, probably Windows-1252 or Latin-1. Convert it, as with `iconv -f windows-1252 -t utf-8`.',
+          : convertAdvice,
       );
     }
   }
@@ -141,6 +151,10 @@ class StrictDecoder {
 
 const lineBreaks = (text: string): number => text.split('\n').length - 1;
 
-async function* chunksOf(whole: Piece): AsyncGenerator<Piece> {
-  for (let at = 0; at < whole.length; at += chunkLength) yield whole.slice(at, at + chunkLength);
+async function* chunksOf(input: Iterable<Piece> | AsyncIterable<Piece>): AsyncGenerator<Piece> {
+  for await (const whole of input) {
+    if (whole.length > chunkLength)
+      for (let at = 0; at < whole.length; at += chunkLength) yield whole.slice(at, at + chunkLength);
+    else yield whole;
+  }
 }

@@ -24,3 +24,16 @@ export const invalidScript = (line: number, what: string, advice: string): Clust
 
 export const invalidInput = (message: string, advice: string, cause?: unknown): ClusterError =>
   new ClusterError({ code: 'SQL_ARGUMENT_INVALID', fault: 'caller', message, advice, cause });
+
+/** How to get past an unfinished import that cannot resume. */
+export const restartChoices =
+  "To load everything, remove what was imported, and pass `--restart` (`unfinished: 'restart'`), which deletes no rows.";
+
+/** The same error with more context. */
+export function reworded(
+  error: ClusterError,
+  changes: Partial<Pick<ClusterError, 'message' | 'advice' | 'stateChanged'>>,
+): ClusterError {
+  const { code, fault, message, advice, stateChanged, retry, cause = error } = error;
+  return new ClusterError({ code, fault, message, advice, stateChanged, retry, cause, ...changes });
+}

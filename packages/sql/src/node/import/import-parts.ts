@@ -96,7 +96,7 @@ export class ImportParts {
       throw invalidScript(
         this.#line,
         `the script ends before the COMMIT of the transaction on line ${this.#transaction.line}, so it is truncated.`,
-        'Its earlier parts may have been imported. Import the complete script to resume.',
+        'Get the complete script.',
       );
     for (const sql of this.#fullText.end()) this.#append(sql);
     this.#finish();

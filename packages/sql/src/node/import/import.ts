@@ -7,6 +7,7 @@ import { schemaWarnings } from './import-warnings.ts';
 import type { Querying } from './migrate.ts';
 import { type ImportOptions, type ImportResult, PartLoader } from './part-loader.ts';
 import { LineEndings, ScriptReader } from './script-reader.ts';
+import { StatementLimit } from './statement-limit.ts';
 
 /**
  * Loads a script as `sqlite3` would, such as the output of its `.dump` or of `dumpSqlite()`. It holds only a chunk in memory. After an error or a
@@ -22,17 +23,26 @@ export async function importSql(
 ): Promise<ImportResult> {
   calls.check('importSql', { manager: cluster, script }, options);
   const { foreignKeys = false } = options;
-  const loader = new PartLoader(cluster, 'script', options);
+  const loader = new PartLoader(cluster, null, options);
   const current = new ScriptParts(new ScriptReader(), foreignKeys);
-  // Earlier releases took a CRLF in a string on the first line for a line ending.
+  // Earlier releases took a CRLF in a string on the first line for a line ending, and never a lone CR.
   const earlier = [
     new ScriptParts(new ScriptReader(new LineEndings('legacy')), foreignKeys),
     new LegacyImportParts(),
   ];
-  const used = await loader.load(loader.counted(decodeText(script, 'script')), [current, ...earlier]);
-  const { header, defined } = (used instanceof ScriptParts ? used : current).parts;
-  await loader.setHeader(Array.from(header, ([name, value]) => ({ kind: 'pragma', name, value })));
-  return loader.end(used.statements, schemaWarnings(cluster, defined));
+  const limit = new StatementLimit(cluster);
+  async function* text(): AsyncGenerator<string> {
+    for await (const piece of loader.counted(decodeText(script, 'script', 'mark'))) {
+      yield piece;
+      for (const { partial } of [current, ...earlier]) await limit.check(partial);
+    }
+  }
+  return loader.reporting(async () => {
+    const used = await loader.load(text(), [current, ...earlier]);
+    const { header, defined } = (used instanceof ScriptParts ? used : current).parts;
+    await loader.setHeader(Array.from(header, ([name, value]) => ({ kind: 'pragma', name, value })));
+    return loader.end(used.statements, schemaWarnings(cluster, defined));
+  });
 }
 
 /** Divides the text of a script. */
@@ -47,6 +57,10 @@ class ScriptParts {
 
   get statements(): number {
     return this.parts.statements;
+  }
+
+  get partial(): ScriptReader['partial'] {
+    return this.#reader.partial;
   }
 
   add(piece: string): ImportPart[] {

@@ -3,12 +3,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError, describeError } from '@cluster/core';
 import { initialCounters, packScript, type PragmaStep, readOutcome, scriptSql } from '../../script.ts';
 import { succeeded } from '../clients/sqlite-error.ts';
-import type { InputKind } from './import-errors.ts';
+import { type InputKind, reworded } from './import-errors.ts';
 import { type ImportPart, joined, keysOff } from './import-parts.ts';
 import { foreignKeyWarnings } from './import-warnings.ts';
 import { type Querying, whenUpToDate } from './migrate.ts';
-import { type NextPart, type Partitioner, progressTable as table, Resumption } from './resume.ts';
+import { partRecord, ProgressStore, type UnfinishedImport } from './progress-store.ts';
+import { type NextPart, type Partitioner, Resumption } from './resume.ts';
+import { ResumeGuard } from './resume-guard.ts';
 import type { ScriptStatement } from './script-reader.ts';
+import { tableKey } from './table-changes.ts';
 
 /** The progress of an import. */
 export interface ImportProgress {
@@ -22,6 +25,8 @@ export interface ImportProgress {
 export interface ImportResult extends ImportProgress {
   /** Problems of the imported data, such as violated foreign keys, or a table that rejects writes. Missing if there are none. */
   readonly warnings?: readonly string[];
+  /** The number of statements, or of CSV rows, that an earlier call had loaded. Missing unless the import was resumed. */
+  readonly resumedAfter?: number;
 }
 
 /** Options of an import. */
@@ -30,6 +35,13 @@ export interface ImportOptions {
   readonly onProgress?: (progress: ImportProgress) => void;
   /** Whether foreign keys are enforced unless the script turns them off, as in 0.3. Default false, as in `sqlite3`. */
   readonly foreignKeys?: boolean;
+  /** Called before an unfinished import resumes, with the number of statements, or of CSV rows, that are loaded already. */
+  readonly onResume?: ((loaded: number) => void) | undefined;
+  /**
+   * What to do about an unfinished import. `resume` skips what it has loaded, even if rows are missing. `restart` loads the whole input, and deletes
+   * nothing. By default it resumes if its rows are still there, starts again if all are gone, and otherwise fails.
+   */
+  readonly unfinished?: 'resume' | 'restart' | undefined;
 }
 
 const attemptsMax = 5;
@@ -39,17 +51,42 @@ const excerptLength = 60;
 export class PartLoader {
   readonly #cluster: Querying;
   readonly #kind: InputKind;
-  readonly #onProgress: ImportOptions['onProgress'];
-  /** The digest of the first part. */
-  #id = '';
+  readonly #table: string | null;
+  readonly #options: ImportOptions;
+  readonly #store: ProgressStore;
+  readonly #warnings = new Set<string>();
+  #unfinished: Iterable<UnfinishedImport> = [];
+  #resumption: Pick<Resumption<never>, 'id' | 'skipped'> = { id: '', skipped: 0 };
+  #resumedAfter: number | null = null;
+  /** Whether a failed write may still be applied. */
+  #isInDoubt = false;
   #statements = 0;
   #characters = 0;
   #mayViolateKeys = false;
 
-  constructor(cluster: Querying, kind: InputKind, { onProgress }: ImportOptions) {
+  /** @param table of a CSV file; null for a script. */
+  constructor(cluster: Querying, table: string | null, options: ImportOptions) {
     this.#cluster = cluster;
-    this.#kind = kind;
-    this.#onProgress = onProgress;
+    this.#kind = table === null ? 'script' : 'CSV file';
+    this.#table = table;
+    this.#options = options;
+    this.#store = new ProgressStore(cluster);
+  }
+
+  readonly warn = (warning: string): void => void this.#warnings.add(warning);
+
+  /** Adds to an error of the work how much is loaded. An error of the caller's own stream or callback stays as it is. */
+  async reporting<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!ClusterError.is(error)) throw error;
+      const resume = this.#statements > 0 ? ` Call it again with the same ${this.#kind} to resume.` : '';
+      throw reworded(error, {
+        advice: `${this.#loadedSoFar()} ${error.advice}${resume}`,
+        stateChanged: this.#statements > 0 || this.#isInDoubt,
+      });
+    }
   }
 
   /** Passes the text on, and counts it for the progress. */
@@ -60,26 +97,43 @@ export class PartLoader {
     }
   }
 
-  /** Loads what an earlier call has not. @returns the partitioner whose parts were loaded; see `resume.ts`. */
+  /**
+   * Loads what an earlier call has not.
+   * @param validate runs before the first write, unless the whole input has been read by then.
+   * @returns the partitioner whose parts were loaded; see `resume.ts`.
+   */
   async load<Piece, Used extends Partitioner<Piece>>(
     input: AsyncIterable<Piece>,
     partitioners: readonly Used[],
+    validate?: (partitioner: Used) => Promise<void>,
   ): Promise<Used> {
-    const unfinished = new Map<string, readonly string[]>();
-    for (const id of await this.#recorded(`SELECT DISTINCT script FROM ${table}`))
-      unfinished.set(id, await this.#loaded(id));
-    const resumption = new Resumption(partitioners, unfinished);
-    const loadAll = async (parts: readonly NextPart[]): Promise<void> => {
-      this.#id = resumption.id;
-      this.#mayViolateKeys ||= resumption.skipped > 0;
-      this.#advance(resumption.skipped);
+    const guard = new ResumeGuard(this.#cluster, await this.#store.unfinished(), {
+      choice: this.#options.unfinished,
+      hasOneTable: this.#table !== null,
+      warn: this.warn,
+    });
+    const resumption = new Resumption(
+      guard.unfinished.size === 0 ? partitioners.slice(0, 1) : partitioners,
+      (id, first) => guard.continued(id, first),
+    );
+    [this.#unfinished, this.#resumption] = [guard.unfinished, resumption];
+    let hasBegun = false;
+    const loadAll = async (parts: readonly NextPart[], isEnd: boolean): Promise<void> => {
+      const { id, footprint } = resumption;
+      if (!hasBegun && (isEnd || parts.length > 0)) {
+        hasBegun = true;
+        if (!isEnd) await validate?.(resumption.partitioner as Used);
+        if (footprint !== null) await guard.resume(id, footprint).then(() => this.#resumed());
+      }
       for (const part of parts) {
-        await this.#load(part);
+        const isOnly = isEnd && parts.length === 1 && part.number === 0;
+        await this.#load(part, await guard.admit(id, part, isOnly));
+        if (!isOnly) await guard.recount(id, part);
         this.#advance(part.statements);
       }
     };
-    for await (const piece of input) await loadAll(resumption.add(piece));
-    await loadAll(resumption.end());
+    for await (const piece of input) await loadAll(await resumption.add(piece), false);
+    await loadAll(await resumption.end(), true);
     return resumption.partitioner as Used;
   }
 
@@ -96,7 +150,7 @@ export class PartLoader {
   /** Checks the imported data, and forgets the parts. That comes last: a later call would import everything again. */
   async end(statements: number, checks: AsyncIterable<string> | Iterable<string>): Promise<ImportResult> {
     const cluster = this.#cluster;
-    const warnings = statements === 0 ? ['The script has no statements.'] : [];
+    const warnings = statements === 0 ? ['The script has no statements.'] : [...this.#warnings];
     for (const check of this.#mayViolateKeys ? [checks, foreignKeyWarnings(cluster)] : [checks]) {
       try {
         for await (const warning of check) warnings.push(warning);
@@ -107,34 +161,76 @@ export class PartLoader {
         );
       }
     }
-    if (this.#id !== '') {
-      await cluster.query(`DELETE FROM ${table} WHERE script = ?`, { params: [this.#id] });
-      const [count] = await this.#recorded(`SELECT count(*) FROM ${table}`);
-      if (count === '0') await cluster.query(`DROP TABLE ${table}`);
+    try {
+      if (this.#resumption.id !== '') await this.#store.forget(this.#resumption.id);
+    } catch (error) {
+      if (!ClusterError.is(error)) throw error;
+      // The record may be gone, so an error would invite a retry that loads everything twice.
+      warnings.push(`The import is complete, but removing its progress record failed: ${error.message}`);
     }
-    return { statements, characters: this.#characters, ...(warnings.length > 0 && { warnings }) };
+    return {
+      statements,
+      characters: this.#characters,
+      ...(warnings.length > 0 && { warnings }),
+      ...(this.#resumedAfter !== null && { resumedAfter: this.#resumedAfter }),
+    };
+  }
+
+  #resumed(): void {
+    const { skipped } = this.#resumption;
+    this.#mayViolateKeys = true;
+    this.#resumedAfter = this.#countOf(skipped);
+    this.#options.onResume?.(this.#resumedAfter);
+    this.#advance(skipped);
+  }
+
+  /** The first statement of a CSV file is not a row. */
+  #countOf(statements: number): number {
+    return this.#table === null ? statements : statements - 1;
+  }
+
+  #loadedSoFar(): string {
+    const [table, { id, skipped }] = [this.#table, this.#resumption];
+    const amount = (statements: number): string =>
+      `${this.#countOf(statements)} ${table === null ? 'statements' : 'rows'}`;
+    const doubt = this.#isInDoubt ? ', and possibly the chunk that failed' : '';
+    if (this.#statements > 0) return `The first ${amount(this.#statements)} are imported${doubt}.`;
+    const all = [...this.#unfinished];
+    const earlier =
+      all.find((one) => one.id === id) ??
+      all.find(({ tables }) => table !== null && tables.has(tableKey(table)));
+    const own = `This call imported 0 ${table === null ? 'statements' : 'rows'}${doubt}.`;
+    if (earlier !== undefined && earlier.statements > 0)
+      return `${own} An earlier one imported ${amount(earlier.statements)}.`;
+    return skipped > 0 ? `${own} An earlier one imported at least ${amount(skipped)}.` : own;
   }
 
   #advance(statements: number): void {
     if (statements <= this.#statements) return;
     this.#statements = statements;
-    this.#onProgress?.({ statements, characters: this.#characters });
+    this.#options.onProgress?.({ statements, characters: this.#characters });
   }
 
-  async #load(part: NextPart): Promise<void> {
+  /** @param counts the SQL that records the row counts. */
+  async #load(part: NextPart, counts: string): Promise<void> {
     const { sql, params, settings, number, digest } = part;
-    const mark = `CREATE TABLE IF NOT EXISTS ${table} (script TEXT, part INTEGER, digest TEXT, PRIMARY KEY (script, part)); INSERT INTO ${table} VALUES ('${this.#id}', ${number}, '${digest}')`;
-    const text = `${settings}${mark};\n${sql}`;
+    const { id } = this.#resumption;
+    const mark = partRecord(id, number, digest);
+    const text = `${settings}${mark}${counts}\n${sql}`;
     this.#mayViolateKeys ||= settings.includes(keysOff);
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1, isInDoubt = false; ; attempt++) {
       try {
         await whenUpToDate(() => this.#cluster.query(text, { params }));
         return;
       } catch (error) {
         // The response to an earlier attempt was lost, or another call loads the same script.
-        if ((await this.#loaded(this.#id).catch(() => []))[number] === digest) return;
+        if ((await this.#store.digests(id).catch(() => []))[number] === digest) return;
         const mayRetry = ClusterError.is(error) && error.retry !== 'useless' && attempt < attemptsMax;
-        if (!mayRetry) throw this.#failedAt(error, await this.#culprits(part, mark, error));
+        isInDoubt ||= ClusterError.is(error) && error.retry === 'unsafe';
+        if (!mayRetry) {
+          this.#isInDoubt = isInDoubt;
+          throw this.#failedAt(error, await this.#culprits(part, mark, error));
+        }
         await sleep(pauseMs * attempt);
       }
     }
@@ -153,7 +249,7 @@ export class PartLoader {
     let [passes, fails] = [0, sources.length + 1];
     while (fails - passes > 1) {
       const count = (passes + fails) >> 1;
-      const probe = `${settings}${mark};\n${joined(sources.slice(0, count))}\n;${mark}`;
+      const probe = `${settings}${mark}\n${joined(sources.slice(0, count))}\n;${mark}`;
       const outcome: unknown = await this.#cluster.query(probe).catch((cause: unknown) => cause);
       if (!ClusterError.is(outcome) || outcome.fault !== 'caller') return sources;
       if (outcome.message === error.message) fails = count;
@@ -162,48 +258,23 @@ export class PartLoader {
     return passes === sources.length ? sources : sources.slice(passes, fails);
   }
 
-  #loaded(id: string): Promise<readonly string[]> {
-    return this.#recorded(`SELECT digest FROM ${table} WHERE script = ? ORDER BY part`, id);
-  }
-
-  /** The first column of a query on the progress table. */
-  async #recorded(select: string, ...params: readonly string[]): Promise<readonly string[]> {
-    try {
-      const { rows } = await this.#cluster.query(select, { params, consistency: 'linearizable' });
-      return rows.map(([value]) => String(value));
-    } catch (error) {
-      // There is no table, because nothing was loaded.
-      if (ClusterError.is(error) && error.code === 'SQL_REJECTED') return [];
-      throw error;
-    }
-  }
-
   #failedAt(error: unknown, culprits: readonly ScriptStatement[]): unknown {
     if (!ClusterError.is(error)) return error;
     const [kind, statements] = [this.#kind, this.#statements];
-    const { code, fault, message, retry } = error;
+    const { code, message } = error;
     const [first, last] = [culprits[0], culprits.at(-1)] as [ScriptStatement, ScriptStatement];
     const excerpt = first.sql.length > excerptLength ? `${first.sql.slice(0, excerptLength)}…` : first.sql;
     const where =
       first === last
         ? `Line ${first.line} of the ${kind}${kind === 'script' ? ` (${excerpt})` : ''}`
         : `Lines ${first.line} to ${last.line} of the ${kind}`;
-    const done =
-      kind === 'script'
-        ? `The first ${statements} statements`
-        : `The first ${Math.max(0, statements - 1)} rows`;
     const looksLikeCsv =
       statements === 0 && /^"?\w+"?(?: \w+)*[,\t]/.test(first.sql) && code === 'SQL_NOT_ALLOWED';
-    return new ClusterError({
-      code,
-      fault,
-      message: `${where}: ${message}`,
-      advice: looksLikeCsv
-        ? 'If the input is CSV, pass `--table` to `cluster import`, or call importCsv().'
-        : `${done} are imported. ${error.advice} Call it again with the same ${kind} to resume.`,
-      stateChanged: statements > 0,
-      retry,
-      cause: error,
-    });
+    const advice = looksLikeCsv
+      ? 'If the input is CSV, pass `--table` to `cluster import`, or call importCsv().'
+      : message.endsWith('already exists.')
+        ? 'Drop it, or remove the statement.'
+        : error.advice;
+    return reworded(error, { message: `${where}: ${message}`, advice });
   }
 }

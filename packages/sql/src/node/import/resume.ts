@@ -3,11 +3,10 @@
  * own way, so all of them read the script side by side, and the one that reproduces those digests loads the rest.
  */
 import { createHash } from 'node:crypto';
+import { Footprint } from './footprint.ts';
+import { invalidInput, restartChoices } from './import-errors.ts';
 import type { ImportPart } from './import-parts.ts';
-import { invalidInput } from './import-errors.ts';
-
-/** The table of the loaded parts. */
-export const progressTable = 'sql_imports';
+import type { UnfinishedImport } from './progress-store.ts';
 
 /** Divides its input into parts. */
 export interface Partitioner<Piece> {
@@ -15,8 +14,8 @@ export interface Partitioner<Piece> {
   end(): readonly ImportPart[];
 }
 
-/** The digests of the loaded parts of each unfinished import, by the digest of its first part. */
-export type UnfinishedImports = ReadonlyMap<string, readonly string[]>;
+/** Finds the import that an input continues, by a digest of its first part. */
+type Lookup = (id: string, first: ImportPart) => Promise<UnfinishedImport | null>;
 
 /** A part that is still to be loaded. */
 export interface NextPart extends ImportPart {
@@ -33,6 +32,10 @@ class Candidate<Piece> {
   loaded: readonly string[] | null = null;
   /** How many of them it has reproduced, and the number of statements in these. */
   matched = { parts: 0, statements: 0 };
+  /** Of those parts. */
+  readonly footprint = new Footprint();
+  /** The line on which their last statement begins. */
+  line = 1;
   failure: { readonly error: unknown } | null = null;
   readonly next: NextPart[] = [];
   #parts = 0;
@@ -45,40 +48,59 @@ class Candidate<Piece> {
     return this.failure === null && (this.loaded === null || this.matched.parts < this.loaded.length);
   }
 
-  take(divide: (partitioner: Partitioner<Piece>) => readonly ImportPart[], known: UnfinishedImports): void {
+  async take(
+    divide: (partitioner: Partitioner<Piece>) => readonly ImportPart[],
+    lookup: Lookup,
+  ): Promise<void> {
+    let parts: readonly ImportPart[] = [];
     try {
-      if (this.failure === null) for (const part of divide(this.partitioner)) this.#compare(part, known);
+      if (this.failure === null) parts = divide(this.partitioner);
     } catch (error) {
       this.failure = { error };
     }
+    for (const part of parts) if (this.failure === null) await this.#compare(part, lookup);
   }
 
-  #compare(part: ImportPart, known: UnfinishedImports): void {
-    const digest = createHash('sha256').update(part.sql).digest('hex');
-    this.id ||= digest;
-    this.loaded ??= known.get(digest) ?? [];
+  async #compare(part: ImportPart, lookup: Lookup): Promise<void> {
+    const hash = createHash('sha256').update(part.sql);
+    // Earlier releases left the blobs out.
+    const legacy = hash.copy().digest('hex');
+    for (const value of part.params) if (value instanceof Uint8Array) hash.update(value);
+    const digest = hash.digest('hex');
+    if (this.loaded === null) {
+      const earlier = (await lookup(digest, part)) ?? (await lookup(legacy, part));
+      this.id = earlier?.id ?? digest;
+      this.loaded = earlier?.digests ?? [];
+    }
     const number = this.#parts++;
-    if (number >= this.loaded.length) this.next.push({ ...part, number, digest });
-    else if (this.loaded[number] === digest)
+    const loaded = this.loaded[number];
+    if (loaded === undefined) this.next.push({ ...part, number, digest });
+    else if (loaded !== digest && loaded !== legacy) this.failure = { error: changed(this.line) };
+    else {
       this.matched = { parts: number + 1, statements: part.statements };
-    else throw changed(this.matched.statements);
+      this.line = part.sources.at(-1)?.line ?? this.line;
+      this.footprint.add(part);
+    }
   }
 }
 
 /** Takes the input, and returns the parts that are not loaded yet. */
 export class Resumption<Piece> {
-  readonly #known: UnfinishedImports;
+  readonly #lookup: Lookup;
   #candidates: readonly Candidate<Piece>[];
 
   /** @param partitioners this release's comes first. */
-  constructor(partitioners: readonly Partitioner<Piece>[], known: UnfinishedImports) {
-    this.#known = known;
-    this.#candidates = partitioners
-      .slice(0, known.size === 0 ? 1 : undefined)
-      .map((one) => new Candidate(one));
+  constructor(partitioners: readonly Partitioner<Piece>[], lookup: Lookup) {
+    this.#lookup = lookup;
+    this.#candidates = partitioners.map((one) => new Candidate(one));
   }
 
-  /** The name of the import in {@link progressTable}; empty while there is no part. */
+  /** The footprint of the parts that an earlier call has loaded; null if there are none. */
+  get footprint(): Footprint | null {
+    return this.#best.matched.parts > 0 ? this.#best.footprint : null;
+  }
+
+  /** The ID of the import; empty while there is no part. */
   get id(): string {
     return this.#best.id;
   }
@@ -93,8 +115,8 @@ export class Resumption<Piece> {
   }
 
   /** @throws ClusterError `SQL_ARGUMENT_INVALID` if the input differs from the loaded one, or the error of the partitioner */
-  add(piece: Piece): readonly NextPart[] {
-    for (const one of this.#candidates) one.take((partitioner) => partitioner.add(piece), this.#known);
+  async add(piece: Piece): Promise<readonly NextPart[]> {
+    for (const one of this.#candidates) await one.take((partitioner) => partitioner.add(piece), this.#lookup);
     // Once one has recognised the import, those that have not would only pile up parts.
     if (this.#best.matched.parts > 0)
       this.#candidates = this.#candidates.filter(({ loaded }) => loaded?.length !== 0);
@@ -103,11 +125,11 @@ export class Resumption<Piece> {
   }
 
   /** @throws ClusterError as {@link add} */
-  end(): readonly NextPart[] {
-    for (const one of this.#candidates) one.take((partitioner) => partitioner.end(), this.#known);
+  async end(): Promise<readonly NextPart[]> {
+    for (const one of this.#candidates) await one.take((partitioner) => partitioner.end(), this.#lookup);
     const next = this.#decide();
-    const { loaded, matched } = this.#best;
-    if (matched.parts < (loaded?.length ?? 0)) throw changed(matched.statements);
+    const { loaded, matched, line } = this.#best;
+    if (matched.parts < (loaded?.length ?? 0)) throw changed(line);
     return next;
   }
 
@@ -123,8 +145,8 @@ export class Resumption<Piece> {
   }
 }
 
-const changed = (statements: number): Error =>
+const changed = (line: number): Error =>
   invalidInput(
-    `The input differs after ${statements} statements from the one that an earlier call imported.`,
-    `Pass the same input. To start over, remove what was imported, and run \`DROP TABLE ${progressTable}\`.`,
+    `The input differs after line ${line} from what an unfinished import has loaded.`,
+    `To resume, pass the same input and options. ${restartChoices}`,
   );

@@ -1,8 +1,11 @@
 /** Reads a script as the `sqlite3` shell does, for `cluster sql`, `importSql()` and `migrate()`. */
 import { sqlTokens } from '@cluster/transactions/thread';
 import { StatementSplitter } from '../../split.ts';
+import { CrLines } from './cr-lines.ts';
 import { decodeText, type TextInput } from './decode-text.ts';
 import { invalidInput, invalidScript } from './import-errors.ts';
+import { withoutInvalidBytes } from './invalid-bytes.ts';
+import { StatementLimit, type WriteTarget } from './statement-limit.ts';
 
 /** A statement of a script, or a dot command. */
 export interface ScriptStatement {
@@ -24,17 +27,27 @@ export class ScriptReader {
 
   /**
    * Yields the statements of a file or stream, as many as have arrived. It reads UTF-8, UTF-16 with a byte order mark, and gzip.
-   * @throws ClusterError `SQL_ARGUMENT_INVALID` for any other encoding.
+   * @param cluster with it, reading stops within a statement that is too large for a write to this cluster.
+   * @throws ClusterError `SQL_ARGUMENT_INVALID` for any other encoding outside comments.
    */
-  static async *read(input: TextInput): AsyncGenerator<readonly ScriptStatement[]> {
+  static async *read(input: TextInput, cluster?: WriteTarget): AsyncGenerator<readonly ScriptStatement[]> {
     const reader = new ScriptReader();
-    for await (const text of decodeText(input, 'script')) yield reader.add(text);
+    const limit = cluster === undefined ? null : new StatementLimit(cluster);
+    for await (const text of decodeText(input, 'script', 'mark')) {
+      yield reader.add(text);
+      await limit?.check(reader.partial);
+    }
     yield reader.end();
   }
 
   /** Whether a statement has begun, and has not ended. */
   get isPartial(): boolean {
     return this.#lines.length > 0;
+  }
+
+  /** The line of that statement, and how many of its characters have been read. */
+  get partial(): { readonly line: number; readonly length: number } {
+    return this.#splitter.partial;
   }
 
   /** Returns the statements that this chunk completes. */
@@ -59,7 +72,8 @@ export class ScriptReader {
     const lines = this.#lines.splice(0, statements.length);
     return statements.map((text, at) => {
       const [first] = sqlTokens(text);
-      return { sql: text.slice(first?.start), line: lines[at] ?? 1 };
+      const line = lines[at] ?? 1;
+      return { sql: withoutInvalidBytes(text.slice(first?.start), line), line };
     });
   }
 }
@@ -81,6 +95,7 @@ type LineEndingMode = 'convert' | 'legacy' | 'keep';
 /** If the first line ends with CRLF, outside a string, every CRLF becomes LF, also inside strings, as in `sqlite3`. Otherwise a CRLF is data. */
 export class LineEndings {
   readonly #mode: LineEndingMode;
+  readonly #crLines = new CrLines();
   #isCrlf: boolean | null = null;
   #firstLine = '';
   #carried = '';
@@ -97,7 +112,8 @@ export class LineEndings {
     const text = this.#carried + piece;
     // The line feed may be in the next chunk.
     this.#carried = text.endsWith('\r') ? '\r' : '';
-    const complete = text.slice(0, text.length - this.#carried.length);
+    const given = text.slice(0, text.length - this.#carried.length);
+    const complete = this.#mode === 'convert' ? this.#crLines.convert(given) : given;
     this.#isCrlf ??= this.#decide(complete);
     return this.#isCrlf === true ? complete.replaceAll('\r\n', '\n') : complete;
   }

@@ -5,10 +5,9 @@ import type { SqlValue } from '@cluster/transactions';
 import { reserved } from '../sqlite/authorizer.ts';
 import { DatabaseFile } from '../sqlite/driver.ts';
 import { quotedName } from '../sqlite/row-ids.ts';
+import { progressTables, quotedText } from './progress-store.ts';
 
 const chunkLength = 64 * 1024;
-
-const quotedText = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
 const unusable = (path: string, cause: unknown): ClusterError =>
   new ClusterError({
@@ -58,6 +57,8 @@ function* statementsOf(database: DatabaseFile): Generator<string> {
     )
     .all() as readonly (readonly [type: string, name: string, sql: string])[];
   for (const [type, name, sql] of objects) {
+    // The export of a cluster with an unfinished import has them.
+    if (progressTables.includes(name)) continue;
     if (sql.startsWith('CREATE VIRTUAL ')) {
       yield `INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table',${quotedText(name)},${quotedText(name)},0,${quotedText(sql)})`;
       continue;

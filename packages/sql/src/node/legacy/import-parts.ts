@@ -6,7 +6,8 @@ import { sqlTokens } from '@cluster/transactions/thread';
 import { StatementSplitter } from '../../split.ts';
 import { invalidScript } from '../import/import-errors.ts';
 import { type ImportPart, keysOff, literalInsertHead, withBlobParameters } from '../import/import-parts.ts';
-import type { ScriptStatement } from '../import/script-reader.ts';
+import { withoutInvalidBytes } from '../import/invalid-bytes.ts';
+import type { ScriptReader, ScriptStatement } from '../import/script-reader.ts';
 import { quotedName } from '../sqlite/row-ids.ts';
 
 const partLength = 256 * 1024;
@@ -36,6 +37,10 @@ export class LegacyImportParts {
   #head = '';
   #rows = 0;
 
+  get partial(): ScriptReader['partial'] {
+    return this.#splitter.partial;
+  }
+
   add(piece: string): ImportPart[] {
     this.#takeAll(this.#splitter.add(piece));
     return this.#complete.splice(0);
@@ -54,7 +59,7 @@ export class LegacyImportParts {
     const lines = this.#lines.splice(0, statements.length);
     for (const [at, sql] of statements.entries()) {
       this.#line = lines[at] ?? this.#line;
-      this.#take(sql);
+      this.#take(withoutInvalidBytes(sql, this.#line));
     }
   }
 

@@ -1,0 +1,135 @@
+/** Turns the rows of a CSV file into statements. They are the same before and after the table is created, so that an import can resume. */
+import type { SqlValue } from '@cluster/transactions';
+import { quotedName } from '../sqlite/row-ids.ts';
+import { columnKey, isFilled, isValue, widthOf } from './csv-layout.ts';
+import type { CsvRow } from './csv-rows.ts';
+import { type Conversion, type CsvColumn, InvalidValue } from './csv-values.ts';
+import { invalidLine } from './import-errors.ts';
+import { quotedText } from './progress-store.ts';
+
+export interface TableColumn extends CsvColumn {
+  /** Whether an insert that leaves it out gives it a value. */
+  readonly hasDefault: boolean;
+  /** Whether it can hold NULL. */
+  readonly isNullable: boolean;
+}
+
+export interface CsvTable {
+  readonly name: string;
+  /** None if it does not exist. */
+  readonly columns: readonly TableColumn[];
+}
+
+/** SQLite's limit. */
+const columnsMax = 2000;
+const excerptLength = 40;
+const namesShownMax = 20;
+
+export class CsvInserts {
+  readonly create: string;
+  /** Whether the table can have a row in which all columns of the file are NULL. */
+  readonly takesNullRow: boolean;
+  readonly #head: string;
+  readonly #width: number;
+  readonly #values: readonly ((row: CsvRow) => string)[];
+  readonly #warn: (warning: string) => void;
+
+  constructor(
+    { name: table, columns: existing }: CsvTable,
+    header: CsvRow,
+    conversionOf: (column: CsvColumn) => Conversion,
+    warn: (warning: string) => void,
+  ) {
+    this.#warn = warn;
+    const names = namesOf(header);
+    const columns = existing.length > 0 ? existing : this.#newColumns(header, names);
+    const byKey = new Map(columns.map((column) => [columnKey(column.name), column]));
+    const matched = names.flatMap((name, at) => {
+      const column = byKey.get(columnKey(name));
+      return column === undefined ? [] : { column, at };
+    });
+    const unknown = listed(names.filter((name) => !byKey.has(columnKey(name))));
+    const used = new Set(matched.map(({ column }) => column));
+    // Then an unknown name is more likely a misspelt one than a surplus column.
+    const lacksColumn = columns.some((one) => !one.hasDefault && !used.has(one));
+    if (unknown !== '' && (lacksColumn || matched.length === 0))
+      throw invalidLine(
+        'CSV file',
+        header.line,
+        `the table ${table} has no column ${unknown}.`,
+        `The file needs a header with names from: ${listed(columns.map(({ name }) => name))}.`,
+      );
+    if (unknown !== '') warn(`The table ${table} has no column ${unknown}. Those values were skipped.`);
+    const quoted = matched.map(({ column }) => quotedName(column.name));
+    this.create = `CREATE TABLE IF NOT EXISTS ${quotedName(table)} (${quoted.map((name) => `${name} TEXT`).join(', ')})`;
+    this.takesNullRow = matched.every(({ column }) => column.isNullable);
+    this.#head = `INSERT INTO ${quotedName(table)} (${quoted.join()}) VALUES`;
+    this.#width = names.length;
+    this.#values = matched.map(({ column, at }) => this.#literals(column.name, at, conversionOf(column)));
+  }
+
+  /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
+  of(row: CsvRow): string {
+    const { fields, line } = row;
+    if (fields.length < this.#width || widthOf(fields) > this.#width)
+      throw invalidLine(
+        'CSV file',
+        line,
+        `the row has ${fields.length} fields, and the header has ${this.#width}.`,
+        'Check that the file is complete, that fields with a delimiter are in quotes, and that only the table is in it. Or pass `--delimiter` or `--quote none`.',
+      );
+    return `${this.#head}(${this.#values.map((value) => value(row)).join()})`;
+  }
+
+  #newColumns({ fields, line }: CsvRow, names: readonly string[]): readonly TableColumn[] {
+    if (names.length > columnsMax)
+      throw invalidLine(
+        'CSV file',
+        line,
+        `the header has ${names.length} columns, and the limit of a table is ${columnsMax}.`,
+        'Check the delimiter and the line endings, or create the table with the columns that you need.',
+      );
+    if (fields.some(isValue) || !fields.slice(1, names.length).every(isFilled))
+      this.#warn(`Line ${line} was taken as the header, although it has a number, a date or an empty name.`);
+    return names.map((name) => ({ name, type: 'TEXT', hasDefault: false, isNullable: true }));
+  }
+
+  /** Each problem of a column is reported once. */
+  #literals(name: string, at: number, convert: Conversion): (row: CsvRow) => string {
+    const reported = new Set<string>();
+    const shown = (field: string): string =>
+      `${JSON.stringify(field.slice(0, excerptLength))} in column ${name}`;
+    return ({ fields, line }) => {
+      const field = fields[at] ?? null;
+      if (field === null) return 'NULL';
+      const value = convert(field, (problem) => {
+        if (!reported.has(problem)) this.#warn(`First on line ${line}: ${shown(field)} ${problem}.`);
+        reported.add(problem);
+      });
+      if (value instanceof InvalidValue)
+        throw invalidLine('CSV file', line, `${shown(field)} ${value.problem}.`, value.advice);
+      return literalOf(value);
+    };
+  }
+}
+
+function literalOf(value: SqlValue): string {
+  if (typeof value === 'string') return quotedText(value);
+  if (value instanceof Uint8Array) return `X'${Buffer.from(value).toString('hex')}'`;
+  return value === null ? 'NULL' : String(value).replace('Infinity', '9e999');
+}
+
+const listed = (names: readonly string[]): string =>
+  names.slice(0, namesShownMax).join(', ') +
+  (names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : '');
+
+function namesOf({ fields, line }: CsvRow): readonly string[] {
+  const names = fields.slice(0, widthOf(fields)).map((name, at) => name?.trim() || `column${at + 1}`);
+  const keys = new Set<string>();
+  for (const name of names) {
+    if (keys.has(columnKey(name)))
+      throw invalidLine('CSV file', line, `the header has the column ${name} twice.`, 'Rename one of them.');
+    keys.add(columnKey(name));
+  }
+  return names;
+}

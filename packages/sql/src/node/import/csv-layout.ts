@@ -1,0 +1,76 @@
+/** Finds the delimiter and the header in the first records of a CSV file. */
+
+/** Null: the field is `nullText`. */
+export type Fields = readonly (string | null)[];
+
+/** What is known before the file is read. */
+export interface LayoutHints {
+  /** The {@link columnKey} of each column of the table; none if it does not exist. */
+  readonly columns: ReadonlySet<string>;
+  readonly warn: (warning: string) => void;
+}
+
+const delimiters = [',', ';', '\t', '|'];
+
+export const columnKey = (name: string): string => name.trim().normalize().toLowerCase();
+export const isFilled = (field: string | null): field is string => field !== '' && field !== null;
+/** Without empty fields at the end, which spreadsheets add. */
+export const widthOf = (fields: Fields): number => fields.findLastIndex(isFilled) + 1;
+/** A number or a date. */
+export const isValue = (field: string | null): boolean => /^[-+]?\d[\d\s.,:/TZ+-]*$/.test(field ?? '');
+
+const filled = (fields: Fields): number => fields.filter(isFilled).length;
+const known = (fields: Fields, { columns }: LayoutHints): number =>
+  fields.filter((field) => isFilled(field) && columns.has(columnKey(field))).length;
+
+/** The delimiter that gives the table's column names, or else the one with which most records have the same number of fields. */
+export function delimiterOf(
+  recordsWith: (delimiter: string) => readonly Fields[],
+  hints: LayoutHints,
+): string {
+  const scores: { readonly delimiter: string; readonly count: number; readonly width: number }[] = [];
+  for (const delimiter of delimiters) {
+    const records = recordsWith(delimiter).filter((fields) => fields.some(isFilled));
+    const [first = []] = records;
+    if (known(first, hints) === first.length && first.length > (hints.columns.size === 1 ? 0 : 1))
+      return delimiter;
+    const widths = records.map(({ length }) => length);
+    const singles = widths.filter((width) => width === 1).length;
+    // A file with one column may have a delimiter in some of its values, or in all but its header.
+    if (first.length === 1 && singles > 1 && singles > widths.length / 2) continue;
+    // These tabs only align the fields.
+    if (delimiter === '\t' && first.length > 1 && /[,;|]$/.test(first[0] ?? '')) continue;
+    for (const width of new Set(widths))
+      if (width > 1) scores.push({ delimiter, width, count: widths.filter((one) => one === width).length });
+  }
+  const [best] = scores.sort((a, b) => b.count - a.count || b.width - a.width);
+  const tied = new Set(scores.flatMap(({ delimiter, count }) => (count === best?.count ? delimiter : [])));
+  // Text often has commas, and rarely tabs.
+  if (tied.has('\t')) return '\t';
+  if (tied.size > 1)
+    hints.warn(
+      `The delimiter is ambiguous, and "${best?.delimiter}" was used. Name it with \`--delimiter\`.`,
+    );
+  return best?.delimiter ?? ',';
+}
+
+/** The index of the header among records that are not blank; -1 if there are none. */
+export function headerIndex(records: readonly Fields[], hints: LayoutHints): number {
+  const usual = records.map(filled).sort((a, b) => a - b)[records.length >> 1] ?? 0;
+  // Most titles fill at most half of the columns. The first column may lack a name, as the index of a data frame does.
+  const at = records.findIndex((fields) => 2 * filled(fields) > usual || (usual === 2 && !fields[0]));
+  const first = records[at] ?? [];
+  if (known(first, hints) === filled(first)) return at;
+  const named = records.findIndex((fields) => 2 * known(fields, hints) > filled(fields));
+  if (named > at && known(first, hints) === 0) return named;
+  // A wider title has gaps, and stands above a full row of names. Numbers or dates, in the title or below the names, tell it from a header.
+  const full = records.findIndex((fields, index) => index > at && filled(fields) > filled(first));
+  const [names = [], below = []] = [records[full], records[full + 1]];
+  const isIndexed = !first[0] && filled(first) === widthOf(names) - 1;
+  const areNames = full !== -1 && filled(names) === widthOf(names) && !names.some(isValue);
+  const titles = records.slice(at, full);
+  const isTitle = first.some(isValue) || (below.some(isValue) && !titles.flat().some(isValue));
+  return areNames && isTitle && !isIndexed && titles.length <= titlesMax ? full : at;
+}
+
+const titlesMax = 5;
