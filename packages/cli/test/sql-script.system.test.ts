@@ -8,8 +8,10 @@ import { gzipSync } from 'node:zlib';
 import { silentLogger } from '@cluster/core';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
 import { ClusterNetworkManager } from '@cluster/manager/node';
-import { importSql, sqlite } from '@cluster/sql';
+import { importCsv, importSql, sqlite } from '@cluster/sql';
+import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import type { Context } from '../src/node/context.ts';
 import { runCli } from '../src/node/program.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'sql-script-'));
@@ -20,17 +22,19 @@ const remote = (clientId: string): string[] => ['--cluster', at(`${clientId}.jso
 async function cluster(
   args: readonly string[],
   input: string | Buffer = '',
+  more: Partial<Context> = {},
 ): Promise<{ code: number; out: string; err: string }> {
   const said = { out: '', err: '' };
   const out = (text: string): void => void (said.out += text);
   const err = (text: string): void => void (said.err += text);
   const context = {
     out,
-    exactOut: out,
+    ...(more.colour !== true && { exactOut: out }),
     err,
     input: () => Readable.from([Buffer.from(input)]),
     terminal: null,
     colour: false,
+    ...more,
   };
   return { code: await runCli(args, context), ...said };
 }
@@ -43,7 +47,7 @@ beforeAll(async () => {
     dataDir: at('data'),
     tls: await issueNodeCertificate(authority, { clusterName, nodeId: 'n1' }),
     clients: { web: {}, report: { may: 'read' } },
-    database: sqlite({ dir: at('sql') }),
+    database: sqlite({ dir: at('sql'), resultBytesMax: 500_000 }),
     queryTimeoutMs: 60_000,
     logger: silentLogger,
   });
@@ -174,4 +178,171 @@ it('`export` writes no SQLite file under the name of a CSV file', async () => {
     err: expect.stringContaining('--csv') as string,
   });
   expect(existsSync(at('t.csv'))).toBe(false);
+});
+
+describe('the CSV round trip', () => {
+  const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`;
+  const pieces = [
+    ...' ,;|\t\r\n"\'\\=-.é😀\u00A0\uFEFF\u001b',
+    '',
+    'a',
+    't',
+    '1',
+    '007',
+    '\\N',
+    'NULL',
+    "x'00'",
+    'Infinity',
+  ];
+  const text = fc.array(fc.constantFrom(...pieces), { maxLength: 4 }).map((all) => quoted(all.join('')));
+  const integer = fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n).map(String);
+  const real = fc.double({ noNaN: true }).map((value) => value.toExponential().replace('Infinity', '9e999'));
+  const blob = fc.uint8Array({ maxLength: 4 }).map((bytes) => `x'${Buffer.from(bytes).toString('hex')}'`);
+  const date = fc.nat().map((seconds) => quoted(new Date(1000 * seconds).toISOString()));
+  const any = fc.oneof(text, integer, real, blob, date);
+  const typed = {
+    TEXT: text,
+    INTEGER: integer,
+    REAL: real,
+    NUMERIC: fc.oneof(integer, real),
+    BLOB: blob,
+    DATETIME: date,
+    BOOLEAN: fc.constantFrom('0', '1'),
+  };
+  const tables = (columns: readonly (readonly [string, fc.Arbitrary<string>])[], size: number) =>
+    fc.array(fc.constantFrom(...columns), { minLength: 1, maxLength: size }).chain((chosen) =>
+      fc.record({
+        types: fc.constant(chosen.map(([type]) => type)),
+        rows: fc.array(fc.tuple(...chosen.map(([, value]) => fc.option(value, { nil: 'NULL', freq: 3 }))), {
+          minLength: 1,
+          maxLength: size ** 2,
+        }),
+      }),
+    );
+  const inexact = /would convert or reject|may have changed its type/;
+
+  async function roundTrip({ types, rows }: { types: readonly string[]; rows: readonly string[][] }) {
+    await node.query(`DROP TABLE IF EXISTS t; CREATE TABLE t (${types.map((type, n) => `c${n} ${type}`).join()});
+      INSERT INTO t VALUES ${rows.map((row) => `(${row.join()})`).join()}`);
+    const select = `SELECT *, ${types.map((_, n) => `typeof(c${n})`).join()} FROM t`;
+    const before = await rowsOf(select);
+    const written = await cluster(['sql', '--csv', ...local, 'SELECT * FROM t']);
+    await node.query('DELETE FROM t');
+    const read = await cluster(['import', ...local, '--null', '', '--table', 't', '-'], written.out);
+    return { before, after: await rowsOf(select), warnings: written.err + read.err };
+  }
+
+  it('is exact for values of the declared type', async () => {
+    const property = fc.asyncProperty(tables(Object.entries(typed), 3), async (table) => {
+      const { before, after, warnings } = await roundTrip(table);
+      expect(after).toEqual(before);
+      expect(warnings).not.toMatch(inexact);
+    });
+    await fc.assert(property, { numRuns: 100, seed: 1 });
+  }, 120_000);
+
+  it('is exact or warns for any value in any column', async () => {
+    const columns = [...Object.keys(typed), '', 'ANY', 'MONEY', 'TIME', 'UUID', 'BYTEA'].map(
+      (type) => [type, any] as const,
+    );
+    const property = fc.asyncProperty(tables(columns, 1), async (table) => {
+      const { before, after, warnings } = await roundTrip(table);
+      if (!inexact.test(warnings)) expect(after).toEqual(before);
+    });
+    await fc.assert(property, { numRuns: 150, seed: 1 });
+  }, 120_000);
+});
+
+describe('a result beyond the size limit', () => {
+  const lines = Array.from({ length: 3000 }, (_, n) => `${n},${'x'.repeat(400)}\n`).join('');
+  const select = ['sql', '--csv', ...local, 'SELECT * FROM t'];
+  beforeEach(async () => void (await importCsv(node, 't', `n,text\n${lines}`)));
+
+  it('is streamed as CSV from one snapshot, page by page', async () => {
+    let pages = 0;
+    const flush = async (): Promise<void> => void (pages++, await node.query('DELETE FROM t'));
+    expect(await cluster(select, '', { flush })).toEqual({ code: 0, out: `n,text\n${lines}`, err: '' });
+    expect(pages).toBe(3);
+  });
+
+  it('is streamed within the script of a read-only client', async () => {
+    const script =
+      '.headers off\nSELECT 1; SELECT * FROM t; PRAGMA foreign_keys = OFF; SELECT * FROM t; SELECT 2;';
+    expect(await cluster(['sql', '--csv', ...remote('report')], script)).toEqual({
+      code: 0,
+      out: `1\n${lines}${lines}2\n`,
+      err: '',
+    });
+  });
+
+  it('releases its cursor when the pipe closes', async () => {
+    const flush = (): Promise<void> => Promise.reject(Object.assign(new Error('write'), { code: 'EPIPE' }));
+    for (let run = 0; run < 34; run++)
+      expect(await cluster(select, '', { flush })).toMatchObject({ code: 0 });
+  });
+
+  it('fails if a later page does, or within a transaction', async () => {
+    const failing = "SELECT *, json(iif(n = '2999', '{', '1')) FROM t";
+    expect((await cluster(['sql', '--csv', ...local, failing])).err).toMatch(/incomplete.*malformed JSON/s);
+    expect((await cluster(['sql', '--csv', ...local], 'BEGIN; SELECT * FROM t; END;')).err).toContain(
+      'outside a transaction',
+    );
+  });
+});
+
+it('warns about formulas in CSV, or escapes them, and leaves negative numbers alone', async () => {
+  const args = ['sql', '--csv', ...local, `SELECT '=1+1' AS "@a", -5 AS b, '-5.00' AS c, '-2+3,4' AS d`];
+  expect(await cluster(args)).toEqual({
+    code: 0,
+    out: '@a,b,c,d\n=1+1,-5,-5.00,"-2+3,4"\n',
+    err: expect.stringMatching(/^Warning: .*@a .*formula.*\nWarning: .* d .*formula.*\n$/) as string,
+  });
+  expect(await cluster([...args, '--escape-formulas'])).toEqual({
+    code: 0,
+    out: `'@a,b,c,d\n'=1+1,-5,-5.00,"'-2+3,4"\n`,
+    err: '',
+  });
+});
+
+it('sends no control code of the data to a colour terminal', async () => {
+  const code = '\u001b[8m\u009b';
+  const select = `SELECT '${code}' AS "${code}";`;
+  const script = `CREATE TABLE t ("${code}");\n.schema\n.print ${code}\n${select}\n.mode json\n${select}\n.mode csv\n${select}\nSELECT * FROM "${code}";`;
+  const { out, err } = await cluster(['sql', ...local], script, { colour: true });
+  expect(out.split('\\u001b[8m')).toHaveLength(9);
+  expect(out + err).toMatch(/^[ -~\n]+$/);
+});
+
+it.each(['\n', '\r'])('runs a script with Latin-1 comments whose lines end with %j', async (end) => {
+  const lines = [
+    '-- Größe',
+    'CREATE TABLE t (a); -- é',
+    '.schema t -- comment',
+    '.tables t; /* c */',
+    '.print a -- b',
+  ];
+  expect(
+    await cluster(['sql', '--csv', ...local], Buffer.from([...lines, '.tables -- é'].join(end), 'latin1')),
+  ).toEqual({
+    code: 0,
+    out: 'CREATE TABLE t (a);\nt\na -- b\nt\n',
+    err: '',
+  });
+});
+
+it('`import` checks a file first, says that it resumes, and takes `--restart`', async () => {
+  const csv = (last: string): string =>
+    `n,text\n${Array.from({ length: 900 }, (_, n) => `${n},${'x'.repeat(600)}\n`).join('')}${last},x\n`;
+  const load = (last: string, ...flags: string[]): ReturnType<typeof cluster> => {
+    writeFileSync(at('t.csv.gz'), gzipSync(csv(last)));
+    return cluster(['import', ...local, ...flags, at('t.csv.gz')]);
+  };
+  await node.query('CREATE TABLE t (n INTEGER CHECK (n >= 0), text)');
+  expect((await load('NA')).err).toContain('imported 0 rows');
+  expect((await load('-1')).err).toMatch(/The first 8\d\d rows are imported/);
+  expect((await load('-1')).err).toMatch(/^Resuming .* after 8\d\d rows/);
+  await node.query('DELETE FROM t WHERE rowid > 1');
+  expect((await load('900')).err).toMatch(/cannot resume.*--resume.*--restart/);
+  expect(await load('900', '--restart')).toMatchObject({ code: 0 });
+  expect(await rowsOf('SELECT count(*) FROM t')).toEqual([[902]]);
 });

@@ -6,7 +6,13 @@ export { importSql } from './node/import/import.ts';
 export { type CsvImportOptions, type CsvImportResult, importCsv } from './node/import/import-csv.ts';
 export type { ImportOptions, ImportProgress, ImportResult } from './node/import/part-loader.ts';
 export { ScriptReader, type ScriptStatement } from './node/import/script-reader.ts';
-export { ShellConnection, type ShellCluster, type ShellResult } from './node/shell/shell-connection.ts';
+export { CsvWriter, type CsvWriterOptions } from './node/shell/csv-writer.ts';
+export {
+  ShellConnection,
+  type ShellCluster,
+  type ShellColumn,
+  type ShellResult,
+} from './node/shell/shell-connection.ts';
 export { dumpSqlite, stripInternalTables } from './node/import/sqlite-file.ts';
 export { splitSql } from './split.ts';
 export {

@@ -8,6 +8,8 @@ export interface Context {
   readonly out: (text: string) => void;
   /** Standard output without the escaping of control characters, for data. Missing if it is a terminal. */
   readonly exactOut?: (text: string) => void;
+  /** Resolves when standard output has taken what was written, and rejects if it cannot. */
+  readonly flush?: () => Promise<void>;
   /** Standard error: progress and errors. */
   readonly err: (text: string) => void;
   /** Null unless standard input and output are both terminals. */
@@ -27,6 +29,15 @@ export function processContext(args: readonly string[]): Context {
   return {
     out: (text) => void stdout.write(text),
     ...(!stdout.isTTY && { exactOut: (text: string) => void stdout.write(text) }),
+    flush: () =>
+      new Promise((resolve, reject) => {
+        stdout.on('error', reject).write('', (error) => {
+          // The error event follows.
+          if (error) return reject(stdout.errored ?? error);
+          stdout.off('error', reject);
+          resolve();
+        });
+      }),
     err: (text) => void stderr.write(text),
     terminal: stdin.isTTY && stdout.isTTY ? { input: stdin, output: stdout } : null,
     input: () => stdin,

@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
-import { ClusterError } from '@cluster/core';
+import { ClusterError, printableText } from '@cluster/core';
 import {
   ScriptReader,
   type ScriptStatement,
@@ -12,7 +12,7 @@ import {
   type TextInput,
 } from '@cluster/sql';
 import type { Context } from './context.ts';
-import { type OutputFormat, printResult } from './sql-output.ts';
+import { type OutputFormat, ResultPrinter } from './sql-output.ts';
 import { failureOf, usageError } from './usage.ts';
 
 const historySize = 1000;
@@ -29,6 +29,8 @@ const ignored = /^\.(?:changes|echo|eqp|timeout|timer|width)$/;
 const tableModes = /^(?:box|column|line|list|markdown|table)$/;
 
 export class Shell {
+  readonly #cluster: ShellCluster;
+  readonly #printer: ResultPrinter;
   readonly #connection: ShellConnection;
   readonly #format: OutputFormat;
   readonly #context: Context;
@@ -38,6 +40,8 @@ export class Shell {
 
   constructor(cluster: ShellCluster, format: OutputFormat, context: Context) {
     this.#connection = new ShellConnection(cluster);
+    this.#cluster = cluster;
+    this.#printer = new ResultPrinter(this.#connection, format, context);
     this.#format = format;
     this.#context = context;
   }
@@ -52,7 +56,7 @@ export class Shell {
       }
     }
     try {
-      for await (const statements of ScriptReader.read(watched())) {
+      for await (const statements of ScriptReader.read(watched(), this.#cluster)) {
         await this.#run(statements, namesLines);
         if (this.#hasQuit) break;
       }
@@ -112,11 +116,16 @@ export class Shell {
           at++;
           continue;
         }
-        for await (const result of this.#connection.run(statements.slice(at, end).map(({ sql }) => sql))) {
-          printResult(result, this.#format, this.#context);
-          this.#transactionLine = this.#connection.isTransaction
-            ? this.#transactionLine || (statements[at]?.line ?? 0)
-            : 0;
+        try {
+          for await (const result of this.#connection.run(statements.slice(at, end).map(({ sql }) => sql))) {
+            await this.#printer.print(statements[at]?.sql ?? '', result);
+            this.#transactionLine = this.#connection.isTransaction
+              ? this.#transactionLine || (statements[at]?.line ?? 0)
+              : 0;
+            at++;
+          }
+        } catch (error) {
+          await this.#printer.streamInstead(statements[at]?.sql ?? '', error);
           at++;
         }
       }
@@ -126,10 +135,11 @@ export class Shell {
   }
 
   async #dotCommand(text: string): Promise<void> {
-    const [, command = '', rest = ''] = /^(\S+?);?(?:\s+(.*?);?)?$/s.exec(text) ?? [];
+    const [, command = '', rest = ''] = /^(\S+?);?(?:\s+(.*?);?)?$/s.exec(withoutComment(text)) ?? [];
     const argument = rest.replace(/^(["'])(.*)\1$/s, '$2');
     const isSwitch = /^(?:on|off)$/i.test(argument);
-    const { out } = this.#context;
+    // The context lets colour codes through.
+    const out = (shown: string): void => this.#context.out(printableText(shown));
     if (command === '.quit' || command === '.exit') this.#hasQuit = true;
     else if (command === '.help') out(help);
     else if (command === '.print') out(`${argument}\n`);
@@ -158,6 +168,12 @@ export class Shell {
     return text;
   }
 }
+
+/** As in `sqlite3`, `.print` prints its whole line. */
+const withoutComment = (command: string): string =>
+  command.startsWith('.print')
+    ? command
+    : command.replaceAll(/("[^"]*"|'[^']*')|(?<=[\s;])(?:--|\/\*|#).*/gs, '$1').trimEnd();
 
 function atLine(error: ClusterError, line: number): ClusterError {
   const { code, fault, stateChanged, retry } = error;

@@ -1,6 +1,7 @@
 /** Tables and statement results for a terminal: control characters in names and values are escaped. */
 import { printable } from '@cluster/core';
 import type { SqlValue } from '@cluster/manager';
+import type { ShellResult } from '@cluster/sql';
 
 /** One line; control characters are written as JSON escapes, so the values are unchanged. */
 export const renderJson = (result: object): string => `${printable(JSON.stringify(result, plain))}\n`;
@@ -12,6 +13,12 @@ const plain = (_key: string, value: unknown): unknown => {
 };
 
 /** The result of a statement. */
+export function renderResult({ columns, rows, rowsAffected }: ShellResult, mode: 'table' | 'json'): string {
+  if (mode === 'json') return renderJson({ columns, rows, rowsAffected });
+  return columns.length === 0 ? `${rowsAffected} rows changed\n` : renderTable(columns, rows);
+}
+
+/** The rows of a query. */
 export const renderTable = (columns: readonly string[], rows: readonly (readonly SqlValue[])[]): string =>
   table(
     columns,

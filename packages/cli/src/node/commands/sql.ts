@@ -1,10 +1,11 @@
 import { ClusterError } from '@cluster/core';
 import type { ClusterClient } from '@cluster/manager/node';
-import type { Querying, ShellCluster } from '@cluster/sql';
+import type { Querying, ShellCluster, ShellResult } from '@cluster/sql';
 import { Command, Option } from 'commander';
-import type { MakeCommand } from '../context.ts';
+import type { Context, MakeCommand } from '../context.ts';
 import { connect, connectByFile, isConnectionFile, type RemoteOptions } from '../remote.ts';
-import { type OutputFormat, printResult } from '../sql-output.ts';
+import type { OutputFormat, ResultPrinter } from '../sql-output.ts';
+import { renderResult } from '../table.ts';
 import { integer, usageError, words } from '../usage.ts';
 import { onNode } from './operate.ts';
 
@@ -14,6 +15,11 @@ export interface ClusterOptions extends Partial<RemoteOptions> {
   readonly nodes?: readonly string[];
   readonly timeout?: number;
   readonly json?: boolean;
+}
+
+interface SqlFlags extends ClusterOptions {
+  readonly csv?: boolean;
+  readonly escapeFormulas?: boolean;
 }
 
 const responseMs = 30_000;
@@ -45,31 +51,62 @@ export const sqlCommand: MakeCommand = (context, done) =>
     )
     .argument('[statement]', 'SQL, e.g. "SELECT * FROM notes"')
     .addOption(new Option('--csv', 'print rows as CSV').conflicts('json'))
-    .action(async (statement: string | undefined, options: ClusterOptions & { readonly csv?: boolean }) => {
+    .option(
+      '--escape-formulas',
+      'in CSV, put an apostrophe before text that a spreadsheet would run as a formula',
+    )
+    .action(async (statement: string | undefined, options: SqlFlags) => {
       const { terminal } = context;
       const script = statement ?? (terminal === null ? context.input?.() : null);
       if (script === undefined) throw usageError('Missing SQL statement', 'sql');
       const format: OutputFormat = {
         mode: options.json ? 'json' : options.csv ? 'csv' : 'table',
         headers: true,
+        escapesFormulas: options.escapeFormulas ?? false,
       };
       await withCluster(options, async (cluster) => {
-        const result = statement === undefined ? null : await cluster.query(statement).catch(unlessScript);
-        if (result !== null) return printResult(result, format, context);
+        if (statement !== undefined && (await ranAsQuery(statement, cluster, format, context))) return;
         const { Shell } = await import('../sql-shell.ts');
         const shell = new Shell(cluster, format, context);
         if (script !== null) await shell.runScript(script, statement === undefined);
         else if (terminal !== null) await shell.runInteractive(terminal);
-      });
+      }).catch(unlessPipeClosed);
       done(0);
     });
 
 /** An argument runs atomically, as one query. If that rejects it for its PRAGMA, transaction control or dot command, it runs as a script. */
-function unlessScript(error: unknown): null {
+async function ranAsQuery(
+  sql: string,
+  cluster: ShellCluster,
+  format: OutputFormat,
+  context: Context,
+): Promise<boolean> {
   const needsShell = /^A (?:statement cannot begin with (?:PRAGMA|BEGIN|SAVEPOINT|\.)\.|PRAGMA applies only)/;
-  if (ClusterError.is(error) && error.code === 'SQL_NOT_ALLOWED' && needsShell.test(error.message))
-    return null;
-  throw error;
+  // Loading the SQL package would slow down the common case.
+  const printer = async (): Promise<ResultPrinter> => {
+    const [output, { ShellConnection }] = await Promise.all([
+      import('../sql-output.ts'),
+      import('@cluster/sql'),
+    ]);
+    return new output.ResultPrinter(new ShellConnection(cluster), format, context);
+  };
+  let result: ShellResult;
+  try {
+    result = await cluster.query(sql);
+  } catch (error) {
+    if (ClusterError.is(error) && error.code === 'SQL_NOT_ALLOWED' && needsShell.test(error.message))
+      return false;
+    await (await printer()).streamInstead(sql, error);
+    return true;
+  }
+  if (format.mode === 'csv') await (await printer()).print(sql, result);
+  else context.out(renderResult(result, format.mode));
+  return true;
+}
+
+/** A reader that closes the pipe early (`| head`) is not an error. */
+function unlessPipeClosed(error: unknown): void {
+  if ((error as NodeJS.ErrnoException | null)?.code !== 'EPIPE') throw error;
 }
 
 /** Runs the work with a way to query the cluster. */
@@ -118,11 +155,11 @@ function throughClient(
     // The client does not know what the connection has written.
     query: (sql: string, options?: QueryCall) =>
       client.query(sql, { ...(hasUsedConnection && { consistency: 'linearizable' }), ...options, ...limit }),
-    connection: async (bytes, isPinned) => {
+    connection: async (bytes, isPinned, isReadOnly = false) => {
       const timeoutMs = limit.timeoutMs === undefined ? connectionMaxMs : limit.timeoutMs + responseMs;
       const reply = await client.requestConnection(bytes, isPinned ? nodeId : null, timeoutMs);
       nodeId = reply?.nodeId ?? null;
-      hasUsedConnection ||= reply !== null;
+      hasUsedConnection ||= reply !== null && !isReadOnly;
       return reply?.response ?? null;
     },
   };

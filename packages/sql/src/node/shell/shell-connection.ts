@@ -5,12 +5,22 @@
 import { ClusterError } from '@cluster/core';
 import { type QueryResult, transactionsError } from '@cluster/transactions';
 import { initialCounters } from '../../script.ts';
+import { parseStatements } from '../../statements.ts';
 import { isVacuum } from '../apply/vacuum.ts';
 import { defaultFlags } from '../clients/pragmas.ts';
 import { beginsWithControl } from '../sqlite/control-statements.ts';
-import { packRequest, readResponse, type ShellResult, type ShellState } from './shell-wire.ts';
+import {
+  type CursorRequest,
+  type CursorResponse,
+  packRequest,
+  readCursorResponse,
+  readResponse,
+  type ShellColumn,
+  type ShellResult,
+  type ShellState,
+} from './shell-wire.ts';
 
-export type { ShellResult } from './shell-wire.ts';
+export type { ShellColumn, ShellResult } from './shell-wire.ts';
 
 /** How a shell reaches the cluster. */
 export interface ShellCluster {
@@ -21,9 +31,10 @@ export interface ShellCluster {
   /**
    * Sends a request to `serveConnection` of a node's database, once.
    * @param isPinned whether it must reach the same node as the previous request.
+   * @param isReadOnly whether it is known to change nothing.
    * @returns null if the node has no such connections.
    */
-  connection(request: Uint8Array, isPinned: boolean): Promise<Uint8Array | null>;
+  connection(request: Uint8Array, isPinned: boolean, isReadOnly?: boolean): Promise<Uint8Array | null>;
 }
 
 /** A request carries at most so many statements and characters, or one statement. */
@@ -68,12 +79,44 @@ export class ShellConnection {
     }
   }
 
+  /** The result columns of a single query. Null for any other SQL, and if the node has no cursors. */
+  async describe(sql: string): Promise<readonly ShellColumn[] | null> {
+    const [first, second] = beginsWithControl(sql) ? [] : parseStatements(sql);
+    if (first?.readOnly !== true || second !== undefined) return null;
+    const { columns = [] } = await this.#cursor({ kind: 'describe', sql }, this.isTransaction);
+    return columns.length > 0 ? columns : null;
+  }
+
+  /** Streams the rows of a query that {@link describe} has just accepted, without a size limit. It does not see an open transaction. */
+  async *pages(sql: string): AsyncGenerator<ShellResult['rows']> {
+    let page = await this.#cursor({ kind: 'open', sql }, true);
+    try {
+      for (;;) {
+        if (page.rows === undefined) throw noConnection();
+        yield page.rows;
+        if (page.id === undefined) return;
+        page = await this.#cursor({ kind: 'fetch', id: page.id }, true);
+      }
+    } finally {
+      if (page.id !== undefined)
+        await this.#cursor({ kind: 'close', id: page.id }, true).catch(() => undefined);
+    }
+  }
+
   /** Rolls back an open transaction. If that fails, the node does so at the transaction's time limit. */
   async close(): Promise<void> {
     if (this.isTransaction)
       await this.run(['ROLLBACK'])
         .next()
         .catch(() => undefined);
+  }
+
+  async #cursor(cursor: CursorRequest, isPinned: boolean): Promise<CursorResponse> {
+    const request = packRequest({ state: { ...this.#state, transaction: null }, statements: [], cursor });
+    const bytes = await this.#cluster.connection(request, isPinned, true);
+    const response = bytes === null ? {} : readCursorResponse(bytes);
+    if (response.failure) throw new ClusterError(response.failure);
+    return response;
   }
 
   #needsConnection(sql: string): boolean {
@@ -110,19 +153,20 @@ export class ShellConnection {
   /** A PRAGMA that only reads is also a table-valued function. */
   #withoutConnection(sql: string): Promise<ShellResult> {
     const [, name, argument] = /^PRAGMA\s+(?:main\.)?(\w+)\s*(?:\(([^()]*)\))?$/i.exec(sql) ?? [];
-    if (name === undefined)
-      throw new ClusterError({
-        code: 'SQL_NODES_OUTDATED',
-        fault: 'caller',
-        message: 'The statement needs a connection, and the node offers none to this client.',
-        advice:
-          'Upgrade the node. A shard, a custom database and a custom Query handler have no connections.',
-      });
+    if (name === undefined) throw noConnection();
     if (argument === undefined) return this.#cluster.query(`SELECT * FROM pragma_${name}`);
     const value = argument.trim().replace(/^["'`[](.*)["'`\]]$/, '$1');
     return this.#cluster.query(`SELECT * FROM pragma_${name}(?)`, { params: [value] });
   }
 }
+
+const noConnection = (): ClusterError =>
+  new ClusterError({
+    code: 'SQL_NODES_OUTDATED',
+    fault: 'caller',
+    message: 'The statement needs a connection, and the node offers none to this client.',
+    advice: 'Upgrade the node. A shard, a custom database and a custom Query handler have no connections.',
+  });
 
 /** A request that may have reached its node must not look like one that can be retried. */
 function inDoubt(cause: unknown): never {

@@ -8,7 +8,9 @@ import type { SqlCluster } from '../clients/cluster.ts';
 import { Connection } from '../clients/connection.ts';
 import { SqliteError } from '../clients/sqlite-error.ts';
 import { bytesOf, plainValue } from '../sqlite/rows.ts';
+import { ShellCursors } from './shell-cursors.ts';
 import {
+  type CursorResponse,
   packResponse,
   readRequest,
   type ShellRequest,
@@ -30,6 +32,7 @@ const services = new WeakMap<DatabaseHost, ShellService>();
 
 export class ShellService {
   readonly #cluster: SqlCluster;
+  readonly #cursors: ShellCursors;
   readonly #shares = new Shares(connectionsMax);
   /** The connections with an open transaction, between their requests. */
   readonly #idle = new Map<string, { readonly connection: Connection; readonly timer: NodeJS.Timeout }>();
@@ -43,11 +46,17 @@ export class ShellService {
 
   private constructor(cluster: SqlCluster) {
     this.#cluster = cluster;
+    this.#cursors = new ShellCursors(cluster);
   }
 
   /** @param client whose permissions apply; null: all. */
   async respond(bytes: Uint8Array, client: string | null): Promise<Uint8Array> {
-    const work = (): Promise<ShellResponse> => this.#respond(readRequest(bytes), client);
+    const work = (): Promise<ShellResponse | CursorResponse> => {
+      const request = readRequest(bytes);
+      return 'cursor' in request
+        ? this.#cursors.respond(request.cursor, client)
+        : this.#respond(request, client);
+    };
     return packResponse(
       await ((client === null ? undefined : this.#cluster.forClient?.(client, work)) ?? work()),
     );

@@ -20,6 +20,16 @@ const state = z.object({
 
 const request = z.object({ state, statements: z.array(z.string()) });
 
+const cursor = z.union([
+  z.object({ kind: z.literal('describe'), sql: z.string() }),
+  z.object({ kind: z.literal('open'), sql: z.string() }),
+  z.object({ kind: z.enum(['fetch', 'close']), id: z.string() }),
+]);
+/** An older node reads it as a request without statements, so its response has no columns. */
+const cursorMessage = request.extend({ cursor });
+const message = z.union([cursorMessage, request]);
+
+export type CursorRequest = z.output<typeof cursor>;
 export type ShellState = z.output<typeof state>;
 export type ShellRequest = z.output<typeof request>;
 
@@ -34,7 +44,23 @@ export interface ShellResponse {
   readonly failure: ReturnType<typeof failureOf> | null;
 }
 
-export const packRequest = (given: ShellRequest): Uint8Array => pack(given);
-export const readRequest = (bytes: Uint8Array): ShellRequest => request.parse(unpack(bytes));
-export const packResponse = (response: ShellResponse): Uint8Array => pack(response);
+/** A result column. */
+export interface ShellColumn {
+  readonly name: string;
+  /** Its declared type; null for an expression, and for a column without one. */
+  readonly type: string | null;
+}
+
+export interface CursorResponse {
+  readonly columns?: readonly ShellColumn[];
+  readonly rows?: ShellResult['rows'];
+  /** Of the cursor, unless this is its last page. */
+  readonly id?: string;
+  readonly failure?: ShellResponse['failure'];
+}
+
+export const packRequest = (given: z.output<typeof message>): Uint8Array => pack(given);
+export const readRequest = (bytes: Uint8Array): z.output<typeof message> => message.parse(unpack(bytes));
+export const packResponse = (response: ShellResponse | CursorResponse): Uint8Array => pack(response);
 export const readResponse = (bytes: Uint8Array): ShellResponse => unpack(bytes) as ShellResponse;
+export const readCursorResponse = (bytes: Uint8Array): CursorResponse => unpack(bytes) as CursorResponse;
