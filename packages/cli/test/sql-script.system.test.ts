@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { silentLogger } from '@cluster/core';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
@@ -183,7 +184,7 @@ it('`export` writes no SQLite file under the name of a CSV file', async () => {
 describe('the CSV round trip', () => {
   const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`;
   const pieces = [
-    ...' ,;|\t\r\n"\'\\=-.é😀\u00A0\uFEFF\u001b',
+    ...Array.from(' ,;|\t\r\n"\'\\=-.é😀\u00A0\uFEFF\u001b'),
     '',
     'a',
     't',
@@ -247,9 +248,12 @@ describe('the CSV round trip', () => {
     );
     const property = fc.asyncProperty(tables(columns, 1), async (table) => {
       const { before, after, warnings } = await roundTrip(table);
-      if (!inexact.test(warnings)) expect(after).toEqual(before);
+      return inexact.test(warnings) || isDeepStrictEqual(after, before);
     });
-    await fc.assert(property, { numRuns: 150, seed: 1 });
+    expect(await fc.check(property, { numRuns: 150, seed: 1 })).toMatchObject({
+      failed: false,
+      counterexample: null,
+    });
   }, 120_000);
 });
 
