@@ -10,7 +10,7 @@ function twoNodes() {
   const cluster = new TestCluster();
   const settle = async <T>(call: Promise<T>, ms = 500): Promise<T> => {
     for (let passed = 0; passed < ms; passed += 100) {
-      cluster.clock.advance(100);
+      await cluster.clock.advance(100);
       await setImmediate();
     }
     return call;

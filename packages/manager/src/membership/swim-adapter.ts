@@ -63,8 +63,10 @@ export function membershipComponent(
     probeNext: (id) => swim.probeNext(id),
     forget: (id) => swim.forget(id),
     setTag: (name, value) => {
-      const { [name]: _old, ...others } = swim.self.tags;
-      swim.setTags(value === null ? others : { ...swim.self.tags, [name]: value });
+      const tags = { ...swim.self.tags };
+      if (value === null) delete tags[name];
+      else tags[name] = value;
+      swim.setTags(tags);
     },
     onKnownElsewhere: (listener) => void swim.onKnownElsewhere(listener),
     onEvent: (listener) => void listeners.push(listener),

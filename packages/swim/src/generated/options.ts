@@ -124,7 +124,7 @@ export type SwimConfigInput = {
   reapAfterMs?: SwimConfigInputValues['reapAfterMs'];
   /** Pings a joining member at its advertised address, and rejects it if it does not respond. Costs one round trip, and keeps out members whose UDP is blocked or whose address is wrong. Default `true`. */
   verifyJoiners?: SwimConfigInputValues['verifyJoiners'];
-  /** Retry interval of an isolated member that looks for its pool; 0 disables it. After a restart it tries members that it knew. When all others have died, it also tries the seeds of its last join, up to twelve times less often. Default `5000` ms, 0 to 86400000. */
+  /** Retry interval of an isolated member that looks for its pool; 0 disables it. After a restart it tries members that it knew. When all others have died, it also tries the seeds of its last join, up to twelve times less often. A seed that is not a member is redialed five times per interval. Default `5000` ms, 0 to 86400000. */
   rejoinPeriodMs?: SwimConfigInputValues['rejoinPeriodMs'];
   /** Rejoins after a restart even if this member had left. By default you call join() again. Default `false`. */
   rejoinAfterLeave?: SwimConfigInputValues['rejoinAfterLeave'];

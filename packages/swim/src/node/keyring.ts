@@ -21,7 +21,7 @@ interface Key {
 
 /** @throws ClusterError `SWIM_KEY_INVALID`, without showing the key. */
 export function keyring(base64Keys: readonly string[]): PacketCipher & { readonly keys: Keys } {
-  const keys = base64Keys.map((key, index) => parseKey(String(key).trim(), index));
+  const keys = base64Keys.map((key: unknown, index) => parseKey(String(key).trim(), index));
   if (keys.length === 0) throw keyInvalid(0, 'is missing');
   return {
     overheadBytes: headBytes + tagBytes,
