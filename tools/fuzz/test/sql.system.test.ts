@@ -49,7 +49,7 @@ it.skipIf(released === null)('writes whose result differs between replicas', asy
 it.skipIf(released === null)(
   'files that grow without bound, or are created by two threads concurrently',
   async () => {
-    expect(await found(['SqlEngine'], { readForLong: 1 }, 1)).toMatch(/^the write-ahead file keeps \d+ MiB$/);
+    expect(await found(['SqlEngine', 'Reader'], { readForLong: 1 }, 1)).toMatch(/^the write-ahead file keeps \d+ MiB$/);
     expect(await found(['sqlite'], { startFirst: 1 }, 1)).toBe('two threads make a new file together');
   },
 );
@@ -59,7 +59,7 @@ it.skipIf(released === null)('a write that never terminates', async () => {
 });
 
 it.skipIf(released === null)('a node-local failure that becomes a result', async () => {
-  expect(await found(['SqlEngine'], { runOutOfFiles: 1 }, 1)).toMatch(
+  expect(await found(['SqlEngine', 'Reader'], { runOutOfFiles: 1 }, 1)).toMatch(
     /results of UPDATE large .* differ: .*unable to open database file/,
   );
 });

@@ -5,10 +5,10 @@ import { closeSync, openSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { packPlain, toPromise } from '@cluster/core';
 import type { QueryRows } from '@cluster/manager';
-import { type Batch, DatabaseFile, Reader } from '@cluster/sql/internal';
+import { type Batch, DatabaseFile } from '@cluster/sql/internal';
 import { demand } from '../target.ts';
 import { sameValue } from './sql-values.ts';
-import type { SqlVersion } from './sql-version.ts';
+import { type SqlVersion, today } from './sql-version.ts';
 
 export type Entry = Batch['entries'][number];
 
@@ -17,7 +17,7 @@ const limitFiles = (): unknown => spawnSync('prlimit', ['--pid', `${process.pid}
 let isLimited = false;
 
 /** Everything in every table of a file, and the schema. */
-export function digestOf(path: string): string {
+export function digestOf(path: string, { Reader }: SqlVersion = today): string {
   const hash = createHash('sha256');
   const reader = new Reader(path);
   const read = (sql: string): QueryRows['rows'] => {
@@ -88,6 +88,10 @@ export class Copy {
     if (!hasFailed) return;
     this.restart();
     this.catchUp();
+  }
+
+  digest(): string {
+    return digestOf(this.path, this.#version);
   }
 
   restart(version = this.#version): void {

@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { toPromise } from '@cluster/core';
-import { encodeCommand, Reader } from '@cluster/sql/internal';
+import { encodeCommand } from '@cluster/sql/internal';
 import { demand } from '../target.ts';
 import { Copy } from './sql-copy.ts';
 import type { SqlVersion } from './sql-version.ts';
@@ -44,7 +44,7 @@ export function readForLong(version: SqlVersion, path: string): void {
     for (let i = 0; i < times; i++) write(`INSERT INTO t VALUES (zeroblob(${8 * mebibyte}))`);
   };
   write('CREATE TABLE t (a); INSERT INTO t VALUES (zeroblob(300000)), (1)');
-  const reader = new Reader(path);
+  const reader = new version.Reader(path);
   reader.open({ sql: 'SELECT a FROM t', params: [] });
   reader.next();
   writeMuch(5);

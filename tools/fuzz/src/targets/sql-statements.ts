@@ -215,7 +215,8 @@ export class Statements {
       `upper(${x})`,
       `substr(${x}, 2)`,
       `strftime('%Y-%j', ${x})`,
-      `json_array(${x}, ${y})`,
+      // The other statements also run on a replica with SQLite 3.53.0, which rounds a REAL in JSON to 15 digits (see the changelog).
+      this.#isPortable ? `json_array(${x}, ${y})` : `json_array(${x} || '', ${y} || '')`,
       `quote(${x})`,
       `printf('%.3f', ${x})`,
       `(SELECT ${this.#of(['sum', 'max', 'count', 'group_concat', 'avg'])}(${this.#of(columns)}) FROM ${this.#of(tables)})`,

@@ -7,17 +7,22 @@ import { pathToFileURL } from 'node:url';
 import { MessageCodec, withNumbers } from '@cluster/manager/internal';
 import { bundle, historyHas, packagesOf } from '@cluster/programs';
 import { migrate, sqlite } from '@cluster/sql';
-import { SqlEngine } from '@cluster/sql/internal';
+import { Reader, SqlEngine } from '@cluster/sql/internal';
 
 export interface SqlVersion {
   readonly SqlEngine: typeof SqlEngine;
+  /**
+   * An open file must be read with the version that has opened it. Two SQLite libraries in one process do not see each other's POSIX locks,
+   * so the first to close the file deletes the other's WAL.
+   */
+  readonly Reader: typeof Reader;
   readonly sqlite: typeof sqlite;
   readonly withNumbers: typeof withNumbers;
   readonly MessageCodec: typeof MessageCodec;
   readonly migrate: typeof migrate;
 }
 
-export const today: SqlVersion = { SqlEngine, sqlite, withNumbers, MessageCodec, migrate };
+export const today: SqlVersion = { SqlEngine, Reader, sqlite, withNumbers, MessageCodec, migrate };
 
 const released = '898edb0';
 let loading: Promise<SqlVersion | null> | null = null;

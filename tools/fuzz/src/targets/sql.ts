@@ -224,7 +224,7 @@ class World {
           result === copy.results[i],
           `results of ${what} differ: ${readable(result)} and ${readable(copy.results[i])}`,
         );
-      demand(digest === digestOf(copy.path), 'the data of two copies differ');
+      demand(digest === copy.digest(), 'the data of two copies differ');
       copy.results.length = 0;
     }
     this.#since.length = 0;
