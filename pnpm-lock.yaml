@@ -142,9 +142,6 @@ importers:
       '@peculiar/x509':
         specifier: ^2.2.0
         version: 2.2.0
-      '@photostructure/sqlite':
-        specifier: 2.6.0
-        version: 2.6.0
       '@swc/wasm-typescript':
         specifier: ^1.16.2
         version: 1.16.2

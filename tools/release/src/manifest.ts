@@ -20,6 +20,9 @@ export interface Manifest {
 /** Where all our packages are. */
 export const scope = '@cluster/';
 
+/** A dependency in the repository, and a copy inside the published package: see `vendor-binding.ts`. */
+export const vendoredBinding = '@photostructure/sqlite';
+
 /** Only this repository's own tools read its TypeScript sources; an installed package has the compiled code. */
 const sourceCondition = '@cluster/source';
 
@@ -27,7 +30,8 @@ const sourceCondition = '@cluster/source';
 export function publishedManifest(manifest: Manifest): Manifest {
   const { name, version, description, license, type, sideEffects, files, engines } = manifest;
   const { bin } = manifest.publishConfig ?? manifest;
-  const { dependencies, peerDependencies, peerDependenciesMeta } = manifest;
+  const { peerDependencies, peerDependenciesMeta } = manifest;
+  const dependencies = manifest.dependencies && { ...manifest.dependencies, [vendoredBinding]: undefined };
   const exports = Object.fromEntries(
     Object.entries(manifest.exports)
       .map(([path, target]) => [path, withoutSource(target)] as const)

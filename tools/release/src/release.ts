@@ -17,6 +17,7 @@ import { unpackedFolder, writeEntryFiles } from './repository-manifest.ts';
 import { readManifest, writeWholePackage } from './whole-package.ts';
 import { writeSimCommand } from './sim-command.ts';
 import { run } from './run.ts';
+import { vendorBinding } from './vendor-binding.ts';
 
 export interface ReleaseOptions {
   /** The checkout. */
@@ -133,6 +134,7 @@ async function stagePackages(root: string, work: string): Promise<Map<string, st
     const manifest = readManifest(folder);
     writeManifest(folder, manifest);
     copyLicences(root, folder);
+    if (manifest.name === '@cluster/sql') await vendorBinding(root, folder);
     if (manifest.name === '@cluster/sim') await writeSimCommand(root, folder);
     if (manifest.name === '@cluster/lab') await writeLabPage(root, folder);
     staged.set(manifest.name.replace(/^@[^/]+\//, ''), folder);

@@ -27,6 +27,9 @@ export interface TryOptions {
 
 const nodeVersions = ['20', '22', '24', '26'];
 
+/** Yarn 1 refuses every package whose `engines` exclude this Node. */
+const yarn = 'npx --yes yarn@1.22.22 add --registry "$(npm config get registry)"';
+
 /** What the examples of the SQL manual import beside our packages. */
 const sqlClients = 'drizzle-orm @libsql/client';
 
@@ -50,8 +53,17 @@ export async function tryRelease({ root, release, print = () => {} }: TryOptions
     mkdirSync(join(work, 'cluster'));
     symlinkSync(dirname(release.whole), join(work, 'cluster/release'));
     const withPnpm = pnpmCommand(root);
-    const whole = await install('whole', 'npm install ../cluster/release/*.tgz');
-    await install('whole-pnpm', `${withPnpm} ../cluster/release/*.tgz`);
+    const installers = {
+      npm: 'npm install --engine-strict',
+      pnpm: `${withPnpm} --config.engine-strict`,
+      yarn,
+    };
+    for (const [manager, command] of Object.entries(installers)) {
+      const project = await install(`whole-${manager}`, `${command} ../cluster/release/*.tgz`);
+      cpSync(join(root, 'tools/release/try'), project, { recursive: true });
+      print(`${manager}: ${(await run(process.execPath, ['sql-cluster.mjs'], project, env)).trim()}`);
+    }
+    const whole = join(work, 'whole-npm');
     const single = await install('single', `npm install ../cluster/release/single/*.tgz ${sqlClients}`);
     const examples = await writeExamples(root, single, [['root', 'README.md'], ...pagesOf(root)]);
     for (const page of pagesOf(root)) {

@@ -1,15 +1,21 @@
-// The recipe of the guide "Deploy a cluster" for bundles, on the sources.
+// The recipe of the guide "Deploy a cluster" for bundles, on the packed packages.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { installPacked, packTimeoutMs, type Project, root } from './testing.ts';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
 const guide = readFileSync(join(root, 'docs/guides/deploy.md'), 'utf8');
-const folder = mkdtempSync(join(tmpdir(), 'one-file-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const packages = 'core swim transport raft balancer health leases sessions transactions manager sql';
 
 const program = `
 import { ClusterNetworkManager } from '@cluster/manager/node';
@@ -22,43 +28,56 @@ import { sqlite } from '@cluster/sql';
 })();
 `;
 
-beforeAll(() => {
-  mkdirSync(join(folder, 'node_modules'));
-  for (const [name, owner] of [
-    ['@cluster', 'cli'],
-    ['@photostructure', 'sql'],
-  ] as const)
-    symlinkSync(join(root, 'packages', owner, 'node_modules', name), join(folder, 'node_modules', name));
-  writeFileSync(join(folder, 'app.js'), program);
-});
+let project: Project;
+beforeAll(async () => {
+  project = await installPacked(packages.split(' '));
+  writeFileSync(join(project.directory, 'app.js'), program);
+}, packTimeoutMs);
+afterAll(() => project.remove());
 
 const [, recipe = ''] = /```sh\nesbuild ([\s\S]*?)```/.exec(guide) ?? [];
 const cjs = [...guide.matchAll(/`"(--define:[^"]+)" "(--banner:[^"]+)"`/g)].flatMap(([, ...args]) => args);
 const words = [...recipe.replaceAll('\\\n', ' ').matchAll(/"([^"]+)"|(\S+)/g)].map(
   ([, quoted, plain = '']) => quoted ?? plain,
 );
+const flags = {
+  module: words,
+  commonjs: [...words.filter((word) => !/^--(format|banner)/.test(word)), '--format=cjs', ...cjs],
+};
 
-it.each([
-  ['esm', words],
-  ['cjs', [...words.filter((word) => !/^--(format|banner)/.test(word)), '--format=cjs', ...cjs]],
-])('a program in one file runs as %s', (format, args) => {
-  const out = join(folder, format);
-  const data = mkdtempSync(join(tmpdir(), 'one-file-'));
-  try {
-    execFileSync(
-      join(root, 'tools/release/node_modules/.bin/esbuild'),
-      [...args.map((arg) => arg.replace('--outdir=out', `--outdir=${out}`)), '--conditions=@cluster/source'],
-      { cwd: folder, stdio: 'pipe' },
-    );
-    writeFileSync(
-      join(out, 'package.json'),
-      JSON.stringify({ type: format === 'esm' ? 'module' : 'commonjs' }),
-    );
-    const env = { ...process.env, XDG_CACHE_HOME: data };
-    expect(
-      execFileSync(process.execPath, ['app.js', join(data, 'sql')], { cwd: out, env, encoding: 'utf8' }),
-    ).toBe('[[42]]\n');
-  } finally {
-    rmSync(data, { recursive: true });
-  }
+function temporaryDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'one-file-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+/** @returns what the bundle prints. */
+function bundleAndRun(type: keyof typeof flags, out: string): string {
+  execFileSync(
+    join(root, 'tools/release/node_modules/.bin/esbuild'),
+    flags[type].map((arg) => arg.replace('--outdir=out', `--outdir=${out}`)),
+    { cwd: project.directory, stdio: 'pipe' },
+  );
+  writeFileSync(join(out, 'package.json'), JSON.stringify({ type }));
+  const data = temporaryDirectory();
+  const env = { ...process.env, NODE_PATH: '', XDG_CACHE_HOME: data };
+  return execFileSync(process.execPath, ['app.js', join(data, 'sql')], { cwd: out, env, encoding: 'utf8' });
+}
+
+it('the SQLite binding is not a dependency, because it declares Node 22', () => {
+  expect(existsSync(join(project.directory, 'node_modules/@photostructure'))).toBe(false);
+});
+
+it.each(['module', 'commonjs'] as const)('a program in one file runs in its project as %s', (type) => {
+  expect(bundleAndRun(type, join(project.directory, type))).toBe('[[42]]\n');
+});
+
+it('it also runs elsewhere, with the binding as its only dependency', () => {
+  const out = temporaryDirectory();
+  mkdirSync(join(out, 'node_modules'));
+  symlinkSync(
+    join(root, 'packages/sql/node_modules/@photostructure'),
+    join(out, 'node_modules/@photostructure'),
+  );
+  expect(bundleAndRun('module', out)).toBe('[[42]]\n');
 });
