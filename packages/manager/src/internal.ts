@@ -4,6 +4,7 @@ export { eventText } from './events/event-text.ts';
 export { GracefulLeave } from './leave/graceful-leave.ts';
 export { LeavePermits } from './leave/leave-permits.ts';
 export { CommandVersionUpgrade } from './replication/command-version-upgrade.ts';
+export type { ComparisonEvent, EngineReport } from './replication/comparison.machine.ts';
 export { DivergenceVote } from './replication/divergence-vote.ts';
 export { PortableManager } from './manager.ts';
 export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './messaging/codec.ts';

@@ -49,7 +49,9 @@ it.skipIf(released === null)('writes whose result differs between replicas', asy
 it.skipIf(released === null)(
   'files that grow without bound, or are created by two threads concurrently',
   async () => {
-    expect(await found(['SqlEngine', 'Reader'], { readForLong: 1 }, 1)).toMatch(/^the write-ahead file keeps \d+ MiB$/);
+    expect(await found(['SqlEngine', 'Reader'], { readForLong: 1 }, 1)).toMatch(
+      /^the write-ahead file keeps \d+ MiB$/,
+    );
     expect(await found(['sqlite'], { startFirst: 1 }, 1)).toBe('two threads make a new file together');
   },
 );

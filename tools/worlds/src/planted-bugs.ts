@@ -7,6 +7,8 @@ import { autopilotWorldWith } from './manager/autopilot-world.ts';
 import * as bootstrap from './manager/bootstrap-mutants.ts';
 import { bootstrapWorldWith } from './manager/bootstrap-world.ts';
 import { lapseIgnored } from './manager/claims-mutants.ts';
+import * as comparison from './manager/comparison-mutants.ts';
+import { comparisonWorldWith } from './manager/comparison-world.ts';
 import * as divergence from './manager/divergence-mutants.ts';
 import { divergenceWorldWith } from './manager/divergence-world.ts';
 import { keyCheckedThenWritten, lossNotReported } from './manager/jobs-mutants.ts';
@@ -94,6 +96,7 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
   autopilot: worldsOf({ ...autopilot }, autopilotWorldWith),
   bootstrap: worldsOf({ ...bootstrap }, bootstrapWorldWith),
   divergence: worldsOf({ ...divergence }, divergenceWorldWith),
+  comparison: worldsOf({ ...comparison }, comparisonWorldWith),
   'write-queue': worldsOf({ ...writeQueue }, writeQueueWorldWith),
   balancer: worldsOf({ queuesIgnored }, balancerWorldWith),
 };

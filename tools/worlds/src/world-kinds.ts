@@ -3,6 +3,7 @@ import { balancerWorld } from './balancer/balancer-world.ts';
 import { groupsWorld } from './groups/groups-world.ts';
 import { autopilotWorld } from './manager/autopilot-world.ts';
 import { bootstrapWorld } from './manager/bootstrap-world.ts';
+import { comparisonWorld } from './manager/comparison-world.ts';
 import { divergenceWorld } from './manager/divergence-world.ts';
 import { managerWorld } from './manager/manager-world.ts';
 import { writeQueueWorld } from './manager/write-queue-world.ts';
@@ -26,6 +27,7 @@ export const worldKinds: readonly WorldKind[] = [
   bootstrapWorld,
   autopilotWorld,
   divergenceWorld,
+  comparisonWorld,
   writeQueueWorld,
   balancerWorld,
 ];

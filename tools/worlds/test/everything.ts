@@ -12,6 +12,8 @@ export * as transactionsMutants from '../src/manager/transactions-mutants.ts';
 export * as autopilotMutants from '../src/manager/autopilot-mutants.ts';
 export { autopilotInvariants, autopilotWorldWith } from '../src/manager/autopilot-world.ts';
 export { OwnRun } from '../src/lab/own.ts';
+export * as comparisonMutants from '../src/manager/comparison-mutants.ts';
+export { comparisonInvariants, comparisonWorldWith } from '../src/manager/comparison-world.ts';
 export * as divergenceMutants from '../src/manager/divergence-mutants.ts';
 export { divergenceInvariants, divergenceWorldWith } from '../src/manager/divergence-world.ts';
 export { repairInvariants } from '../src/repair/invariants.ts';

@@ -161,7 +161,8 @@ export interface DatabaseEngine {
   comparisonState(): ComparisonState;
   /**
    * Encodes a command that makes every replica checksum the first or the next part of its data. In the state `scanned`, the next command carries this
-   * replica's checksum instead: a replica with another one must report a mismatch, and all must keep theirs as the checksum of a block.
+   * replica's checksum instead: a replica with another one must report a mismatch. From the end of its scan, each must keep its own as the checksum
+   * of a block.
    */
   encodeComparisonStep(isFirst: boolean): Uint8Array;
 }

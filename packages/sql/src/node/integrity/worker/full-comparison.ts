@@ -23,7 +23,7 @@ type Progress =
 
 type Stored = readonly [version: string, appliedIndex: number, progress: Progress];
 
-/** This replica's checksum of all data, and whether the leader has the same. */
+/** This replica's checksum of all data, and false if the leader is known to have another. */
 interface Verdict {
   readonly block: number;
   readonly sum: number;
@@ -59,7 +59,7 @@ export class FullComparison {
     this.#connection.run("INSERT OR REPLACE INTO _cluster_meta VALUES ('comparison', ?)", packPlain(stored));
   }
 
-  /** Applies an entry that is not a database command. @returns null unless it finishes a comparison. */
+  /** Applies an entry that is not a database command. @returns null until the scan is complete. */
   apply(index: number, bytes: Uint8Array): Verdict | null {
     const command = readComparisonStep(bytes);
     if (command === null) return null;
@@ -71,7 +71,8 @@ export class FullComparison {
       const scan = { ...progress, index };
       const isComplete = progress.state === 'scanned' || this.#advance(scan);
       this.#progress = { ...scan, state: isComplete ? 'scanned' : 'scanning' };
-      return null;
+      // A follower may apply the last entry first, and ask for this checksum. If the leader had none yet, the vote would end undecided.
+      return isComplete ? { block: firstComparisonBlock + index, sum: scan.sum, agrees: true } : null;
     }
     // A delayed proposal of an earlier leader has a checksum of other steps.
     if (command.index !== progress.index) return null;
