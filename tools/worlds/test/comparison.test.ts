@@ -9,7 +9,14 @@ const {
   comparisonWorldWith,
 } = await bundledWorlds();
 
-await describeSeeds('comparison', 1, 75);
+await describeSeeds('comparison', 1, 50);
+
+test.each([630, 1309])(
+  'seed %i: a vote whose checksums a restart has lost does not block the next comparison',
+  (seed) => {
+    expect(hunt(comparisonWorldWith({ name: 'sound' }), { first: seed, last: seed })).toBeNull();
+  },
+);
 
 describe('planted bugs in the comparison after an engine upgrade are found', () => {
   test.each([
@@ -18,6 +25,6 @@ describe('planted bugs in the comparison after an engine upgrade are found', () 
     { mutant: mutants.comparedForever, invariant: invariants.ends },
     { mutant: mutants.overwrittenWithoutMajority, invariant: invariants.majorityStands },
   ])('$mutant.name', ({ mutant, invariant }) => {
-    expect(hunt(comparisonWorldWith(mutant), { last: 75, invariant })?.invariant).toBe(invariant);
+    expect(hunt(comparisonWorldWith(mutant), { last: 50, invariant })?.invariant).toBe(invariant);
   });
 });

@@ -23,7 +23,7 @@ export interface EngineReport {
 }
 
 export type ComparisonEvent =
-  /** This node leads, and no vote on diverged replicas is open. */
+  /** This node leads, and no vote has shown that the replicas have no majority. */
   | { readonly type: 'CHECK_DUE' }
   /** One report for each committed voter and learner. */
   | { readonly type: 'MEMBERS_REPORTED'; readonly reports: readonly EngineReport[] }

@@ -60,17 +60,19 @@ export class DivergenceVote {
     this.#unsubscribe = checksums.onMismatch((block) => this.mismatch(block));
   }
 
-  /** Whether some member is known to differ from this replica, or has yet to respond in a vote. */
-  get isOpen(): boolean {
-    return this.#core.state === 'comparing';
-  }
-
   /** Whether this replica differs from so many others that no majority can confirm it. */
   get isUnconfirmed(): boolean {
-    if (!this.isOpen) return false;
-    return (this.#core.view['disputes'] as readonly Dispute[]).some(
-      ({ isUnconfirmed }) => isUnconfirmed === true,
-    );
+    return this.#unconfirmed.length > 0;
+  }
+
+  /** Whether it is unconfirmed although no member has lost its checksum. Comparing the data again would then not find a majority either. */
+  get isDeadlocked(): boolean {
+    return this.#unconfirmed.some(({ votes }) => votes.every(([, checksum]) => checksum !== null));
+  }
+
+  get #unconfirmed(): readonly Dispute[] {
+    if (this.#core.state !== 'comparing') return [];
+    return (this.#core.view['disputes'] as readonly Dispute[]).filter(({ isUnconfirmed }) => isUnconfirmed);
   }
 
   /** Another replica has a different checksum of this block. */

@@ -171,7 +171,7 @@ export class Divergence {
     this.#checkUnverified();
     const isSampleDue = count % pollsPerSample === 0;
     for (const { checksums, comparison, vote } of this.#watched.values())
-      if (!vote.isOpen && (isSampleDue || checksums.engine?.comparisonState() !== 'compared'))
+      if (!vote.isDeadlocked && (isSampleDue || checksums.engine?.comparisonState() !== 'compared'))
         comparison?.check();
     if (!isSampleDue) return;
     for (const { samples } of this.#watched.values())

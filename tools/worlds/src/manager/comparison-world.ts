@@ -141,7 +141,7 @@ class Run {
     };
     const poll = (): void => {
       clock.setTimer(times.pollMs, poll);
-      if (this.#leads(ports.name, member) && !vote.isOpen) comparison.dispatch({ type: 'CHECK_DUE' });
+      if (this.#leads(ports.name, member) && !vote.isDeadlocked) comparison.dispatch({ type: 'CHECK_DUE' });
     };
     if (member.isCorrupt) this.#repair(ports, member);
     apply();
