@@ -22,6 +22,7 @@ export interface EngineReport {
   readonly state: ComparisonState | null;
 }
 
+/** The inputs of {@link comparisonMachine}. */
 export type ComparisonEvent =
   /** This node leads, and no vote has shown that the replicas have no majority. */
   | { readonly type: 'CHECK_DUE' }
