@@ -72,7 +72,7 @@ it.each(['module', 'commonjs'] as const)('a program in one file runs in its proj
   expect(bundleAndRun(type, join(project.directory, type))).toBe('[[42]]\n');
 });
 
-it('it also runs elsewhere, with the binding as its only dependency', () => {
+it('the bundle also runs elsewhere, with the binding as its only dependency', () => {
   const out = temporaryDirectory();
   mkdirSync(join(out, 'node_modules'));
   symlinkSync(
