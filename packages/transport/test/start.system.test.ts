@@ -1,15 +1,18 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { execFile } from 'node:child_process';
-import { chmod, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { X509Certificate } from 'node:crypto';
+import { chmod, mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { decodeTrace, type Logger } from '@cluster/core';
 import { startTransport } from '@cluster/transport/node';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { createAuthority, issueNodeCertificate } from '../src/node/certificate-authority.ts';
 import { developmentSecrets } from '../src/node/development-ca.ts';
 
 const tls = 'development';
+const yearMs = 365 * 86_400_000;
 const one = Uint8Array.of(1);
 const patient = { timeoutMs: 30_000 };
 let cache: string;
@@ -40,6 +43,31 @@ describe('development certificates', () => {
     const flags = ['--import=tsx', '--conditions=@cluster/source', '--input-type=module', '-e', program];
     const { stdout } = await promisify(execFile)(process.execPath, flags, { cwd: import.meta.dirname });
     expect(stdout.trim()).toBe('7');
+  });
+
+  it('are still valid after eleven years', async () => {
+    const past = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 11 * yearMs);
+    await using server = await startEcho('n2').finally(() => past.mockRestore());
+    await using n1 = await startTransport({ nodeId: 'n1', tls, peers: { n2: server.local } });
+    expect(await n1.request('n2', 64, one, patient)).toEqual(one);
+  });
+
+  it.each([
+    ['is still valid', 1],
+    ['has expired', -1],
+  ])('keep the keys of an older release whose CA %s', async (_, yearsLeft) => {
+    const validity = { notBefore: new Date(0), notAfter: new Date(Date.now() + yearsLeft * yearMs) };
+    const stored = { authority: await createAuthority(validity), gossipKey: 'a2V5' };
+    await mkdir(join(cache, 'cluster'));
+    await writeFile(join(cache, 'cluster', 'development-authority.json'), JSON.stringify(stored), { mode: 0o600 });
+    const { authority, gossipKey } = await developmentSecrets();
+    expect([authority.key, gossipKey]).toEqual([stored.authority.key, stored.gossipKey]);
+    expect(new X509Certificate(authority.cert).validTo).toBe('Dec 31 23:59:59 9999 GMT');
+    const identity = { clusterName: 'development', nodeId: 'n1', bind: null };
+    const ofOlderRelease = yearsLeft > 0 ? await issueNodeCertificate(stored.authority, identity) : tls;
+    await using server = await startEcho('n2');
+    await using n1 = await startTransport({ ...identity, tls: ofOlderRelease, peers: { n2: server.local } });
+    expect(await n1.request('n2', 64, one, patient)).toEqual(one);
   });
 
   it('of another user are rejected', async () => {

@@ -68,6 +68,29 @@ export async function createAuthority(options: AuthorityOptions = {}): Promise<C
   return { cert: certificate.toString('pem'), key: exportKey(keys.privateKey) };
 }
 
+/** Signs the certificate of a self-signed CA again, for another validity period. What either of the two has issued is valid under both. */
+export async function renewAuthority(
+  authority: CertificateAndKey,
+  options: ValidityOptions,
+): Promise<CertificateAndKey> {
+  const signer = await importSigner(authority.key);
+  const { subjectName, publicKey, extensions } = certificateOf(authority.cert, signer.secret);
+  const certificate = await x509.X509CertificateGenerator.create(
+    {
+      serialNumber: serialNumber(),
+      subject: subjectName,
+      issuer: subjectName,
+      publicKey,
+      signingKey: signer.key,
+      signingAlgorithm: signer.algorithm,
+      ...validity(options, 3650),
+      extensions,
+    },
+    webcrypto,
+  );
+  return { cert: certificate.toString('pem'), key: authority.key };
+}
+
 /** Issues a node certificate, valid for listening and dialling. @throws ClusterError `TRANSPORT_IDENTITY_MISMATCH` for an invalid ID. */
 export function issueNodeCertificate(
   authority: CertificateAndKey,

@@ -3,8 +3,11 @@
  *
  * Each OS user has one CA and one gossip key, in a directory that only this user can read. All processes of that user therefore trust
  * each other, and no other process. The CA has no name constraints, so it is restricted to loopback addresses.
+ *
+ * These certificates do not expire. Expiry limits the damage of a leaked key, but a node's key never leaves its process, and whoever can
+ * read it there can also read the CA's key. A renewal could only fail: the cache directory may be gone or replaced by then.
  */
-import { randomBytes } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { chmod, link, lstat, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { homedir, tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
@@ -12,9 +15,9 @@ import { ClusterError } from '@cluster/core';
 import {
   type CertificateAndKey,
   createAuthority,
-  isCurrent,
   type IssuedIdentity,
   issueNodeCertificate,
+  renewAuthority,
 } from './certificate-authority.ts';
 
 interface DevelopmentSecrets {
@@ -24,6 +27,8 @@ interface DevelopmentSecrets {
 }
 
 const fileName = 'development-authority.json';
+/** The end is the date for "no expiration" of RFC 5280, section 4.1.2.5. */
+const forever = { notBefore: new Date('2000-01-01T00:00:00Z'), notAfter: new Date('9999-12-31T23:59:59Z') };
 
 /** The platform's per-user cache directory, or a per-user temporary directory if there is no home directory. */
 function cacheDirectory(): string {
@@ -44,10 +49,11 @@ export async function developmentSecrets(folder: string = cacheDirectory()): Pro
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await assertPrivate(folder);
-    const known = await read(path);
-    if (known !== null && isCurrent(known.authority.cert)) return known;
-    if (known !== null) await rm(path, { force: true });
-    return await make(folder, path);
+    const secrets = (await read(path)) ?? (await make(folder, path));
+    const { validTo } = new X509Certificate(secrets.authority.cert);
+    if (Date.parse(validTo) === forever.notAfter.getTime()) return secrets;
+    // An older release has created it for ten years. It keeps its key, which running nodes trust.
+    return { ...secrets, authority: await renewAuthority(secrets.authority, forever) };
   } catch (error) {
     throw new ClusterError({
       code: 'TRANSPORT_AUTHORITY_UNREADABLE',
@@ -66,12 +72,12 @@ export async function developmentIdentity(
   nodeId: string,
 ): Promise<{ readonly tls: IssuedIdentity; readonly gossipKey: string }> {
   const { authority, gossipKey } = await developmentSecrets();
-  return { tls: await issueNodeCertificate(authority, { clusterName, nodeId }), gossipKey };
+  return { tls: await issueNodeCertificate(authority, { clusterName, nodeId, ...forever }), gossipKey };
 }
 
 async function make(folder: string, path: string): Promise<DevelopmentSecrets> {
   const secrets: DevelopmentSecrets = {
-    authority: await createAuthority({ name: `development authority of ${userInfo().username}` }),
+    authority: await createAuthority({ name: `development authority of ${userInfo().username}`, ...forever }),
     gossipKey: randomBytes(32).toString('base64'),
   };
   // Written completely under another name, then linked: so no reader sees half of it, and only the first link succeeds.
