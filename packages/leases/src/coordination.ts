@@ -14,6 +14,7 @@ import {
   type WallClock,
 } from '@cluster/core';
 import type { Reconciler } from './controller/reconciler.ts';
+import { endedLeaseReconciler } from './controller/ended-lease-reconciler.ts';
 import { FormatReconciler } from './controller/format-reconciler.ts';
 import type { LeaseControllerCore } from './controller/lease-controller-core.ts';
 import { LeaseController } from './controller/lease-controller.ts';
@@ -21,6 +22,7 @@ import { ClaimReconciler } from './locks/claim-reconciler.ts';
 import type { ClaimsCore } from './locks/claims-core.ts';
 import { FencingFloor } from './locks/fencing-floor.ts';
 import { Leases } from './locks/leases.ts';
+import { OnceExpiry } from './locks/once-expiry.ts';
 import { LeaseKeeper } from './node-lease/lease-keeper.ts';
 import type { ControlStore } from './store/control-store.ts';
 import { failoverRecord, nodeLeaseRecord } from './store/keys.ts';
@@ -86,6 +88,7 @@ export class Coordination {
   /** Keeps the locks' fencing tokens rising across control stores. */
   readonly fencing: FencingFloor;
   readonly #options: CoordinationOptions;
+  readonly #onceExpiry: OnceExpiry;
   readonly #stopping = new AbortController();
   #timer: TimerHandle | null = null;
   /** How many heartbeats were relayed through other nodes, which are chosen round-robin. */
@@ -133,8 +136,10 @@ export class Coordination {
       lease: this.lease,
       onGranted: (token) => this.fencing.granted(token),
     });
+    this.#onceExpiry = new OnceExpiry(shared);
     this.records.onChange(() => this.#updateElection());
     this.addReconciler(new ClaimReconciler(controlStore));
+    this.addReconciler(endedLeaseReconciler);
     this.addReconciler(
       new FormatReconciler({
         version: formatVersion,
@@ -218,6 +223,7 @@ export class Coordination {
     this.#stopping.abort();
     this.#timer?.cancel();
     this.leases.stop();
+    this.#onceExpiry.stop();
     this.fencing.stop();
     this.lease.stop();
     this.controller.stop();
@@ -306,6 +312,8 @@ export class Coordination {
     const hasWork =
       [...records.all(nodeLeaseRecord).values()].some(({ value }) => !value.ended) ||
       [...records.all(failoverRecord).values()].some(({ value }) => value.step !== 'done');
-    this.controller.want(this.#options.mayServe() && (hasWork || this.controller.isServing));
+    const mayServe = this.#options.mayServe();
+    if (mayServe) this.#onceExpiry.start();
+    this.controller.want(mayServe && (hasWork || this.controller.isServing));
   }
 }

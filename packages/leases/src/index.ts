@@ -68,6 +68,7 @@ export {
   type NodeLeaseRecord,
   nodeLeaseRecord,
   nodeOfLease,
+  prunedRecord,
   RecordKind,
   type RecordOf,
   type RestartRecord,

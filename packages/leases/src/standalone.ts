@@ -5,14 +5,17 @@
  * Each process renews its lease by rewriting its record. It also watches the other records, and expires a lease whose
  * record has not changed for longer than the TTL. That commit is conditional on the revision, so it cannot expire a
  * lease that was renewed meanwhile.
+ *
+ * etcd keeps every renewal until it is compacted. So a process that only waits renews at half the rate, since a late
+ * renewal costs it only its position in the queue, and an idle process ends its lease.
  */
-import { type AnyLogger, type Clock, guardedLogger, type TimerHandle, type WallClock } from '@cluster/core';
+import { type AnyLogger, type Clock, type Done, guardedLogger, type WallClock } from '@cluster/core';
 import { formatVersion } from './coordination.ts';
 import { Leases } from './locks/leases.ts';
 import { randomId } from './locks/node-jobs.ts';
+import { LeaseExpiry } from './node-lease/lease-expiry.ts';
 import { LeaseKeeper } from './node-lease/lease-keeper.ts';
 import type { ControlStore } from './store/control-store.ts';
-import { nodeLeaseRecord } from './store/keys.ts';
 import { RecordsView } from './store/records-view.ts';
 import { leaseTimings } from './timings.ts';
 
@@ -28,6 +31,9 @@ export interface StandaloneOptions {
   readonly ttlMs?: number;
   readonly logger?: AnyLogger;
 }
+
+/** A process ends its lease after this many heartbeat intervals without a claim: a minute by default. */
+const idleHeartbeats = 60;
 
 /** Distributed locks on a control store that you provide. */
 export class StandaloneLeases extends Leases {
@@ -51,6 +57,24 @@ export class StandaloneLeases extends Leases {
       randomId,
       onBug: (error: unknown) => logger.log('error', String(error)),
     };
+    let renewedMs = -Infinity;
+    let used = { count: 0, atMs: 0 };
+    const heartbeat = (done: Done<boolean>): void => {
+      const { activity, count } = this.claims;
+      const nowMs = clock.nowMs();
+      if (activity !== 'idle' || count !== used.count) used = { count, atMs: nowMs };
+      if (nowMs - used.atMs >= idleHeartbeats * timings.heartbeatMs) return lease.end(0, () => undefined);
+      if (activity !== 'holding' && nowMs - renewedMs < 1.5 * timings.heartbeatMs && lease.isHeld()) return;
+      lease.commit(
+        { if: [], put: [], remove: [] },
+        (outcome) => {
+          if (!outcome.ok) return done(outcome);
+          renewedMs = nowMs;
+          done({ ok: true, value: outcome.value.result === 'committed' });
+        },
+        { rewrite: true, timeoutMs: 0 },
+      );
+    };
     const lease: LeaseKeeper = new LeaseKeeper({
       ...shared,
       // The keeper sends heartbeats to the store's leader. Here that is the process itself.
@@ -63,12 +87,8 @@ export class StandaloneLeases extends Leases {
       },
       timings,
       version: formatVersion,
-      heartbeat: (_to, _id, done) =>
-        lease.commit(
-          { if: [], put: [], remove: [] },
-          (outcome) => done(outcome.ok ? { ok: true, value: outcome.value.result === 'committed' } : outcome),
-          { rewrite: true, timeoutMs: 0 },
-        ),
+      hasFailovers: false,
+      heartbeat: (_to, _id, done) => heartbeat(done),
     });
     super({ ...shared, controlStore, lease });
     const others = new LeaseExpiry({ clock, records, controlStore, outlastMs: timings.outlastMs });
@@ -87,44 +107,5 @@ export class StandaloneLeases extends Leases {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.stop();
-  }
-}
-
-interface LeaseExpiryOptions {
-  readonly clock: Clock;
-  readonly records: RecordsView;
-  readonly controlStore: ControlStore;
-  readonly outlastMs: number;
-}
-
-/** Expires leases that were not renewed, including that of an earlier process with the same node ID. */
-class LeaseExpiry {
-  readonly #options: LeaseExpiryOptions;
-  /** The last revision of each lease, and when this process first saw it. */
-  readonly #seen = new Map<string, { readonly revision: number; readonly atMs: number }>();
-  #timer: TimerHandle;
-
-  constructor(options: LeaseExpiryOptions) {
-    this.#options = options;
-    this.#timer = options.clock.setTimer(options.outlastMs / 8, () => this.#expire());
-  }
-
-  stop(): void {
-    this.#timer.cancel();
-  }
-
-  #expire(): void {
-    const { clock, records, controlStore, outlastMs } = this.#options;
-    this.#timer = clock.setTimer(outlastMs / 8, () => this.#expire());
-    const nowMs = clock.nowMs();
-    for (const [node, { value, revision }] of records.all(nodeLeaseRecord)) {
-      const seen = this.#seen.get(node);
-      if (seen?.revision !== revision) this.#seen.set(node, { revision, atMs: nowMs });
-      else if (!value.ended && nowMs - seen.atMs >= outlastMs) {
-        const put = [nodeLeaseRecord.put(node, { ...value, ended: true })];
-        const condition = { key: nodeLeaseRecord.key(node), revision };
-        controlStore.commit({ if: [condition], put, remove: [] }, () => undefined);
-      }
-    }
   }
 }

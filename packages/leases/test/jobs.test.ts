@@ -187,8 +187,10 @@ describe('once', () => {
       a.once('job', 2, () => 1),
     );
     cluster.wallAheadMs = 365 * 86_400_000;
-    await clock.advance(60_000);
+    await clock.advance(900);
     expect(keys()).toBe(2);
+    await clock.advance(59_000);
+    expect(cluster.store.records.read(['once/']).entries).toMatchObject([{ key: 'once/job/2.' }]);
   });
 
   it('waits for the control store, until its timeout or signal', async () => {

@@ -32,6 +32,8 @@ export type LeaseControllerInput =
   | { readonly type: 'LIFE_BEGUN'; readonly life: string }
   /** The node has ended its lease itself. */
   | { readonly type: 'LIFE_ENDED'; readonly life: string }
+  /** The record of the node's ended lease has been garbage-collected. */
+  | { readonly type: 'LIFE_REMOVED'; readonly node: string }
   | { readonly type: 'BEAT'; readonly life: string }
   /** The store was slow, so the silence of a node may not be the node's fault. */
   | { readonly type: 'STORE_SLOW' }
@@ -190,6 +192,10 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
       case 'LIFE_ENDED':
       case 'END_COMMITTED':
         return this.#markEnded(input.life, nowMs, out);
+      case 'LIFE_REMOVED':
+        for (const lease of this.#leasesOf(input.node))
+          if (this.opinionOf(lease) === 'ended') this.#suspicions.remove(lease, out);
+        return;
       case 'BEAT':
         if (this.stands(input.life)) this.#lastHeartbeats.set(input.life, nowMs);
         return;
@@ -217,15 +223,18 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
   #addLease(lease: string, nowMs: number, out: Sink<LeaseControllerEffect>): void {
     // A lease that has ended stays ended, although stale watch events for it may still arrive.
     if (this.#suspicions.has(lease)) return;
-    const node = nodeOfLease(lease);
-    for (const [last] of this.#suspicions.checkpoint().states) {
-      if (nodeOfLease(last) !== node) continue;
+    for (const last of this.#leasesOf(nodeOfLease(lease))) {
       this.#suspicions.remove(last, out);
       this.#lastHeartbeats.delete(last);
     }
     this.#suspicions.add(lease, nowMs, out);
     this.#lastHeartbeats.set(lease, nowMs);
     this.#arm(nowMs, out);
+  }
+
+  #leasesOf(node: string): string[] {
+    const { states } = this.#suspicions.checkpoint();
+    return states.map(([lease]) => lease).filter((lease) => nodeOfLease(lease) === node);
   }
 
   #markEnded(lease: string, nowMs: number, out: Sink<LeaseControllerEffect>): void {

@@ -29,7 +29,7 @@ import {
   controllerRecord,
 } from '../store/keys.ts';
 import { type OwnedCommit, OwnRecord } from '../store/own-record.ts';
-import type { Held, RecordsView } from '../store/records-view.ts';
+import { type Held, isCached, type RecordsView } from '../store/records-view.ts';
 import type { LeaseTimings } from '../timings.ts';
 import type { Reconciler, PassReport, FailoverWork, ControllerContext } from './reconciler.ts';
 import {
@@ -75,7 +75,7 @@ const stepsPerCommit = 50;
 const completedMax = 100;
 const stepRank = (step: FailoverStep): number => failoverSteps.indexOf(step);
 
-const isClaim = (key: string): boolean => key !== claimRecord.prefix && claimRecord.nameOf(key) !== null;
+const isForReconcilers = (key: string): boolean => key === claimRecord.prefix || isCached(key);
 
 /** Renews node leases, expires those of unresponsive nodes, and runs the reconcilers. */
 export class LeaseController {
@@ -345,12 +345,16 @@ export class LeaseController {
   }
 
   #recordsChanged(keys: ReadonlySet<string>): void {
-    // Reconcilers do not see claims, and a pass scans every session slot.
-    if (!this.isServing || (keys.size > 0 && [...keys].every(isClaim))) return;
+    // Reconcilers see neither claims nor the keys of `once()`, and a pass scans every session slot.
+    if (!this.isServing || (keys.size > 0 && ![...keys].some(isForReconcilers))) return;
     const { records } = this.#options;
     for (const key of keys) {
+      const failed = failoverRecord.nameOf(key);
+      if (failed !== null && records.get(failoverRecord, failed) === undefined) this.#written.delete(failed);
       const node = nodeLeaseRecord.nameOf(key);
-      const lease = node === null ? undefined : records.get(nodeLeaseRecord, node);
+      if (node === null) continue;
+      const lease = records.get(nodeLeaseRecord, node);
+      if (lease === undefined) this.#driver.dispatch({ type: 'LIFE_REMOVED', node });
       if (lease === undefined || lease.revision <= this.#termRevision) continue;
       const { id, ended } = lease.value;
       this.#driver.dispatch({ type: ended ? 'LIFE_ENDED' : 'LIFE_BEGUN', life: id });

@@ -13,7 +13,7 @@ import {
   type Tracer,
 } from '@cluster/core';
 import { nodeStopped } from '../errors.ts';
-import type { NodeLease, NodeLeaseChange } from '../node-lease/node-lease.ts';
+import type { LeaseNeed, NodeLease, NodeLeaseChange } from '../node-lease/node-lease.ts';
 import type { Cancellable, Commit, ControlStore } from '../store/control-store.ts';
 import { claimRecord, formatRecord } from '../store/keys.ts';
 import type { OwnedCommit } from '../store/own-record.ts';
@@ -77,6 +77,7 @@ const pauseMs = 200;
 const orphanDelayMs = 1000;
 /** How many claims are removed in one batch. */
 const removedMax = 100;
+const anyLease: LeaseNeed = {};
 const nothing = { if: [], put: [], remove: [] } as const;
 
 /** Creates lock claims and reports when each acquires its lock. */
@@ -98,7 +99,6 @@ export class Claims {
    */
   readonly #orphans = new Set<string>();
   #orphanTimer: TimerHandle | null = null;
-  #hasNeed = false;
   #count = 0;
   #written = 0;
   #isStopped = false;
@@ -124,11 +124,21 @@ export class Claims {
     ];
   }
 
+  /** Whether this node holds a lock, has only claims that do not, or has no claim. */
+  get activity(): 'holding' | 'waiting' | 'idle' {
+    for (const claim of this.#claims.keys()) if (this.#core.stateOf(claim) === 'held') return 'holding';
+    return this.#claims.size > 0 ? 'waiting' : 'idle';
+  }
+
+  /** How many claims this node has made. */
+  get count(): number {
+    return this.#count;
+  }
+
   claim(name: string, listener: ClaimListener): Claim {
     const claim = String(++this.#count);
-    // Needed from then on: the next claim does not have to wait for a lease.
-    if (!this.#hasNeed) this.#options.lease.need({});
-    this.#hasNeed = true;
+    // The need is never cancelled, so that the next claim does not have to wait for a lease. It is repeated, because ending the lease clears it.
+    this.#options.lease.need(anyLease);
     const own: OwnClaim = {
       name,
       listener,

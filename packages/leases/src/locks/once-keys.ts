@@ -2,10 +2,11 @@
 import { ClusterError, type Done, Stepper, type WallClock } from '@cluster/core';
 import { leasesError } from '../errors.ts';
 import type { CommitResult, ControlStore, Snapshot } from '../store/control-store.ts';
+import { onceRecord } from '../store/keys.ts';
 import { CallMachines } from './call-machines.ts';
 import type { ClaimsOptions } from './claims.ts';
 import { encodeName } from './lock-queues.ts';
-import { OnceExpiry, onceRecord } from './once-expiry.ts';
+import { OnceExpiry } from './once-expiry.ts';
 import { onceMachine } from './once.machine.ts';
 import { Throttle } from './throttle.ts';
 
@@ -87,8 +88,6 @@ export class OnceKeys {
       this.#requests.run<T>(
         (respond) => (isOver ? respond({ ok: false, error: failure }) : send(respond)),
         (outcome) => {
-          // A slow write can commit after the last sweep found no keys, and a failed one at any later time.
-          this.expiry.start(!outcome.ok);
           if (outcome.ok) received(outcome.value);
           else if (outcome.error.retry === 'useless' || outcome.error.code === 'MANAGER_RECORDS_LIMIT')
             cancel(outcome.error);

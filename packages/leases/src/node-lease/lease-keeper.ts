@@ -26,6 +26,7 @@ import {
   type NodeLeaseRecord,
   nodeLeaseRecord,
   controllerRecord,
+  prunedRecord,
 } from '../store/keys.ts';
 import { type OwnedCommit, type OwnedCommitOptions, OwnRecord } from '../store/own-record.ts';
 import type { RecordsView } from '../store/records-view.ts';
@@ -52,6 +53,8 @@ export interface LeaseKeeperOptions {
   readonly heartbeat: (controller: string, lease: string, done: Done<boolean>) => void;
   /** Relays a heartbeat through another node. Used while heartbeats go unanswered, in case the direct path is broken. */
   readonly passHeartbeat?: (controller: string, lease: string, done: Done<boolean>) => void;
+  /** False if there is no lease controller to run failovers. Default true. */
+  readonly hasFailovers?: boolean;
   /** While it returns true, no new lease is acquired. */
   readonly mustWait?: () => boolean;
   readonly onBug: (error: unknown) => void;
@@ -156,10 +159,11 @@ export class LeaseKeeper implements NodeLease {
     const lease = this.#id;
     if (lease === null) return done({ ok: true, value: undefined });
     this.#driver.dispatch({ type: 'RELEASED' });
-    const at = this.#options.wallClock.nowMs();
-    const failover = failoverRecord.put(lease, { step: 'sessions', at, planned: true });
+    const { wallClock, hasFailovers = true } = this.#options;
+    const at = wallClock.nowMs();
+    const put = hasFailovers ? [failoverRecord.put(lease, { step: 'sessions', at, planned: true })] : [];
     this.commit(
-      { if: [{ key: failover.key, revision: 0 }], put: [failover], remove: [] },
+      { if: put.map(({ key }) => ({ key, revision: 0 })), put, remove: [] },
       (outcome) => {
         if (outcome.ok && this.#id === lease) this.#driver.dispatch({ type: 'ENDED' });
         done(outcome.ok ? { ok: true, value: undefined } : outcome);
@@ -241,7 +245,7 @@ export class LeaseKeeper implements NodeLease {
     };
     const id = `${nodeId}.${random}`;
     const key = nodeLeaseRecord.key(nodeId);
-    controlStore.read([key, formatRecord.key()], (outcome) => {
+    controlStore.read([key, formatRecord.key(), prunedRecord.key()], (outcome) => {
       if (this.#stopped) return;
       if (!outcome.ok || clock.nowMs() < this.#nextLeaseFromMs || this.#options.mustWait?.() === true)
         return retryLater(firstAttemptMs);
@@ -262,6 +266,9 @@ export class LeaseKeeper implements NodeLease {
       const put = nodeLeaseRecord.put(nodeId, { id, ended: false, version, ...this.#declaredNeeds() });
       const era = Math.floor(wallClock.nowMs() / 1000);
       const first = format === undefined ? [formatRecord.put('', { version: 0, era, id: randomId() })] : [];
+      const pruned = entries.find((entry) => entry.key === prunedRecord.key());
+      // "No record" holds again once this lease has ended and been removed. A delayed write must not bring the lease back then.
+      const notPruned = last === undefined ? [{ key: prunedRecord.key(), revision: pruned?.revision ?? 0 }] : [];
       const nowMs = clock.nowMs();
       // Called to forget earlier differences of the clocks, which do not matter to a new lease.
       this.#clocksDiffer();
@@ -269,6 +276,7 @@ export class LeaseKeeper implements NodeLease {
         {
           if: [
             { key, revision: last?.revision ?? 0 },
+            ...notPruned,
             ...first.map((entry) => ({ key: entry.key, revision: 0 })),
           ],
           put: [put, ...first],

@@ -117,7 +117,7 @@ export const controllerRecord = new RecordKind(
   }),
 );
 
-/** `life/<node>`: each new lease overwrites the last one. The record is never removed, so a late write cannot bring an old lease back. */
+/** `life/<node>`: each new lease overwrites the last one. Of the nodes whose lease has ended, the last 100 keep their record. */
 export const nodeLeaseRecord = new RecordKind(
   'life/',
   z.looseObject({
@@ -132,6 +132,9 @@ export const nodeLeaseRecord = new RecordKind(
   }),
 );
 
+/** Rewritten whenever ended leases are removed. Once it exists, a node without a lease record may have had one. */
+export const prunedRecord = new RecordKind('pruned', z.looseObject({}));
+
 /**
  * `lease/<name>/<random part of the node lease>.<number>`: a lock claim. It is written once, so its revision is its
  * position in the wait queue. Older releases ignore these records.
@@ -144,6 +147,9 @@ export const claimRecord = new RecordKind(
     fenceEra: z.number().int().min(0).optional(),
   }),
 );
+
+/** `once/<name>/<key>.`: the call that runs the job, and the time of day until which the key is kept. Older releases ignore these records. */
+export const onceRecord = new RecordKind('once/', z.looseObject({ by: z.string(), until: z.number() }));
 
 export const failoverSteps = ['sessions', 'transactions', 'load', 'done'] as const;
 /** A step of a failover. */

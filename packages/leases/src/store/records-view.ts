@@ -11,11 +11,15 @@ import {
   type TimerHandle,
 } from '@cluster/core';
 import type { Cancellable, ControlStore, Entry, News } from './control-store.ts';
-import { claimRecord, nodeLeaseRecord, type RecordKind, type RecordOf } from './keys.ts';
+import { claimRecord, nodeLeaseRecord, onceRecord, type RecordKind, type RecordOf } from './keys.ts';
 
-/** The keys of all kinds but transactions, of which there may be many. */
+/** The kinds that are cached. There may be many transactions, lock claims and keys of `once()`. */
 const followed = ['format', 'steward', 'life/', 'slot/', 'failover/', 'restart', 'revoked/'];
 const pauseMs = 200;
+
+/** False for lock claims and the keys of `once()`. */
+export const isCached = (key: string): boolean =>
+  claimRecord.nameOf(key) === null && onceRecord.nameOf(key) === null;
 
 /** A record with its revision. */
 export interface Held<T> {
@@ -42,6 +46,7 @@ export interface RecordsViewOptions {
 export class RecordsView {
   readonly #options: RecordsViewOptions;
   readonly #listeners = new Set<RecordsListener>();
+  readonly #eventListeners = new Set<(event: News) => void>();
   /** The decoded records of each kind that was asked for. */
   readonly #held = new Map<RecordKind, Map<string, Held<unknown>>>();
   #entries = new Map<string, Entry>();
@@ -121,6 +126,15 @@ export class RecordsView {
     return { cancel: () => void this.#listeners.delete(listener) };
   }
 
+  /**
+   * Calls the listener with each watch event, for records that are not cached. It gets `reset` after each full read,
+   * because changes may have been missed.
+   */
+  onEvent(listener: (event: News) => void): Cancellable {
+    this.#eventListeners.add(listener);
+    return { cancel: () => void this.#eventListeners.delete(listener) };
+  }
+
   #kind(kind: RecordKind): Map<string, Held<unknown>> {
     let held = this.#held.get(kind);
     if (held === undefined) {
@@ -151,6 +165,7 @@ export class RecordsView {
       for (const { key, revision: at } of entries) if (before.get(key)?.revision !== at) changed.add(key);
       this.#revision = revision;
       this.#isKnown = true;
+      for (const listener of this.#eventListeners) listener({ type: 'reset' });
       this.#notify(changed, removed);
       if (!isOutdated()) this.#watch = controlStore.watch(revision, (news) => this.#applyWatchEvent(news));
     });
@@ -159,6 +174,7 @@ export class RecordsView {
   #applyWatchEvent(news: News): void {
     if (this.#isStopped) return;
     if (news.type === 'reset') return this.#read();
+    for (const listener of this.#eventListeners) listener(news);
     const changed = new Set<string>();
     const removed = new Set<string>();
     for (const { key, value, revision } of news.changes) {
@@ -168,7 +184,7 @@ export class RecordsView {
         this.#entries.delete(key);
       } else {
         removed.delete(key);
-        if (claimRecord.nameOf(key) === null) this.#entries.set(key, { key, value, revision });
+        if (isCached(key)) this.#entries.set(key, { key, value, revision });
       }
     }
     this.#revision = news.revision;

@@ -317,7 +317,8 @@ export class NodeTransactions {
         // Several changes may arrive together. Then only the next lease is visible, and not the end of the last one.
         if (last !== undefined && last !== lease?.id) this.#participations.leaseEnded(last);
         if (lease?.ended === true) this.#participations.leaseEnded(lease.id);
-        if (lease !== undefined) lastLeases.set(node, lease.id);
+        if (lease === undefined) lastLeases.delete(node);
+        else lastLeases.set(node, lease.id);
       }
     });
     handleControl(messenger, controlMessages.transactionWork, async (bytes) => {

@@ -13,6 +13,7 @@ import {
   failoverRecord,
   formatRecord,
   nodeLeaseRecord,
+  prunedRecord,
   type Snapshot,
 } from '@cluster/leases';
 import type { TransactionOutcome } from '../ports/participant.ts';
@@ -32,6 +33,7 @@ export function* settle(records: ControlStore, id: string): Task<TransactionOutc
     lease: nodeLeaseRecord.key(name.node),
     failover: failoverRecord.key(name.lease),
     format: formatRecord.key(),
+    pruned: prunedRecord.key(),
   };
   for (;;) {
     const { entries } = yield* wait<Snapshot>((done) => records.read(Object.values(keys), done));
@@ -40,12 +42,13 @@ export function* settle(records: ControlStore, id: string): Task<TransactionOutc
     if (decision !== undefined) return transactionRecord.decode(decision).outcome;
     const format = at(keys.format);
     const lease = at(keys.lease);
-    if (format === undefined || lease === undefined) return null;
-    const { id: standing, ended } = nodeLeaseRecord.decode(lease);
-    const isLeaseKnown = standing === name.lease || at(keys.failover) !== undefined;
+    if (format === undefined || (lease === undefined && at(keys.pruned) === undefined)) return null;
+    const current = lease && nodeLeaseRecord.decode(lease);
+    const isLeaseKnown = current?.id === name.lease || at(keys.failover) !== undefined;
     if (!isDecidedBy(formatRecord.decode(format), name, isLeaseKnown)) return null;
     // Every commit has the coordinator's lease as a condition. That lease has ended, so no commit can follow (presumed abort).
-    if (standing !== name.lease || ended) return 'aborted';
+    // A record is removed only after its lease has ended.
+    if (lease === undefined || current?.id !== name.lease || current.ended) return 'aborted';
     const abort = {
       if: [
         { key: keys.decision, revision: 0 },
