@@ -101,17 +101,24 @@ const patching = (patches: readonly Patch[]): Plugin => ({
 });
 
 /** Builds and loads the simulation, which takes about a second. */
-export async function buildCluster({ patches = [], packagesOf }: BuildOptions = {}): Promise<ClusterProgram> {
+export const buildCluster = (options: BuildOptions = {}): Promise<ClusterProgram> =>
+  buildOnSimulatedHost(source('program.ts'), options);
+
+/** Builds and loads any program whose nodes run on the simulated host. */
+export async function buildOnSimulatedHost<Program>(
+  entry: string,
+  { patches = [], packagesOf }: BuildOptions,
+): Promise<Program> {
   const outdir = mkdtempSync(join(tmpdir(), 'cluster-sim-'));
   try {
     const { cluster } = await bundle({
-      programs: { cluster: source('program.ts') },
+      programs: { cluster: entry },
       outdir,
       packagesOf,
       inject: [source('host/globals.ts')],
       plugins: [simulatedHost, patching([adminCommandsExported, ...patches])],
     });
-    return (await import(pathToFileURL(cluster).href)) as ClusterProgram;
+    return (await import(pathToFileURL(cluster).href)) as Program;
   } finally {
     rmSync(outdir, { recursive: true });
   }
