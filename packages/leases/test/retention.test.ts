@@ -38,7 +38,9 @@ function standalone() {
 describe('the keys of once()', () => {
   const claimMany = (leases: Pick<StandaloneLeases, 'once'>, prefix: string, count: number) =>
     Promise.all(
-      Array.from({ length: count }, (_, at) => leases.once('job', prefix + at, () => 1, { rememberMs: 10_000 })),
+      Array.from({ length: count }, (_, at) =>
+        leases.once('job', prefix + at, () => 1, { rememberMs: 10_000 }),
+      ),
     );
 
   it('are removed within two minutes however many there are, after one read', async () => {
@@ -130,7 +132,9 @@ describe('a standalone process', () => {
     const { clock, open, revisionsIn } = standalone();
     await open('one').acquire('report');
     expect(await revisionsIn(100_000)).toBe(100);
-    open('two').acquire('report').catch(() => undefined);
+    open('two')
+      .acquire('report')
+      .catch(() => undefined);
     await clock.advance(2000);
     expect(await revisionsIn(100_000)).toBe(150);
   });

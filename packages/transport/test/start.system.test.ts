@@ -59,7 +59,9 @@ describe('development certificates', () => {
     const validity = { notBefore: new Date(0), notAfter: new Date(Date.now() + yearsLeft * yearMs) };
     const stored = { authority: await createAuthority(validity), gossipKey: 'a2V5' };
     await mkdir(join(cache, 'cluster'));
-    await writeFile(join(cache, 'cluster', 'development-authority.json'), JSON.stringify(stored), { mode: 0o600 });
+    await writeFile(join(cache, 'cluster', 'development-authority.json'), JSON.stringify(stored), {
+      mode: 0o600,
+    });
     const { authority, gossipKey } = await developmentSecrets();
     expect([authority.key, gossipKey]).toEqual([stored.authority.key, stored.gossipKey]);
     expect(new X509Certificate(authority.cert).validTo).toBe('Dec 31 23:59:59 9999 GMT');

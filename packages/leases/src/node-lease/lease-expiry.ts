@@ -73,7 +73,10 @@ export class LeaseExpiry {
       retryIfFailed(outcome);
       const keys = outcome.ok ? endedClaimsIn(outcome.value) : [];
       while (keys.length > 0)
-        controlStore.commit({ if: [], put: [], remove: keys.splice(0, recordLimits.writesMax) }, retryIfFailed);
+        controlStore.commit(
+          { if: [], put: [], remove: keys.splice(0, recordLimits.writesMax) },
+          retryIfFailed,
+        );
     });
   }
 }

@@ -268,7 +268,8 @@ export class LeaseKeeper implements NodeLease {
       const first = format === undefined ? [formatRecord.put('', { version: 0, era, id: randomId() })] : [];
       const pruned = entries.find((entry) => entry.key === prunedRecord.key());
       // "No record" holds again once this lease has ended and been removed. A delayed write must not bring the lease back then.
-      const notPruned = last === undefined ? [{ key: prunedRecord.key(), revision: pruned?.revision ?? 0 }] : [];
+      const notPruned =
+        last === undefined ? [{ key: prunedRecord.key(), revision: pruned?.revision ?? 0 }] : [];
       const nowMs = clock.nowMs();
       // Called to forget earlier differences of the clocks, which do not matter to a new lease.
       this.#clocksDiffer();
