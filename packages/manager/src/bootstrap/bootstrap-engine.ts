@@ -568,8 +568,13 @@ export class BootstrapEngine {
     // Before their first election, a majority of the listed voters need not wait for the rest.
     if (voters.length > 1 && !hasSeenLogId(this.#situation))
       return { ...report, missing: report.missing.filter((id) => !voters.includes(id)) };
+    const isRemembered = this.#stored.voters?.includes(nodeId) === true;
+    const gossiped = this.#situation.peers.find(({ id }) => id === nodeId)?.claim ?? claim;
+    // The holder of a provisional log may ask before gossip shows that it is back. It would conclude that it has lost an earlier log.
+    if (claim.type === 'empty' && gossiped.type === 'empty' && !isRemembered)
+      return { ...report, missing: report.missing.filter((id) => id !== nodeId) };
     // Gossip may still show the log that a remembered voter had before it lost its disk.
-    const hasLostLog = claim.type !== 'kept' && isEmpty && this.#stored.voters?.includes(nodeId) === true;
+    const hasLostLog = claim.type !== 'kept' && isEmpty && isRemembered;
     return hasLostLog ? { ...report, missing: [...new Set([...report.missing, nodeId])] } : report;
   }
 
