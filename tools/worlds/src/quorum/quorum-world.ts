@@ -200,6 +200,7 @@ class QuorumRun {
     if (this.#strategy !== 'keep-majority') this.#operate();
     yield* pass(faultsMs + 2000);
     yield* this.#settle();
+    if (this.#strategy === 'lease-majority') yield* this.#isolateOne();
     return { steps: world.steps, coverage: pickCounts(world, [...always, ...kinds, 'keepMajoritySplits']) };
   }
 
@@ -266,6 +267,16 @@ class QuorumRun {
     );
     world.fail('a partition that heals converges', `${this.#strategy}: ${states.join('; ')}`);
     yield* pass(0);
+  }
+
+  /** Random faults rarely leave a partition unchanged until a request for the lease has timed out. */
+  *#isolateOne(): Scenario {
+    const world = this.#world;
+    const name = world.prng.pick(this.#members()) ?? '';
+    world.partition([[name], this.#names.filter((other) => other !== name)]);
+    yield* until(() => this.#engines.get(name)?.partition === 'downed', 3 * decidedMs);
+    world.heal();
+    yield* this.#settle();
   }
 
   #count(what: string): void {
