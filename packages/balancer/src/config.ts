@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { parseConfig } from '@cluster/core';
+import { parseConfig, refuseSetting } from '@cluster/core';
 
 /** The strategies a balancer can route by; see `core/pickers` for one file on each. */
 export const strategyNames = [
@@ -74,7 +74,10 @@ const ejection = z
       advice: 'Above 0.9 queues grow without bound.',
     }),
   })
-  .refine((value) => value.maxMs >= value.baseMs, { path: ['maxMs'], message: 'must be at least baseMs' });
+  .superRefine(({ baseMs, maxMs }, context) => {
+    if (maxMs < baseMs)
+      refuseSetting(context, 'maxMs', 'must be at least baseMs', { maxMs: baseMs, baseMs: maxMs });
+  });
 
 const affinity = z.strictObject({
   idleMs: z.number().min(1000).max(604_800_000).default(3_600_000).meta({

@@ -1,7 +1,7 @@
 /** Parses and describes configurations, of which each package has a zod schema. A bad value gives an error that names the key. */
 import * as z from 'zod';
 import { ClusterError } from './errors.ts';
-import { checkInput } from './input-problems.ts';
+import { checkWithDerivedDefaults } from './derived-defaults.ts';
 
 /** Metadata of a setting, for the reference page: `z.number().default(5).meta({ unit: 'ms', advice: '…' })`. */
 export interface ConfigMeta {
@@ -29,11 +29,17 @@ function dropPrevious(schema: z.ZodType): void {
 
 /**
  * @param code the package's error code, e.g. `SWIM_CONFIG_INVALID`.
+ * @param given the settings that the user gave, if `input` has others too, such as those of a preset.
  * @throws ClusterError with every problem in one line.
  */
-export function parseConfig<S extends z.ZodType>(schema: S, input: unknown, code: string): z.output<S> {
+export function parseConfig<S extends z.ZodType>(
+  schema: S,
+  input: unknown,
+  code: string,
+  given: unknown = input,
+): z.output<S> {
   dropPrevious(schema);
-  const checked = checkInput(schema, input, '', true);
+  const checked = checkWithDerivedDefaults(schema, input, given);
   // zod adds the keys one by one. V8 switches such an object to dictionary mode when it has many, and each access takes several
   // times as long. The copy has fast properties, which matters on the send path.
   if (checked.ok) return { ...(checked.value as object) } as z.output<S>;

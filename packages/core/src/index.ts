@@ -3,6 +3,7 @@ export type { AnyLogger } from './any-logger.ts';
 export type { CallOptions } from './arguments.ts';
 export type { Clients } from './client-rights.ts';
 export { type ConfigEntry, type ConfigMeta, describeConfig, parseConfig } from './config.ts';
+export { type DerivedDefaults, refuseSetting } from './derived-defaults.ts';
 export type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';
 export { type BrokenConstraint, brokenConstraint } from './broken-constraint.ts';
 export { Driver, type DriverOptions } from './driver.ts';

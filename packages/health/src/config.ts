@@ -1,4 +1,4 @@
-import { parseConfig } from '@cluster/core';
+import { parseConfig, refuseSetting } from '@cluster/core';
 import * as z from 'zod';
 
 const ms = (value: number, description: string, advice: string, min = 1) =>
@@ -120,9 +120,17 @@ export const healthConfigSchema = z
       'Each path keeps `windowSize` samples in memory.',
     ),
   })
-  .refine((value) => value.timeoutMs < value.intervalMs * (1 - value.jitter), {
-    path: ['timeoutMs'],
-    message: 'must be below intervalMs × (1 − jitter), so that probes do not overlap',
+  .superRefine(({ intervalMs, jitter, timeoutMs }, context) => {
+    if (timeoutMs >= intervalMs * (1 - jitter))
+      refuseSetting(
+        context,
+        'timeoutMs',
+        'must be below intervalMs × (1 − jitter), so that probes do not overlap',
+        {
+          timeoutMs: Math.ceil(0.4 * intervalMs),
+          intervalMs: 2.5 * timeoutMs,
+        },
+      );
   });
 
 /** The settings of a health monitor, with every default filled in. */

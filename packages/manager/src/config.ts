@@ -1,5 +1,5 @@
 /** The manager's configuration. Every key has a default; `create()` without arguments is a working node on loopback. */
-import { type Address, clientsSchema, parseConfig } from '@cluster/core';
+import { type Address, clientsSchema, parseConfig, refuseSetting } from '@cluster/core';
 import { coordinationConfigSchema } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import * as z from 'zod';
@@ -477,8 +477,7 @@ export const managerConfigSchema = z
     health: tuning.meta(meta('Settings of path monitoring: see the `health` reference.')),
   })
   .superRefine((config, context) => {
-    const complain = (path: string, message: string): void =>
-      context.addIssue({ code: 'custom', path: [path], message });
+    const complain = refuseSetting.bind(null, context);
     if (isWildcard(config.bind.host) && config.advertise === undefined) {
       complain('advertise', 'required with a wildcard bind: other nodes cannot connect to 0.0.0.0');
     }
@@ -507,7 +506,10 @@ export const managerConfigSchema = z
       complain('inspect', 'requires trace.steps above 0: only recorded steps can be shown');
     }
     if (config.attemptTimeoutMs > config.queryTimeoutMs) {
-      complain('attemptTimeoutMs', 'must not exceed queryTimeoutMs');
+      complain('attemptTimeoutMs', 'must not exceed queryTimeoutMs', {
+        attemptTimeoutMs: Math.max(10, config.queryTimeoutMs / 2),
+        queryTimeoutMs: Math.min(3_600_000, 5 * config.attemptTimeoutMs),
+      });
     }
   });
 
@@ -528,7 +530,7 @@ export const farewellMs = ({ leaveTimeoutMs }: ManagerConfig): number => Math.mi
 /** @throws ClusterError `MANAGER_CONFIG_INVALID` naming every bad key. */
 export function parseManagerConfig(input: z.input<typeof managerConfigSchema>): ManagerConfig {
   const parse = (settings: unknown): z.output<typeof managerConfigSchema> =>
-    parseConfig(managerConfigSchema, settings, 'MANAGER_CONFIG_INVALID');
+    parseConfig(managerConfigSchema, settings, 'MANAGER_CONFIG_INVALID', input);
   const given = parse(input);
   const { stallToleranceMs = 0 } = given;
   const { voters, ...config } =

@@ -1,4 +1,5 @@
 /** All settings of this package, with their defaults, limits and advice. */
+import { type DerivedDefaults, refuseSetting } from '@cluster/core';
 import * as z from 'zod';
 import { maxFrameBytes } from './wal/format.ts';
 
@@ -206,10 +207,19 @@ export const raftConfigSchema = z
       ),
   })
   .superRefine((config, context) => {
-    const rule = (holds: boolean, key: keyof typeof config, message: string): void => {
-      if (!holds) context.addIssue({ code: 'custom', path: [key], message });
+    const rule = (
+      holds: boolean,
+      key: keyof typeof config,
+      message: string,
+      derived?: DerivedDefaults,
+    ): void => {
+      if (!holds) refuseSetting(context, key, message, derived);
     };
     const { voters, nodeId, heartbeatMs, electionTimeoutMinMs, electionTimeoutMaxMs } = config;
+    const fiveHeartbeats = {
+      electionTimeoutMinMs: 5 * heartbeatMs,
+      heartbeatMs: Math.ceil(electionTimeoutMinMs / 5),
+    };
     rule(
       voters.length === 0 || voters.includes(nodeId),
       'voters',
@@ -221,20 +231,39 @@ export const raftConfigSchema = z
       !config.leaseReads || electionTimeoutMinMs * config.leaseShare > heartbeatMs,
       'leaseShare',
       'must make the lease longer than a heartbeat interval',
+      {
+        heartbeatMs: Math.floor((electionTimeoutMinMs * config.leaseShare) / 2),
+        electionTimeoutMinMs: Math.ceil((2 * heartbeatMs) / config.leaseShare),
+      },
     );
-    rule(electionTimeoutMinMs >= 2 * heartbeatMs, 'electionTimeoutMinMs', 'must be at least two heartbeats');
+    rule(
+      electionTimeoutMinMs >= 2 * heartbeatMs,
+      'electionTimeoutMinMs',
+      'must be at least two heartbeats',
+      fiveHeartbeats,
+    );
     rule(
       electionTimeoutMaxMs > electionTimeoutMinMs,
       'electionTimeoutMaxMs',
       'must be above electionTimeoutMinMs',
+      {
+        electionTimeoutMaxMs: 2 * electionTimeoutMinMs,
+        electionTimeoutMinMs: Math.ceil(electionTimeoutMaxMs / 2),
+      },
     );
-    const payload = Math.max(config.commandBytesMax, config.appendBytesMax, config.snapshotPieceBytes) + kibi;
+    const payloads = ['commandBytesMax', 'appendBytesMax', 'snapshotPieceBytes'] as const;
+    const payload = Math.max(...payloads.map((key) => config[key])) + kibi;
+    const payloadMax = config.messageBytesMax - kibi;
+    const smaller = payloads.filter((key) => config[key] > payloadMax).map((key) => [key, payloadMax]);
     rule(
       config.messageBytesMax >= payload,
       'messageBytesMax',
       'must exceed commandBytesMax, appendBytesMax and snapshotPieceBytes by 1 KiB',
+      { messageBytesMax: payload, ...Object.fromEntries(smaller) },
     );
-    rule(config.logTailBytes <= config.logBytesMax, 'logTailBytes', 'must not be above logBytesMax');
+    rule(config.logTailBytes <= config.logBytesMax, 'logTailBytes', 'must not be above logBytesMax', {
+      logTailBytes: Math.max(kibi, Math.floor(config.logBytesMax / 16)),
+    });
     rule(
       config.commandBytesMax <= maxFrameBytes / 2,
       'commandBytesMax',

@@ -4,7 +4,7 @@
  * A preset replaces the defaults of settings that are not given. The presets `lan`, `wan` and `local` are memberlist's. They are for pools
  * shared with Serf, where all members should have the same timings.
  */
-import { type Address, parseConfig } from '@cluster/core';
+import { type Address, parseConfig, refuseSetting } from '@cluster/core';
 import * as z from 'zod';
 import { bytes, decimal, ms, whole } from './settings.ts';
 import { hostBytes } from './wire/addresses.ts';
@@ -314,29 +314,48 @@ const shape = z.strictObject({
 
 /** The zod schema of a member's settings. It validates each setting alone, and then in combination. */
 export const swimConfigSchema = shape.superRefine((config, context) => {
-  const refuse = (key: string, message: string): void =>
-    context.addIssue({ code: 'custom', path: [key], message });
+  const refuse = refuseSetting.bind(null, context);
   if (config.pingTimeoutMs >= config.probePeriodMs)
     refuse(
       'pingTimeoutMs',
       `must be below probePeriodMs (${config.probePeriodMs}), which also holds the indirect probe`,
+      { pingTimeoutMs: Math.ceil(config.probePeriodMs / 2), probePeriodMs: 2 * config.pingTimeoutMs },
     );
   if (config.suspectTimeoutMs < config.suspicionMult * config.probePeriodMs)
     refuse(
       'suspectTimeoutMs',
       'must be at least suspicionMult * probePeriodMs, the lower bound of a suspicion',
+      {
+        suspectTimeoutMs: Math.ceil((config.suspicionMult + 4) * config.probePeriodMs),
+        probePeriodMs: Math.floor(config.suspectTimeoutMs / (config.suspicionMult + 4)),
+        suspicionMult: 1,
+      },
     );
   if (config.gossipPeriodMs > config.suspectTimeoutMs / 2)
-    refuse('gossipPeriodMs', 'must be at most half of suspectTimeoutMs, or a refutation comes too late');
+    refuse('gossipPeriodMs', 'must be at most half of suspectTimeoutMs, or a refutation comes too late', {
+      gossipPeriodMs: Math.floor(config.suspectTimeoutMs / 10),
+      suspectTimeoutMs: 10 * config.gossipPeriodMs,
+    });
   if (config.reapAfterMs < config.gossipToTheDeadMs)
-    refuse('reapAfterMs', 'must be at least gossipToTheDeadMs: reaped members cannot receive gossip');
+    refuse('reapAfterMs', 'must be at least gossipToTheDeadMs: reaped members cannot receive gossip', {
+      gossipToTheDeadMs: config.reapAfterMs,
+    });
   if (config.inboundBytesMax < config.pushPullBytesMax)
-    refuse('inboundBytesMax', `must be at least pushPullBytesMax (${config.pushPullBytesMax})`);
+    refuse('inboundBytesMax', `must be at least pushPullBytesMax (${config.pushPullBytesMax})`, {
+      inboundBytesMax: config.pushPullBytesMax,
+      pushPullBytesMax: config.inboundBytesMax,
+    });
   const { ownerBytesMax, pieceBytesMax } = config.metadata;
   if (pieceBytesMax < ownerBytesMax + pieceOverheadBytes)
-    refuse('metadata', `pieceBytesMax must be ${pieceOverheadBytes} above ownerBytesMax (${ownerBytesMax})`);
+    refuse('metadata', `pieceBytesMax must be ${pieceOverheadBytes} above ownerBytesMax (${ownerBytesMax})`, {
+      'metadata.ownerBytesMax': pieceBytesMax - pieceOverheadBytes,
+      'metadata.pieceBytesMax': ownerBytesMax + pieceOverheadBytes,
+    });
   if (pieceBytesMax > config.userMessageBytesMax)
-    refuse('metadata', `pieceBytesMax must be at most userMessageBytesMax (${config.userMessageBytesMax})`);
+    refuse('metadata', `pieceBytesMax must be at most userMessageBytesMax (${config.userMessageBytesMax})`, {
+      userMessageBytesMax: pieceBytesMax,
+      'metadata.pieceBytesMax': config.userMessageBytesMax,
+    });
   if (metadataTag in config.tags) refuse('tags', `${metadataTag} is the tag of metadata.enabled`);
   if (isWildcard(config.bind.host) && config.advertise === undefined)
     refuse('advertise', `is required when bind is ${config.bind.host}: others need an address to dial`);
@@ -396,7 +415,7 @@ export const swimPresets: Readonly<Record<SwimPreset, Partial<z.input<typeof swi
 export function parseSwimConfig(input: z.input<typeof swimConfigSchema>): SwimConfig {
   const preset = swimPresets[input.preset ?? 'default'] ?? {};
   const given = Object.fromEntries(Object.entries(input).filter(([, value]) => value !== undefined));
-  return parseConfig(swimConfigSchema, { ...preset, ...given }, 'SWIM_CONFIG_INVALID');
+  return parseConfig(swimConfigSchema, { ...preset, ...given }, 'SWIM_CONFIG_INVALID', given);
 }
 
 /** This member's advertised address, given its bound address. */

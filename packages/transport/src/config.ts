@@ -1,5 +1,5 @@
 /** Configuration of the transport: every default, unit, range and relation. */
-import { parseConfig } from '@cluster/core';
+import { parseConfig, refuseSetting } from '@cluster/core';
 import * as z from 'zod';
 import { name, printable } from './wire/messages.ts';
 import {
@@ -266,14 +266,19 @@ const defineSchema = () =>
         'How long stop() waits for handlers and acknowledgements.',
       ),
     })
-    .refine((config) => config.messageBytesMax + 16 <= config.queueBytesMax, {
-      path: ['queueBytesMax'],
-      message: 'must hold at least one message of messageBytesMax',
-    })
     .superRefine((config, context) => {
+      const { messageBytesMax, queueBytesMax } = config;
+      if (messageBytesMax + 16 > queueBytesMax)
+        refuseSetting(context, 'queueBytesMax', 'must hold at least one message of messageBytesMax', {
+          queueBytesMax: messageBytesMax + mebi,
+          messageBytesMax: queueBytesMax - 16,
+        });
       for (const [least, most] of ordered)
         if (config[least] > config[most])
-          context.addIssue({ code: 'custom', path: [least], message: `must not exceed ${most}` });
+          refuseSetting(context, least, `must not exceed ${most}`, {
+            [least]: config[most],
+            [most]: config[least],
+          });
     });
 
 function makeSchema(): ReturnType<typeof defineSchema> {

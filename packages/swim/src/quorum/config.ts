@@ -1,5 +1,5 @@
 /** The configuration of the quorum, and of what happens in a partition. */
-import { parseConfig } from '@cluster/core';
+import { parseConfig, refuseSetting } from '@cluster/core';
 import * as z from 'zod';
 import { decimal, ms, whole } from '../settings.ts';
 import { stabilityWindowMs } from './stability.ts';
@@ -70,14 +70,19 @@ const shape = z.strictObject({
 
 /** The zod schema of a quorum's settings. */
 export const quorumConfigSchema = shape.superRefine((config, context) => {
-  const refuse = (key: string, message: string): void =>
-    context.addIssue({ code: 'custom', path: [key], message });
+  const refuse = refuseSetting.bind(null, context);
   if (config.strategy === 'static-quorum' && config.staticQuorum === undefined)
     refuse('staticQuorum', 'is required by the strategy static-quorum');
   if (config.quorumTtlMs < 2 * config.beatPeriodMs)
-    refuse('quorumTtlMs', 'must be at least twice beatPeriodMs: one lost message must not cost the quorum');
+    refuse('quorumTtlMs', 'must be at least twice beatPeriodMs: one lost message must not cost the quorum', {
+      quorumTtlMs: 5 * config.beatPeriodMs,
+      beatPeriodMs: Math.ceil(config.quorumTtlMs / 5),
+    });
   if (config.leaseTimeoutMs <= config.quorumTtlMs * (1 + config.clockMargin))
-    refuse('leaseTimeoutMs', 'must be above quorumTtlMs and its margin: the other side may hold it so long');
+    refuse('leaseTimeoutMs', 'must be above quorumTtlMs and its margin: the other side may hold it so long', {
+      leaseTimeoutMs: Math.ceil(2.4 * config.quorumTtlMs),
+      quorumTtlMs: Math.floor(config.leaseTimeoutMs / 2.4),
+    });
 });
 
 /** The settings of a quorum, with every default filled in. */

@@ -144,7 +144,8 @@ export async function settingsPage(root: string): Promise<Page> {
     about: 'the options of `create()`, by topic',
     text: `These are the options of \`ClusterNetworkManager.create()\`: \`raft.heartbeatMs\` stands for
 \`create({ raft: { heartbeatMs: 100 } })\`. [The \`cluster\` command](../../packages/cli/README.md#settings) takes them as
-flags and environment variables. Each name ends with the unit of its value.\n\n${parts.join('\n\n')}`,
+flags and environment variables. Each name ends with the unit of its value. If a default conflicts with a setting
+that you give, as \`health.timeoutMs\` does with \`health.intervalMs: 1000\`, it is derived from that setting instead.\n\n${parts.join('\n\n')}`,
     entries,
   };
 }
