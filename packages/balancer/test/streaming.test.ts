@@ -42,7 +42,7 @@ describe('a streaming route', () => {
     clock.advance(10_000);
     pick('a').streaming();
     expect(state('a')).toBe('probing');
-    clock.advance(30_000);
+    clock.advance(1000);
     expect(state('a')).toBe('healthy');
   });
 });

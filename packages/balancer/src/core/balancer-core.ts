@@ -50,6 +50,9 @@ const stepper = new Stepper(endpointMachine);
 const undecided = -2;
 const comparisonTimer = 'endpoints/comparison';
 const expiryTimer = 'routes/expiry';
+const streamTimer = 'routes/stream/';
+/** A probe that has streamed for this long has succeeded. Otherwise one WebSocket could keep its endpoint out for hours. */
+const streamProbeMs = 1000;
 
 /** The pure core of the balancer: endpoints, their records and the choice among them. */
 export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect> {
@@ -153,9 +156,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       case 'OUTCOME':
         return this.#handleOutcome(input, nowMs, out);
       case 'STREAMING':
-        if (this.placeOf(placeIn(input.route), usesIn(input.route)) !== -1)
-          this.#routes.markAsStream(placeIn(input.route));
-        return;
+        return this.#beginStream(input.route, out);
       case 'REPORT':
         return this.#report(input, nowMs, out);
       case 'LATENESS':
@@ -174,6 +175,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       case 'TIMER':
         if (input.timer === expiryTimer) return this.#expire(nowMs, out);
         if (input.timer === comparisonTimer) return this.#compareEndpoints(nowMs, out);
+        if (input.timer.startsWith(streamTimer))
+          return this.#acceptStream(Number(input.timer.slice(streamTimer.length)), nowMs, out);
         this.#machines.fire(input.timer, nowMs, out);
         return this.#refreshModes();
       default:
@@ -706,16 +709,23 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     for (let oldest = this.#routes.oldest(); oldest !== -1; oldest = this.#routes.oldest()) {
       const leftMs = this.#routes.openedAtMs(oldest) + this.#config.routeTtlMs - nowMs;
       if (leftMs > 0) return this.#armExpiry(leftMs, out);
-      if (this.#routes.isStream(oldest)) this.#renewStream(oldest, nowMs, out);
+      if (this.#routes.isStream(oldest)) this.#routes.renew(oldest, nowMs);
       else this.#expireOldest('time', out);
     }
   }
 
-  /** A probe that is still streaming after `routeTtlMs` has succeeded. Otherwise one WebSocket could keep its endpoint out for hours. */
-  #renewStream(route: number, nowMs: number, out: Out): void {
-    this.#routes.renew(route, nowMs);
-    const place = this.placeOf(route, this.usesOf(route));
-    if (this.isOrdinary(route, place)) return;
+  #beginStream(id: number, out: Out): void {
+    const route = placeIn(id);
+    const place = this.placeOf(route, usesIn(id));
+    if (place === -1) return;
+    this.#routes.markAsStream(route);
+    if (!this.isOrdinary(route, place))
+      out.emit({ type: 'setTimer', timer: `${streamTimer}${id}`, delayMs: streamProbeMs });
+  }
+
+  #acceptStream(id: number, nowMs: number, out: Out): void {
+    const place = this.placeOf(placeIn(id), usesIn(id));
+    if (place === -1 || this.isOrdinary(placeIn(id), place)) return;
     this.#table.columns.probe[place] = 0;
     this.#table.forgetLatency(place);
     this.#raise(this.#table.nameOf(place), { type: 'PROBE_SUCCEEDED' }, nowMs, out);
