@@ -36,6 +36,7 @@ import { placeIn, routeId, usesIn } from './core/open-routes.ts';
 import type { PickRequest } from './core/pickers.ts';
 import { type Demand, DemandMeter } from './demand.ts';
 import { aborted, balancerBroken, balancerStopped, endpointInvalid, tooManyEndpoints } from './errors.ts';
+import { logEvent } from './event-log.ts';
 import { type Ask, hedge, type HedgeOptions, Hedging } from './hedging.ts';
 import { HotKeys } from './hot-keys.ts';
 import { type HotKeyRelief, type HotspotEvent, Hotspots } from './hotspots.ts';
@@ -156,6 +157,7 @@ export class Balancer {
   readonly #metrics: BalancerMetrics | null;
   /** Rate-limited, because its messages can recur with every request. */
   readonly #logger: Logger;
+  readonly #logEvent: (event: BalancerEvent) => void;
   readonly #recording: Recording;
   readonly #runner: Runner;
   readonly #tracer: Tracer | undefined;
@@ -196,6 +198,7 @@ export class Balancer {
     this.#metrics = ports.metrics ? new BalancerMetrics(ports.metrics, this.config.endpointsMax) : null;
     const logger = guardedLogger(ports.logger);
     this.#logger = rateLimitedLogger(logger, ports.clock);
+    this.#logEvent = (event) => logEvent(event.type === 'EjectionRefused' ? this.#logger : logger, event);
     this.#recording = ports.recording ?? noRecording;
     this.#runner = new Runner(ports.clock, (request) => this.pick(request));
     this.#events = new EventHub({
@@ -637,6 +640,7 @@ export class Balancer {
   /** Listeners are called between steps, so that they may pick, and so that what they throw is not the core's fault. */
   #publish(): void {
     for (let event = this.#unpublished.shift(); event !== undefined; event = this.#unpublished.shift()) {
+      this.#logEvent(event);
       this.#events.publish(event);
     }
   }

@@ -377,7 +377,7 @@ export class HealthMonitor {
       complete(null);
     };
     try {
-      const probing: unknown = this.#ports.prober.probe(peer, complete, count);
+      const probing: unknown = this.#ports.prober.probe(peer, complete, count, this.config.timeoutMs);
       if (probing !== undefined) Promise.resolve(probing).catch(threw);
     } catch (error) {
       threw(error);
@@ -468,6 +468,9 @@ export class HealthMonitor {
         this.#reportWithin(reportDebounceMs);
         const error = describeError(this.#probeErrors.get(event.peer) ?? 'no valid response in time');
         this.#logger.log('info', 'health check failed', { peer: event.peer, error });
+      } else {
+        const { type, peer, relay } = event;
+        this.#logger.log('info', eventMessages[type], { peer, ...(relay !== undefined && { relay }) });
       }
       this.#events.publish(event);
     }
@@ -482,6 +485,15 @@ export class HealthMonitor {
 }
 
 const ignored = (): void => undefined;
+
+const eventMessages: Readonly<Record<Exclude<HealthEvent['type'], 'Down'>, string>> = {
+  Up: 'path is up',
+  Degraded: 'path is degraded',
+  Failing: 'peer responds to probes, but its calls fail',
+  Working: 'peer is no longer failing',
+  Relayed: 'relay is better than the direct path',
+  Direct: 'direct path is best again',
+};
 
 /** An untyped prober may return anything. An invalid value becomes `NaN`, which counts as a lost probe. */
 const asAnswer = (value: number | ProbeAnswer | null | undefined): ProbeAnswer =>

@@ -13,8 +13,9 @@ export interface Prober {
   /**
    * @param done the round trip in milliseconds, or the error. A late or second call is ignored.
    * @param datagrams how many to send, for a prober that counts datagrams.
+   * @param timeoutMs the monitor's `timeoutMs`, after which it counts the probe as lost.
    */
-  probe(peer: string, done: Done<number | ProbeAnswer>, datagrams?: number): void;
+  probe(peer: string, done: Done<number | ProbeAnswer>, datagrams?: number, timeoutMs?: number): void;
 }
 
 /** What a node shares with the others: its paths, and the peers whose calls it sees failing. */

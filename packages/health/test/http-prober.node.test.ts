@@ -3,7 +3,8 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { toPromise } from '@cluster/core';
 import { rejection, until } from '@cluster/sim/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { Prober } from '../src/index.ts';
 import { httpProber, type HttpProberOptions, startHealth } from '../src/node.ts';
 
 async function serve(listener: RequestListener): Promise<string> {
@@ -31,6 +32,19 @@ describe('httpProber', () => {
       ['/', undefined],
       ['/healthz', 'token'],
     ]);
+  });
+
+  it("takes the monitor's timeout unless it has its own", async () => {
+    const silent = await serve(() => undefined);
+    const timeoutOf = (options: HttpProberOptions, monitorMs: number): Promise<unknown> =>
+      rejection(toPromise((done) => httpProber(options).probe(silent, done, 1, monitorMs)));
+    expect(String(await timeoutOf({}, 20))).toContain('after 20 ms');
+    expect(String(await timeoutOf({ timeoutMs: 10 }, 20))).toContain('after 10 ms');
+    const probe = vi.fn<Prober['probe']>();
+    const monitor = await startHealth({ hosts: [silent], timeoutMs: 3000 }, { prober: { probe } });
+    onTestFinished(() => monitor.stop());
+    await until(() => probe.mock.calls.length > 0);
+    expect(probe.mock.calls[0]?.[3]).toBe(3000);
   });
 
   it('accepts a redirect without following it, and an endless body', async () => {

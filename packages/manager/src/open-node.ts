@@ -51,6 +51,7 @@ import { PausedLeader } from './replication/paused-leader.ts';
 import { raftChannel } from './replication/raft-channel.ts';
 import { openRevocations } from './coordination/revocations.ts';
 import { Relays } from './health/relays.ts';
+import { packageLogger } from './base/package-logger.ts';
 import { scopedMetrics } from './base/scoped-metrics.ts';
 
 /** Where one of these is smaller than its default, a sender may have to wait for acknowledgements. */
@@ -130,7 +131,7 @@ async function openNode(
     else logger.log('error', describeError(error));
   };
   const protocol = (scope: Readonly<Record<string, string>>): ProtocolPorts => ({
-    logger,
+    logger: packageLogger(logger),
     metrics: scopedMetrics(metrics, scope),
     tracer,
     onFailure: onFailed,
@@ -191,6 +192,7 @@ async function openNode(
     closers.push(() => parts.diskProblems.stop());
     const { logs, opened, localLogs, isolation } = await openLocalLogs(disk, {
       ...parts,
+      logger: packageLogger(logger),
       machines,
       ports,
       folder,
@@ -254,7 +256,7 @@ async function openNode(
         ...(rack === '' ? {} : { rack }),
         ...config.balancer,
       },
-      { clock, seed: ports.seed(), metrics, logger, tracer, replicas: parts.replicas },
+      { clock, seed: ports.seed(), metrics, logger: packageLogger(logger), tracer, replicas: parts.replicas },
     );
     closers.push(() => balancer.stop());
     const paths = openPaths(parts, ports, { transport, messenger, membership, directory });

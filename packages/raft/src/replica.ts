@@ -635,8 +635,17 @@ export class RaftReplica {
         return this.#calls.snapshotEnded(effect.ref, effect.outcome);
       case 'snapshotTaken':
       case 'snapshotInstalled':
-      case 'membersChanged':
         return this.#publish(eventBodyOf(effect));
+      case 'membersChanged': {
+        const { voters, learners } = effect.configuration;
+        this.#log('info', 'Raft configuration committed', {
+          event: 'MembersChanged',
+          voters,
+          learners,
+          index: effect.index,
+        });
+        return this.#publish(eventBodyOf(effect));
+      }
       case 'snapshotFailed':
         this.#log('warn', 'Raft snapshot failed', { reason: effect.reason });
         return this.#publish(eventBodyOf(effect));
@@ -670,6 +679,7 @@ export class RaftReplica {
         return this.#publish(eventBodyOf(effect));
       case 'roleChanged':
       case 'leaderChanged':
+        this.#logLeadership(effect);
         this.#throttle?.release();
         this.#meter.update(this.core, this.#calls.size);
         return this.#publish(eventBodyOf(effect));
@@ -720,6 +730,16 @@ export class RaftReplica {
       own === undefined ? write : { ...write, storage: own },
       onWritten,
     );
+  }
+
+  #logLeadership(effect: Extract<RaftEffect, { type: 'roleChanged' | 'leaderChanged' }>): void {
+    const { type: event, ...fields } = eventBodyOf(effect);
+    if (effect.type === 'roleChanged') this.#log('debug', 'Raft role changed', { event, ...fields });
+    else
+      this.#log('info', effect.leaderId === null ? 'Raft leader lost' : 'Raft leader elected', {
+        event,
+        ...fields,
+      });
   }
 
   #logRepaired(): void {

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { decodeTrace } from '@cluster/core';
+import { decodeTrace, type Logger } from '@cluster/core';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { channelOver, type ChannelTransport, type Raft, type SimpleStateMachine } from '../src/index.ts';
 import { startRaft, type StartRaftOptions } from '../src/node.ts';
@@ -190,4 +190,26 @@ it('channelOver reports lost connections only if the transport has events', () =
   publish({ type: 'up', peer: 'b' });
   publish({ type: 'down', peer: 'c' });
   expect(lost).toEqual(['c']);
+});
+
+describe('a single voter', () => {
+  it('keeps committing after a misspelt voter is staged, undoes that, and promotes the right one', async () => {
+    const transportOf = transports();
+    const a = await start({ channel: channelOver(transportOf('a')) });
+    await start({ nodeId: 'b', voters: [], channel: channelOver(transportOf('b')) });
+    await a.propose(text('first'), wait);
+    await a.changeMembers([{ nodeId: 'bb', becomes: 'staged' }], wait);
+    await a.propose(text('second'), wait);
+    await a.changeMembers([{ nodeId: 'bb', becomes: 'removed' }], wait);
+    await a.changeMembers([{ nodeId: 'b', becomes: 'staged' }], wait);
+    await vi.waitUntil(() => a.status().voters.length === 2, { timeout: wait.timeoutMs });
+    expect(a.status().configuration).toMatchObject({ voters: ['a', 'b'], learners: [] });
+  });
+
+  it('logs its election', async () => {
+    const log = vi.fn<Logger['log']>();
+    await (await start({ logger: { log } })).propose(text('first'), wait);
+    const elected = expect.objectContaining({ leaderId: 'a', term: 1 }) as unknown;
+    expect(log).toHaveBeenCalledWith('info', 'Raft leader elected', elected);
+  });
 });

@@ -73,7 +73,11 @@ export class Transport {
       onOverflow: (dropped) => ({ type: 'Overflow', dropped }),
     });
     this.#engine.onPeer((event) => {
-      if (event.line === 'control') this.#events.publish(event);
+      if (event.line !== 'control') return;
+      const { type, peer, reason } = event;
+      if (type === 'up') this.#logger.log('info', 'peer connected', { event: 'PeerUp', peer, reason });
+      else this.#logger.log('info', 'peer disconnected', { event: 'PeerDown', peer, reason });
+      this.#events.publish(event);
     });
   }
 

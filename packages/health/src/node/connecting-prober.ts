@@ -18,10 +18,15 @@ export interface Target {
   ): { destroy(): unknown };
 }
 
-export function connectingProber(timeoutMs: number, targetOf: (peer: string) => Target): Prober {
+/** @param ownTimeoutMs undefined: that of the monitor. */
+export function connectingProber(
+  ownTimeoutMs: number | undefined,
+  targetOf: (peer: string) => Target,
+): Prober {
   const names = new HostAddresses();
   return {
-    probe(peer, done) {
+    probe(peer, done, _datagrams, monitorTimeoutMs = 2000) {
+      const timeoutMs = ownTimeoutMs ?? monitorTimeoutMs;
       const target = targetOf(peer);
       let connection: ReturnType<Target['open']> | undefined;
       let stopResolving: (() => void) | undefined;

@@ -14,7 +14,7 @@ export interface HttpProberOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** For `https:` URLs: a private CA, and a client certificate. */
   readonly tls?: Pick<SecureContextOptions, 'ca' | 'cert' | 'key'> | undefined;
-  /** For the whole probe. Default: 2000. */
+  /** For the whole probe. Default: the monitor's `timeoutMs`, or 2000 without a monitor. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -38,7 +38,7 @@ export function parseUrl(peer: string): URL {
  */
 export function httpProber(options: HttpProberOptions = {}): Prober {
   calls.check('httpProber', {}, options);
-  const { path, headers, tls, timeoutMs = 2000 } = options;
+  const { path, headers, tls, timeoutMs } = options;
   return connectingProber(timeoutMs, (peer) => {
     const url = parseUrl(peer);
     return {

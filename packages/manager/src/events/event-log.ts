@@ -11,8 +11,6 @@ const levels: Readonly<Partial<Record<ClusterEvent['type'], LogLevel>>> = {
   LifecycleChanged: 'info',
   LeaderChanged: 'info',
   RosterChanged: 'info',
-  StorageReplaced: 'info',
-  StorageTakenIn: 'info',
   FailoverStarted: 'info',
   FailoverCompleted: 'info',
   RestartProgressed: 'info',

@@ -93,14 +93,13 @@ export class NodeEvents {
       case 'StrangerHeard':
         return this.publish(change);
       case 'LeftOut':
-        return logger.log('warn', 'this node was removed from the Raft configuration');
       case 'SnapshotTaken':
       case 'SnapshotInstalled':
       case 'SnapshotFailed':
       case 'StateCorrupt':
       case 'StateRepaired':
       case 'LogRepaired':
-        // Snapshots appear in the log messages and metrics of Raft. `integrity-watch.ts` reports corruption.
+        // These appear in the log messages and metrics of Raft. `integrity-watch.ts` reports corruption.
         return;
       case 'Overflow':
         this.publish({ type: 'Overflow', dropped: 1 });

@@ -1,5 +1,7 @@
+import { World } from '@cluster/sim';
 import { expect, it } from 'vitest';
 import { logEvent } from '../../src/events/event-log.ts';
+import { simulatedManager } from '../../src/simulated.ts';
 import type { ClusterEvent } from '../../src/types.ts';
 
 function logged(event: ClusterEvent): readonly unknown[] {
@@ -23,4 +25,18 @@ it('metadata values are not logged', () => {
 it('an event that another component logs is not logged twice', () => {
   const error = Object.assign(new Error('x'), { line: 'x' }) as never;
   expect(logged({ type: 'LogFailed', error, at: 1 })).toEqual([]);
+});
+
+it('a node logs an election once, although Raft alone logs it too', async () => {
+  const world = new World({ seed: 1 });
+  const lines: string[] = [];
+  const log = (_level: string, message: string, fields?: Readonly<Record<string, unknown>>): void => {
+    if (fields?.['event'] === 'LeaderChanged') lines.push(message);
+  };
+  world.spawn('n1', (ports) => {
+    void simulatedManager({ ...ports, logger: { log } }, {}).start();
+    return {};
+  });
+  await world.pass(3000);
+  expect(lines).toEqual(['n1 leads term 1']);
 });

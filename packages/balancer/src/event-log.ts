@@ -1,0 +1,19 @@
+/** Logs the state changes of endpoints. */
+import type { Logger } from '@cluster/core';
+
+const messages: Readonly<Record<string, string>> = {
+  Ejected: 'endpoint ejected',
+  EjectionRefused: 'failing endpoint not ejected: the others cannot carry its load',
+  Probing: 'probing endpoint',
+  Restored: 'endpoint restored',
+  Draining: 'draining endpoint',
+  HotspotDetected: 'hot spot detected',
+  HotspotCleared: 'hot spot cleared',
+};
+
+/** Keys and session IDs are the application's data, so they are left out. */
+export function logEvent(logger: Logger, event: { readonly type: string; readonly keys?: unknown }): void {
+  const { type, keys: _keys, ...fields } = event;
+  const message = messages[type];
+  if (message !== undefined) logger.log('info', message, { event: type, ...fields });
+}
