@@ -286,6 +286,7 @@ export class Runtime {
         members,
         replicas,
         onBug,
+        hasWritten: () => this.own.index > 0,
         onDiscard: () => this.events.noLeader(replicas.logOf(0)),
       }),
     );

@@ -23,6 +23,7 @@ import { composeNode } from './open-node.ts';
 import { checkSections } from './config-sections.ts';
 import { SimulatedStreams } from './messaging/simulated-streams.ts';
 import { checkDatabases, type DatabasesInput } from './replication/databases.ts';
+import { inMemoryDirectory } from './replication/in-memory-directory.ts';
 import { parseManagerConfig } from './config.ts';
 import type { ManagerConfigInput } from './generated/options.ts';
 import { PortableManager } from './manager.ts';
@@ -49,6 +50,8 @@ export interface SimulatedOptions extends DatabasesInput {
   readonly config?: ManagerConfigInput;
   /** Instead of a database. */
   readonly stateMachine?: StateMachine;
+  /** Simulates a node without `dataDir`, which loses everything in a restart. Default: false. */
+  readonly inMemory?: boolean;
   /** Maps keys to replicas. */
   readonly replicas?: ReplicaMap;
   /** Stores what `backup(path)` produces. Without it, that call fails. */
@@ -63,18 +66,27 @@ const transportPort = 7947;
 const smallWal = { segmentBytes: 65_536, growthBytes: 16_384 };
 
 /**
- * Creates a manager, not yet started, for one process of a simulated node. Its Raft log is on the node's simulated disk.
+ * Creates a manager, not yet started, for one process of a simulated node. Its Raft log is on the node's simulated disk, unless
+ * `inMemory` is set.
  */
 export function simulatedManager(ports: SimulatedPorts, options: SimulatedOptions): PortableManager {
   const { name: nodeId, host, clock, logger, tracer } = ports;
-  const { config: input = {}, database, participants, replicas, stateMachine, writeBackup } = options;
+  const {
+    config: input = {},
+    database,
+    inMemory = false,
+    participants,
+    replicas,
+    stateMachine,
+    writeBackup,
+  } = options;
   const given = parseManagerConfig({
     ...input,
     nodeId,
     bind: { host, port: gossipPort },
     transport: { bind: { host, port: transportPort } },
     // What it stores outlasts the process, too.
-    dataDir: 'disk',
+    dataDir: inMemory ? undefined : 'disk',
     trace: { steps: 0 },
   });
   const config = checkSections(given, logger);
@@ -82,13 +94,13 @@ export function simulatedManager(ports: SimulatedPorts, options: SimulatedOption
   const metrics = new MetricsRegistry();
   const parts = { nodeId, config, database, shards, participants, stateMachine, replicas };
   return new PortableManager({
-    ...composeNode({ ...parts, logger, metrics, tracer }, nodePorts(ports)),
+    ...composeNode({ ...parts, logger, metrics, tracer }, nodePorts(ports, inMemory)),
     utilization: () => 0,
     ...(writeBackup && { writeBackup }),
   });
 }
 
-function nodePorts(ports: SimulatedPorts): NodePorts {
+function nodePorts(ports: SimulatedPorts, inMemory: boolean): NodePorts {
   const { clock, datagrams, disk, host, incarnation, wallClock } = ports;
   const seeds = Prng.fromSeed(ports.seed, 'manager');
   const seed = (): number => seeds.u32();
@@ -99,20 +111,29 @@ function nodePorts(ports: SimulatedPorts): NodePorts {
     seed,
     randomId: () => `${seed().toString(36)}${seed().toString(36)}`.padStart(13, '0').slice(0, 13),
     bootId,
-    takeFolder: async () => ({
-      disk,
-      openLogs: async (folder, wal, onProblem) => {
-        const watch = onProblem && { clock, onProblem };
-        const storage = new WriteAheadLog({ ...smallWal, ...wal, disk, watch, directory: `${folder}/wal` });
-        const snapshots = new SnapshotFiles({ disk, watch, directory: `${folder}/snapshots` });
-        const close = async (): Promise<void> => {
-          await toPromise<void>((done) => snapshots.close(done));
-          await toPromise<void>((done) => storage.close(done));
-        };
-        return { ports: { clock, wallClock: clock, storage, snapshots }, close };
-      },
-      release: async () => undefined,
-    }),
+    takeFolder: async () =>
+      inMemory
+        ? inMemoryDirectory({ clock, wallClock: clock })
+        : {
+            disk,
+            openLogs: async (folder, wal, onProblem) => {
+              const watch = onProblem && { clock, onProblem };
+              const storage = new WriteAheadLog({
+                ...smallWal,
+                ...wal,
+                disk,
+                watch,
+                directory: `${folder}/wal`,
+              });
+              const snapshots = new SnapshotFiles({ disk, watch, directory: `${folder}/snapshots` });
+              const close = async (): Promise<void> => {
+                await toPromise<void>((done) => snapshots.close(done));
+                await toPromise<void>((done) => storage.close(done));
+              };
+              return { ports: { clock, wallClock: clock, storage, snapshots }, close };
+            },
+            release: async () => undefined,
+          },
     startTransport: (config, given) => {
       const { clusterName, nodeId } = config;
       const streams = new SimulatedStreams({ clock, streams: ports.streams, nodeId, clusterName });
@@ -128,7 +149,7 @@ function nodePorts(ports: SimulatedPorts): NodePorts {
       };
       return Swim.start(config, {
         ...given,
-        ...stores,
+        ...(!inMemory && stores),
         clock,
         datagrams,
         streams: ports.streams,

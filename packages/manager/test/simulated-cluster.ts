@@ -17,6 +17,10 @@ export class SimulatedCluster {
   readonly backups = new Map<string, Uint8Array>();
   /** A node with a shard opens the control store at its start. */
   hasShard = true;
+  /** The nodes that start without a data directory. */
+  readonly inMemory = new Set<string>();
+  /** False: the nodes have no database, as in the README. */
+  hasDatabase = true;
   readonly #managers = new Map<string, Manager>();
   readonly #configs = new Map<string, ManagerConfigInput>();
 
@@ -32,8 +36,8 @@ export class SimulatedCluster {
           const shards = this.hasShard ? [{ group: 3, name: 'stock', database: new KvDatabase() }] : [];
           const options = {
             config: { raft, ...this.#configs.get(name) },
-            database: new KvDatabase(),
-            shards,
+            ...(this.hasDatabase && { database: new KvDatabase(), shards }),
+            inMemory: this.inMemory.has(name),
             writeBackup: async (path: string, chunks: AsyncIterable<Uint8Array>) => {
               const parts: Uint8Array[] = [];
               for await (const chunk of chunks) parts.push(chunk);

@@ -8,6 +8,7 @@ import {
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
+import type { MemberUsage } from '../messaging/control-schemas.ts';
 import {
   type BootstrapEvent,
   bootstrapMachine,
@@ -17,6 +18,7 @@ import {
 import { Inquiry } from './inquiry.ts';
 import { encodeClaim, type LogClaim } from './log-claim.ts';
 import { isForeign, type LogReport } from './precedence.ts';
+import type { Census } from './start-over.ts';
 import {
   awaitedHolders,
   type BootstrapSettings,
@@ -55,6 +57,9 @@ export interface BootstrapResponse {
  */
 export type Admission = 'open' | 'growing' | 'held' | 'isolated' | 'fenced';
 
+/** The voters of a log that replaces an empty one: this node, none, or those of the settings if they list this node. */
+export type NewLog = 'alone' | 'waiting' | 'configured';
+
 export interface BootstrapPorts {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -80,8 +85,10 @@ export interface BootstrapPorts {
   readonly request: (to: string, request: BootstrapRequest, done: Done<BootstrapResponse | null>) => void;
   /** Writes complete in the order of the calls. */
   readonly store: (state: BootstrapState, done: Done<void>) => void;
-  /** Deletes the empty log. The new one starts at `term`, with this node as its only voter or with no members. */
-  readonly replaceLog: (as: 'alone' | 'waiting', term: number, done: Done<void>) => void;
+  /** Deletes the empty log. The new one starts at `term`. */
+  readonly replaceLog: (as: NewLog, term: number, done: Done<void>) => void;
+  /** Tells the other members to start over too. */
+  readonly announceStartOver?: () => void;
   /** Stops serving from the local log, until a leader adds this node again. */
   readonly standAside: () => void;
   /** Whether a call is waiting for the next survey. */
@@ -192,7 +199,7 @@ export class BootstrapEngine {
     const { state } = this;
     if (state === 'opening') return null;
     if (state === 'fenced') return 'fenced';
-    if (state === 'discovering') return 'isolated';
+    if (state === 'discovering' || state.startsWith('startingOver')) return 'isolated';
     if (state === 'member.growing') return 'growing';
     return state.startsWith('member') || state === 'provisional.uncontested' ? 'open' : 'held';
   }
@@ -247,6 +254,16 @@ export class BootstrapEngine {
     if (!this.#isPromised) return respond(false);
     const holders = [...new Set([...this.#stored.holders, from])];
     this.#store({ holders }, ({ ok }) => respond(ok));
+  }
+
+  /** Every known member has said whether it has seen the cluster used. */
+  membersPolled(census: Census): void {
+    this.#send({ type: 'MEMBERS_POLLED', ...census });
+  }
+
+  /** Another member has decided to start over. @param own what this node would respond to a poll now. */
+  startOverAnnounced(own: MemberUsage): void {
+    if (this.#situation.log !== null) this.#send({ type: 'START_OVER_ANNOUNCED', own });
   }
 
   /** An operator has declared that the node will not return. */
@@ -308,6 +325,10 @@ export class BootstrapEngine {
         return this.#replaceLog('alone');
       case 'discardLog':
         return this.#replaceLog('waiting');
+      case 'announceStartOver':
+        return this.#ports.announceStartOver?.();
+      case 'resetLog':
+        return this.#replaceLog('configured');
       case 'standAside':
         return this.#ports.standAside();
       case 'fence':
@@ -437,14 +458,14 @@ export class BootstrapEngine {
     return expect === 0 && (claim?.type === 'waiting' || !this.#stored.holders.includes(nodeId));
   }
 
-  #replaceLog(as: 'alone' | 'waiting'): void {
+  #replaceLog(as: NewLog): void {
     const event = this.#event;
     const term = Math.max(this.#stored.term, this.#situation.log?.term ?? 0);
     const theirs = as === 'waiting' && event?.type === 'PEER_REPORTED' ? event.theirs : null;
     const holders = theirs === null ? [] : [theirs.nodeId, ...this.#unreachableOf(theirs)];
-    this.#isDiscovering = false;
+    this.#isDiscovering = as === 'configured' && this.#ports.mustDiscover;
     this.#isFounder &&= as === 'alone';
-    this.#store({ holders, term, hasServed: undefined }, () =>
+    this.#store({ holders, term, fencedBy: [], hasServed: undefined }, () =>
       this.#ports.replaceLog(as, term, () => this.#send({ type: 'LOG_REPLACED' })),
     );
   }
@@ -549,7 +570,7 @@ export class BootstrapEngine {
   #claimOf(log: LocalLog | null): LogClaim {
     const { hasVoterList, mayPropose, expect, isStored } = this.#ports.settings;
     const { state } = this;
-    if (state === 'bootstrapping') return { type: 'opening' };
+    if (state === 'bootstrapping' || state.startsWith('startingOver')) return { type: 'opening' };
     if (state === 'discarding') return { type: mayPropose ? 'waiting' : 'none' };
     // A former member keeps its log, which may be the last replica.
     if (log?.standing !== 'voter') return { type: mayPropose && log?.isBlank === true ? 'waiting' : 'none' };

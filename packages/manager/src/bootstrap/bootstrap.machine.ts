@@ -7,10 +7,14 @@
  *
  * Clusters that were bootstrapped apart cannot be merged. When they meet, the one that loses by `precedence.ts` discards its log if that is
  * empty, and fences itself otherwise. Gossip only says whom to ask: fences and promises rest on authenticated requests.
+ *
+ * A cluster without data directories that has lost its quorum and was never used starts over: see `start-over.ts`.
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
+import type { MemberUsage } from '../messaging/control-schemas.ts';
 import { isOutranked, type LogReport, wasRemoved, yieldsTo } from './precedence.ts';
+import { type Census, hasNothingToLose, isLostAndUnused } from './start-over.ts';
 import type { Survey } from './survey.ts';
 
 export type BootstrapEvent =
@@ -30,6 +34,8 @@ export type BootstrapEvent =
   | { readonly type: 'PROMISE_REQUESTED'; readonly from: string; readonly omitted: readonly string[] }
   | { readonly type: 'PROMISES_GRANTED' }
   | { readonly type: 'PROMISE_REFUSED'; readonly by: string }
+  | ({ readonly type: 'MEMBERS_POLLED' } & Census)
+  | { readonly type: 'START_OVER_ANNOUNCED'; readonly own: MemberUsage }
   | { readonly type: 'LOG_REPLACED' };
 
 export interface BootstrapTimings {
@@ -99,12 +105,15 @@ export const bootstrapMachine = setup({
     peerTakesPrecedence: reported(({ ours, theirs, isHolderDown }) => isHolderDown || yieldsTo(ours, theirs)),
     isOutrankedAndEmpty: reported(({ ours, theirs, mayDiscard }) => mayDiscard && isOutranked(ours, theirs)),
     isOutranked: reported(({ ours, theirs }) => isOutranked(ours, theirs)),
+    clusterIsLostAndUnused: ({ event }) => event.type === 'MEMBERS_POLLED' && isLostAndUnused(event),
+    hasNothingToLose: ({ event }) => event.type === 'START_OVER_ANNOUNCED' && hasNothingToLose(event.own),
     proposalIsComplete: ({ event }) => event.type === 'PROMISE_REQUESTED' && event.omitted.length === 0,
   },
   delays: {
     settleTime: ({ context }) => Math.max(context.settleMs, settleMsPerParticipant * context.participants),
     discoveryTimeout: ({ context }) => context.discoveryMs,
     gracePeriod: ({ context }) => 3 * context.pollMs,
+    announcementTime: ({ context }) => 2 * context.pollMs,
     pollInterval: ({ context }) => context.pollMs,
   },
   actions: {
@@ -121,6 +130,8 @@ export const bootstrapMachine = setup({
     promise: effect(),
     createLog: effect(),
     discardLog: effect(),
+    announceStartOver: effect(),
+    resetLog: effect(),
     standAside: effect(),
     fence: effect(),
     reviewFence: effect(),
@@ -168,7 +179,10 @@ export const bootstrapMachine = setup({
     waiting: {
       description: 'Not a member of any Raft group.',
       initial: 'searching',
-      on: { SURVEYED: { guard: 'hasLog', target: 'member' } },
+      on: {
+        SURVEYED: { guard: 'hasLog', target: 'member' },
+        START_OVER_ANNOUNCED: { guard: 'hasNothingToLose', target: 'startingOver' },
+      },
       states: {
         searching: {
           description: 'Knows no cluster, and too few nodes have met or another node is the proposer.',
@@ -251,6 +265,22 @@ export const bootstrapMachine = setup({
       entry: 'discardLog',
       on: { LOG_REPLACED: 'opening' },
     },
+    startingOver: {
+      description: 'The quorum is lost for good, and no member has seen the cluster used. Raft is muted.',
+      initial: 'muting',
+      states: {
+        muting: {
+          description:
+            'Waits until the other members are muted too, so that no old replica talks to a new one.',
+          after: { announcementTime: 'resetting' },
+        },
+        resetting: {
+          description: 'Replacing its logs with those that a restart would give it.',
+          entry: 'resetLog',
+        },
+      },
+      on: { LOG_REPLACED: 'opening' },
+    },
     member: {
       id: 'member',
       description: 'A voter or learner of a log that it keeps.',
@@ -262,6 +292,12 @@ export const bootstrapMachine = setup({
           { guard: 'isOutranked', target: 'fenced', actions: 'fence' },
           { guard: 'wasRemoved', target: 'waiting', actions: 'standAside' },
         ],
+        MEMBERS_POLLED: {
+          guard: 'clusterIsLostAndUnused',
+          target: 'startingOver',
+          actions: 'announceStartOver',
+        },
+        START_OVER_ANNOUNCED: { guard: 'hasNothingToLose', target: 'startingOver' },
       },
       states: {
         growing: {
@@ -302,6 +338,12 @@ export const bootstrapMachine = setup({
       on: {
         SURVEYED: { guard: 'fenceIsLifted', target: 'opening' },
         PEER_REPORTED: { actions: 'reviewFence' },
+        MEMBERS_POLLED: {
+          guard: 'clusterIsLostAndUnused',
+          target: 'startingOver',
+          actions: 'announceStartOver',
+        },
+        START_OVER_ANNOUNCED: { guard: 'hasNothingToLose', target: 'startingOver' },
       },
     },
   },

@@ -9,6 +9,8 @@ export function obstacleOf(situation: Situation, survey: Survey): string | null 
   const { peers, settings } = situation;
   if (survey.log !== 'none' && survey.log !== 'unconfirmed') return null;
   const holders = survey.holders.length > 0 ? survey.holders : situation.awaitedElsewhere;
+  if (holders.length > 0 && !settings.isStored)
+    return `waiting for ${holders.join(', ')}, which may still hold the cluster's data: check the network, or start it again. If it is gone for good, removeNode() or \`cluster remove\` allows a new, empty cluster`;
   if (holders.length > 0)
     return `waiting for ${holders.join(', ')}, which may hold the cluster's data: start it on its data directory. If the data is lost for good, removeNode() or \`cluster remove\` allows a new, empty cluster`;
   if (survey.log === 'unconfirmed') return null;

@@ -4,7 +4,7 @@ import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { LogStatus } from '../replication/ports.ts';
-import type { Admission } from './bootstrap-engine.ts';
+import type { Admission, NewLog } from './bootstrap-engine.ts';
 import { splitBrain } from './diagnostics.ts';
 import { type Gate, type GateOptions, type OpenLog, ReplaceableLog } from './replaceable-log.ts';
 import type { LocalLog } from './survey.ts';
@@ -16,7 +16,7 @@ export interface LocalLogsOptions {
   /** The logs were on disk before this start, so their content is unknown until they are replayed. */
   readonly isReplaying: boolean;
   /** Deletes the closed logs and opens new ones, by group. */
-  readonly reopen: (as: 'alone' | 'waiting', term: number) => Promise<ReadonlyMap<number, OpenLog>>;
+  readonly reopen: (as: NewLog, term: number) => Promise<ReadonlyMap<number, OpenLog>>;
 }
 
 const isIsolated = (admission: Admission): boolean => admission === 'isolated' || admission === 'fenced';
@@ -148,12 +148,14 @@ export class LocalLogs {
     for (const listener of this.#isolationListeners) listener();
   }
 
-  async replace(as: 'alone' | 'waiting', term: number): Promise<void> {
+  async replace(as: NewLog, term: number): Promise<void> {
     try {
       if (this.#hasContent)
         throw managerError('MANAGER_INTERNAL', 'A Raft log with data must not be discarded.');
       await Promise.all(Array.from(this.#logs.values(), (log) => log.close()));
-      this.#isReplaying = false;
+      // A listed voter is a member of the new log too, and must not keep what it has built on the old one.
+      this.#refresh();
+      this.#isReplaying = this.#isReplica = this.#isRemoved = false;
       for (const [group, log] of await this.#options.reopen(as, term)) this.#logs.get(group)?.follow(log);
     } catch (error) {
       const failure = asClusterError(error);

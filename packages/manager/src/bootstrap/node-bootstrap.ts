@@ -13,7 +13,13 @@ import { controlMessages, controlTypeIds } from '../messaging/control-messages.t
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import { BootstrapEngine, type BootstrapRequest, type BootstrapResponse } from './bootstrap-engine.ts';
+import {
+  BootstrapEngine,
+  type BootstrapRequest,
+  type BootstrapResponse,
+  type NewLog,
+} from './bootstrap-engine.ts';
+import { CensusPoll } from './census-poll.ts';
 import { CoordinationUsage } from './coordination-usage.ts';
 import { obstacleOf, riskySetting, stillRunning, twoClusters } from './diagnostics.ts';
 import { decodeClaim, encodeClaim } from './log-claim.ts';
@@ -37,6 +43,8 @@ export interface NodeBootstrapOptions {
   readonly quorum: (QuorumComponent & Partial<ReplaceableQuorum>) | null;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
+  /** Whether a write of this node has been acknowledged, perhaps by a replica on another node. */
+  readonly hasWritten: () => boolean;
   /** The node is about to discard its empty Raft log. */
   readonly onDiscard: () => void;
   readonly onBug: (error: unknown) => void;
@@ -67,6 +75,7 @@ export class NodeBootstrap {
   readonly #engine: BootstrapEngine | null;
   readonly #untagged: UntaggedPeers;
   readonly #rejoin: Rejoin;
+  readonly #census: CensusPoll | null;
   #coordinationUsage: CoordinationUsage | null = null;
   readonly #waiting = new Set<() => void>();
   /** The gossip addresses at which other nodes have reported a cluster. */
@@ -98,6 +107,8 @@ export class NodeBootstrap {
       join: (seeds, signal) => options.membership.join(seeds, signal),
     });
     this.#engine = localLogs === undefined ? null : this.#createEngine(localLogs);
+    this.#census =
+      this.#engine && new CensusPoll({ ...options, engine: this.#engine, isUsed: () => this.#isUsed() });
   }
 
   start(): void {
@@ -129,6 +140,7 @@ export class NodeBootstrap {
     this.#isStopped = true;
     this.#engine?.stop();
     this.#rejoin.stop();
+    this.#census?.stop();
     for (const wake of this.#waiting) wake();
   }
 
@@ -340,6 +352,7 @@ export class NodeBootstrap {
         ),
       replaceLog: (as, term, done) =>
         void complete(() => (this.#replacing = this.#replaceLog(localLogs, as, term)), done),
+      announceStartOver: () => this.#census?.announce(),
       standAside: () => localLogs.standAside(),
       isAwaited: () => this.#waiting.size > 0,
       onSurveyed: () => this.#surveyed(localLogs),
@@ -377,6 +390,20 @@ export class NodeBootstrap {
     if (content !== 'none') return content;
     if (coordination?.log?.() && this.#coordinationUsage?.hasServed === true) return 'some';
     return replicas.data?.freshness.isCaughtUp === true ? 'none' : 'unknown';
+  }
+
+  /** Whether this node has seen any use of its cluster, in whatever role. A command that is not applied yet may have been acknowledged. */
+  #isUsed(): boolean {
+    const { coordination, hasWritten, localLogs, replicas } = this.#options;
+    return (
+      hasWritten() ||
+      (localLogs?.inspect()?.content ?? 'none') !== 'none' ||
+      replicas.groups.some(({ log }) => log.hasUnappliedCommands?.()) ||
+      this.#engine?.situation.stored.hasServed === true ||
+      this.#coordinationUsage?.hasServed === true ||
+      // A leader that has lost its quorum still appends the node leases of the restarted nodes.
+      coordination?.log?.()?.hasUnappliedCommands?.({ exceptOwn: true }) === true
+    );
   }
 
   #peers(localLogs: LocalLogsComponent): readonly Peer[] {
@@ -430,10 +457,10 @@ export class NodeBootstrap {
     }
   }
 
-  async #replaceLog(localLogs: LocalLogsComponent, as: 'alone' | 'waiting', term: number): Promise<void> {
+  async #replaceLog(localLogs: LocalLogsComponent, as: NewLog, term: number): Promise<void> {
     const { coordination, members, membership, onDiscard, quorum } = this.#options;
     if (this.#engine?.isRunning !== true) return;
-    if (as === 'waiting') {
+    if (as !== 'alone') {
       this.#hasReachedLog = false;
       onDiscard();
     }
@@ -456,15 +483,21 @@ export class NodeBootstrap {
     this.#hasMetOthers ||= situation.peers.length > 0;
     this.#rememberAddresses(localLogs);
     this.#rejoin.refresh();
+    this.#census?.refresh();
     if (state !== this.#loggedState) {
       if (state === 'bootstrapping') logger.log('info', 'bootstrapping a new cluster');
       if (state === 'discarding')
         logger.log('info', 'joining an existing cluster: discarding the empty Raft log');
+      if (state === 'startingOver.muting')
+        logger.log(
+          'warn',
+          'starting over: most voters have restarted without a data directory, and no member has seen the cluster used',
+        );
       if (state === 'fenced')
         logger.log('error', 'split brain: this node is fenced and refuses writes', {
           otherCluster: situation.stored.fencedBy,
         });
-      else if (this.#loggedState === 'fenced')
+      else if (this.#loggedState === 'fenced' && !state.startsWith('startingOver'))
         logger.log('warn', 'the other cluster is gone: lifting the fence');
       this.#loggedState = state;
     }

@@ -64,7 +64,8 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
   const voters = initialVoters(nodeId, config, { hasLog, hasJoined });
   const canAsk = (config.join ?? []).length + Object.keys(config.peers).length > 0;
   const mustDiscover = hasVoterList && voters?.includes(nodeId) === true && canAsk;
-  const mayBeDiscarded = !hasVoterList || voters?.length === 1;
+  const mayBeDiscarded = !hasVoterList || voters?.length === 1 || config.dataDir === undefined;
+  const listed = config.voters?.includes(nodeId) === true ? config.voters : [];
   const open = (): ReturnType<Logs['open']> =>
     logs.open(
       machines.map(({ group, stateMachine }) => ({
@@ -78,9 +79,10 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
     admission: stored.fencedBy.length > 0 ? 'fenced' : mustDiscover && !hasLog ? 'isolated' : 'held',
     isReplaying: hasLog,
     reopen: async (as, term) => {
-      hasJoined = as === 'waiting';
+      const initial = { alone: [nodeId], waiting: [], configured: listed }[as];
+      hasJoined = initial.length === 0;
       await deleteLogs(disk, hasJoined, hasVoterList);
-      logs.startOver(hasJoined ? [] : [nodeId], term);
+      logs.startOver(initial, term);
       return open();
     },
   });

@@ -1,5 +1,5 @@
 /** The port through which bootstrap inspects, gates and replaces the Raft groups of a node. */
-import type { Admission } from './bootstrap-engine.ts';
+import type { Admission, NewLog } from './bootstrap-engine.ts';
 import type { BootstrapState, LocalLog } from './survey.ts';
 
 /** The Raft groups of a node, and what bootstrap stores beside them. */
@@ -15,8 +15,8 @@ export interface LocalLogsComponent {
   /** Null on a gateway. Unlike the status of the logs, it is not masked by the admission. */
   inspect(): LocalLog | null;
   store(state: BootstrapState): Promise<void>;
-  /** Deletes the empty logs. The new ones have this node as their only voter, or wait to be added to a cluster. */
-  replace(as: 'alone' | 'waiting', term: number): Promise<void>;
+  /** Deletes the empty logs. */
+  replace(as: NewLog, term: number): Promise<void>;
   /** Reports the node as outside the Raft configuration, until it hears from a leader again. */
   standAside(): void;
   admit(admission: Admission): void;

@@ -81,6 +81,7 @@ export class ReplaceableLog {
       onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
       failCalls: (error) => this.#current?.failCalls(error),
       hasFailed: () => this.#current?.hasFailed() ?? false,
+      hasUnappliedCommands: (options) => this.#current?.hasUnappliedCommands(options) ?? false,
       stayAwake: () => this.#current?.stayAwake(),
       restMs: () => this.#current?.restMs() ?? 0,
       applied: (fromIndex) => current().applied(fromIndex),

@@ -128,6 +128,8 @@ export interface HealthInput {
   readonly hasHeardVoter?: boolean | undefined;
   /** What to do if the quorum is permanently lost; null otherwise. */
   readonly recovery?: string | null;
+  /** This node has no data directory. */
+  readonly isInMemory?: boolean;
   /** Whether this node has something that needs a replicated log: a database, a state machine, or sessions. */
   readonly needsLog: boolean;
   /** How long the database has completed no query while queries were waiting. */
@@ -184,7 +186,7 @@ function ownChecks(input: HealthInput): HealthCheck[] {
   const { log, quorum, recordsProblem, sessionsAwait, stopped, stuckMs } = input;
   const checks = [
     logCheck(input),
-    ...(log === null ? [] : [...replicaChecks(log), ...identityChecks(log.status)]),
+    ...(log === null ? [] : [...replicaChecks(log), ...identityChecks(log.status, input.isInMemory)]),
     ...voteChecks(input),
     ...diskChecks(input),
     ...choiceChecks(input),
@@ -332,21 +334,17 @@ function voteChecks({ log, logFailure, nodeId, reports, voters }: HealthInput): 
 }
 
 /** Problems with the storage identities and log IDs of members. Without a problem there is no check. */
-function identityChecks({
-  admission,
-  commitIndex,
-  followers = [],
-  returning = [],
-  strangers = [],
-  voters,
-}: LogStatus): HealthCheck[] {
+function identityChecks(
+  { admission, commitIndex, followers = [], returning = [], strangers = [], voters }: LogStatus,
+  isInMemory = false,
+): HealthCheck[] {
   const checks: HealthCheck[] = [];
   const fail = (name: HealthCheckName, detail: string, isRequired = false): void =>
     void checks.push({ name, ok: false, detail, isRequired });
   if (admission === 'waiting')
     fail(
       'storage',
-      'the data directory was wiped or replaced: this node cannot vote until the cluster readmits it',
+      `${isInMemory ? 'the in-memory Raft log was lost in a restart' : 'the data directory was wiped or replaced'}: this node cannot vote until the cluster readmits it`,
       true,
     );
   // A node of an older release has no log ID. It only needs an upgrade.
@@ -371,7 +369,8 @@ function identityChecks({
     ({ nodeId, matchIndex }) => `${nodeId} is ${commitIndex - matchIndex} entries behind`,
   );
   const back = returning.map(
-    (nodeId) => `${nodeId} returned with a wiped or replaced data directory, and cannot vote yet`,
+    (nodeId) =>
+      `${nodeId} returned with ${isInMemory ? 'an empty Raft log' : 'a wiped or replaced data directory'}, and cannot vote yet`,
   );
   if (late.length + back.length > 0) fail('followers', [...late, ...back].join('; '));
   return checks;
@@ -448,10 +447,13 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
   const search = input.members.every(({ id }) => id === nodeId)
     ? 'no other node found: if the cluster has any, add them to `join`. Otherwise '
     : '';
+  const restart = input.isInMemory
+    ? 'their in-memory Raft logs are lost. For a new, empty cluster, restart all nodes'
+    : 'start the current voters on their data directories, or run `cluster restore`. For a new, empty cluster, start all nodes on empty data directories';
   if (log === null && voters.every(hasNoReplica))
     return check(
       false,
-      `${search}the voters are ${voters.join(', ')}, but none of them has a replica: start the current voters on their data directories, or run \`cluster restore\`. For a new, empty cluster, start all nodes on empty data directories, without \`bootstrap: "never"\``,
+      `${search}the voters are ${voters.join(', ')}, but none of them has a replica: ${restart}, without \`bootstrap: "never"\``,
     );
   if (reachable.length < needed) return check(false, detail + searchAdvice(input));
   if (log !== null || reports === undefined) return check(true, detail);

@@ -133,6 +133,7 @@ export class HealthReporter {
     ];
     const status = data?.log.status();
     const reports = node?.reports.all;
+    const isInMemory = config.dataDir === undefined;
     return assessHealth({
       nodeId,
       lifecycle: lifecycle.state,
@@ -164,7 +165,8 @@ export class HealthReporter {
       reports,
       hasHeardVoter: node?.reports.hasHeardVoter,
       unconfirmed: node?.divergence.unconfirmed,
-      recovery: node && recoveryAdvice(votersOf(node.reports.voterSets()[0], node.reports.all)),
+      recovery: node && recoveryAdvice(votersOf(node.reports.voterSets()[0], node.reports.all), isInMemory),
+      isInMemory,
       needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
       eventLoopProblem: this.#eventLoop?.problem() ?? undefined,
       recordsProblem: components?.coordination?.problem?.() ?? null,
@@ -207,7 +209,12 @@ export class HealthReporter {
     const problem = this.#searchProblem(node);
     const mismatch = problem !== null && /gossip key|label/.test(problem) ? problem : null;
     const sets = node.reports.voterSets();
-    return survivalOf(votersOf(sets[0], node.reports.all, node.members.nodes()), sets, mismatch);
+    return survivalOf(
+      votersOf(sets[0], node.reports.all, node.members.nodes()),
+      sets,
+      mismatch,
+      this.#options.context.config.dataDir === undefined,
+    );
   }
 
   paths({ components, members }: MonitoredNode, options: CallOptions): Promise<PathMatrix> {

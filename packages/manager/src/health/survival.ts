@@ -59,11 +59,13 @@ export function votersOf(
 /**
  * @param voters those of the data group.
  * @param gossipProblem why this node cannot join the others; null if nothing is known.
+ * @param isInMemory this node has no data directory.
  */
 export function survivalOf(
   voters: readonly Voter[],
   sets: readonly [VoterSet, ...VoterSet[]],
   gossipProblem: string | null = null,
+  isInMemory = false,
 ): Survival {
   const names = [...new Set(voters.map(({ datacenter }) => datacenter))].filter((name) => name !== '');
   const datacenters = names.toSorted().map((name) => {
@@ -71,15 +73,23 @@ export function survivalOf(
     return { name, voters: own, isSpare: sets.every((set) => marginOf(set, own) >= 0) };
   });
   const weakest = weakestOf(sets);
-  const advice = repairAdvice(voters, weakest, gossipProblem) ?? growthAdvice(voters, weakest, datacenters);
+  const advice =
+    repairAdvice(voters, weakest, gossipProblem, isInMemory) ?? growthAdvice(voters, weakest, datacenters);
   return { nodes: marginOf(weakest), datacenters, advice };
 }
 
+const restartAll = 'stop all nodes and start them again, which discards the data.';
+
 /** Null unless so many voters have lost their data that the rest can never elect a leader, which alone could readmit them. */
-export function recoveryAdvice(voters: readonly Pick<Voter, 'id' | 'state'>[]): string | null {
+export function recoveryAdvice(
+  voters: readonly Pick<Voter, 'id' | 'state'>[],
+  isInMemory: boolean,
+): string | null {
   const ids = voters.map(({ id }) => id);
   const wiped = voters.filter(({ state }) => state === 'wiped').map(({ id }) => id);
   if (wiped.length === 0 || ids.length - wiped.length >= majorityOf({ voters: ids })) return null;
+  if (isInMemory)
+    return `The in-memory Raft logs of ${wiped.join(', ')} were lost in a restart, and the quorum with them. A cluster that was never used starts over once every member responds, unless one has \`bootstrap: "never"\`. Otherwise ${restartAll} Set \`dataDir\` to prevent this.`;
   return `The data directories of ${wiped.join(', ')} are empty or outdated, so the quorum is lost and waiting does not help. Restart them on their latest data directories, or stop all nodes and run \`cluster recover\`.`;
 }
 
@@ -87,9 +97,10 @@ function repairAdvice(
   voters: readonly Voter[],
   weakest: VoterSet,
   gossipProblem: string | null,
+  isInMemory: boolean,
 ): string | null {
   if (voters.length === 0) return 'This node does not know the voters yet.';
-  const recovery = recoveryAdvice(voters);
+  const recovery = recoveryAdvice(voters, isInMemory);
   if (recovery !== null) return recovery;
   const down = voters.filter(({ state }) => state === 'down').map(({ id }) => id);
   if (down.length > 0) {
@@ -98,7 +109,7 @@ function repairAdvice(
       return `Restart ${down.join(', ')}, or remove the nodes that will not return.`;
     const cause =
       gossipProblem ??
-      'Check the network, and restart them if they are down. If they are lost for good, run `cluster recover`.';
+      `Check the network, and restart them if they are down. If they are lost for good, ${isInMemory ? restartAll : 'run `cluster recover`.'}`;
     return `This node cannot reach ${down.join(', ')}. ${cause}`;
   }
   const unable = [...new Set([...voters.map(({ id }) => id), ...weakest.voters])].filter(

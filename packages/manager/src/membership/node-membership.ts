@@ -85,9 +85,14 @@ export class NodeMembership {
     return state === 'Dead' || state === 'Left';
   }
 
-  /** Removes a node that is gone from the member list of every node. */
+  /** Removes a node that is gone from the member list of every node. If it is a seed, they no longer redial it. */
   forget(nodeId: string): Promise<void> {
     return this.#removed.forget(nodeId);
+  }
+
+  /** As `forget`, but only from the member lists, or only from the seeds that are redialed. */
+  drop(nodeId: string, from: 'members' | 'seeds'): Promise<void> {
+    return this.#removed.drop(nodeId, from);
   }
 
   /** Calls the listener when an operator, at any node, has removed a node that is gone. */

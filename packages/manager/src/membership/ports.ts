@@ -55,8 +55,8 @@ export interface MembershipComponent {
   vouch?(nodeId: string, address: Address): void;
   /** The member may be down: it is probed next. */
   probeNext?(nodeId: string): void;
-  /** Forgets a member that is dead or has left, because it will not come back. */
-  forget?(nodeId: string): void;
+  /** Forgets a member that is dead or has left, because it will not come back. A seed is no longer redialed, unless `redial` is set. */
+  forget?(nodeId: string, options?: { readonly redial: boolean }): void;
   /** Replaces one tag of this node, and gossips the change. Null removes it. */
   setTag?(name: string, value: string | null): void;
   /** Calls the listener when other nodes know this node at another address. */

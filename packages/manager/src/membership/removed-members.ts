@@ -4,6 +4,7 @@
  */
 import type { MembershipComponent } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import { isUnknownType } from '../errors.ts';
 import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 
@@ -23,26 +24,45 @@ export class RemovedMembers {
   constructor(parts: RemovedMembersParts) {
     this.#parts = parts;
     handleControl(parts.messenger, controlMessages.forgetMember, ({ forget }) => this.#forgetHere(forget));
+    handleControl(parts.messenger, controlMessages.dropMember, ({ nodeId, from }) =>
+      this.#dropHere(nodeId, from),
+    );
   }
 
   /** A node that knows the member to be alive keeps it. One that cannot be reached, or runs an older release, forgets it after a day. */
   async forget(nodeId: string): Promise<void> {
-    const { messenger, others } = this.#parts;
-    const request = { forget: nodeId };
-    await Promise.allSettled(
-      others().map((to) =>
-        requestControl(messenger, to, controlMessages.forgetMember, request, { timeoutMs }),
-      ),
-    );
+    await Promise.allSettled(this.#parts.others().map((to) => this.#forgetAt(to, nodeId)));
     this.#forgetHere(nodeId);
+  }
+
+  /** A voter that was replaced automatically is welcome back as a spare. One that is removed while it runs stays listed until it stops. */
+  async drop(nodeId: string, from: 'members' | 'seeds'): Promise<void> {
+    const { messenger, others } = this.#parts;
+    const dropAt = (to: string): Promise<void> =>
+      requestControl(messenger, to, controlMessages.dropMember, { nodeId, from }, { timeoutMs }).catch(
+        // An older release redials no seeds.
+        (error: unknown) =>
+          isUnknownType(error) && from === 'members' ? this.#forgetAt(to, nodeId) : undefined,
+      );
+    await Promise.allSettled(others().map(dropAt));
+    this.#dropHere(nodeId, from);
   }
 
   onForgotten(listener: (nodeId: string) => void): void {
     this.#listeners.push(listener);
   }
 
-  #forgetHere(nodeId: string): void {
-    this.#parts.membership.forget?.(nodeId);
+  #forgetAt(to: string, forget: string): Promise<void> {
+    return requestControl(this.#parts.messenger, to, controlMessages.forgetMember, { forget }, { timeoutMs });
+  }
+
+  #dropHere(nodeId: string, from: 'members' | 'seeds'): void {
+    if (from === 'members') this.#forgetHere(nodeId, true);
+    else this.#parts.membership.forget?.(nodeId);
+  }
+
+  #forgetHere(nodeId: string, redial = false): void {
+    this.#parts.membership.forget?.(nodeId, { redial });
     for (const listener of this.#listeners) listener(nodeId);
   }
 }

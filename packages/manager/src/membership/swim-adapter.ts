@@ -61,7 +61,7 @@ export function membershipComponent(
     join: (seeds, signal) => swim.join(seeds, { signal }),
     vouch: (id, address) => swim.vouch(id, address),
     probeNext: (id) => swim.probeNext(id),
-    forget: (id) => swim.forget(id),
+    forget: (id, options) => swim.forget(id, options),
     setTag: (name, value) => {
       const tags = { ...swim.self.tags };
       if (value === null) delete tags[name];

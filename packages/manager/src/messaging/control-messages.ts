@@ -210,6 +210,30 @@ export const controlMessages = {
       }),
     ),
   },
+  /** Whether a member objects to starting the cluster over. The request lists all nodes that are asked. */
+  memberUsage: {
+    id: extended(10),
+    from: nodes,
+    request: json('usage request', z.object({ members: z.array(identity).readonly() }), kibi * kibi),
+    response: json('usage response', schemas.memberUsageSchema),
+  },
+  /** Tells a member that the cluster with this log ID starts over. */
+  startOver: {
+    id: extended(11),
+    from: nodes,
+    request: json('request to start over', z.object({ logId: z.string() })),
+    response: empty,
+  },
+  /** One half of `forgetMember`: drops a node from the member list, or stops redialing it as a seed. */
+  dropMember: {
+    id: extended(12),
+    from: nodes,
+    request: json(
+      'request to drop a node',
+      z.object({ nodeId: identity, from: z.enum(['members', 'seeds']) }),
+    ),
+    response: empty,
+  },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

@@ -154,3 +154,19 @@ export const voterReportSchema = z.object({
   ),
 });
 export type VoterReport = z.output<typeof voterReportSchema>;
+
+/** A member's response to a node that may start the cluster over: `bootstrap/start-over.ts`. */
+export const memberUsageSchema = z.object({
+  /** It has no data directory, and `bootstrap` is not `never`. */
+  mayStartOver: z.boolean(),
+  /** It has seen a write, a lock or any other use of its cluster. */
+  isUsed: z.boolean(),
+  /** It knows a member that the sender has not asked. */
+  knowsOthers: z.boolean(),
+  /** The ID of its Raft log; null if it has none. */
+  logId: z.string().max(64).nullable(),
+  isLeader: z.boolean(),
+  /** It is a voter of that log, and does not wait to be readmitted. */
+  canVote: z.boolean(),
+});
+export type MemberUsage = z.output<typeof memberUsageSchema>;

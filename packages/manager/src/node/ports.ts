@@ -1,13 +1,13 @@
 /** The ports of a node on Node: TLS sockets and a data directory. */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { describeError, type Logger, memoryDisk, type Metrics } from '@cluster/core';
+import { describeError, type Logger, type Metrics } from '@cluster/core';
 import { fileDisk, markShared, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
-import { MemoryLogStorage, SnapshotFiles } from '@cluster/raft';
 import { openLogFolder } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
 import { startTransport } from '@cluster/transport/node';
 import type { NodePorts } from '../node-ports.ts';
+import { inMemoryDirectory } from '../replication/in-memory-directory.ts';
 import type { NodeFolder } from '../replication/raft-groups.ts';
 import type { ManagerConfig } from '../config.ts';
 import { serveBackups } from './backup-file.ts';
@@ -28,23 +28,6 @@ export interface NodePortsInput {
   readonly admin: { openIn(dataDir: string): Promise<void> };
 }
 
-/** The in-memory substitute for a data directory. */
-const inMemoryDirectory = (): NodeFolder => ({
-  disk: memoryDisk(),
-  openLogs: async () => ({
-    ports: {
-      clock: systemClock,
-      wallClock: systemWallClock,
-      storage: new MemoryLogStorage(),
-      snapshots: new SnapshotFiles({ disk: memoryDisk() }),
-      afterTurn: queueMicrotask,
-      markShared,
-    },
-    close: async () => undefined,
-  }),
-  release: async () => undefined,
-});
-
 export function nodePorts({
   nodeId,
   config,
@@ -57,7 +40,13 @@ export function nodePorts({
 }: NodePortsInput): NodePorts {
   const { clusterName, dataDir } = config;
   const takeFolder = async (): Promise<NodeFolder> => {
-    if (dataDir === undefined) return inMemoryDirectory();
+    if (dataDir === undefined)
+      return inMemoryDirectory({
+        clock: systemClock,
+        wallClock: systemWallClock,
+        afterTurn: queueMicrotask,
+        markShared,
+      });
     const lock = await takeDataFolder(dataDir, { clusterName, nodeId });
     await admin.openIn(dataDir).catch((error: unknown) => {
       const problem = { error: describeError(error) };

@@ -163,7 +163,7 @@ export class Reconfiguration {
     if (replicas.data !== null || !isGone || votesElsewhere) await this.#removeMember(nodeId, deadline);
     if (bar)
       await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
-    if (isGone) await members.forget(nodeId);
+    await (isGone ? members.forget(nodeId) : members.drop(nodeId, 'seeds'));
   }
 
   async #removeMember(nodeId: string, deadline: Deadline): Promise<void> {

@@ -149,6 +149,11 @@ export interface LogComponent {
   failCalls?(error: ClusterError): void;
   /** Whether the log has stopped with an error. Its status no longer changes. */
   hasFailed?(): boolean;
+  /**
+   * Whether the log has commands after `appliedIndex`. A leader on another node may have acknowledged them.
+   * @param options `exceptOwn`: ignores those that this node appended in its last term as the leader.
+   */
+  hasUnappliedCommands?(options?: { readonly exceptOwn: boolean }): boolean;
   /** Disables quiescence, so that a leader change is detected as early as possible. */
   stayAwake?(): void;
   /** How much later this node may notice a partition because the group is quiesced. */

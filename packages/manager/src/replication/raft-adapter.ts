@@ -6,11 +6,13 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Req
   const listeners: ((change: LogChange) => void)[] = [];
   const changeCalls = { begun: 0, ended: 0 };
   let hasFailed = false;
+  let leaderTerm = 0;
   pump(
     raft.events(),
     (event) => {
       const change = changeOf(event);
       hasFailed ||= change.type === 'Failed';
+      if (change.type === 'RoleChanged' && change.role === 'leader') leaderTerm = change.term;
       for (const listener of listeners) listener(change);
     },
     onError,
@@ -32,6 +34,14 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Req
     onProgress: (listener) => raft.replica.onProgress(listener),
     failCalls: (error) => raft.replica.failCalls(error),
     hasFailed: () => hasFailed,
+    hasUnappliedCommands: (options) => {
+      const { appliedIndex, log } = raft.replica.core;
+      for (let index = appliedIndex + 1; index <= log.lastIndex; index++) {
+        const entry = log.entryAt(index);
+        if (entry?.kind === 'command' && !(options?.exceptOwn && entry.term === leaderTerm)) return true;
+      }
+      return false;
+    },
     stayAwake: () => raft.replica.stayAwake(),
     restMs: () => raft.replica.core.restMs,
     applied: (fromIndex) => raft.applied(fromIndex),

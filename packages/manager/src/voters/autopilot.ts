@@ -191,7 +191,7 @@ export class Autopilot {
       const { voters, learners } = log.status();
       if (action === 'remove' && !signal.aborted && ![...voters, ...learners].includes(nodeId)) {
         logger.log(reason === 'failed' ? 'warn' : 'info', 'removed a voter', { nodeId, reason });
-        if (members.isGone(nodeId)) members.forget(nodeId).catch(() => undefined);
+        if (members.isGone(nodeId)) members.drop(nodeId, 'members').catch(() => undefined);
       }
     }
   }
