@@ -21,9 +21,6 @@ export function refuseSetting(
 type Path = readonly string[];
 type Settings = Readonly<Record<string, unknown>> | undefined;
 
-/** One derived value can break the next rule. No chain of rules is this long. */
-const derivationsMax = 12;
-
 const valueAt = (settings: unknown, path: Path): unknown =>
   path.reduce((section, name) => (section as Settings)?.[name], settings);
 
@@ -43,11 +40,14 @@ export function checkWithDerivedDefaults<S extends z.ZodType>(
 ): CheckedInput<z.output<S>> {
   let settings = input;
   let checked = checkInput(schema, settings, '', true);
-  for (let count = 0; count < derivationsMax; count++) {
+  // One derived value can break the next rule. Each setting is derived once, so that two rules cannot undo each other forever.
+  const derived = new Set<string>();
+  for (;;) {
     const proposal = issuesOf(checked)
       .flatMap(proposalsOf)
-      .find(({ path }) => valueAt(given, path) === undefined);
+      .find(({ path }) => valueAt(given, path) === undefined && !derived.has(path.join()));
     if (proposal === undefined) break;
+    derived.add(proposal.path.join());
     settings = withValue(settings, proposal.path, proposal.value);
     const next = checkInput(schema, settings, '', true);
     // The user should hear of the rule, and not of the range of a value that they never gave.

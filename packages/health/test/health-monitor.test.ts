@@ -243,7 +243,9 @@ describe('a monitor', () => {
   });
 
   it('reports every invalid configuration key', () => {
-    expect(() => parseHealthConfig({ timeoutMs: 4600 })).toThrow(/timeoutMs: must be below intervalMs/);
+    expect(() => parseHealthConfig({ intervalMs: 5000, timeoutMs: 4600 })).toThrow(
+      /timeoutMs: must be below intervalMs/,
+    );
     expect(() => parseHealthConfig({ windowSize: 0, colour: 'red' } as never)).toThrow(
       /windowSize: .*colour/s,
     );

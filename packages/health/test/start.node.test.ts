@@ -29,7 +29,11 @@ describe('startHealth', () => {
     monitor.probeNow(peer);
     await until(() => monitor.quality(peer)?.state === 'down');
     const error = expect.stringMatching(/HEALTH_UNREACHABLE.*ECONNREFUSED/) as string;
-    expect(log.mock.calls).toEqual([['info', 'health check failed', { peer, error }]]);
+    expect(log.mock.calls).toEqual([
+      ['info', 'path is up', { peer }],
+      ['info', 'path is degraded', { peer }],
+      ['info', 'health check failed', { peer, error }],
+    ]);
     expect(JSON.stringify(decodeTrace(await monitor.dumpTrace()).records)).toContain('"to":"down"');
   });
 

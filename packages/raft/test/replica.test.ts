@@ -573,13 +573,19 @@ describe('a replica', () => {
       [{ voters: ['b'] }, /voters: must contain this node \(a\)/],
       [{ voters: ['a', 'a'] }, /voters: must not contain duplicates/],
       [{ nodeId: 'no spaces' }, /nodeId/],
-      [{ heartbeatMs: 200 }, /electionTimeoutMinMs: must be at least two heartbeats/],
-      [{ electionTimeoutMaxMs: 250 }, /electionTimeoutMaxMs/],
-      [{ messageBytesMax: 2000 }, /messageBytesMax/],
+      [
+        { heartbeatMs: 200, electionTimeoutMinMs: 250 },
+        /electionTimeoutMinMs: must be at least two heartbeats/,
+      ],
+      [{ electionTimeoutMinMs: 250, electionTimeoutMaxMs: 250 }, /electionTimeoutMaxMs/],
+      [{ messageBytesMax: 2000, commandBytesMax: 1024 }, /messageBytesMax/],
       [{ leaseReads: true, checkQuorum: false }, /leaseReads: requires checkQuorum/],
       [{ priorities: { a: 101 } }, /priorities\.a: /],
       [{ priorities: { 'a b': 1 } }, /priorities\.a b: /],
-      [{ leaseReads: true, heartbeatMs: 100, leaseShare: 0.4 }, /leaseShare: must make the lease longer/],
+      [
+        { leaseReads: true, heartbeatMs: 100, electionTimeoutMinMs: 250, leaseShare: 0.4 },
+        /leaseShare: must make the lease longer/,
+      ],
     ];
     const { clock, network } = group;
     const ports = {

@@ -49,10 +49,13 @@ describe('the configuration', () => {
 
   it.each([
     [{ name: 'a b' }, /^The configuration is not valid: name: /],
-    [{ pingTimeoutMs: 1000 }, /pingTimeoutMs: must be below probePeriodMs \(1000\)/],
-    [{ suspectTimeoutMs: 900 }, /suspectTimeoutMs: must be at least suspicionMult/],
-    [{ gossipPeriodMs: 3000 }, /gossipPeriodMs: must be at most half/],
-    [{ reapAfterMs: 1000 }, /reapAfterMs: must be at least gossipToTheDeadMs/],
+    [{ probePeriodMs: 1000, pingTimeoutMs: 1000 }, /pingTimeoutMs: must be below probePeriodMs \(1000\)/],
+    [
+      { probePeriodMs: 1000, suspicionMult: 1, suspectTimeoutMs: 900 },
+      /suspectTimeoutMs: must be at least suspicionMult/,
+    ],
+    [{ suspectTimeoutMs: 5000, gossipPeriodMs: 3000 }, /gossipPeriodMs: must be at most half/],
+    [{ gossipToTheDeadMs: 30_000, reapAfterMs: 1000 }, /reapAfterMs: must be at least gossipToTheDeadMs/],
     [{ bind: { host: '0.0.0.0', port: 7946 } }, /advertise: is required when bind is 0.0.0.0/],
     [{ bind: { host: '::', port: 7946 } }, /advertise: is required when bind is ::/],
     [{ bind: { host: 'db.internal', port: 1 } }, /bind: host must be an IP address/],
