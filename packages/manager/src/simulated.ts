@@ -23,7 +23,7 @@ import { composeNode } from './open-node.ts';
 import { checkSections } from './config-sections.ts';
 import { SimulatedStreams } from './messaging/simulated-streams.ts';
 import { checkDatabases, type DatabasesInput } from './replication/databases.ts';
-import { inMemoryDirectory } from './replication/in-memory-directory.ts';
+import { inMemoryDirectory } from './replication/open-in-memory.ts';
 import { parseManagerConfig } from './config.ts';
 import type { ManagerConfigInput } from './generated/options.ts';
 import { PortableManager } from './manager.ts';

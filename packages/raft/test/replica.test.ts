@@ -324,6 +324,8 @@ describe('a replica', () => {
       message: expect.stringContaining('group 7'),
     });
     const { name, ledger, events, replica } = group.electLeader();
+    // Every replica logs the election.
+    lines.length = 0;
     group.network.inject('a', name, new Uint8Array([1, 2, 3]));
     ledger.failWith = diskError('DISK_IO', 'The database is gone.');
     const meanwhile = group.propose(name, 'x');

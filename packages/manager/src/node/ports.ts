@@ -7,7 +7,7 @@ import { openLogFolder } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
 import { startTransport } from '@cluster/transport/node';
 import type { NodePorts } from '../node-ports.ts';
-import { inMemoryDirectory } from '../replication/in-memory-directory.ts';
+import { inMemoryDirectory } from '../replication/open-in-memory.ts';
 import type { NodeFolder } from '../replication/raft-groups.ts';
 import type { ManagerConfig } from '../config.ts';
 import { serveBackups } from './backup-file.ts';
