@@ -638,12 +638,14 @@ export class RaftReplica {
         return this.#publish(eventBodyOf(effect));
       case 'membersChanged': {
         const { voters, learners } = effect.configuration;
-        this.#log('info', 'Raft configuration committed', {
-          event: 'MembersChanged',
-          voters,
-          learners,
-          index: effect.index,
-        });
+        // Index 0: the initial voters, from the settings.
+        if (effect.index > 0)
+          this.#log('info', 'Raft configuration committed', {
+            event: 'MembersChanged',
+            voters,
+            learners,
+            index: effect.index,
+          });
         return this.#publish(eventBodyOf(effect));
       }
       case 'snapshotFailed':

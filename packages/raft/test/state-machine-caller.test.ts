@@ -14,7 +14,9 @@ const fail = (): never => {
 
 function logged(): { readonly lines: string[]; readonly logger: { log: (...line: unknown[]) => void } } {
   const lines: string[] = [];
-  return { lines, logger: { log: (...line) => void lines.push(JSON.stringify(line)) } };
+  const log = (...line: unknown[]): void =>
+    void (['warn', 'error'].includes(String(line[0])) && lines.push(JSON.stringify(line)));
+  return { lines, logger: { log } };
 }
 
 describe('a state machine', () => {

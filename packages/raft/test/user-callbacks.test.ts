@@ -13,7 +13,9 @@ const throws = (): never => {
 
 function setUp() {
   const lines: string[] = [];
-  const logger: Logger = { log: (_level, message) => void lines.push(message) };
+  const logger: Logger = {
+    log: (level, message) => void (['warn', 'error'].includes(level) && lines.push(message)),
+  };
   const clock = new ManualClock();
   const start = async (ports: Partial<RaftPorts>, voters = ['a']): Promise<Raft> => {
     const channel = { send: () => undefined, onMessage: () => undefined };
