@@ -12,8 +12,9 @@ const messages: Readonly<Record<string, string>> = {
 };
 
 /** Keys and session IDs are the application's data, so they are left out. */
-export function logEvent(logger: Logger, event: { readonly type: string; readonly keys?: unknown }): void {
-  const { type, keys: _keys, ...fields } = event;
-  const message = messages[type];
-  if (message !== undefined) logger.log('info', message, { event: type, ...fields });
+export function logEvent(logger: Logger, event: { readonly type: string }): void {
+  const message = messages[event.type];
+  if (message === undefined) return;
+  const fields = Object.entries(event).filter(([name]) => name !== 'type' && name !== 'keys');
+  logger.log('info', message, { event: event.type, ...Object.fromEntries(fields) });
 }

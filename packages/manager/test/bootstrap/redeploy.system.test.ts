@@ -88,6 +88,7 @@ describe('an unused cluster whose majority restarts', () => {
     await restart(cluster, 'a', 'b');
     await cluster.until('a leads', () => cluster.at('a').leadership.isLeader);
     await cluster.untilReady(...names);
+    expect(startedOver(cluster)).toContain('c');
   });
 
   it('waits for a member that does not respond', async () => {
@@ -195,6 +196,7 @@ describe('a redeployed seed without seeds of its own', () => {
     await cluster.world.pass(3000);
     await cluster.start('a');
     await untilWhole(cluster, all, 5000);
+    expect(cluster.voters('a')).toBe('b,c,d');
   });
 
   it.each(['before', 'after'])('stays out if it was removed %s it stopped', async (when) => {
