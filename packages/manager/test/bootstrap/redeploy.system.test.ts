@@ -196,7 +196,9 @@ describe('a redeployed seed without seeds of its own', () => {
     await cluster.world.pass(3000);
     await cluster.start('a');
     await untilWhole(cluster, all, 5000);
-    expect(cluster.voters('a')).toBe('b,c,d');
+    expect((await cluster.at('a').healthCheck()).checks.map(({ detail }) => detail)).toContain(
+      'gateway to b, c, d',
+    );
   });
 
   it.each(['before', 'after'])('stays out if it was removed %s it stopped', async (when) => {
