@@ -30,3 +30,16 @@ it.each<[NodeActivity, string]>([
       .slice(-2),
   ).toEqual([text, '']);
 });
+
+it('`status` lists the nodes of each SQLite version', () => {
+  const node = { addr: '', state: 'Left', votes: false, health: null } as const;
+  const nodes = [
+    { ...node, id: 'a', engine: 'SQLite 3.53.4' },
+    { ...node, id: 'b', engine: 'SQLite 3.53.0' },
+    { ...node, id: 'c', engine: 'SQLite 3.53.4' },
+    { ...node, id: 'gateway' },
+  ];
+  expect(statusText({ nodeId: 'a', leaderId: 'a', nodes })).toMatch(
+    /\nSQLite 3\.53\.4 runs on a, c\nSQLite 3\.53\.0 runs on b\n$/,
+  );
+});

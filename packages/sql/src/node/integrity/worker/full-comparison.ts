@@ -12,7 +12,7 @@ import type { Connection } from '../../sqlite/connection.ts';
 import { sqliteVersion } from '../../sqlite/driver.ts';
 import { metaValue } from '../../sqlite/internal-schema.ts';
 import { type ComparisonStatus, firstComparisonBlock, readComparisonStep } from '../comparison-commands.ts';
-import { firstTable, type Scan, scanRows } from './row-scan.ts';
+import { firstTable, type Scan, scanRows, skipTable } from './row-scan.ts';
 
 /** An entry delays the writes after it, so it is short: at most 2,048 rows, or about 2 MiB. */
 const scansPerStep = 8;
@@ -29,6 +29,9 @@ interface Verdict {
   readonly sum: number;
   readonly agrees: boolean;
 }
+
+const isSameKey = (a: Scan['after_row'], b: Scan['after_row']): boolean =>
+  a !== 0 && b !== 0 && Buffer.compare(a, b) === 0;
 
 export class FullComparison {
   readonly #connection: Connection;
@@ -86,7 +89,10 @@ export class FullComparison {
   /** @returns whether the scan has passed the last table. */
   #advance(scan: Scan): boolean {
     for (let left = scansPerStep; left > 0; left--) {
+      const { at_table: table, after_row: row } = scan;
       scanRows(this.#connection, scan);
+      // A key such as text with a NUL changes when it is read, so the scan could read the same rows for ever.
+      if (scan.at_table === table && isSameKey(row, scan.after_row)) skipTable(scan);
       if (scan.at_table === '' && scan.after_row === 0) return true;
       // Otherwise the same rows in another table would have the same checksum.
       scan.sum = crc32(scan.at_table, scan.sum);

@@ -59,10 +59,13 @@ export function scanRows(connection: Connection, progress: Scan): void {
   }
   if (table.name !== progress.at_table) progress.after_row = 0;
   progress.at_table = table.name;
-  if (!trySumRows(connection, progress, table.name)) return;
-  // The next step continues with the next table, and after the last one with the first. This name sorts directly after the current one,
-  // and before every longer one.
-  progress.at_table = `${table.name}\u0001`;
+  if (trySumRows(connection, progress, table.name)) skipTable(progress);
+}
+
+/** The next step continues with the next table, and after the last one with the first. */
+export function skipTable(progress: Scan): void {
+  // This name sorts directly after the current one, and before every longer one.
+  progress.at_table += '\u0001';
   progress.after_row = 0;
 }
 
