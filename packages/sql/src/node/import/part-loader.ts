@@ -83,7 +83,7 @@ export class PartLoader {
       if (!ClusterError.is(error)) throw error;
       const resume = this.#statements > 0 ? ` Call it again with the same ${this.#kind} to resume.` : '';
       throw reworded(error, {
-        advice: `${this.#loadedSoFar()} ${error.advice}${resume}`,
+        advice: `${error.advice} ${this.#loadedSoFar()}${resume}`,
         stateChanged: this.#statements > 0 || this.#isInDoubt,
       });
     }
