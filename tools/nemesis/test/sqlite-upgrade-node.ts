@@ -5,7 +5,6 @@ import { ClusterNetworkManager } from '@cluster/manager/node';
 import { sqlite } from '@cluster/sql';
 
 const [nodeId = '', directory = '', voters = '', bind = ''] = process.argv.slice(2);
-const timeoutMs = 120_000;
 const [logged, events]: [string[], string[]] = [[], []];
 const database = sqlite({ dir: join(directory, 'sql'), worker: new URL('./worker.mjs', import.meta.url) });
 const manager = await ClusterNetworkManager.create({
@@ -14,12 +13,12 @@ const manager = await ClusterNetworkManager.create({
   bind,
   dataDir: join(directory, 'log'),
   database,
-  queryTimeoutMs: timeoutMs,
+  queryTimeoutMs: 120_000,
   logger: { log: (_level: string, message: string) => void logged.push(message) },
 });
 
 const calls = {
-  join: (seeds: readonly string[]) => manager.joinCluster(seeds, { timeoutMs }).then(() => null),
+  join: (seeds: readonly string[]) => manager.joinCluster(seeds).then(() => null),
   query: async (sql: string, params: readonly SqlValue[] = []) => (await manager.query(sql, { params })).rows,
   /** Reads this node's own replica. */
   local: async (sql: string) => (await database.read(sql)).rows,
