@@ -17,6 +17,9 @@ const recordedSeeds: Readonly<Record<string, number>> = {
   removedBeforePromotion: 1805,
   searchEnded: 335,
   cutOffSpareReady: 2013,
+  seedNotRedialed: 9,
+  neverStartsOver: 43,
+  usedClusterStartsOver: 9,
 };
 const runsMax = 40;
 

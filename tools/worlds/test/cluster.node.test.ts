@@ -11,6 +11,14 @@ test.each([612, 1202, 1561])('whole nodes keep every invariant in seed %i', asyn
   expect(world.counters.get('replicasRead')).toBeGreaterThan(0);
 });
 
+test.each([
+  [173, 'loseUsedMajority'],
+  [181, 'loseUnusedMajority'],
+])("the README's form keeps every invariant in seed %i", async (seed, incident) => {
+  const { world } = await runCluster(seed);
+  expect([world.broke, world.counters.get(incident)]).toEqual([null, 1]);
+});
+
 test('a seed runs the same way each time', async () => {
   const [first, second] = [await runCluster(27), await runCluster(27)];
   expect(second.timeline).toEqual(first.timeline);

@@ -67,6 +67,18 @@ describe('an unused cluster whose majority restarts', () => {
     expect(lock.isHeld()).toBe(true);
   });
 
+  it('starts over with higher fencing tokens than those that only the restarted nodes have seen', async () => {
+    const cluster = await formed();
+    cluster.world.partition([['a'], ['b', 'c']]);
+    const { fence } = await cluster.world.settle(cluster.at('b').leases.acquire('job'));
+    for (const name of ['b', 'c']) cluster.world.crash(name);
+    cluster.world.heal();
+    await restart(cluster, 'b', 'c');
+    await cluster.until('a starts over', () => startedOver(cluster).includes('a'));
+    await untilWhole(cluster);
+    expect((await cluster.world.settle(cluster.at('a').leases.acquire('job'))).fence).toBeGreaterThan(fence);
+  });
+
   it('starts over with a database, whose node leases are no use', async () => {
     const cluster = inMemory(...names);
     cluster.hasDatabase = true;
@@ -187,6 +199,20 @@ describe('a redeployed seed without seeds of its own', () => {
       ]);
     },
   );
+
+  it('raises the fencing tokens above those that it granted while it was alone', async () => {
+    const cluster = await joined();
+    const acquire = (name: string) => cluster.world.settle(cluster.at(name).leases.acquire('job'));
+    await cluster.world.settle((await acquire('b')).release());
+    await cluster.leave('a');
+    await cluster.world.pass(3000);
+    cluster.world.partition([['a'], ['b', 'c']]);
+    await cluster.start('a');
+    const { fence } = await acquire('a');
+    cluster.world.heal();
+    await untilWhole(cluster);
+    expect((await acquire('b')).fence).toBeGreaterThan(fence);
+  });
 
   it('is back after a spare has replaced it', async () => {
     const all = [...names, 'd'];

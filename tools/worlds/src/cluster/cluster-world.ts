@@ -21,6 +21,7 @@ const mustHappen = [
   ['nemesis', 'killTolerated', 'breakLink', 'cutOffMinority', 'outage', 'loseDisk', 'loseQuorum'],
   ['fillDisks', 'failDisks', 'corruptLog', 'corruptDatabase', 'backup', 'restore', 'restoreWrongBackup'],
   ['restoreStaging', 'startEmptyCluster', 'wipeQuorum'],
+  ['redeploySeed', 'redeployStateless', 'loseUnusedMajority', 'loseUsedMajority'],
 ].flat();
 
 export const clusterWorld: BundledKind = {

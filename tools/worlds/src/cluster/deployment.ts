@@ -179,7 +179,7 @@ export class Deployment {
         raft: { ...(isAged && agedRaft), ...(heartbeatMs !== 50 && timingsFor(heartbeatMs)) },
       },
       seeds: joinsByCall ? seeds.filter((seed) => seed !== machine.address) : [],
-      databases: [...this.configuredDatabases],
+      databases: this.mix.stateless ? [] : [...this.configuredDatabases],
       directory: this.newDirectory(),
       log: (level, message) => {
         this.note(`  ${machine.name} ${level}: ${message}`);

@@ -19,6 +19,7 @@ export const invariants = {
   votersKept: 'replacing a node never lowers the number of voters',
   tolerant: 'a cluster that reports fault tolerance survives a kill',
   recovers: 'every node recovers, or its status names the fix',
+  seedRejoins: 'a redeployed node is a member again within five seconds',
   serves: 'every ready node serves all calls',
   unreadyWhenCutOff: 'a node that is cut off from the quorum is not ready',
   linkHarmless: 'one broken link blocks no other node',

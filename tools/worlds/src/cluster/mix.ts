@@ -1,6 +1,7 @@
 /** Swarm testing (Groce et al., 2012): each seed draws its own configuration, and leaves out most workloads, faults and procedures. */
 import type { Prng } from '@cluster/core';
 import type { NemesisFault } from '@cluster/sim';
+import type { StatelessPlan } from './stateless.ts';
 
 /**
  * How the voters are chosen. `expect`: `voters: { expect }`. `alone`: as `create(address)`. `listed`: a list on every node. `grown`: from
@@ -60,6 +61,8 @@ const faults: readonly NemesisFault[] = [
 ];
 
 export interface Mix {
+  /** The README's form, without SQL and disks. It replaces most other settings, and the rounds. */
+  readonly stateless?: StatelessPlan;
   readonly form: Form;
   readonly nodes: number;
   readonly voters: number;

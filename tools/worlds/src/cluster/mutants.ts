@@ -124,6 +124,25 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     needs: (plan) =>
       startsWith(plan, 'restartAll') && isQuiet(plan) && plan.nodes > plan.voters && plan.spareMs === 0,
   },
+  seedNotRedialed: {
+    name: 'a redeployed seed without seeds of its own stays alone',
+    patches: [prepend('core/redial.ts', '#learn', 'return')],
+    breaks: [invariants.seedRejoins],
+    needs: ({ stateless }) =>
+      stateless?.redeploys.some(({ isGraceful, node }) => isGraceful && node === 0) === true,
+  },
+  neverStartsOver: {
+    name: 'an unused cluster stays unready after a majority has restarted without disks',
+    patches: [prepend('bootstrap/census-poll.ts', 'refresh', 'return')],
+    breaks: [invariants.recovers],
+    needs: ({ stateless }) => stateless?.losesMajority === true && stateless.use === 'nothing',
+  },
+  usedClusterStartsOver: {
+    name: 'a cluster starts over although it has granted locks',
+    patches: [prepend('bootstrap/node-bootstrap.ts', '#isUsed', 'return false')],
+    breaks: [invariants.dataKept],
+    needs: ({ stateless }) => stateless?.losesMajority === true && stateless.use === 'locks',
+  },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',
     patches: [{ file: 'health/health-check.ts', find: 'check(hasLeader,', replace: 'check(true,' }],

@@ -20,7 +20,7 @@ export interface ProcessOptions {
   readonly config: ManagerConfigInput;
   /** For `joinCluster()`, which the program retries until it succeeds. */
   readonly seeds: readonly string[];
-  /** The main database first. */
+  /** The main database first. A node without one has no data directory either. */
   readonly databases: readonly DatabaseName[];
   /** A new directory for its databases. */
   readonly directory: string;
@@ -79,7 +79,7 @@ export class NodeProcess extends Process<Manager> {
           log(level, fields === undefined ? message : `${message} ${JSON.stringify(fields)}`);
       },
     };
-    const options = { database: main?.database, shards, config, writeBackup };
+    const options = { database: main?.database, shards, config, writeBackup, inMemory: main === undefined };
     const manager = countingCalls(
       simulatedManager({ ...ports, logger }, options),
       'manager',

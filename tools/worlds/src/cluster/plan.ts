@@ -5,6 +5,7 @@ import { incidents } from './incidents.ts';
 import { drawMix, type Mix, pick, sample, widenMix } from './mix.ts';
 import { procedures, revoke } from './procedures.ts';
 import { foundings } from './raft-groups.ts';
+import { drawStatelessPlan } from './stateless.ts';
 
 const planned = { ...procedures, backup };
 const unplanned = { ...incidents, ...disasters };
@@ -41,6 +42,15 @@ export function drawBasicPlan(seed: number): Plan {
 export function drawPlan(seed: number): Plan {
   const prng = Prng.fromSeed(seed, 'wider plan');
   const basic = drawBasicPlan(seed);
+  const stateless = Prng.fromSeed(seed, 'stateless plan');
+  if (stateless.chance(0.15))
+    return {
+      ...basic,
+      hasQuorum: false,
+      killsEarly: false,
+      rounds: [],
+      stateless: drawStatelessPlan(stateless),
+    };
   const rounds = [...basic.rounds];
   const action = prng.chance(0.45) ? pick(prng, Object.keys(further) as Action[]) : null;
   if (action !== null) rounds[prng.below(rounds.length)] = { actions: [action], test: null };

@@ -10,6 +10,7 @@ import { invariants } from './invariants.ts';
 import { Operator } from './operator.ts';
 import { drawBasicPlan, drawPlan, type Plan } from './plan.ts';
 import { runScenario } from './scenario.ts';
+import { runStateless } from './stateless.ts';
 
 export { drawBasicPlan, drawPlan };
 
@@ -44,7 +45,9 @@ export async function runCluster(
   // The nodes make thousands of errors, whose stacks would take a tenth of the time.
   if (!trace) Error.stackTraceLimit = 0;
   try {
-    await deployment.loop.run(runScenario(operator, plan.rounds));
+    await deployment.loop.run(
+      plan.stateless ? runStateless(operator, plan.stateless) : runScenario(operator, plan.rounds),
+    );
   } catch (error) {
     if (!(error instanceof SimulationFailure))
       world.fail('the operator throws no error', describeError(error));
