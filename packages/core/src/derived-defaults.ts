@@ -30,7 +30,7 @@ const withValue = (settings: unknown, [name, ...rest]: Path, value: number): unk
     : { ...(settings as Settings), [name]: withValue((settings as Settings)?.[name], rest, value) };
 
 const issuesOf = (checked: CheckedInput<unknown>): readonly z.core.$ZodIssue[] =>
-  checked.ok ? [] : (checked.cause as z.ZodError).issues;
+  checked.ok ? [] : ((checked.cause as Partial<z.ZodError>).issues ?? []);
 
 /** @param given the part of the input that must not change. */
 export function checkWithDerivedDefaults<S extends z.ZodType>(

@@ -5,6 +5,7 @@ import { parseHealthConfig } from '@cluster/health';
 import { raftConfigSchema, walConfigSchema } from '@cluster/raft';
 import { parseSwimConfig } from '@cluster/swim';
 import { transportConfigSchema } from '@cluster/transport';
+import type { ConfigProblems } from './config-problems.ts';
 import type { ManagerConfig } from './config.ts';
 import { quorumSettings } from './quorum/open-quorum.ts';
 
@@ -31,10 +32,15 @@ const ownedByManager: Readonly<Record<Section, Readonly<Record<string, string | 
 /**
  * Refuses settings that a package does not know or accept. Settings that the manager sets itself never had an effect there: they are
  * removed, and the log says which option to use.
+ * @param problems collects the errors instead of throwing the first.
  * @throws ClusterError of the section's package: `RAFT_CONFIG_INVALID`, `SWIM_CONFIG_INVALID`, `SWIM_QUORUM_CONFIG_INVALID`,
  * `TRANSPORT_CONFIG_INVALID`, `BALANCER_CONFIG_INVALID`, `HEALTH_CONFIG_INVALID`.
  */
-export function checkSections(config: ManagerConfig, logger: Logger): ManagerConfig {
+export function checkSections(
+  config: ManagerConfig,
+  logger: Logger,
+  problems?: ConfigProblems,
+): ManagerConfig {
   const own = (section: Section): Settings => withoutOwned(section, config[section] ?? {}, logger);
   const sections = {
     raft: own('raft'),
@@ -43,12 +49,18 @@ export function checkSections(config: ManagerConfig, logger: Logger): ManagerCon
     balancer: own('balancer'),
     health: own('health'),
   };
+  const check = (section: Section, parse: () => unknown): void =>
+    problems ? problems.check(() => parseSection(section, parse)) : parseSection(section, parse);
+  // Defaults are always valid, and parsing them takes a thirtieth of a node's startup time.
+  const checkGiven = (section: keyof typeof sections, parse: () => unknown): void => {
+    if (!isEmpty(sections[section])) check(section, parse);
+  };
   const { clusterName, nodeId = 'node', bind, advertise } = config;
   const { wal, ...raft } = sections.raft;
-  checkGiven(sections, 'raft', () => {
-    parseConfig(raftConfigSchema, { ...raft, nodeId, voters: [nodeId] }, 'RAFT_CONFIG_INVALID');
-    if (wal !== undefined) parseConfig(walConfigSchema, wal, 'RAFT_CONFIG_INVALID');
-  });
+  checkGiven('raft', () =>
+    parseConfig(raftConfigSchema, { ...raft, nodeId, voters: [nodeId] }, 'RAFT_CONFIG_INVALID'),
+  );
+  if (wal !== undefined) check('raft', () => parseConfig(walConfigSchema, wal, 'RAFT_CONFIG_INVALID'));
   const host = bind.host === 'localhost' ? '127.0.0.1' : bind.host;
   // SWIM also validates the addresses. It accepts any local IP address, but no host name other than `localhost`.
   const isUsual = isEmpty(sections.swim) && advertise === undefined && /^[\d.]+$|:/.test(host);
@@ -60,15 +72,15 @@ export function checkSections(config: ManagerConfig, logger: Logger): ManagerCon
       ...(advertise === undefined ? {} : { advertise }),
     });
   if (!isUsual) check('swim', checkSwim);
-  checkGiven(sections, 'messaging', () =>
+  checkGiven('messaging', () =>
     parseConfig(
       transportConfigSchema,
       { ...sections.messaging, nodeId, clusterName, bind: null },
       'TRANSPORT_CONFIG_INVALID',
     ),
   );
-  checkGiven(sections, 'balancer', () => parseBalancerConfig(sections.balancer));
-  checkGiven(sections, 'health', () => parseHealthConfig(sections.health));
+  checkGiven('balancer', () => parseBalancerConfig(sections.balancer));
+  checkGiven('health', () => parseHealthConfig(sections.health));
   if (config.quorum === undefined)
     return { ...config, ...sections, raft: logSettings(config, sections.raft) };
   const quorum = own('quorum');
@@ -93,16 +105,8 @@ function withoutOwned(section: Section, settings: Settings, logger: Logger): Set
 
 const isEmpty = (settings: Settings): boolean => Object.keys(settings).length === 0;
 
-/** Validates a section that has settings. Defaults are always valid, and parsing them takes a thirtieth of a node's startup time. */
-function checkGiven<S extends Section>(
-  sections: Readonly<Record<S, Settings>>,
-  section: S,
-  parse: () => unknown,
-): void {
-  if (!isEmpty(sections[section])) check(section, parse);
-}
-
-function check(section: Section, parse: () => unknown): void {
+/** Names the section in the error. */
+function parseSection(section: Section, parse: () => unknown): void {
   try {
     parse();
   } catch (error) {

@@ -93,12 +93,18 @@ export const managerConfigSchema = z
       .optional()
       .meta(
         meta(
-          'The gossip address that other nodes connect to, if it differs from `bind`. Required with a wildcard bind.',
+          'The gossip address that other nodes connect to, if it differs from `bind`. With a wildcard bind, it defaults to the address of this machine if that has only one.',
         ),
       ),
     transport: z
       .strictObject({
-        bind: address.optional().meta(meta('Transport address. Default: a free port on the host of `bind`.')),
+        bind: address
+          .optional()
+          .meta(
+            meta(
+              'Transport address. Default: a free port on the host of `bind`; with `secrets`, the port above that of `bind`.',
+            ),
+          ),
         advertise: address
           .optional()
           .meta(
@@ -106,7 +112,24 @@ export const managerConfigSchema = z
           ),
       })
       .default({})
-      .meta(meta('Transport address. Default: a free port on the host of `bind`.')),
+      .meta(
+        meta(
+          'Transport address. Default: a free port on the host of `bind`; with `secrets`, the port above that of `bind`.',
+        ),
+      ),
+    secrets: z
+      .string()
+      .min(1)
+      .optional()
+      .meta(
+        meta(
+          'Directory with the files of `cluster certs`. It provides `tls`, `gossipKeys`, `clusterName` and `nodeId`, unless you set them, and the transport listens one port above gossip.',
+          {
+            advice:
+              'Of several node certificates it uses the one whose ID is the advertised address or the host name; otherwise set `nodeId`.',
+          },
+        ),
+      ),
     tls: z
       .strictObject({
         ca: z.union([pem, z.array(pem).min(1).readonly()]).meta(
@@ -124,7 +147,7 @@ export const managerConfigSchema = z
         ),
       ),
     gossipKeys: z
-      .array(z.base64())
+      .array(z.string().trim().pipe(z.base64()))
       .max(16)
       .readonly()
       .optional()
@@ -533,8 +556,11 @@ export function parseManagerConfig(input: z.input<typeof managerConfigSchema>): 
     parseConfig(managerConfigSchema, settings, 'MANAGER_CONFIG_INVALID', input);
   const given = parse(input);
   const { stallToleranceMs = 0 } = given;
-  const { voters, ...config } =
-    stallToleranceMs === 0 ? given : parse(withStallTolerance(input, stallToleranceMs));
+  return withAutopilot(stallToleranceMs === 0 ? given : parse(withStallTolerance(input, stallToleranceMs)));
+}
+
+/** Separates the two forms of `voters`. */
+export function withAutopilot({ voters, ...config }: z.output<typeof managerConfigSchema>): ManagerConfig {
   if (voters === undefined) return config;
   return 'expect' in voters ? { ...config, autopilot: voters } : { ...config, voters };
 }

@@ -59,7 +59,8 @@ export const managerErrors = {
   },
   MANAGER_TLS_REQUIRED: {
     fault: 'caller',
-    advice: 'Set tls { ca, cert, key }. The development CA is allowed on loopback addresses only.',
+    advice:
+      'Create a directory with `cluster certs` and set `secrets` to it, or set tls { ca, cert, key }. The development CA is allowed on loopback addresses only.',
   },
   MANAGER_CERTIFICATE_UNREADABLE: {
     fault: 'environment',

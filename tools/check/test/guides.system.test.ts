@@ -143,26 +143,28 @@ it('the multi-machine example forms a cluster', async () => {
   vi.spyOn(process.stderr, 'write').mockImplementation(() => true);
   const [, program = ''] =
     /```js\n(.*?)```/s.exec(readFileSync(join(root, 'docs/guides/start.md'), 'utf8')) ?? [];
-  const certificates = join(folder, 'certs');
-  mkdirSync(certificates);
-  writeFileSync(join(certificates, 'gossip.key'), `${randomBytes(32).toString('base64')}\n`);
+  const gossipKey = `${randomBytes(32).toString('base64')}\n`;
   const authority = await createAuthority();
-  const [, , before = ''] = process.argv;
   const nodes: ClusterNetworkManager[] = [];
-  for (const nodeId of ['n1', 'n2', 'n3']) {
+  for (const [at, nodeId] of ['n1', 'n2', 'n3'].entries()) {
     const { ca, cert, key } = await issueNodeCertificate(authority, { clusterName: 'shop', nodeId });
-    writeFileSync(join(certificates, 'authority.crt'), ca);
-    writeFileSync(join(certificates, `${nodeId}.crt`), cert);
-    writeFileSync(join(certificates, `${nodeId}.key`), key);
+    const files = {
+      'authority.crt': ca,
+      'gossip.key': gossipKey,
+      [`${nodeId}.crt`]: cert,
+      [`${nodeId}.key`]: key,
+    };
+    mkdirSync(join(folder, nodeId, 'secrets'), { recursive: true });
+    for (const [name, text] of Object.entries(files))
+      writeFileSync(join(folder, nodeId, 'secrets', name), text);
     const file = join(folder, `${nodeId}.mjs`);
     const here = program
       .replaceAll('10.0.0.', '127.0.7.')
-      .replaceAll(/(['`])(certs|data)\//g, `$1${folder}/$2/`);
+      .replace('0.0.0.0', `127.0.7.${at + 1}`)
+      .replaceAll(/'(secrets|data)'/g, `'${join(folder, nodeId)}/$1'`);
     writeFileSync(file, `${here}\nexport { manager };\n`);
-    process.argv[2] = nodeId;
     nodes.push(((await import(pathToFileURL(file).href)) as { manager: ClusterNetworkManager }).manager);
   }
-  process.argv[2] = before;
   await nodes[0]?.query('CREATE TABLE towns (name TEXT)');
   const read = await nodes[2]?.query('SELECT count(*) FROM towns', { consistency: 'linearizable' });
   expect(read?.rows).toEqual([[0]]);

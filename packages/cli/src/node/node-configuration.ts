@@ -20,6 +20,7 @@ export interface NodeOptions {
   readonly sqlCert?: string;
   readonly sqlKey?: string;
   readonly join?: string;
+  readonly secrets?: string;
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
@@ -53,6 +54,7 @@ export async function sourcesOf(options: NodeOptions) {
       'sql.tls.cert': options.sqlCert,
       'sql.tls.key': options.sqlKey,
       join: options.join,
+      secrets: options.secrets,
       'tls.ca': options.ca,
       'tls.cert': options.cert,
       'tls.key': options.key,

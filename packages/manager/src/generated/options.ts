@@ -16,16 +16,16 @@ export type ManagerConfigInput = {
     /** Port; 0 selects a free port. 0 to 65535. */
     port: Extract<ManagerConfigInputValues['bind'], object>['port'];
   };
-  /** The gossip address that other nodes connect to, if it differs from `bind`. Required with a wildcard bind. */
+  /** The gossip address that other nodes connect to, if it differs from `bind`. With a wildcard bind, it defaults to the address of this machine if that has only one. */
   advertise?: Exclude<ManagerConfigInputValues['advertise'], object> | {
     /** Host name or IP address. */
     host: Extract<ManagerConfigInputValues['advertise'], object>['host'];
     /** Port; 0 selects a free port. 0 to 65535. */
     port: Extract<ManagerConfigInputValues['advertise'], object>['port'];
   };
-  /** Transport address. Default: a free port on the host of `bind`. */
+  /** Transport address. Default: a free port on the host of `bind`; with `secrets`, the port above that of `bind`. */
   transport?: {
-    /** Transport address. Default: a free port on the host of `bind`. */
+    /** Transport address. Default: a free port on the host of `bind`; with `secrets`, the port above that of `bind`. */
     bind?: Exclude<NonNullable<ManagerConfigInputValues['transport']>['bind'], object> | {
       /** Host name or IP address. */
       host: Extract<NonNullable<ManagerConfigInputValues['transport']>['bind'], object>['host'];
@@ -40,6 +40,8 @@ export type ManagerConfigInput = {
       port: Extract<NonNullable<ManagerConfigInputValues['transport']>['advertise'], object>['port'];
     };
   } | undefined;
+  /** Directory with the files of `cluster certs`. It provides `tls`, `gossipKeys`, `clusterName` and `nodeId`, unless you set them, and the transport listens one port above gossip. Of several node certificates it uses the one whose ID is the advertised address or the host name; otherwise set `nodeId`. */
+  secrets?: ManagerConfigInputValues['secrets'];
   /** CA, certificate and key for mTLS, as PEM text or paths of PEM files. Required on non-loopback addresses. */
   tls?: {
     /** The certificate authorities (CAs) that this node trusts. Default: a per-user development CA, allowed on loopback only. */

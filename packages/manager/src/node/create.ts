@@ -1,12 +1,12 @@
 /** The manager on Node: real sockets, TLS and disk. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { BalancerConfigInput } from '@cluster/balancer';
 import {
   type AnyLogger,
   type Address,
   guardedLogger,
+  isLogger,
   isSharedTrace,
   type Logger,
   MetricsRegistry,
@@ -35,7 +35,8 @@ import { codecHashes, composeNode } from '../open-node.ts';
 import type { QuorumSettings } from '../quorum/open-quorum.ts';
 import { checkSections } from '../config-sections.ts';
 import { checkDatabases, type DatabasesInput } from '../replication/databases.ts';
-import { isLoopback, type ManagerConfig, parseManagerConfig } from '../config.ts';
+import { ConfigProblems } from '../config-problems.ts';
+import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
 import type { ManagerConfigInput } from '../generated/options.ts';
 import { PortableManager } from '../manager.ts';
@@ -43,13 +44,15 @@ import type { Tracing } from '../tracing/tracing.ts';
 import type { ReplicaMap } from '../types.ts';
 import { AdminServer } from './admin.ts';
 import { writeBackupFile } from './backup-file.ts';
-import { folderBesideDatabase, ownerOfFolder } from './data-folder.ts';
+import { folderBesideDatabase } from './data-folder.ts';
 import { seedsOf } from './seeds.ts';
 import { checkParts } from './given-parts.ts';
+import { parseGivenSettings } from './given-settings.ts';
+import { developmentIdentityOf, exposedAddress, withIdentity } from './identity.ts';
 import { knownSessionsFile } from './known-sessions.ts';
 import { nodePorts } from './ports.ts';
 import { CertificateRenewal } from './renewal.ts';
-import { hasFiles, identityIn, type LoadedTls, loadTls, type TlsInput } from './tls.ts';
+import { hasFiles, type LoadedTls, loadTls, type TlsInput } from './tls.ts';
 
 /** Settings of the underlying packages, except those that the manager sets itself. */
 interface SectionOptions {
@@ -118,7 +121,8 @@ export class ClusterNetworkManager extends PortableManager {
    * Validates the configuration and the certificates; opens nothing yet. Without arguments: a node on loopback with free ports, a
    * generated id, a certificate from this user's development CA, and an in-memory Raft log.
    * @throws ClusterError `MANAGER_CONFIG_INVALID`, `MANAGER_TLS_REQUIRED`, `MANAGER_CERTIFICATE_UNREADABLE`,
-   * `MANAGER_AUTHORITY_UNREADABLE`, or of a section's package, e.g. `RAFT_CONFIG_INVALID`.
+   * `MANAGER_AUTHORITY_UNREADABLE`, or of a section's package, e.g. `RAFT_CONFIG_INVALID`. The message lists every problem, and the
+   * code is that of the first.
    */
   static create(options?: CreateOptions, ports?: CreatePorts): Promise<ClusterNetworkManager>;
   static async create(
@@ -144,32 +148,49 @@ export class ClusterNetworkManager extends PortableManager {
       ...(more?.logger && { logger: more.logger }),
       ...(more?.metrics && { metrics: more.metrics }),
     };
-    const given = parseManagerConfig(
+    const problems = new ConfigProblems();
+    const given = parseGivenSettings(
       trace === undefined || isSharedTrace(trace) ? input : { ...input, trace },
+      problems,
     );
-    checkParts('create', {
+    problems.check(() =>
+      checkParts('create', {
+        database,
+        stateMachine: givenMachine,
+        replicas,
+        logger: givenLogger ?? undefined,
+        metrics,
+      }),
+    );
+    const logger = guardedLogger(isLogger(givenLogger) ? givenLogger : standardErrorLogger(given.log));
+    const onDisk = [
       database,
-      stateMachine: givenMachine,
-      replicas,
-      logger: givenLogger ?? undefined,
-      metrics,
-    });
-    const stateMachine = givenMachine && toStateMachine(givenMachine);
-    const logger = guardedLogger(givenLogger ?? standardErrorLogger(given.log));
-    const onDisk = [database, ...(shardInputs ?? []).map((shard) => shard?.database)].find(
-      (one) => one?.logDir !== undefined,
-    );
+      ...(Array.isArray(shardInputs) ? shardInputs : []).map((shard) => shard?.database),
+    ].find((one) => one?.logDir !== undefined);
     const logDir =
-      given.dataDir ?? (onDisk?.logDir === undefined ? undefined : await folderBesideDatabase(onDisk.logDir));
-    const config = checkSections(logDir === undefined ? given : { ...given, dataDir: logDir }, logger);
-    if (database !== undefined && stateMachine !== undefined) {
-      throw managerError(
-        'MANAGER_CONFIG_INVALID',
-        'database and stateMachine cannot be combined: the database is the state machine.',
+      given.dataDir ??
+      (onDisk?.logDir === undefined
+        ? undefined
+        : await problems.checkAsync(folderBesideDatabase(onDisk.logDir)));
+    const checked = checkSections(
+      logDir === undefined ? given : { ...given, dataDir: logDir },
+      logger,
+      problems,
+    );
+    if (database !== undefined && givenMachine !== undefined)
+      problems.add(
+        managerError(
+          'MANAGER_CONFIG_INVALID',
+          'database and stateMachine cannot be combined: the database is the state machine.',
+        ),
       );
-    }
-    const shards = checkDatabases({ database, shards: shardInputs, participants }, systemClock);
-    const { nodeId, tls, gossipKeys, load } = await identify(config);
+    const shards =
+      problems.check(() => checkDatabases({ database, shards: shardInputs, participants }, systemClock)) ??
+      [];
+    const { config, identity } = await withIdentity(checked, input, problems);
+    problems.throwIfAny();
+    const { nodeId, tls, gossipKeys, load } = identity ?? (await developmentIdentityOf(config));
+    const stateMachine = givenMachine && toStateMachine(givenMachine);
     const openTo = gossipKeys.length > 0 ? undefined : exposedAddress(config);
     if (openTo !== undefined)
       logger.log(
@@ -274,55 +295,6 @@ function optionsAt(bind: string, options: AnyOptions): AnyOptions {
   if (options.voters !== undefined) return { ...options, bind };
   return { ...options, bind, voters: { expect: 3 }, bootstrap: options.bootstrap ?? 'alone' };
 }
-
-interface Identity {
-  readonly nodeId: string;
-  readonly tls: LoadedTls;
-  readonly gossipKeys: readonly string[];
-  /** Reads the certificates again, or issues new ones. */
-  readonly load: () => Promise<LoadedTls>;
-}
-
-/** An address of this node that others can reach. */
-const exposedAddress = ({ bind, advertise, transport }: ManagerConfig): Address | undefined =>
-  [bind, advertise, transport.bind, transport.advertise].find(
-    (address) => address !== undefined && !isLoopback(address.host),
-  );
-
-async function identify(config: ManagerConfig): Promise<Identity> {
-  if (config.tls !== undefined) {
-    const input = config.tls;
-    const load = (): Promise<LoadedTls> => loadTls(input);
-    const tls = await load();
-    const nodeId = config.nodeId ?? identityIn(tls)?.id ?? (await formerId(config));
-    return { nodeId, tls, gossipKeys: config.gossipKeys ?? [], load };
-  }
-  const exposed = exposedAddress(config);
-  if (exposed !== undefined) {
-    throw managerError(
-      'MANAGER_TLS_REQUIRED',
-      `${exposed.host} is not a loopback address, so a TLS certificate is required.`,
-    );
-  }
-  const nodeId = config.nodeId ?? (await formerId(config));
-  // Loaded only here: a node with a certificate never loads the code that signs one.
-  const { developmentIdentity } = await import('./development.ts');
-  const { tls: issued, gossipKey } = await developmentIdentity(config.clusterName, nodeId);
-  const tls = { ...issued, ca: [issued.ca] };
-  const load = async (): Promise<LoadedTls> => {
-    const renewed = await developmentIdentity(config.clusterName, nodeId);
-    return { ...renewed.tls, ca: [renewed.tls.ca] };
-  };
-  return { nodeId, tls, gossipKeys: config.gossipKeys ?? [gossipKey], load };
-}
-
-/** The id of a node without a configured one: that of its last start in this data directory, or else a new one. */
-async function formerId({ dataDir }: ManagerConfig): Promise<string> {
-  const owner = dataDir === undefined ? null : await ownerOfFolder(dataDir);
-  return owner?.nodeId ?? generatedId();
-}
-
-const generatedId = (): string => `node-${randomBytes(5).toString('hex')}`;
 
 const standardErrorLogger = ({
   format = 'text',

@@ -32,7 +32,7 @@ export function completeAddresses<Settings extends AddressSettings>(
     ...settings,
     ...present({
       bind,
-      advertise: withPort(advertise, gossipPort) ?? reachable(bind, ownAddresses),
+      advertise: withPort(advertise, gossipPort) ?? inferAdvertise(bind, ownAddresses),
       join: Array.isArray(join) ? join.map(seed) : join,
       // It is not exposed to more of the network than gossip is.
       transport: inside(
@@ -82,7 +82,14 @@ const parts = (address: unknown): { readonly host?: string; readonly port?: numb
 
 const hostOf = (address: unknown): string => parts(address).host ?? '127.0.0.1';
 
-function reachable(bind: unknown, ownAddresses: () => readonly string[]): string | undefined {
+/**
+ * The address that a node with a wildcard `bind` advertises; undefined for any other.
+ * @throws ClusterError `MANAGER_CONFIG_INVALID` if this machine has several.
+ */
+export function inferAdvertise(
+  bind: unknown,
+  ownAddresses: () => readonly string[] = addressesOfThisMachine,
+): string | undefined {
   const { host = '', port = 0 } = parts(bind);
   if (!isWildcard(host) || port === 0) return undefined;
   const addresses = ownAddresses();

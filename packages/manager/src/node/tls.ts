@@ -25,7 +25,7 @@ export interface CertifiedIdentity {
 
 /** @throws ClusterError `MANAGER_CERTIFICATE_UNREADABLE` */
 export async function loadTls({ ca, cert, key }: TlsInput): Promise<LoadedTls> {
-  const authorities = typeof ca === 'string' ? [ca] : ca;
+  const authorities = [ca].flat();
   return {
     ca: await Promise.all(authorities.map((one) => loadPem('tls.ca', one))),
     cert: await loadPem('tls.cert', cert),
@@ -36,6 +36,12 @@ export async function loadTls({ ca, cert, key }: TlsInput): Promise<LoadedTls> {
 /** Whether the value is PEM, and not the path of a file. */
 const isPem = (value: string): boolean => value.includes('-----BEGIN ');
 
+/** Converts the bytes of a PEM file to text. Any other value is returned as it is. */
+export function textOf(value: unknown): unknown {
+  const text = value instanceof Uint8Array ? new TextDecoder().decode(value) : '';
+  return isPem(text) ? text : value;
+}
+
 /** Whether any part is in a file, which may change. */
 export const hasFiles = ({
   ca,
@@ -43,10 +49,16 @@ export const hasFiles = ({
   key,
 }: {
   readonly [K in keyof TlsInput]?: TlsInput[K] | undefined;
-}): boolean => [ca, cert, key].flat().some((one) => one !== undefined && !isPem(one));
+}): boolean => [ca, cert, key].flat().some((one) => typeof one === 'string' && !isPem(one));
 
 /** Returns PEM text as it is, or reads it from the named file. @throws ClusterError `MANAGER_CERTIFICATE_UNREADABLE` */
-export async function loadPem(name: string, value: string): Promise<string> {
+export async function loadPem(name: string, given: string): Promise<string> {
+  const value = textOf(given);
+  if (typeof value !== 'string')
+    throw managerError(
+      'MANAGER_CERTIFICATE_UNREADABLE',
+      `${name} must be PEM data, or the path of a PEM file.`,
+    );
   if (isPem(value)) return value;
   let text: string;
   try {

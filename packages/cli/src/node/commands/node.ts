@@ -55,7 +55,7 @@ export const nodeCommand =
       )
       .option(
         '--transport <address>',
-        'transport listen address, host:port, or :port on the host of --bind (default: a free port; set it behind a firewall)',
+        'transport listen address, host:port, or :port on the host of --bind (default: a free port; with --secrets, the port above that of --bind)',
       )
       .option('--transport-advertise <host:port>', 'transport address advertised to other nodes')
       .option(
@@ -74,6 +74,10 @@ export const nodeCommand =
       .option('--sql-key <file>', 'private key of the SQL port (PEM)')
       .option('--datacenter <name>', 'datacenter of the node, for locality-aware routing')
       .option('--rack <name>', 'rack of the node')
+      .option(
+        '--secrets <directory>',
+        'directory from `cluster certs`; it provides the certificates, gossip key, cluster name and node ID',
+      )
       .option('--ca <file>', 'CA certificate (PEM)')
       .option('--cert <file>', "this node's certificate (PEM)")
       .option('--key <file>', "this node's private key (PEM)")
