@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { makeNetwork, type Network, whyNoNamespaces } from '@cluster/nemesis';
-import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
 import { run } from '../src/run.ts';
 import { installPacked, packedRelease, packTimeoutMs, root } from './testing.ts';
 
@@ -87,7 +87,7 @@ describe.skipIf(whyNoNamespaces() !== null && process.env['CI'] === undefined)(
     beforeAll(async () => void (await packedRelease()), packTimeoutMs);
 
     it(
-      'it forms one cluster, and keeps it and its lock exclusive while each node is redeployed under load',
+      'the program forms one cluster, and keeps it and its lock exclusive while each node is redeployed under load',
       { timeout: 600_000 },
       async () => {
         const project = await installPacked(packages);
@@ -118,6 +118,7 @@ describe.skipIf(whyNoNamespaces() !== null && process.env['CI'] === undefined)(
         await expect(ambiguous).rejects.toThrow(/several addresses \(10.0.0.4, 10.0.1.1\): set `advertise`/);
 
         let errors = '';
+        onTestFailed(() => void process.stderr.write(errors));
         const start = (id: string): void => {
           const [command = '', ...prefix] = network.prefix(id);
           const options = { cwd: join(project.directory, id), env: { PATH: process.env['PATH'] } };
@@ -133,9 +134,9 @@ describe.skipIf(whyNoNamespaces() !== null && process.env['CI'] === undefined)(
             const leaderId = statuses.get('n1')?.leaderId ?? 'a leader';
             for (const id of ids) {
               const status = statuses.get(id);
-              expect(status, errors).toMatchObject({ isReady: true, members: ids, leaderId });
+              expect(status).toMatchObject({ isReady: true, members: ids, leaderId });
               for (const count of ['locks', 'messages'] as const)
-                expect(status?.[count], errors).toBeGreaterThan((before.get(id)?.[count] ?? 0) + 5);
+                expect(status?.[count]).toBeGreaterThan((before.get(id)?.[count] ?? 0) + 5);
             }
           }, patience);
         };
@@ -145,7 +146,7 @@ describe.skipIf(whyNoNamespaces() !== null && process.env['CI'] === undefined)(
         for (const id of ids) {
           const child = processes.get(id) as ChildProcess;
           child.kill('SIGTERM');
-          expect(await once(child, 'close'), errors).toEqual([0, null]);
+          expect(await once(child, 'close')).toEqual([0, null]);
           statuses.delete(id);
           start(id);
           await expectWorking();

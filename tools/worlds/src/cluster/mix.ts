@@ -1,7 +1,6 @@
 /** Swarm testing (Groce et al., 2012): each seed draws its own configuration, and leaves out most workloads, faults and procedures. */
 import type { Prng } from '@cluster/core';
 import type { NemesisFault } from '@cluster/sim';
-import type { StatelessPlan } from './stateless.ts';
 
 /**
  * How the voters are chosen. `expect`: `voters: { expect }`. `alone`: as `create(address)`. `listed`: a list on every node. `grown`: from
@@ -59,6 +58,22 @@ const faults: readonly NemesisFault[] = [
   'diskFull',
   'diskFailing',
 ];
+
+interface Redeploy {
+  /** The position of the node. The first one is the seed. */
+  readonly node: number;
+  readonly isGraceful: boolean;
+  readonly downMs: number;
+}
+
+export interface StatelessPlan {
+  /** `alone`: `create(address)` and `joinCluster(seed)`. `expect`: `voters: { expect: 3 }` and `join: [seed]`. */
+  readonly form: 'alone' | 'expect';
+  readonly nodes: number;
+  readonly use: 'nothing' | 'locks' | 'writes';
+  readonly redeploys: readonly Redeploy[];
+  readonly losesMajority: boolean;
+}
 
 export interface Mix {
   /** The README's form, without SQL and disks. It replaces most other settings, and the rounds. */
@@ -148,6 +163,21 @@ export function drawMix(prng: Prng): Mix {
     workloads: [...new Set<Workload>(['statements', ...drawn])],
     thinkMs: pick(prng, [1000, 3000]) * Math.max(1, nodes / 3),
     faultWeights: Object.fromEntries(faults.map((name) => [name, enabled.includes(name) ? 1 : 0])),
+  };
+}
+
+export function drawStatelessPlan(prng: Prng): StatelessPlan {
+  const nodes = pick(prng, [3, 3, 4, 5]);
+  return {
+    form: pick(prng, ['alone', 'expect'] as const),
+    nodes,
+    use: pick(prng, ['nothing', 'nothing', 'locks', 'locks', 'writes'] as const),
+    redeploys: Array.from({ length: prng.between(2, 5) }, () => ({
+      node: prng.chance(0.3) ? 0 : prng.below(nodes),
+      isGraceful: prng.chance(0.6),
+      downMs: pick(prng, [10, 1000, 4000, 20_000]),
+    })),
+    losesMajority: prng.chance(0.6),
   };
 }
 

@@ -2,10 +2,9 @@
 import { Prng } from '@cluster/core';
 import { backup, disasters, restoreTwice } from './disaster-recovery.ts';
 import { incidents } from './incidents.ts';
-import { drawMix, type Mix, pick, sample, widenMix } from './mix.ts';
+import { drawMix, drawStatelessPlan, type Mix, pick, sample, widenMix } from './mix.ts';
 import { procedures, revoke } from './procedures.ts';
 import { foundings } from './raft-groups.ts';
-import { drawStatelessPlan } from './stateless.ts';
 
 const planned = { ...procedures, backup };
 const unplanned = { ...incidents, ...disasters };

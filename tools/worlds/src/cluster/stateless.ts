@@ -2,46 +2,14 @@
  * The README's form: nodes without a database or a data directory, which all know one seed address. They are redeployed one at a time in any
  * order, and in the end a majority of the voters may crash together.
  */
-import type { Prng } from '@cluster/core';
 import { invariants } from './invariants.ts';
 import { type Machine, namesOf } from './machine.ts';
-import { pick, sample } from './mix.ts';
+import { sample, type StatelessPlan } from './mix.ts';
 import type { NodeProcess } from './node-process.ts';
 import type { Operator } from './operator.ts';
 
-interface Redeploy {
-  /** The position of the node. The first one is the seed. */
-  readonly node: number;
-  readonly isGraceful: boolean;
-  readonly downMs: number;
-}
-
-export interface StatelessPlan {
-  /** `alone`: `create(address)` and `joinCluster(seed)`. `expect`: `voters: { expect: 3 }` and `join: [seed]`. */
-  readonly form: 'alone' | 'expect';
-  readonly nodes: number;
-  readonly use: 'nothing' | 'locks' | 'writes';
-  readonly redeploys: readonly Redeploy[];
-  readonly losesMajority: boolean;
-}
-
 /** Shorter than the longest downtime, so that a spare sometimes replaces a voter. */
 const replaceAfterMs = 10_000;
-
-export function drawStatelessPlan(prng: Prng): StatelessPlan {
-  const nodes = pick(prng, [3, 3, 4, 5]);
-  return {
-    form: pick(prng, ['alone', 'expect'] as const),
-    nodes,
-    use: pick(prng, ['nothing', 'nothing', 'locks', 'locks', 'writes'] as const),
-    redeploys: Array.from({ length: prng.between(2, 5) }, () => ({
-      node: prng.chance(0.3) ? 0 : prng.below(nodes),
-      isGraceful: prng.chance(0.6),
-      downMs: pick(prng, [10, 1000, 4000, 20_000]),
-    })),
-    losesMajority: prng.chance(0.6),
-  };
-}
 
 export async function runStateless(operator: Operator, plan: StatelessPlan): Promise<void> {
   const { deployment } = operator;
