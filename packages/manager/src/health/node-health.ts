@@ -93,6 +93,11 @@ export class HealthReporter {
       isMember: () => lifecycle.state === 'starting' || lifecycle.state.startsWith('running'),
     });
     this.#announcer.refresh();
+    const changed = (): void => this.#announcer?.changed();
+    membership.onEvent(changed);
+    messenger.onPeer(changed);
+    node.reports.onReport(changed);
+    node.replicas.openLog?.onEvent(changed);
     context.onReadinessHolds?.(() => this.#announcer?.refresh());
     handleControl(messenger, controlMessages.unreadyNodes, () => unreadyAmong(membership.members()));
     /** A survey queries every node, so concurrent requests share one. */

@@ -6,9 +6,10 @@ import { type Clock, describeError, type Logger, type TimerHandle } from '@clust
 import { tagNames } from '../membership/node-info.ts';
 import type { MembershipComponent } from '../membership/ports.ts';
 
-const pollMs = 1000;
-/** A node that has recovered should get its share of the queries soon. */
-const unreadyPollMs = 250;
+/** A node that has recovered should get its share of the queries soon. An idle one should rarely wake up. */
+const pollMs = { announced: 250, changing: 1000, settled: 30_000 };
+/** Some checks fail only a few seconds after their cause, such as the loss of the leader. */
+const changingMs = 5000;
 /** Shorter failures, as during a start or a leader election, would be over before gossip has spread them. */
 const graceMs = 2000;
 
@@ -28,6 +29,8 @@ export class ReadinessAnnouncer {
   #timer: TimerHandle | null = null;
   #unreadySinceMs: number | null = null;
   #isAnnounced = false;
+  #changedMs = -Infinity;
+  #isSettled = false;
 
   constructor(options: ReadinessAnnouncerOptions) {
     this.#options = options;
@@ -41,12 +44,24 @@ export class ReadinessAnnouncer {
     const isFailing =
       this.#unreadySinceMs !== null && (this.#isAnnounced || nowMs - this.#unreadySinceMs >= graceMs);
     this.#announce(isFailing || isHeld());
-    this.#timer?.cancel();
-    this.#timer = clock.setTimer(this.#isAnnounced ? unreadyPollMs : pollMs, () => this.refresh());
+    const isSettled = this.#unreadySinceMs === null && nowMs - this.#changedMs >= changingMs;
+    this.#schedule(this.#isAnnounced ? 'announced' : isSettled ? 'settled' : 'changing');
+  }
+
+  /** Call it after an event that may affect the readiness. */
+  changed(): void {
+    this.#changedMs = this.#options.clock.nowMs();
+    if (this.#isSettled) this.#schedule('changing');
   }
 
   stop(): void {
     this.#timer?.cancel();
+  }
+
+  #schedule(pace: keyof typeof pollMs): void {
+    this.#isSettled = pace === 'settled';
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.setTimer(pollMs[pace], () => this.refresh());
   }
 
   #announce(isUnready: boolean): void {

@@ -27,6 +27,7 @@ it('a node announces a hold immediately, and a failed check only if it lasts', a
   announcer.refresh();
   expect(await after(1500, false)).toEqual([]);
   expect(await after(5000, true)).toEqual([]);
+  announcer.changed();
   expect(await after(3000, false)).toEqual(['1']);
   expect(await after(250, true)).toEqual([null]);
   node.isHeld = true;
