@@ -92,6 +92,8 @@ export interface RaftStatus {
    * leader since. Its vote is restricted meanwhile.
    */
   readonly isLogIncomplete?: boolean;
+  /** Set from a restore or recovery until the voters have agreed on the index at which the log continues. Proposals wait. */
+  readonly awaitsJump?: boolean;
   /** The snapshot that this node is receiving or installing. */
   readonly receiving?: SnapshotProgress | null;
 }

@@ -1,6 +1,8 @@
 /** Validates the arguments of a replica's calls before any side effect. */
 import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core';
 import { isInside, isTime } from './backup/format.ts';
+import type { Annotations } from './core/storages.ts';
+import { annotationsMax, areStorable } from './storages-codec.ts';
 
 const becomes = rules.oneOf(['voter', 'learner', 'staged', 'removed']);
 
@@ -27,6 +29,10 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
     command: rules.bytes,
     to: rules.name,
     changes,
+    annotations: {
+      accepts: (value) => value instanceof Map && areStorable(value as Annotations),
+      expected: `a Map of up to ${annotationsMax} ASCII names to non-negative integers`,
+    },
     fromIndex: rules.whole(1),
     // Rules for the functions that open directories, and for the objects that the application supplies.
     dataDir: rules.name,

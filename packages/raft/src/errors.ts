@@ -220,7 +220,7 @@ export const changesGone = (groupId: number, fromIndex: number, firstIndex: numb
   new ClusterError({
     code: 'RAFT_CHANGES_GONE',
     fault: 'environment',
-    message: `Index ${fromIndex} of Raft group ${groupId} has been compacted: this node's log starts at ${firstIndex}.`,
+    message: `Index ${fromIndex} of Raft group ${groupId} has been compacted, or is from before a restore: this node's log starts at ${firstIndex}.`,
     advice:
       'Copy the current state, and resume after the index of that copy. Raise logTailEntries to retain more entries.',
     retry: 'useless',

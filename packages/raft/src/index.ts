@@ -14,6 +14,7 @@ export type {
 } from './api.ts';
 export type { Backup } from './backup/backup.ts';
 export type { BackupLabel } from './backup/format.ts';
+export { backupOfSeed, type LogSeed } from './backup/seed.ts';
 export { groupChannels, type GroupChannelsOptions } from './channels.ts';
 export { type RaftConfig, raftConfigSchema, type WalConfig, walConfigSchema } from './config.ts';
 export type { RaftConfigInput, WalConfigInput } from './generated/options.ts';
@@ -35,7 +36,7 @@ export type {
   Transition,
 } from './core/types.ts';
 export { isRestoredFrom } from './core/origin.ts';
-export type { LogLoss } from './core/storages.ts';
+export type { Annotations, LogLoss } from './core/storages.ts';
 export { MemoryLogStorage } from './memory-storage.ts';
 export type {
   ApplyBatch,
@@ -60,6 +61,7 @@ export type { ProposalResult } from './calls.ts';
 export { toStateMachine } from './simple-state-machine.ts';
 export type { DiskWatch } from './disk-retry.ts';
 export { SnapshotFiles, type SnapshotFilesOptions } from './snapshots/snapshot-files.ts';
+export { annotationsMax } from './storages-codec.ts';
 export { channelOver, type ChannelOverOptions, type ChannelTransport } from './transport-channel.ts';
 export { WriteAheadLog, type WriteAheadLogOptions } from './wal/write-ahead-log.ts';
 export { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from './wire.ts';

@@ -8,6 +8,7 @@ export {
 } from './core/configuration-changes.ts';
 export { isJoint, membersOf } from './core/configuration.ts';
 export type { RaftEffect, RaftInput } from './core/inputs-and-effects.ts';
+export { encodeJump } from './core/jump-entries.ts';
 export type { Label } from './core/label.ts';
 export type { LogView } from './core/log.ts';
 export { decodeConfiguration, encodeConfiguration } from './core/membership.ts';

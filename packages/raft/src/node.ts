@@ -41,13 +41,18 @@ import { WriteAheadLog } from './wal/write-ahead-log.ts';
 
 export type { NewLogOwner } from './node/new-data-directory.ts';
 export {
-  type LogPlace,
   type RecoveredPlace,
   type RecoverOptions,
   recoverLogs,
-  type SurvivingLog,
   type SurvivingStateMachine,
 } from './node/recover.ts';
+export {
+  type LogContents,
+  type LogPlace,
+  readSurvivingLog,
+  survivingGroups,
+  type SurvivingLog,
+} from './node/surviving-logs.ts';
 export { channelOver } from './transport-channel.ts';
 export type { WalReport, WalSegmentReport } from './wal/repair.ts';
 export {

@@ -45,7 +45,7 @@ import { RaftCore } from './core/raft-core.ts';
 import type { Rules } from './core/rules.ts';
 import { ownerBytesMax } from './core/sessions.ts';
 import type { PersistEffect, RaftEffect, RaftInput } from './core/inputs-and-effects.ts';
-import type { StorageRecord } from './core/storages.ts';
+import type { Annotations, StorageRecord } from './core/storages.ts';
 import { heldLog, type HeldState } from './backup/backup.ts';
 import type { Draft, FailureCause, SessionKey, SessionRecord, SnapshotMeta } from './core/types.ts';
 import * as errors from './errors.ts';
@@ -282,6 +282,26 @@ export class RaftReplica {
     if (this.#phase === 'running' && this.core.restMs > 0) this.#dispatch({ type: 'STAY_AWAKE' });
   }
 
+  /**
+   * Gives a replica with an empty log the voters that bootstrap its group. It has no effect once the log has an entry. All voters
+   * must get the same list, and none that has lost the group's log may get it again.
+   * @throws ClusterError `RAFT_ARGUMENT_INVALID`
+   */
+  bootstrap(voters: readonly string[]): void {
+    calls.check('bootstrap', { voters });
+    if (this.#phase === 'running') this.#dispatch({ type: 'BOOTSTRAP', voters });
+  }
+
+  /**
+   * Appends an entry that replaces all annotations, which `core.storages` then shows. It has no effect unless this node leads,
+   * and the log ID is committed.
+   * @throws ClusterError `RAFT_ARGUMENT_INVALID`
+   */
+  annotate(annotations: Annotations): void {
+    calls.check('annotate', { annotations });
+    if (this.#phase === 'running') this.#dispatch({ type: 'ANNOTATE', annotations });
+  }
+
   /** Transfers leadership to another voter. Completes when that voter is the leader. Call it on the leader. */
   transferLeadership(
     to: string,
@@ -402,7 +422,10 @@ export class RaftReplica {
     return Object.assign(where, members, progress, Object.assign(this.#storages(), this.#contacts()));
   }
 
-  #storages(): Pick<RaftStatus, 'log' | 'admission' | 'isLogIncomplete' | 'strangers' | 'returning'> {
+  #storages(): Pick<
+    RaftStatus,
+    'log' | 'admission' | 'awaitsJump' | 'isLogIncomplete' | 'strangers' | 'returning'
+  > {
     const { core } = this;
     return {
       log: logName(core.logNumber),
@@ -410,6 +433,7 @@ export class RaftReplica {
       isLogIncomplete: this.#isLogIncomplete,
       strangers: core.strangers.map(({ nodeId, log }) => ({ nodeId, log: logName(log) })),
       returning: core.returning,
+      ...(core.awaitsJump && { awaitsJump: true }),
     };
   }
 
@@ -514,7 +538,8 @@ export class RaftReplica {
     const own = yield* this.#recordStart(log, files.covered);
     const restart = { hardState, base, entries, appliedIndex, sessions, snapshot, flushedIndex, corruption };
     const coveredEntry = covered && { index: covered.index, term: covered.term };
-    return { type: 'START', ...restart, covered: coveredEntry, configuration, storages, own };
+    const wallMs = this.#ports.wallClock?.nowMs();
+    return { type: 'START', ...restart, covered: coveredEntry, configuration, storages, own, wallMs };
   }
 
   /** Tells the core when the state machine begins or ceases to offer `flush`. */

@@ -1,20 +1,40 @@
-/** The log ID and the members' storage identities as bytes, the same in log entries and in snapshots. */
+/**
+ * The log ID, the members' storage identities and the annotations as bytes, the same in log entries and in snapshots. Annotations are
+ * stored among the start IDs, under names that no node can have, so that older releases read them too.
+ */
 import { ByteReader, ByteWriter } from './bytes.ts';
-import type { Storages } from './core/storages.ts';
+import type { Annotations, Storages } from './core/storages.ts';
 
 const version = 1;
 // Far more names than any group has. A longer list is invalid.
 const namesMax = 1024;
+const annotationMark = '#';
+/** The most annotations that a Raft log can hold. */
+export const annotationsMax = 900;
 
-export function writeStorages(writer: ByteWriter, { log, voters, starts }: Storages): void {
+/** Whether these annotations can be encoded. */
+export const areStorable = (annotations: Annotations): boolean =>
+  annotations.size <= annotationsMax &&
+  [...annotations].every(
+    ([name, value]) => /^[ -~]{1,254}$/.test(name) && Number.isSafeInteger(value) && value >= 0,
+  );
+
+export function writeStorages(
+  writer: ByteWriter,
+  { log, voters, starts, annotations = new Map() }: Storages,
+): void {
   writer.u8(version);
   writer.u64(log);
   writer.u16(voters.length);
   for (const voter of voters) writer.name(voter);
-  writer.u16(starts.size);
+  writer.u16(starts.size + annotations.size);
   for (const [nodeId, start] of starts) {
     writer.name(nodeId);
     writer.u64(start);
+  }
+  for (const [name, value] of annotations) {
+    writer.name(annotationMark + name);
+    writer.u64(value);
   }
 }
 
@@ -29,7 +49,10 @@ export function readStorages(reader: ByteReader): Storages {
   for (let left = count; left > 0 && !reader.failed; left--) starts.set(reader.name(), reader.u64());
   const isTwice = starts.size !== count || new Set(voters).size !== voters.length;
   if (log === 0 || isTwice || voters.includes('') || starts.has('')) reader.fail();
-  return { log, voters, starts };
+  const annotations = new Map<string, number>();
+  for (const [name, value] of starts)
+    if (name.startsWith(annotationMark) && starts.delete(name)) annotations.set(name.slice(1), value);
+  return { log, voters, starts, ...(annotations.size > 0 && { annotations }) };
 }
 
 function readCount(reader: ByteReader): number {

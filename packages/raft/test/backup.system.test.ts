@@ -168,6 +168,51 @@ describe.each([
   });
 });
 
+it('each restore of one backup continues above all earlier histories, and expires their sessions', async () => {
+  const source = await new Cluster(true).start('a', ['a'], new Ledger());
+  await source.propose(text('kept'));
+  const file = join(folder, 'backup');
+  await writeFile(file, await source.backup());
+  let earlier = await source.openSession();
+  for (const nodeId of ['x', 'y']) {
+    await restoreBackup(file, { dataDir: join(folder, nodeId), nodeId, voters: [nodeId] });
+    const ledger = new Ledger();
+    const restored = await new Cluster(true).start(nodeId, [nodeId], ledger);
+    const clientId = await restored.openSession();
+    expect(clientId).toBeGreaterThan(earlier);
+    expect(clientId).toBeLessThan(2 ** 53);
+    await expect(write(restored, ['stale'], earlier, 1)).rejects.toMatchObject({
+      code: 'RAFT_SESSION_EXPIRED',
+    });
+    expect(() => restored.applied(earlier)).toThrow(/before a restore/);
+    expect(ledger.lines).toEqual(['kept']);
+    earlier = clientId;
+  }
+});
+
+it('annotations outlive a snapshot and a restart, but not a restore', async () => {
+  const ledger = new Ledger();
+  const source = await new Cluster(true).start('a', ['a'], ledger);
+  await source.barrier();
+  const annotations = new Map([['group/2', 7]]);
+  source.replica.annotate(annotations);
+  await source.propose(text('one'));
+  await source.snapshot();
+  const file = join(folder, 'backup');
+  await writeFile(file, await source.backup());
+  await source.stop();
+  expect(ledger.lines).toEqual(['one']);
+
+  await restoreBackup(file, { dataDir: join(folder, 'x'), nodeId: 'x', voters: ['x'] });
+  const found = [];
+  for (const nodeId of ['a', 'x']) {
+    const raft = await new Cluster(true).start(nodeId, [nodeId], new Ledger());
+    await raft.barrier();
+    found.push(raft.replica.core.storages?.annotations);
+  }
+  expect(found).toEqual([annotations, undefined]);
+});
+
 it('a backup of two logs that ends after the first is rejected', async () => {
   const source = await new Cluster(true).start('a', ['a'], new Ledger());
   await source.propose(text('one'));

@@ -20,7 +20,7 @@ const withoutSection = (machine: { readonly root: StateNode }): string[] =>
 describe('the statecharts', () => {
   it('describe every state and cite the thesis for it', () => {
     const all = Object.values(machines);
-    expect(all.length).toBe(9);
+    expect(all.length).toBe(10);
     expect(all.flatMap(({ root }) => statesOf(root)).length).toBeGreaterThan(25);
     expect(all.flatMap(withoutSection)).toEqual([]);
   });

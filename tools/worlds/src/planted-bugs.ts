@@ -35,6 +35,8 @@ import { raftWorldWith } from './raft/raft-world.ts';
 import { wipedVoterVotes } from './raft/storage-mutants.ts';
 import * as repair from './repair/mutants.ts';
 import { repairWorldWith } from './repair/repair-world.ts';
+import * as restore from './restore/mutants.ts';
+import { restoreWorldWith } from './restore/restore-world.ts';
 import * as swim from './swim/mutants.ts';
 import { swimWorldWith } from './swim/swim-world.ts';
 import * as transport from './transport/mutants.ts';
@@ -67,6 +69,7 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
   ),
   'raft-groups': worldsOf({ ...groups }, groupsWorldWith),
   'raft-repair': worldsOf({ ...repair }, repairWorldWith),
+  'raft-restore': worldsOf({ ...restore }, restoreWorldWith),
   swim: worldsOf<swim.SwimMutant>({ ...swim }, swimWorldWith),
   metadata: worldsOf({ collectionUntold }, metadataWorldWith),
   quorum: worldsOf({ ...quorum }, quorumWorldWith),

@@ -11,6 +11,7 @@ import { metadataWorld } from './metadata/metadata-world.ts';
 import { quorumWorld } from './quorum/quorum-world.ts';
 import { raftWorld } from './raft/raft-world.ts';
 import { repairWorld } from './repair/repair-world.ts';
+import { restoreWorld } from './restore/restore-world.ts';
 import { swimWorld } from './swim/swim-world.ts';
 import { transportWorld } from './transport/transport-world.ts';
 import type { WorldKind } from './world-kind.ts';
@@ -19,6 +20,7 @@ export const worldKinds: readonly WorldKind[] = [
   raftWorld,
   groupsWorld,
   repairWorld,
+  restoreWorld,
   swimWorld,
   metadataWorld,
   quorumWorld,

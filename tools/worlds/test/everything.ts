@@ -21,3 +21,5 @@ export * as repairMutants from '../src/repair/mutants.ts';
 export { repairWorldWith } from '../src/repair/repair-world.ts';
 export * as writeQueueMutants from '../src/manager/write-queue-mutants.ts';
 export { writeQueueInvariants, writeQueueWorldWith } from '../src/manager/write-queue-world.ts';
+export * as restoreMutants from '../src/restore/mutants.ts';
+export { restoreInvariants, restoreWorldWith } from '../src/restore/restore-world.ts';

@@ -41,6 +41,8 @@ export interface BackupHead extends BackupLabel {
   readonly folder: string;
   /** Commands, in hexadecimal, that a restore appends to the log. Releases before 0.4 ignore them. */
   readonly closing?: readonly string[] | undefined;
+  /** The entries are no copy of a log, but start a new group: see `seed.ts`. */
+  readonly isSeed?: boolean | undefined;
 }
 
 /** A chunk can hold the largest possible command. A larger length is invalid. */

@@ -121,7 +121,7 @@ export class Election {
       mayVote &&
       request.term > shared.term &&
       !shared.hearsLeader(nowMs) &&
-      shared.log.isUpToDate(request.lastIndex, request.lastTerm) &&
+      shared.isUpToDate(request) &&
       !this.#comesBefore(from, request, nowMs);
     const term = granted ? request.term : shared.term;
     shared.sendWhenTermIsDurable(out, from, { type: 'voteResponse', term, pre: true, granted });
@@ -155,9 +155,7 @@ export class Election {
       request.term === shared.term &&
       !isPromisedToLeader &&
       (shared.vote === from ||
-        (shared.vote === null &&
-          shared.leaderId === null &&
-          shared.log.isUpToDate(request.lastIndex, request.lastTerm)));
+        (shared.vote === null && shared.leaderId === null && shared.isUpToDate(request)));
     if (granted && shared.vote === null) shared.setHardState(shared.term, from);
     shared.sendWhenDurable(out, from, { type: 'voteResponse', term: shared.term, pre: false, granted });
     return granted;

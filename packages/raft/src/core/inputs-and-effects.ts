@@ -4,7 +4,7 @@ import type { Configuration } from './configuration.ts';
 import type { MemberChange } from './configuration-changes.ts';
 import type { Label } from './label.ts';
 import type { RaftMessage } from './messages.ts';
-import type { StorageRecord, Storages } from './storages.ts';
+import type { Annotations, StorageRecord, Storages } from './storages.ts';
 import type {
   Answer,
   AppliedEntry,
@@ -60,6 +60,8 @@ export type RaftInput =
       readonly storages?: Storages | null;
       /** The record of this node's own storage. Without it, nodes are identified by their names alone. */
       readonly own?: StorageRecord | null;
+      /** The wall-clock time, from which a restored log takes its next index. */
+      readonly wallMs?: number | undefined;
     }
   | {
       readonly type: 'MESSAGE';
@@ -84,6 +86,10 @@ export type RaftInput =
   | { readonly type: 'CLOCK_DOUBTED' }
   /** The group must not quiesce any more while this replica runs. */
   | { readonly type: 'STAY_AWAKE' }
+  /** The voters of a replica whose log is empty, in place of those in its settings. */
+  | { readonly type: 'BOOTSTRAP'; readonly voters: readonly string[] }
+  /** Record these annotations in the log, in place of all earlier ones. */
+  | { readonly type: 'ANNOTATE'; readonly annotations: Annotations }
   /** Transfer leadership. Its `ref` differs from those of proposals. */
   | { readonly type: 'TRANSFER'; readonly ref: number; readonly to: string; readonly timeoutMs: number }
   /** Change the membership. Its `ref` differs from those of proposals. */

@@ -1,5 +1,6 @@
 /** What a leader does from the first entry of its term until its leadership ends (thesis 3.4, 3.6.2, 6.4). */
 import type { Sink } from '@cluster/core';
+import type { IndexJump } from './index-jump.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import type { StorageRegistration } from './storage-registration.ts';
 import type { Replication } from './replication.ts';
@@ -21,6 +22,7 @@ export interface LeaderParts {
   readonly shared: Shared;
   readonly replication: Replication;
   readonly registration: StorageRegistration;
+  readonly indexJump: IndexJump;
   readonly sending: Sending;
   readonly readRounds: ReadRounds;
   readonly transfers: Transfers;
@@ -35,20 +37,33 @@ export class Leading {
   }
 
   begin(nowMs: number, out: Out): void {
-    const { shared, replication, registration, quiescence } = this.#parts;
+    const { shared, replication, quiescence } = this.#parts;
     shared.role = 'leader';
     shared.leaderId = shared.config.nodeId;
     replication.begin(nowMs, out);
     quiescence.elected(nowMs, out);
     armHeartbeat(shared.config.heartbeatMs, out);
-    // A leader appends an entry of its own term first. Entries of earlier leaders are committed only together with such
-    // an entry (thesis 3.6.2, 6.4).
+    this.#appendFirstEntry(nowMs, out);
+  }
+
+  /** The log has jumped to its new indexes, so what is known of the followers' logs no longer holds. */
+  restart(nowMs: number, out: Out): void {
+    const { shared, replication } = this.#parts;
+    if (!shared.isLeader) return;
+    replication.end(out);
+    replication.begin(nowMs, out);
+    this.#appendFirstEntry(nowMs, out);
+  }
+
+  /** Entries of earlier leaders are committed only together with an entry of this term (thesis 3.6.2, 6.4). */
+  #appendFirstEntry(nowMs: number, out: Out): void {
+    const { shared, replication, registration, indexJump } = this.#parts;
     const noop = {
       index: shared.log.lastIndex + 1,
       term: shared.term,
       kind: 'noop',
       session: null,
-      command: registration.firstEntry(nowMs),
+      command: indexJump.proposal(nowMs) ?? registration.firstEntry(nowMs),
     } as const;
     replication.append([noop], out);
   }

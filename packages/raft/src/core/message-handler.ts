@@ -3,6 +3,7 @@ import type { Sink } from '@cluster/core';
 import type { Applying } from './applying.ts';
 import { type Election, isProspective } from './election.ts';
 import type { Following } from './following.ts';
+import type { IndexJump } from './index-jump.ts';
 import { heartbeatRound } from './links.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReadRounds } from './read-rounds.ts';
@@ -35,6 +36,7 @@ export interface HandlerParts {
   readonly following: Following;
   readonly replication: Replication;
   readonly applying: Applying;
+  readonly indexJump: IndexJump;
   readonly proposals: Proposals;
   readonly reads: Reads;
   readonly readRounds: ReadRounds;
@@ -151,6 +153,7 @@ export class MessageHandler {
       following.reset();
       this.#raise({ type: 'HIGHER_TERM' }, nowMs, out);
     }
+    if (message.term === shared.term) this.#parts.indexJump.notice(message, nowMs, out);
     const problem = this.#handle(from, message, label, nowMs, out);
     if (problem !== null) this.reject(from, problem, out);
     shared.persistHardState(out);
@@ -261,13 +264,15 @@ export class MessageHandler {
     nowMs: number,
     out: Out,
   ): string | null {
-    const { shared, following, snapshots } = this.#parts;
+    const { shared, following, indexJump, snapshots } = this.#parts;
     if (shared.isLeader || (shared.leaderId !== null && shared.leaderId !== from)) return 'secondLeader';
     if (shared.role !== 'follower' && shared.role !== 'learner')
       this.#raise({ type: 'LEADER_HEARD' }, nowMs, out);
     shared.leaderId = from;
     this.#hearLeader(nowMs);
-    if (message.type === 'append') return following.append(from, message, out);
+    // A replica that is about to jump must acknowledge nothing that the jump drops. The leader sends the entries again.
+    if (message.type === 'append')
+      return indexJump.base === null ? following.append(from, message, out) : null;
     if (message.type === 'confirm') return this.#confirm(from, message.round, out);
     if (message.type === 'timeoutNow') return this.#campaignImmediately(nowMs, out);
     if (message.type === 'snapshotPiece') return snapshots.offered(from, message, nowMs, out);

@@ -30,6 +30,10 @@ const sourceField = (kind: OriginKind, source: number): number =>
 export const newOrigin = (kind: OriginKind, source: number, index: number): number =>
   (sourceField(kind, source) * fieldRange + (index % fieldRange)) * randomRange;
 
+/** The origin of a log that starts with given commands. @param checksum 32 bits that depend on them. */
+export const originOfSeed = (checksum: number): number =>
+  newOrigin('restored', checksum * randomRange, checksum);
+
 /** The origin in a log ID. It is random for a log that was bootstrapped empty. */
 export const originOf = (log: number): number => log - (log % randomRange);
 

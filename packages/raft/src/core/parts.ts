@@ -5,6 +5,7 @@ import { Applying, type ApplyingCheckpoint } from './applying.ts';
 import { Changes, type ChangesCheckpoint } from './changes.ts';
 import { Election, type ElectionCheckpoint } from './election.ts';
 import { Following, type FollowingCheckpoint } from './following.ts';
+import { IndexJump, type IndexJumpCheckpoint } from './index-jump.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
 import { armHeartbeat, Leading } from './leading.ts';
 import { Proposals } from './proposals.ts';
@@ -40,6 +41,7 @@ export interface PartsCheckpoint {
   readonly told: Announced;
   readonly resting?: QuiescenceCheckpoint;
   readonly repair?: RepairCheckpoint;
+  readonly indexJump?: IndexJumpCheckpoint;
 }
 
 export class Parts {
@@ -48,6 +50,7 @@ export class Parts {
   readonly following: Following;
   readonly replication: Replication;
   readonly applying: Applying;
+  readonly indexJump: IndexJump;
   readonly proposals: Proposals;
   readonly reads: Reads;
   readonly readRounds: ReadRounds;
@@ -74,7 +77,10 @@ export class Parts {
     this.sending = new Sending(this.shared, () => this.snapshots);
     this.replication = new Replication(this.shared, this.sending);
     this.applying = new Applying(this.shared);
-    this.snapshots = new Snapshots(this.shared, this.applying, {
+    this.indexJump = new IndexJump(this.shared, this.applying, (nowMs, out) =>
+      this.leading.restart(nowMs, out),
+    );
+    this.snapshots = new Snapshots(this.shared, this.applying, this.indexJump, {
       inUse: () => this.sending.inUse,
       needed: () => [...this.sending.awaited.map(({ index }) => index), ...this.replication.returning],
       available: (nowMs, out) => this.sending.snapshotAvailable(nowMs, out),
@@ -109,7 +115,7 @@ export class Parts {
   }
 
   checkpoint(hasCommands: boolean): PartsCheckpoint {
-    const repair = this.repair.checkpoint();
+    const [repair, indexJump] = [this.repair.checkpoint(), this.indexJump.checkpoint()];
     return {
       shared: this.shared.checkpoint(hasCommands),
       election: this.election.checkpoint(),
@@ -128,6 +134,7 @@ export class Parts {
       told: this.announcements.checkpoint(),
       resting: this.quiescence.checkpoint(),
       ...(repair && { repair }),
+      ...(indexJump && { indexJump }),
     };
   }
 
@@ -148,6 +155,7 @@ export class Parts {
     this.messageHandler.restore(from.reception);
     this.announcements.restore(from.told);
     this.repair.restore(from.repair);
+    this.indexJump.restore(from.indexJump);
     this.quiescence.restore(from.resting, from.reception.isResting === true);
   }
 }

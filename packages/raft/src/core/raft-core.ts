@@ -142,6 +142,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get isWaiting(): boolean {
     return this.#parts.shared.identity.isWaiting;
   }
+  /** The log was restored, and has not jumped to its new indexes yet. */
+  get awaitsJump(): boolean {
+    return this.#parts.shared.awaitsJump;
+  }
   /** At a leader: members that have lost their storage and are not voters again yet. */
   get returning(): readonly string[] {
     return this.#parts.registration.returning;
@@ -215,6 +219,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     if (!this.#started || this.hasFailed) return;
     this.#parts.repair.advance(nowMs, out);
     if (this.#parts.repair.isUnrepairable) return this.#fail('corruption', this.corruption ?? '', nowMs, out);
+    this.#parts.indexJump.advance(nowMs, out);
     this.#parts.snapshots.advance(nowMs, out);
     this.#parts.changes.advance(nowMs, out);
     // The voters may have changed.
@@ -270,6 +275,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'STAY_AWAKE':
         this.#parts.shared.staysAwake = true;
         return;
+      case 'BOOTSTRAP':
+        return this.#bootstrap(input.voters, nowMs, out);
+      case 'ANNOTATE':
+        return this.#parts.registration.annotate(input.annotations, nowMs, out);
       case 'TRANSFER':
         if (!this.#parts.transfers.ask(input.ref, input.to, input.timeoutMs, out)) return;
         return this.#raise({ type: 'TRANSFER_ASKED' }, nowMs, out);
@@ -330,6 +339,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       configuration,
       storages = null,
       own = null,
+      wallMs = 0,
     }: Input<'START'>,
     nowMs: number,
     out: Out,
@@ -364,6 +374,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     const incarnation = this.#seed + Math.floor(nowMs);
     identity.begin(own, incarnation, nowMs, out);
     this.#parts.registration.start(incarnation);
+    this.#parts.indexJump.start(incarnation, wallMs, nowMs);
     this.#parts.proposals.start(incarnation, hardState.term, log.termAt(appliedIndex) ?? 0);
     this.#parts.reads.start(incarnation);
     this.#parts.messageHandler.start(nowMs);
@@ -375,7 +386,21 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     this.#parts.repair.start(nowMs, out);
     if (corruption !== null) this.#parts.repair.corrupt(corruption, nowMs, out);
     this.#role.start({ ...limits, prng }, nowMs, out);
-    this.#parts.messageHandler.roleStarted(nowMs, out);
+    this.#meetVoters(nowMs, out);
+  }
+
+  #bootstrap(voters: readonly string[], nowMs: number, out: Out): void {
+    const { identity, log } = this.#parts.shared;
+    if (log.lastIndex > 0) return;
+    identity.bootstrap(voters);
+    identity.evaluate(out);
+    this.#adjustRole(nowMs, out);
+    this.#meetVoters(nowMs, out);
+  }
+
+  #meetVoters(nowMs: number, out: Out): void {
+    const { messageHandler, shared } = this.#parts;
+    messageHandler.roleStarted(nowMs, out);
     for (const peer of shared.peers) shared.sendHello(out, peer, true);
   }
 

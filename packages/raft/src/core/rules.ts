@@ -6,6 +6,7 @@
  */
 import { Stepper } from '@cluster/core';
 import { identityMachine } from './identity.machine.ts';
+import { indexJumpMachine } from './index-jump.machine.ts';
 import { quiescenceMachine } from './quiescence.machine.ts';
 import { readmissionMachine } from './readmission.machine.ts';
 import { repairMachine } from './repair.machine.ts';
@@ -39,6 +40,7 @@ export interface Rules {
 /** The machines that a test can replace. */
 export interface Steppers {
   readonly identity: Stepper<typeof identityMachine>;
+  readonly indexJump: Stepper<typeof indexJumpMachine>;
   readonly readmission: Stepper<typeof readmissionMachine>;
   readonly quiescence: Stepper<typeof quiescenceMachine>;
   readonly repair: Stepper<typeof repairMachine>;
@@ -47,6 +49,7 @@ export interface Steppers {
 
 const steppers: Steppers = {
   identity: new Stepper(identityMachine),
+  indexJump: new Stepper(indexJumpMachine),
   readmission: new Stepper(readmissionMachine),
   quiescence: new Stepper(quiescenceMachine),
   repair: new Stepper(repairMachine),

@@ -7,6 +7,7 @@
  */
 import { type InstanceCheckpoint, MachineInstance, type Sink } from '@cluster/core';
 import type { Applying } from './applying.ts';
+import type { IndexJump } from './index-jump.ts';
 import { progressOf, type SnapshotSource } from './sending.ts';
 import type { snapshotMachine } from './snapshot.machine.ts';
 import { hasGrown, shortenedTo } from './snapshot-policy.ts';
@@ -82,6 +83,7 @@ const retryMs = 5000;
 export class Snapshots implements SnapshotSource {
   readonly #shared: Shared;
   readonly #applying: Applying;
+  readonly #jump: IndexJump;
   readonly #hooks: SnapshotHooks;
   readonly #machine: MachineInstance<typeof snapshotMachine, RaftEffect>;
   #latest: SnapshotId | null = null;
@@ -104,9 +106,10 @@ export class Snapshots implements SnapshotSource {
   // When the leader last said that it has no snapshot for this node yet. Only shown, so no trace holds it.
   #preparingMs = -Infinity;
 
-  constructor(shared: Shared, applying: Applying, hooks: SnapshotHooks) {
+  constructor(shared: Shared, applying: Applying, jump: IndexJump, hooks: SnapshotHooks) {
     this.#shared = shared;
     this.#applying = applying;
+    this.#jump = jump;
     this.#hooks = hooks;
     this.#machine = new MachineInstance('snapshot', shared.steppers.snapshot, (action, nowMs, out) =>
       this.#perform(action.type, nowMs, out),
@@ -183,6 +186,10 @@ export class Snapshots implements SnapshotSource {
     const { appliedIndex } = this.#applying;
     const compaction = this.#compaction;
     if (!config.takesSnapshots || corruption !== null) return null;
+    if (this.#jump.base !== null) {
+      if (!this.#jump.isApplied || nowMs < this.#notBeforeMs) return null;
+      return flushes ? 'COMPACTION_DUE' : 'WANTED';
+    }
     if (appliedIndex === 0 || appliedIndex < compaction.knownFromIndex) return null;
     if (flushes && this.#areFilesUnneeded()) return 'UNNEEDED';
     if (this.#waitingRefs.length > 0) return 'WANTED';
@@ -343,6 +350,7 @@ export class Snapshots implements SnapshotSource {
         return;
       case 'keep':
         if (this.#saved === null) return;
+        if (this.#saved.index === this.#jump.base?.index) this.#jump.compacted(nowMs, out);
         this.#adopt(this.#saved, nowMs, out);
         if (shared.corruption !== null) return this.quarantine(out);
         out.emit({ type: 'snapshotTaken', id: this.#saved });
@@ -356,6 +364,7 @@ export class Snapshots implements SnapshotSource {
       case 'compact':
         this.#compaction.flushedIndex = this.#compaction.pending?.index ?? 0;
         this.#compaction.pending = null;
+        if (this.#compaction.flushedIndex === this.#jump.base?.index) this.#jump.compacted(nowMs, out);
         return this.#compactLog(out);
       case 'postpone':
         this.#compaction.pending = null;
@@ -398,8 +407,7 @@ export class Snapshots implements SnapshotSource {
     const index = this.#applying.appliedIndex;
     const storages = identity.at(index);
     return {
-      index,
-      term: log.termAt(index) ?? 0,
+      ...(this.#jump.base ?? { index, term: log.termAt(index) ?? 0 }),
       configuration: membership.at(index),
       sessions: this.#applying.sessionRecords(),
       ...(storages === null ? {} : { storages }),

@@ -3,12 +3,13 @@
  * messages to peers.
  */
 import { Durability, type DurabilityCheckpoint } from './durability.ts';
+import { jumpMin, targetOf } from './jump-entries.ts';
 import { Links, type LinksCheckpoint } from './links.ts';
 import { type LogCheckpoint, RaftLog } from './log.ts';
 import { Membership, type MembershipCheckpoint } from './membership.ts';
 import type { RoleTimeouts } from './role.machine.ts';
 import { type Rules, type Steppers, steppersOf } from './rules.ts';
-import type { RaftMessage } from './messages.ts';
+import type { RaftMessage, VoteRequest } from './messages.ts';
 import type { PersistEffect, RaftOut } from './inputs-and-effects.ts';
 import { StorageIdentity, type StorageIdentityCheckpoint } from './storage-identity.ts';
 import { CandidateOrder } from './candidate-order.ts';
@@ -130,9 +131,23 @@ export class Shared {
     return this.role === 'leader';
   }
 
-  /** Leadership is being transferred, so no proposal is appended. */
+  /** Leadership is being transferred, or the next index is not known yet, so no proposal is appended. */
   get holdsProposals(): boolean {
-    return this.isTransferring || (this.corruption !== null && this.isLeader);
+    return this.isTransferring || (this.corruption !== null && this.isLeader) || this.awaitsJump;
+  }
+
+  /** The log was restored, and has not jumped to its new indexes yet (see `index-jump.ts`). It gets its ID afterwards. */
+  get awaitsJump(): boolean {
+    return this.identity.storages === null && targetOf(this.log.entryAt(this.log.lastIndex)) !== null;
+  }
+
+  /** Whether a candidate's log is at least as up to date as this one (thesis 3.6.1), also across an index jump. */
+  isUpToDate({ lastIndex, lastTerm }: Pick<VoteRequest, 'lastIndex' | 'lastTerm'>): boolean {
+    const { log } = this;
+    if (lastIndex + jumpMin / 2 < log.base.index) return false;
+    return (
+      log.isUpToDate(lastIndex, lastTerm) || (this.awaitsJump && lastIndex > log.lastIndex + jumpMin / 2)
+    );
   }
 
   get mayQuiesce(): boolean {

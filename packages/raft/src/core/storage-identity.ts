@@ -233,6 +233,17 @@ export class StorageIdentity {
     this.#startMachine(out);
   }
 
+  /** Sets the bootstrap voters of an empty log. The wait for the other voters starts now. */
+  bootstrap(voters: readonly string[]): void {
+    if (foundersNumber(voters) === this.#founders) return;
+    this.#membership.begin(voters);
+    this.#founders = foundersNumber(voters);
+    this.#startedMs = this.#nowMs;
+    if (this.#own === null) return;
+    this.#own = { ...this.#own, voters };
+    this.#storageUpdate = 'urgent';
+  }
+
   #startMachine(out: Sink<RaftEffect>): void {
     this.#evidence = intactLog;
     this.#machine.start(undefined, this.#nowMs, out);

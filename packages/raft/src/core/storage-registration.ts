@@ -15,7 +15,7 @@ import { drawLogFrom } from './origin.ts';
 import type { ReadmissionEvent, readmissionMachine } from './readmission.machine.ts';
 import type { Replication } from './replication.ts';
 import type { Shared } from './state.ts';
-import { drawLog } from './storages.ts';
+import { type Annotations, drawLog } from './storages.ts';
 
 type Out = Sink<RaftEffect>;
 
@@ -84,7 +84,7 @@ export class StorageRegistration {
 
   /** Called after every input while this node leads. */
   advance(nowMs: number, out: Out): void {
-    const { membership, holdsProposals, log, term, identity } = this.#shared;
+    const { membership, holdsProposals, identity } = this.#shared;
     const { version, isCommitted } = membership;
     if (
       this.#replication.storagesChanged ||
@@ -101,9 +101,19 @@ export class StorageRegistration {
     this.#mayHaveUpdates = false;
     if (identity.storages === null && !this.#allSupportLabels()) return;
     const command = this.#storagesEntry(nowMs, true);
-    if (command.length === 0) return;
-    const entry = { index: log.lastIndex + 1, term, kind: 'noop', session: null, command } as const;
-    this.#replication.append([entry], out);
+    if (command.length > 0) this.#append(command, out);
+  }
+
+  /** Replaces the annotations. Only a leader can, once its log has an ID. */
+  annotate(annotations: Annotations, nowMs: number, out: Out): void {
+    const { holdsProposals, identity, isLeader } = this.#shared;
+    if (isLeader && !holdsProposals && identity.log !== 0)
+      this.#append(this.#storagesEntry(nowMs, true, annotations), out);
+  }
+
+  #append(command: Uint8Array, out: Out): void {
+    const { log, term } = this.#shared;
+    this.#replication.append([{ index: log.lastIndex + 1, term, kind: 'noop', session: null, command }], out);
   }
 
   /** A voter that has to lose its vote before its new storage can be recorded; undefined if there is none. */
@@ -131,12 +141,12 @@ export class StorageRegistration {
    * uses what members said earlier.
    * @returns the contents of the entry; empty if nothing is new.
    */
-  #storagesEntry(nowMs: number, isHeard: boolean): Uint8Array {
+  #storagesEntry(nowMs: number, isHeard: boolean, newAnnotations?: Annotations): Uint8Array {
     const { identity, membership, config } = this.#shared;
     const known = identity.storages;
     const { configuration } = membership;
     const starts = new Map<string, number>();
-    let isNews = known === null;
+    let isNews = known === null || newAnnotations !== undefined;
     for (const id of membersOf(configuration)) {
       const before = hasVote(configuration, id) ? identity.knownStart(id) : known?.starts.get(id);
       let start = before;
@@ -148,7 +158,8 @@ export class StorageRegistration {
     }
     if (!isNews) return nothing;
     const log = known?.log ?? this.#drawLogId(nowMs);
-    return encodeStorages({ log, voters: known?.voters ?? configuration.voters, starts });
+    const annotations = newAnnotations ?? known?.annotations ?? new Map<string, number>();
+    return encodeStorages({ log, voters: known?.voters ?? configuration.voters, starts, annotations });
   }
 
   #drawLogId(nowMs: number): number {

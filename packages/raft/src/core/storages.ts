@@ -20,7 +20,15 @@ export interface Storages {
   readonly voters: readonly string[];
   /** The latest known start ID of each member. */
   readonly starts: ReadonlyMap<string, number>;
+  /** Absent while there are none. */
+  readonly annotations?: Annotations;
 }
+
+/**
+ * Named integers that the owner of a group records in its log. Snapshots keep them, and the state machine never sees them. A
+ * restore drops them, and so does a leader of release 0.4.
+ */
+export type Annotations = ReadonlyMap<string, number>;
 
 /** The identity record of a replica's storage, stored beside the log. */
 export interface StorageRecord {

@@ -47,9 +47,10 @@ export async function verifyBackup(
   calls.check('verifyBackup', { file });
   const reader = new BackupReader(file, onWarning);
   const logs: BackupLog[] = [];
-  for await (const { groupId, index, nodeId, timeMs } of reader.logs()) {
+  for await (const { groupId, index, isSeed, nodeId, timeMs } of reader.logs()) {
     const pieces = reader.pieces();
     while ((await pieces.next()).done !== true);
+    if (isSeed === true) continue;
     logs.push({ groupId, index, nodeId, time: timeMs === undefined ? null : new Date(timeMs).toISOString() });
   }
   return logs;
@@ -96,16 +97,18 @@ export class BackupReader {
   /** The header of each log. Read all its {@link BackupReader.pieces} before the next. */
   async *logs(): AsyncGenerator<BackupHead> {
     try {
-      let [count, expected, isOneCut] = [0, 0, true];
+      let [count, seeds, expected, isOneCut] = [0, 0, 0, true];
       for (; await this.#hasMore(); count++) {
         const head = await this.#head();
         expected = Math.max(expected, head.logs ?? 0);
         isOneCut &&= head.isOneCut === true;
+        if (head.isSeed === true) seeds++;
         yield head;
       }
       if (count === 0) throw this.damaged('it is empty');
-      if (count < expected) throw this.damaged(`it is truncated after ${count} of ${expected} Raft logs`);
-      if (count > 1 && !isOneCut) this.#onWarning?.(notOneCut);
+      if (count < expected)
+        throw this.damaged(`it is truncated after ${count - seeds} of ${expected - seeds} Raft logs`);
+      if (count - seeds > 1 && !isOneCut) this.#onWarning?.(notOneCut);
     } finally {
       await this.#chunks.return(undefined);
     }

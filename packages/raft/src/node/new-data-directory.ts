@@ -7,8 +7,11 @@ import { fileDisk, makeFolder, renameDurably } from '@cluster/core/node';
 import { batchesOf } from '../backup/batches.ts';
 import { targetInUse } from '../backup/errors.ts';
 import { entryOfNewLog, logIdIn, metaOfNewLog, storageOfNewLog } from '../backup/new-log.ts';
-import { newOrigin, type OriginKind } from '../core/origin.ts';
+import { entriesOfSeed, type LogSeed, seedTerm } from '../backup/seed.ts';
+import { encodeJump } from '../core/jump-entries.ts';
+import { newOrigin, originOfSeed, type OriginKind } from '../core/origin.ts';
 import type { Entry } from '../core/types.ts';
+import { crc32c } from '../crc32c.ts';
 import type { ByteSource, LogWrite, StoredSnapshot } from '../ports.ts';
 import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { WriteAheadLog } from '../wal/write-ahead-log.ts';
@@ -88,12 +91,33 @@ export class NewLog {
     await this.#write({ hardState: { term: this.#term, vote: null } });
   }
 
-  /** Records the owner and the origin of the log. Call it after all contents are written. */
-  finish(kind: OriginKind): Promise<void> {
+  /** Requests an index jump, and records the owner and the origin of the log. Call it after all contents are written. */
+  async finish(kind: OriginKind): Promise<void> {
+    const { log, index } = this.#source;
+    const command = encodeJump(0);
+    await this.#write({
+      entries: [{ index: index + 1, term: this.#term, kind: 'noop', session: null, command }],
+    });
+    await this.#recordOrigin(newOrigin(kind, log, index));
+  }
+
+  /** Writes the whole log of a new group. Its origin depends on the commands, so that voters with different seeds refuse each other. */
+  static async seed(dataDir: string, seed: LogSeed, owner: NewLogOwner): Promise<void> {
+    const log = new NewLog(join(dataDir, seed.folder), seed.groupId, seedTerm, owner);
+    try {
+      await log.open();
+      await log.append(entriesOfSeed(seed));
+      await log.#recordOrigin(originOfSeed(seed.commands.reduce((crc, command) => crc32c(command, crc), 0)));
+    } finally {
+      await log.close();
+    }
+  }
+
+  #recordOrigin(origin: number): Promise<void> {
     const { nodeId, voters } = this.#owner;
     return this.#write({
       hardState: { term: this.#term, vote: null },
-      storage: storageOfNewLog(nodeId, voters, newOrigin(kind, this.#source.log, this.#source.index)),
+      storage: storageOfNewLog(nodeId, voters, origin),
     });
   }
 

@@ -1,33 +1,13 @@
 /** Recovery from quorum loss: bootstraps a new group from the most up-to-date surviving data directory. */
 import { join } from 'node:path';
 import { toPromise } from '@cluster/core';
-import { fileDisk, lockFolder } from '@cluster/core/node';
 import { calls } from '../arguments.ts';
 import { nothingToRecover, stateNotRecovered } from '../backup/errors.ts';
-import type { Entry, LogBase } from '../core/types.ts';
-import { dataNotTaken } from '../errors.ts';
-import { entriesBehind } from '../memory-storage.ts';
-import type { ByteSource, CompactionMeta, RecoveredLog, StateMachine, StoredSnapshot } from '../ports.ts';
+import type { LogSeed } from '../backup/seed.ts';
+import type { ByteSource, StateMachine } from '../ports.ts';
 import type { AppliedState } from '../snapshots/executor.ts';
-import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
-import { WriteAheadLog } from '../wal/write-ahead-log.ts';
 import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
-
-/** The log in one surviving data directory. */
-export interface SurvivingLog {
-  readonly dataDir: string;
-  /** The node that owns the directory; null if an older release wrote it. */
-  readonly nodeId: string | null;
-  readonly lastIndex: number;
-  readonly lastTerm: number;
-}
-
-/** Identifies one Raft group in a node's data directory. */
-export interface LogPlace {
-  readonly groupId: number;
-  /** The group's subdirectory; `.` for the data directory itself. */
-  readonly folder: string;
-}
+import { type LogPlace, type OpenLog, type SurvivingLog, withBestLog } from './surviving-logs.ts';
 
 /** The logs that were found, and the one that was used. */
 export interface RecoveredPlace extends LogPlace {
@@ -40,6 +20,8 @@ export interface RecoveredPlace extends LogPlace {
 export interface RecoverOptions extends NewLogOwner {
   /** Default: group 0 in the data directory itself. */
   readonly logs?: readonly LogPlace[];
+  /** Groups that start anew in the new directory. */
+  readonly seeds?: readonly LogSeed[];
   /**
    * Opens the state machine that belongs to one of the data directories. It is required for a state machine with
    * `flush`, whose log is compacted without a snapshot. The new directory gets a snapshot of it.
@@ -59,22 +41,10 @@ export interface SurvivingStateMachine {
   close(): Promise<void>;
 }
 
-interface OpenLog {
-  readonly survivor: SurvivingLog;
-  readonly term: number;
-  readonly base: LogBase;
-  /** The entries after `base`. */
-  readonly entries: readonly Entry[];
-  /** The snapshot that ends at `base`. */
-  readonly stored: StoredSnapshot | null;
-  readonly meta: CompactionMeta | null;
-  readonly snapshots: SnapshotFiles;
-  readonly close: () => Promise<void>;
-}
-
 /**
  * Bootstraps a new group from the most up-to-date log in these data directories. Their nodes must be stopped. Writes
- * that only the lost nodes had are lost, even if they were acknowledged.
+ * that only the lost nodes had are lost, even if they were acknowledged. The new log continues at a far higher index,
+ * unless the state machine takes no snapshots.
  *
  * @returns what was found, for each group.
  * @throws ClusterError `RAFT_NOTHING_TO_RECOVER`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_DATA_LOCKED`, `RAFT_LOG_DAMAGED`,
@@ -86,70 +56,21 @@ export async function recoverLogs(
 ): Promise<readonly RecoveredPlace[]> {
   const { dataDir, nodeId, voters } = options ?? {};
   calls.check('recoverLogs', { dataDirs, dataDir, nodeId, voters });
-  const { logs = [{ groupId: 0, folder: '.' }], ...owner } = options;
+  const { logs = [{ groupId: 0, folder: '.' }], seeds = [], ...owner } = options;
   return writeNewFolder(owner.dataDir, async (target) => {
     const recovered: RecoveredPlace[] = [];
-    for (const place of logs) recovered.push(await recoverOne(dataDirs, place, target, owner));
+    for (const { groupId, folder } of logs) {
+      const place = { groupId, folder };
+      const one = await withBestLog(dataDirs, place, async (best, found) => {
+        await copy(best, place, target, owner);
+        return { ...place, best: best.survivor, found };
+      });
+      if (one === null) throw nothingToRecover(dataDirs, groupId);
+      recovered.push(one);
+    }
+    for (const seed of seeds) await NewLog.seed(target, seed, owner);
     return recovered;
   });
-}
-
-async function recoverOne(
-  dataDirs: readonly string[],
-  { groupId, folder }: LogPlace,
-  target: string,
-  owner: RecoverOptions,
-): Promise<RecoveredPlace> {
-  const open: OpenLog[] = [];
-  try {
-    for (const dataDir of dataDirs) open.push(await openLog(dataDir, folder, groupId));
-    const [best] = open.filter(({ survivor }) => survivor.lastIndex > 0).toSorted(mostCompleteFirst);
-    if (best === undefined) throw nothingToRecover(dataDirs, groupId);
-    await copy(best, { groupId, folder }, target, owner);
-    return { groupId, folder, best: best.survivor, found: open.map(({ survivor }) => survivor) };
-  } finally {
-    for (const { close } of open) await close();
-  }
-}
-
-/** Compares logs as voters do (thesis 3.6.1): the first one could win an election among these nodes. */
-const mostCompleteFirst = (a: OpenLog, b: OpenLog): number =>
-  b.survivor.lastTerm - a.survivor.lastTerm || b.survivor.lastIndex - a.survivor.lastIndex;
-
-async function openLog(dataDir: string, folder: string, groupId: number): Promise<OpenLog> {
-  const path = join(dataDir, folder);
-  const lock = await lockFolder(path, { name: 'raft', owner: 'recoverLogs()' }).catch((error: unknown) => {
-    throw dataNotTaken(error);
-  });
-  const disk = fileDisk(path);
-  const storage = new WriteAheadLog({ disk });
-  const snapshots = new SnapshotFiles({ disk });
-  const close = async (): Promise<void> => {
-    try {
-      await toPromise<void>((done) => storage.close(done));
-    } finally {
-      await lock.release();
-    }
-  };
-  try {
-    const log = await toPromise<RecoveredLog>((done) => storage.recover(groupId, done));
-    const latest = await toPromise<StoredSnapshot | null>((done) => snapshots.recover(groupId, done));
-    const meta = await toPromise<CompactionMeta | null>((done) => snapshots.recoverMeta(groupId, done));
-    const stored = latest !== null && latest.id.index >= log.base.index ? latest : null;
-    const base = stored?.id ?? log.base;
-    const entries = entriesBehind(base, log.base, log.entries);
-    const last = entries.at(-1) ?? base;
-    const survivor = {
-      dataDir,
-      nodeId: log.storage?.nodeId ?? null,
-      lastIndex: last.index,
-      lastTerm: last.term,
-    };
-    return { survivor, term: log.hardState.term, base, entries, stored, meta, snapshots, close };
-  } catch (error) {
-    await close();
-    throw error;
-  }
 }
 
 async function copy(source: OpenLog, place: LogPlace, target: string, owner: RecoverOptions): Promise<void> {

@@ -23,7 +23,8 @@ export interface RestoredLog {
 /**
  * Writes the data directory of a voter of a new cluster from a backup. Run it for each voter, with the same file and
  * the same `voters`; or for a single voter, and add the other nodes later. The state machine must start empty.
- * Voters that were restored from different backups refuse each other.
+ * Voters that were restored from different backups refuse each other. The new log continues at a far higher index, unless the
+ * state machine takes no snapshots.
  *
  * @throws ClusterError `RAFT_BACKUP_DAMAGED`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STORAGE_FAILED`. No partial directory is
  * left.
@@ -38,9 +39,24 @@ export async function restoreBackup(
   return writeNewFolder(owner.dataDir, async (folder) => {
     const source = new BackupReader(file, onWarning);
     const restored: RestoredLog[] = [];
-    for await (const head of source.logs()) restored.push(await restoreOne(source, head, folder, owner));
+    for await (const head of source.logs()) {
+      if (head.isSeed === true) await restoreSeed(source, head, folder, owner);
+      else restored.push(await restoreOne(source, head, folder, owner));
+    }
     return restored;
   });
+}
+
+async function restoreSeed(
+  source: BackupReader,
+  head: BackupHead,
+  dataDir: string,
+  owner: NewLogOwner,
+): Promise<void> {
+  const commands: Uint8Array[] = [];
+  for await (const entries of entriesIn(source, head))
+    commands.push(...entries.map(({ command }) => command));
+  await NewLog.seed(dataDir, { groupId: head.groupId, folder: head.folder, commands }, owner);
 }
 
 async function restoreOne(
@@ -53,7 +69,8 @@ async function restoreOne(
   const log = new NewLog(join(folder, head.folder), groupId, term, owner);
   try {
     await log.open();
-    await (head.snapshot === null ? copyEntries(source, head, log) : copySnapshot(source, head, log));
+    if (head.snapshot !== null) await copySnapshot(source, head, log);
+    else for await (const entries of entriesIn(source, head)) await log.append(entries);
     await log.append(closingEntries(head));
     await log.finish('restored');
   } finally {
@@ -71,12 +88,12 @@ const closingEntries = ({ closing = [], index, term }: BackupHead): readonly Ent
     command: new Uint8Array(Buffer.from(hex, 'hex')),
   }));
 
-async function copyEntries(source: BackupReader, { index }: BackupHead, log: NewLog): Promise<void> {
+async function* entriesIn(source: BackupReader, { index }: BackupHead): AsyncGenerator<readonly Entry[]> {
   let last = 0;
   for await (const piece of source.pieces()) {
     const entries = decodeEntries(piece, last);
     if (entries === null) throw source.damaged(`the data after entry ${last} is invalid`);
-    await log.append(entries);
+    yield entries;
     last += entries.length;
   }
   if (last !== index) throw source.damaged(`it ends with entry ${last} instead of ${index}`);

@@ -116,6 +116,13 @@ export class Groups implements RecordVisitor {
     );
   }
 
+  /** The groups that have entries, or had some before a compaction. */
+  get written(): readonly number[] {
+    return [...this.#groups].flatMap(([groupId, { base, entries }]) =>
+      base.index + entries.length > 0 ? groupId : [],
+    );
+  }
+
   peek(groupId: number): RecoveredLog {
     return this.#groups.get(groupId) ?? newGroup();
   }

@@ -136,6 +136,15 @@ export class WriteAheadLog implements LogStorage {
     });
   }
 
+  /** Lists the groups that have a log here, without those that have been recovered. */
+  storedGroups(done: Done<readonly number[]>): void {
+    this.#whenOpen((opened) => {
+      if (!opened.ok) done(opened);
+      else if (this.#corruption === null) done({ ok: true, value: (this.#groups as Groups).written });
+      else done({ ok: false, error: this.#corruption.error });
+    });
+  }
+
   repair(groupId: number, mayDiscard: (intact: RecoveredLog) => boolean, done: Done<RecoveredLog>): void {
     this.#whenOpen((opened) => {
       const damage = this.#corruption;
