@@ -32,6 +32,8 @@ export interface Components {
   readonly revocations?: RevocationsComponent | null;
   /** The datacenter of a node, by gossip. `''`: not known. */
   readonly datacenterOf?: (nodeId: string) => string;
+  /** Why a Raft group cannot be founded; null if nothing prevents that. */
+  foundingProblem?(): string | null;
   /** Sets the source of the backups that `cluster backup` requests. */
   serveBackups?(take: TakeBackup): void;
   /** Releases further resources, such as the data directory, after all other components have closed. */

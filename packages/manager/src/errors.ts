@@ -148,7 +148,7 @@ export const managerErrors = {
   MANAGER_CHANGES_GONE: {
     fault: 'environment',
     advice:
-      'The entries were removed by log compaction. Read the current state, and resume after the index of that read. Increase raft.logTailEntries to retain more history.',
+      'The entries were removed by log compaction or a restore. Read the current state, and resume after the index of that read. Increase raft.logTailEntries to retain more history.',
     retry: 'useless',
   },
   MANAGER_CHANGE_UNFINISHED: {

@@ -11,6 +11,7 @@ export { leaveMachine } from './leave/leave.machine.ts';
 export { commandVersionMachine } from './replication/command-version.machine.ts';
 export { comparisonMachine } from './replication/comparison.machine.ts';
 export { divergenceMachine } from './replication/divergence.machine.ts';
+export { foundingMachine } from './replication/founding/founding.machine.ts';
 export { replicaProgressMachine } from './replication/progress/progress.machine.ts';
 export { bootstrapMachine } from './bootstrap/bootstrap.machine.ts';
 export { autopilotMachine } from './voters/autopilot.machine.ts';

@@ -5,6 +5,7 @@
 import type { Clock, Logger, Metrics, Tracer, WallClock } from '@cluster/core';
 import type { EtcdConfig, EtcdStore, LeaseTimings } from '@cluster/leases';
 import type { Swim, SwimConfigInput } from '@cluster/swim';
+import type { Database } from '@cluster/transactions';
 import type { Transport, TransportConfigInput } from '@cluster/transport';
 import type { OnComponentFailed } from './components.ts';
 import type { MemberDirectory } from './membership/directory.ts';
@@ -27,7 +28,10 @@ export interface NodePorts {
   readonly randomId: () => string;
   /** Differs from process to process. */
   readonly bootId: string;
-  readonly takeFolder: () => Promise<NodeFolder>;
+  /** @param databases their locations are recorded for `cluster recover`. */
+  readonly takeFolder: (
+    databases: readonly { readonly group: number; readonly database: Database }[],
+  ) => Promise<NodeFolder>;
   readonly startTransport: (
     config: TransportConfigInput,
     ports: ProtocolPorts & { readonly directory: MemberDirectory },

@@ -6,6 +6,7 @@ export { ClusterNetworkManager, type CreateOptions, type SimpleCreateOptions } f
 export type { BackupOptions } from './replication/backup.ts';
 export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './node/backup-file.ts';
 export { dataFolderAt } from './node/data-folder.ts';
+export { databaseDirectoriesOf, planRecovery, type RecoveryPlan } from './node/recovery-plan.ts';
 export type { TlsInput } from './node/tls.ts';
 export {
   type GivenSetting,

@@ -47,6 +47,7 @@ import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
 import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from './health/paths.ts';
 import { openQuorum } from './quorum/open-quorum.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
+import { GroupFoundings } from './replication/founding/group-foundings.ts';
 import { PausedLeader } from './replication/paused-leader.ts';
 import { raftChannel } from './replication/raft-channel.ts';
 import { openRevocations } from './coordination/revocations.ts';
@@ -137,7 +138,7 @@ async function openNode(
     onFailure: onFailed,
   });
   try {
-    const folder = await ports.takeFolder();
+    const folder = await ports.takeFolder(databases);
     closers.push(() => folder.release());
     throwIfAborted(signal);
 
@@ -171,6 +172,8 @@ async function openNode(
         ? plain
         : withFairScheduling(plain, new FairScheduler(clock, ports.nextTurn));
     const messenger = tracing === undefined ? fair : tracedMessenger(fair, tracing);
+    const foundings = new GroupFoundings({ nodeId, clock, logger, tracer, messenger, onBug: onError });
+    closers.push(() => foundings.stop());
     throwIfAborted(signal);
 
     const swim = await ports.startSwim(
@@ -196,6 +199,7 @@ async function openNode(
       machines,
       ports,
       folder,
+      foundings,
       channel: raftChannel(transport, isFar),
       onError,
     });
@@ -220,6 +224,7 @@ async function openNode(
       logger,
       tracer,
       logs,
+      foundings,
       isolation,
       openEtcd: ports.openEtcd,
       data: log,
@@ -280,8 +285,10 @@ async function openNode(
       balancer: balancerComponent(balancer, paths, clock),
       paths,
       datacenterOf,
+      foundingProblem: () => foundings.problem,
       serveBackups: (take) => void (takeBackup = take),
       release: async () => {
+        foundings.stop();
         paused.stop();
         parts.diskProblems.stop();
         await endBackups?.();

@@ -336,7 +336,13 @@ export class Runtime {
         }),
       );
     const backups = this.#own(
-      new Backups({ context, messenger, replicas, transactions: transactions?.forBackups ?? null }),
+      new Backups({
+        context,
+        messenger,
+        replicas,
+        transactions: transactions?.forBackups ?? null,
+        keptRecords: async (isStale) => components.coordination?.keptRecords?.(isStale) ?? [],
+      }),
     );
     components.serveBackups?.((options) => backups.take(options));
     const controlStore = components.coordination ?? null;

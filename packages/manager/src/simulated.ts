@@ -113,7 +113,7 @@ function nodePorts(ports: SimulatedPorts, inMemory: boolean): NodePorts {
     bootId,
     takeFolder: async () =>
       inMemory
-        ? inMemoryDirectory({ clock, wallClock: clock })
+        ? inMemoryDirectory({ clock, wallClock })
         : {
             disk,
             openLogs: async (folder, wal, onProblem) => {
@@ -130,7 +130,7 @@ function nodePorts(ports: SimulatedPorts, inMemory: boolean): NodePorts {
                 await toPromise<void>((done) => snapshots.close(done));
                 await toPromise<void>((done) => storage.close(done));
               };
-              return { ports: { clock, wallClock: clock, storage, snapshots }, close };
+              return { ports: { clock, wallClock, storage, snapshots }, close };
             },
             release: async () => undefined,
           },

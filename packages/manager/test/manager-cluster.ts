@@ -41,6 +41,8 @@ interface NodeOptions {
 const noRaftGroups: OpenCoordinationInput['logs'] = {
   channelOf: () => ({ send: () => undefined, onMessage: () => undefined }),
   openBeside: () => new Promise(() => undefined),
+  isStored: async () => false,
+  delete: async () => undefined,
 };
 
 interface Node {

@@ -78,6 +78,14 @@ export class SimulatedCluster {
     this.world.perform({ type: 'wipe', node: name });
   }
 
+  /** Deletes a directory of a node that is down. */
+  removeDirectory(name: string, path: string): void {
+    const { names } = this.world.diskOf(name);
+    if (names.get(path) === 'directory')
+      for (const child of names.list(path)) this.removeDirectory(name, `${path}/${child}`);
+    names.force(path, null);
+  }
+
   join(name: string, ...others: readonly string[]): Promise<number> {
     return this.world.settle(this.at(name).joinCluster(this.seeds(...others)));
   }

@@ -1,24 +1,20 @@
 /** Opens the SQL database of a stopped node for `cluster recover`. SQLite writes to what it opens, so it gets a copy. */
 import { constants, existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir, rm } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { ClusterError } from '@cluster/core';
 import type { SurvivingStateMachine } from '@cluster/raft/node';
 
 const fileName = 'data.db';
 
 /**
- * @param dataDir the directory of the node's Raft log.
- * @param given the database directory, relative to `dataDir`; null to look in the usual places.
+ * @param places the directories in which to look for the database.
  * @param scratch a directory for the copy, which is removed afterwards.
  */
 export async function openSurvivingDatabase(
-  dataDir: string,
-  given: string | null,
+  places: readonly string[],
   scratch: string,
 ): Promise<SurvivingStateMachine> {
-  const places =
-    given === null ? [join(dataDir, 'sql'), dataDir, dirname(dataDir)] : [resolve(dataDir, given)];
   const source = places.find((place) => existsSync(join(place, fileName)));
   if (source === undefined) throw noDatabase(places);
   await mkdir(scratch, { mode: 0o700 });

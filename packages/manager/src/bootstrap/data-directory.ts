@@ -2,6 +2,8 @@
 import { decodeJson, type Disk, type DiskFile, encodeJson, toPromise } from '@cluster/core';
 import * as z from 'zod';
 import { managerError } from '../errors.ts';
+import { raftGroups } from '../replication/durable-state.ts';
+import { deleteLogsIn, namesIn } from '../replication/log-directories.ts';
 import type { BootstrapState } from './survey.ts';
 
 /** Marks a node without a list of voters that has discarded its log, so that it does not start alone again. */
@@ -9,9 +11,6 @@ const joinedFile = 'joined';
 /** The same for a node with a list of voters. It is a separate file because such a node ignores `joined`, as in 0.3. */
 const yieldedFile = 'joined-existing';
 const stateFile = 'bootstrap.json';
-const logRoots = ['.', 'records', 'shards', 'coordinator'];
-const logDirectories = logRoots.flatMap((name) => [`${name}/wal`, `${name}/snapshots`]);
-const markFile = 'wal.mark';
 
 const ids = z.array(z.string());
 const stateSchema = z.object({
@@ -23,10 +22,6 @@ const stateSchema = z.object({
   addresses: z.record(z.string(), z.string()).optional(),
 });
 
-/** A missing directory is an empty one. */
-const namesIn = (disk: Disk, directory: string): Promise<readonly string[]> =>
-  toPromise<readonly string[]>((done) => disk.list(directory, done)).catch(() => []);
-
 const markerOf = (hasVoterList: boolean): string => (hasVoterList ? yieldedFile : joinedFile);
 
 /** Whether the node has joined an existing cluster instead of bootstrapping one. */
@@ -35,10 +30,6 @@ export const hasJoinedOthers = async (disk: Disk, hasVoterList: boolean): Promis
 
 /** Whether there are files of a Raft log, which may still be blank. */
 export const holdsLog = async (disk: Disk): Promise<boolean> => (await namesIn(disk, 'wal')).length > 0;
-
-/** Whether the control store has ever been opened here. */
-export const holdsControlStore = async (disk: Disk): Promise<boolean> =>
-  (await namesIn(disk, 'records/wal')).length > 0;
 
 async function withFile<T>(disk: Disk, path: string, use: (file: DiskFile) => Promise<T>): Promise<T> {
   const file = await toPromise<DiskFile>((done) => disk.open(path, { create: true }, done));
@@ -56,21 +47,13 @@ export async function markJoined(disk: Disk, hasVoterList: boolean): Promise<voi
 
 /** Deletes logs that were never written to. After a crash halfway, the next start does the same. */
 export async function deleteLogs(disk: Disk, hasJoined: boolean, hasVoterList: boolean): Promise<void> {
-  const remove = (path: string): Promise<void> => toPromise((done) => disk.remove(path, done));
   if (hasJoined) await markJoined(disk, hasVoterList);
-  // A high-water mark that outlived its log would report the deletion as a loss.
-  for (const root of logRoots) {
-    if (!(await namesIn(disk, root)).includes(markFile)) continue;
-    await remove(`${root}/${markFile}`);
-    await toPromise<void>((done) => disk.syncDirectory(root, done));
-  }
-  for (const directory of logDirectories) {
-    const names = await namesIn(disk, directory);
-    // Last segment first, so that a crash leaves a prefix of the log.
-    for (const name of names.toReversed()) await remove(`${directory}/${name}`);
-    if (names.length > 0) await toPromise<void>((done) => disk.syncDirectory(directory, done));
-  }
-  if (!hasJoined && (await hasJoinedOthers(disk, hasVoterList))) await remove(markerOf(hasVoterList));
+  await deleteLogsIn(
+    disk,
+    Object.values(raftGroups).map(({ folder }) => folder),
+  );
+  if (!hasJoined && (await hasJoinedOthers(disk, hasVoterList)))
+    await toPromise<void>((done) => disk.remove(markerOf(hasVoterList), done));
 }
 
 /** @throws ClusterError `MANAGER_LOG_FAILED` if the file is corrupt: to ignore it could lift a fence. */

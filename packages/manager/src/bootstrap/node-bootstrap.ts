@@ -380,8 +380,10 @@ export class NodeBootstrap {
   }
 
   #watchCoordination(): void {
-    const records = this.#options.coordination?.coordination.records;
-    this.#coordinationUsage = records ? new CoordinationUsage(records, () => this.reconsider()) : null;
+    const { coordination } = this.#options;
+    this.#coordinationUsage = coordination
+      ? new CoordinationUsage(coordination, () => this.reconsider())
+      : null;
   }
 
   /** A replica that has not caught up may have missed the first write. A control store in etcd does not belong to the log. */

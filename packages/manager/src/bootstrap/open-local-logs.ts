@@ -7,7 +7,6 @@ import { Logs, type LogsOptions } from '../replication/raft-groups.ts';
 import {
   deleteLogs,
   hasJoinedOthers,
-  holdsControlStore,
   holdsLog,
   loadState,
   markJoined,
@@ -88,15 +87,6 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
   });
   const logs = new Logs({ ...options, voters, channel: mutable(options.channel, local) });
   const opened = new Map([...(await open())].map(([group, log]) => [group, local.wrap(group, log)]));
-  const data = opened.get(0)?.status();
-  // A restored directory has no control store. Without a list in the settings, its voters are the initial voters of that group.
-  if (
-    voters?.length === 0 &&
-    data?.standing === 'voter' &&
-    data.voters.length > 1 &&
-    !(await holdsControlStore(disk))
-  )
-    logs.startOver(data.voters, 0);
   let storing = Promise.resolve();
   const localLogs: LocalLogsComponent = {
     stored,

@@ -8,6 +8,7 @@ import type { AppliedEntry } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
+import { areInDifferentHistories } from '../replication/earlier-history.ts';
 import { decodeChange } from './wire.ts';
 
 /** Options of `changes()`. */
@@ -23,6 +24,8 @@ export interface ChangeFeedOptions {
   readonly clock: Clock;
   /** The replicas of the Raft group, in the order in which to try them. */
   readonly sources: (group: number) => readonly string[];
+  /** False for a source that is a gateway or has been removed. The feed does not wait for it. Default: true. */
+  readonly isReplica?: (nodeId: string) => boolean;
   readonly ask: (
     to: string,
     question: { readonly group: number; readonly fromIndex: number },
@@ -78,7 +81,7 @@ class ChangeReader {
 
   /** Retries until a replica responds. @param fromIndex 0 asks where the log ends. @returns null once the feed has ended. */
   async read(fromIndex: number): Promise<Page | null> {
-    const { clock, sources } = this.#feed;
+    const { clock, isReplica = () => true, sources } = this.#feed;
     /** Replicas that have compacted this index. */
     const without = new Set<string>();
     while (this.#isWanted()) {
@@ -91,8 +94,14 @@ class ChangeReader {
         const refusal = remotePermissionError(error);
         if (refusal !== undefined) throw refusal;
         this.#failures++;
-        if (codeOf(error) === 'RAFT_CHANGES_GONE' && to !== undefined) without.add(to);
-        if (nodes.length > 0 && nodes.every((node) => without.has(node))) throw gone(fromIndex, error);
+        if (codeOf(error) === 'RAFT_CHANGES_GONE' && to !== undefined) {
+          without.add(to);
+          // A replica that is down may still have a compacted index, but none from before a restore.
+          const end = await this.#request(to, 0).catch(() => null);
+          if (end !== null && areInDifferentHistories(fromIndex, end.nextIndex)) throw gone(fromIndex, error);
+        }
+        if (without.size > 0 && nodes.every((node) => without.has(node) || !isReplica(node)))
+          throw gone(fromIndex, error);
         await new Deadline(clock, pauseMs, this.#signal).sleep(pauseMs);
       }
     }
@@ -117,12 +126,16 @@ class ChangeReader {
 }
 
 /** The code of an error, which for an error of a remote handler is its `remoteCode`. */
-const codeOf = (error: unknown): unknown => {
+export const codeOf = (error: unknown): unknown => {
   const { remoteCode } = error as { readonly remoteCode?: unknown };
   return remoteCode ?? (ClusterError.is(error) ? error.code : undefined);
 };
 
 const gone = (fromIndex: number, error: unknown): ClusterError =>
-  managerError('MANAGER_CHANGES_GONE', `Log compaction has removed index ${fromIndex} on all replicas.`, {
-    cause: asClusterError(error),
-  });
+  managerError(
+    'MANAGER_CHANGES_GONE',
+    `No replica has index ${fromIndex}: log compaction has removed it, or the cluster has been restored since.`,
+    {
+      cause: asClusterError(error),
+    },
+  );

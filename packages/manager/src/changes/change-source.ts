@@ -1,10 +1,11 @@
 /** Serves `ReplicationLog` requests as a long poll: the commands applied on this node from an index on. */
-import type { Clock } from '@cluster/core';
+import { type Clock, ClusterError } from '@cluster/core';
 import type { LogComponent } from '../replication/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import { AppliedWatch } from '../replication/applied-watch.ts';
+import { mayBeOfEarlierHistory } from '../replication/earlier-history.ts';
 import { encodeChange } from './wire.ts';
 
 type LogMessage = Extract<ClusterMessageInput, { kind: 'ReplicationLog' }>;
@@ -38,12 +39,28 @@ export class ChangeSource {
     const patience = new Deadline(this.#clock, patienceMs, signal);
     const answer = { kind: 'ReplicationLog', group } as const;
     let next = fromIndex;
+    let hasAwaitedJump = false;
     for (;;) {
       const log = this.#logOf(group);
       if (log?.applied === undefined)
         throw managerError('MANAGER_NOT_VOTER', `This node has no replica in Raft group ${group}.`);
-      const { appliedIndex, term } = log.status();
-      if (next === 0) return { ...answer, term, fromIndex: appliedIndex + 1, entries: [] };
+      const { appliedIndex, awaitsJump, firstIndex = 1, term } = log.status();
+      if (next === 0 && awaitsJump === true) {
+        // The log was just restored, and its next index is not known yet.
+        patience.check('MANAGER_NO_LEADER');
+        await patience.sleep(gatherMs);
+        hasAwaitedJump = true;
+        continue;
+      }
+      if (next === 0)
+        return { ...answer, term, fromIndex: hasAwaitedJump ? firstIndex : appliedIndex + 1, entries: [] };
+      if (mayBeOfEarlierHistory(next, appliedIndex)) {
+        await log.barrier({ timeoutMs: patienceMs, signal });
+        if (mayBeOfEarlierHistory(next, log.status().appliedIndex))
+          throw indexGone(
+            `Index ${next} is far beyond the Raft log: it is from before a restore, or from a different cluster.`,
+          );
+      }
       const { commands, nextIndex } = log.applied(next);
       next = commands[entriesMax]?.index ?? nextIndex;
       const isOver = patience.leftMs <= 0 || signal?.aborted === true;
@@ -66,3 +83,13 @@ export class ChangeSource {
     return watch;
   }
 }
+
+/** Readers of every release end their feed at this code. */
+export const indexGone = (message: string): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_CHANGES_GONE',
+    fault: 'environment',
+    message,
+    advice: 'Copy the current state, and resume after the index of that copy.',
+    retry: 'useless',
+  });

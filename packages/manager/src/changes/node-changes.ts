@@ -2,9 +2,10 @@
 import type { Clock } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
+import type { MessageOf } from '../messaging/messages.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import { type ChangeFeedOptions, type ChangeOptions, followChanges } from './change-feed.ts';
-import { ChangeSource, patienceMs } from './change-source.ts';
+import { type ChangeFeedOptions, type ChangeOptions, codeOf, followChanges } from './change-feed.ts';
+import { ChangeSource, indexGone, patienceMs } from './change-source.ts';
 
 export interface NodeChangesOptions {
   readonly context: { readonly nodeId: string; readonly clock: Clock };
@@ -13,6 +14,9 @@ export interface NodeChangesOptions {
   readonly own: ChangeFeedOptions['own'];
   readonly isOpen: () => boolean;
 }
+
+/** A replica refuses a lost index immediately. Any other request is a long poll. */
+const goneTimeoutMs = 500;
 
 export class NodeChanges {
   readonly #options: NodeChangesOptions;
@@ -24,7 +28,23 @@ export class NodeChanges {
     const source = new ChangeSource(context.clock, (group) =>
       this.#isStopped ? null : (replicas.serving(group)?.log ?? null),
     );
-    dispatcher.setBuiltIn('ReplicationLog', (request, _from, { signal }) => source.answer(request, signal));
+    dispatcher.setBuiltIn('ReplicationLog', async (request, _from, { role, signal }) => {
+      if (role === 'client' && replicas.of(request.group) === null) await this.#refuseIfGone(request, signal);
+      return source.answer(request, signal);
+    });
+  }
+
+  /** A client ends its feed only when all its nodes report that the index is gone. So a node without a replica asks one that has. */
+  async #refuseIfGone(request: MessageOf<'ReplicationLog'>, signal: AbortSignal): Promise<void> {
+    const { dispatcher, replicas } = this.#options;
+    const [replica] = replicas.locate(0).candidates();
+    if (replica === undefined || request.fromIndex === 0) return;
+    await dispatcher
+      .send(replica, request, { timeoutMs: goneTimeoutMs, failFast: true, signal })
+      .catch((error: unknown) => {
+        if (codeOf(error) === 'RAFT_CHANGES_GONE')
+          throw indexGone(`${replica} no longer has index ${request.fromIndex}.`);
+      });
   }
 
   follow(options: ChangeOptions): AsyncIterableIterator<AppliedEntry> {

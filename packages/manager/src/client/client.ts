@@ -276,18 +276,28 @@ export class PortableClient implements AsyncDisposable {
   changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
     calls.check('changes', {}, options);
     this.assertOpen();
-    const { clock, messenger, nodes } = this.#parts;
+    const { clock, messenger } = this.#parts;
+    const { view } = this.#reads;
     const codec = new MessageCodec();
     return followChanges(
       {
         clock,
         isOpen: () => !this.#closed,
         own: this.#own,
-        sources: () => nodes,
+        sources: () => {
+          view.refresh();
+          return [...new Set([...view.candidates(), ...view.inOrder()])];
+        },
+        isReplica: (nodeId) => !view.knowsReplicas || view.isReplica(nodeId),
         ask: async (to, question, signal) => {
           const bytes = codec.encode({ ...question, kind: 'ReplicationLog', term: 0, entries: [] });
           const call = { timeoutMs: 2 * patienceMs, failFast: true, signal };
-          const answer = await messenger.request(to, messageTypeIds.ReplicationLog, bytes, call);
+          const answer = await messenger
+            .request(to, messageTypeIds.ReplicationLog, bytes, call)
+            .catch((error: unknown) => {
+              if (!('remoteCode' in Object(error)) && signal?.aborted !== true) view.unreachable(to);
+              throw error;
+            });
           return codec.decode('ReplicationLog', answer.subarray(1));
         },
       },

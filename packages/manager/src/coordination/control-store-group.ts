@@ -1,14 +1,15 @@
 /**
  * The Raft group of the control store on this node. It opens on first use, by this node or another member, so a cluster
- * that needs no coordination has no second Raft log. It is bootstrapped with the configured voters, and its
+ * that needs no coordination has no second Raft log. The data log decides its founders, and its
  * configuration then follows that of the data group.
  */
 import { type Clock, type ClusterError, describeError, type Logger } from '@cluster/core';
-import { type LeaseTimings, LogStore, RecordsReplica } from '@cluster/leases';
+import { type LeaseTimings, LogStore, type Records, RecordsReplica } from '@cluster/leases';
 import type { Raft, RaftChannel } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import { asClusterError } from '../errors.ts';
 import type { LogComponent, LogStatus } from '../replication/ports.ts';
+import { raftGroups } from '../replication/durable-state.ts';
 import { followMembers } from '../replication/follow-members.ts';
 import { logComponent } from '../replication/raft-adapter.ts';
 import { controlStoreStateMachine } from './control-store-state-machine.ts';
@@ -23,19 +24,21 @@ export interface ControlStoreGroupOptions {
     readonly stateMachine: StateMachine;
   }) => Promise<Raft>;
   readonly logger: Logger;
+  /** Whether this node expects to be a founder. Calls then wait at its empty replica, as they do for an election. */
+  readonly isAboutToFound: () => boolean;
   /** `voters.expect`, if the voters are managed automatically. */
   readonly expectedVoters?: number | undefined;
   /** Called when the group's leader changes or is lost. */
   readonly onLeaderChanged: () => void;
   /** Called when the log has opened, and after each of its events. */
   readonly onChange: () => void;
+  /** Called when the local replica has applied commands. */
+  readonly onApplied: (records: Records) => void;
 }
-
-const groupId = 2;
 
 /** Settings of the log. A command may be eight times as large as a commit, because some characters take six in JSON. */
 export const controlStoreSettings = {
-  groupId,
+  groupId: raftGroups.controlStore.groupId,
   snapshotEntries: 5000,
   logTailEntries: 1000,
   commandBytesMax: 4 * 1024 * 1024,
@@ -48,6 +51,7 @@ const pauseMs = 5000;
 
 interface Opened {
   readonly store: LogStore;
+  readonly records: Records;
   readonly log: LogComponent;
   readonly following: { cancel(): void };
 }
@@ -63,24 +67,26 @@ export class ControlStoreGroup {
     this.#options = options;
     const { channel, data } = options;
     // Another member needs the group. Its message is lost, and it will send it again.
-    channel.onMessage(() => this.#open());
-    // The group must be open before its initial members are gone.
+    channel.onMessage(() => this.open());
+    // Membership changes wait until this group has followed them.
     data.onEvent((change) => {
-      if (change.type === 'MembersChanged' && change.index > 0) this.#open();
+      if (change.type === 'MembersChanged' && change.index > 0) this.open();
     });
-    if (data.status().membersIndex > 0) this.#open();
+    if (data.status().membersIndex > 0) this.open();
   }
 
   /** This node's replica; null while it is opening, and if this node is not a member. */
   store(): LogStore | null {
-    if (this.#opened === null) this.#open();
+    if (this.#opened === null) this.open();
     return this.current();
   }
 
   /** As {@link ControlStoreGroup.store}, but opens nothing. */
   current(): LogStore | null {
     const opened = this.#opened;
-    return opened === null || opened.log.status().standing === 'none' ? null : opened.store;
+    if (opened === null) return null;
+    const { lastIndex, standing } = opened.log.status();
+    return standing !== 'none' || (lastIndex === 0 && this.#options.isAboutToFound()) ? opened.store : null;
   }
 
   /** Null while it is opening, and if this node is not a member. */
@@ -97,7 +103,7 @@ export class ControlStoreGroup {
 
   /** The Raft status, even if this node is not a member. Reading it opens the log: null while it opens, undefined if it cannot. */
   get status(): LogStatus | null | undefined {
-    if (this.#opened === null) this.#open();
+    if (this.#opened === null) this.open();
     return this.#opened?.log.status() ?? (this.#failure === null ? null : undefined);
   }
 
@@ -106,15 +112,17 @@ export class ControlStoreGroup {
     return this.#failure;
   }
 
-  async stop(): Promise<void> {
-    if (this.#closed) return;
-    this.#closed = true;
-    const opened = await this.#opening;
-    opened?.following.cancel();
-    await opened?.log.stop();
+  /** Whether the group has been opened, or is being opened. */
+  get isWanted(): boolean {
+    return this.#opening !== null || this.#failure !== null;
   }
 
-  #open(): void {
+  /** What the local replica has applied, which may be stale; null while it is not open. */
+  get records(): Records | null {
+    return this.#opened?.records ?? null;
+  }
+
+  open(): void {
     if (this.#opening !== null || this.#closed) return;
     this.#opening = this.#start().catch((error: unknown) => {
       this.#failure = asClusterError(error, 'MANAGER_LOG_FAILED');
@@ -125,6 +133,14 @@ export class ControlStoreGroup {
       this.#options.clock.setTimer(pauseMs, () => (this.#opening = null));
       return null;
     });
+  }
+
+  async stop(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    const opened = await this.#opening;
+    opened?.following.cancel();
+    await opened?.log.stop();
   }
 
   /** The data group may still work, so this node continues, and uses the control store replicas of other members. */
@@ -138,6 +154,7 @@ export class ControlStoreGroup {
   async #start(): Promise<Opened> {
     const { channel, clock, data, open, logger, timings } = this.#options;
     const replica = new RecordsReplica();
+    replica.onApplied(() => this.#options.onApplied(replica.records));
     const raft = await open({ channel, stateMachine: controlStoreStateMachine(replica) });
     const log = logComponent(raft, (error) => logger.log('error', describeError(error)));
     log.onEvent((change) => {
@@ -158,7 +175,12 @@ export class ControlStoreGroup {
       timings,
     );
     this.#failure = null;
-    this.#opened = { store, log, following: followMembers(data, log, clock, this.#options.expectedVoters) };
+    this.#opened = {
+      store,
+      records: replica.records,
+      log,
+      following: followMembers(data, log, clock, this.#options.expectedVoters),
+    };
     this.#options.onChange();
     return this.#opened;
   }

@@ -1,5 +1,13 @@
 /** Opens the control store of a node, in a Raft group or in etcd, and registers its messages. */
-import { type Clock, complete, type Logger, type Tracer, type WallClock } from '@cluster/core';
+import {
+  type Clock,
+  complete,
+  describeError,
+  type Logger,
+  toPromise,
+  type Tracer,
+  type WallClock,
+} from '@cluster/core';
 import {
   type Ask,
   Candidacy,
@@ -11,6 +19,8 @@ import {
   leaseTimings,
   type LogStore,
   MemberStore,
+  type Records,
+  type Snapshot,
 } from '@cluster/leases';
 import type { CoordinationComponent } from './ports.ts';
 import type { LogComponent } from '../replication/ports.ts';
@@ -21,6 +31,8 @@ import { managerError } from '../errors.ts';
 import { agreedMembers } from '../replication/committed-members.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
+import { keptSpans, raftGroups, usageSpans } from '../replication/durable-state.ts';
+import type { GroupFoundings } from '../replication/founding/group-foundings.ts';
 import type { GroupLocator } from '../replication/group-locator.ts';
 import type { Logs } from '../replication/raft-groups.ts';
 import { ControlStoreGroup, controlStoreSettings } from './control-store-group.ts';
@@ -36,7 +48,9 @@ export interface OpenCoordinationInput {
   readonly commandVersion: () => number;
   /** Returns a new alphanumeric ID at each call. */
   readonly randomId: () => string;
-  readonly logs: Pick<Logs, 'channelOf' | 'openBeside'>;
+  readonly logs: Pick<Logs, 'channelOf' | 'delete' | 'isStored' | 'openBeside'>;
+  /** Absent: the control store is not founded through the data log. */
+  readonly foundings?: Pick<GroupFoundings, 'isAboutToFound' | 'openOnDemand'>;
   /** An isolated node neither uses nor serves a control store in Raft: it may belong to the wrong cluster. */
   readonly isolation: { readonly isIsolated: boolean; onIsolationChanged(listener: () => void): void };
   /** Connects to etcd, if that is the control store. */
@@ -78,7 +92,18 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     const options = { timeoutMs, priority: 'High', failFast: true } as const;
     void complete(() => request(to, controlTypeIds.coordination, question, options), done);
   };
+  const { folder, groupId } = raftGroups.controlStore;
+  const isStored = etcd === undefined && data !== null && (await input.logs.isStored(folder));
   let locator: GroupLocator | null = null;
+  let isUsed = false;
+  let onUsed = (): void => undefined;
+  const onApplied = (records: Records): void => {
+    // After a restore, no call may come that would make the nodes read the revocations, or expire the keys.
+    if (!coordination.isInUse && records.read(keptSpans).entries.length > 0) coordination.records.start();
+    if (isUsed || records.read(usageSpans).entries.length === 0) return;
+    isUsed = true;
+    onUsed();
+  };
   const newGroup = (): ControlStoreGroup | null =>
     etcd !== undefined || data === null
       ? null
@@ -90,8 +115,10 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
           expectedVoters: config.autopilot?.expect,
           onLeaderChanged: () => coordination.leaderChanged(),
           onChange: () => locator?.check(),
-          channel: input.logs.channelOf(controlStoreSettings.groupId),
-          open: (ports) => input.logs.openBeside(data, 'records', controlStoreSettings, ports),
+          onApplied,
+          isAboutToFound: () => input.foundings?.isAboutToFound(groupId) === true,
+          channel: input.logs.channelOf(groupId),
+          open: (ports) => input.logs.openBeside(data, folder, controlStoreSettings, ports),
         });
   let group = newGroup();
   const members = (): string[] => {
@@ -145,17 +172,50 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     if (up) coordination.met(peer);
   });
   input.isolation.onIsolationChanged(() => coordination.leaderChanged());
+  let discarding = Promise.resolve();
   const closeGroup = async (): Promise<void> => {
     const left = group;
     group = null;
     await left?.stop();
   };
+  const discard = async (): Promise<void> => {
+    await closeGroup();
+    await input.logs.delete(folder).finally(() => (group = newGroup()));
+    group?.open();
+  };
+  if (isStored) group?.open();
+  input.foundings?.openOnDemand(groupId, {
+    open: () => group?.open(),
+    discard: () => {
+      if (group !== null)
+        discarding = discard().catch((error: unknown) => logger.log('error', describeError(error)));
+    },
+  });
   return {
     coordination,
     problem: () => etcdStore?.problem ?? null,
     log: () => group?.log ?? null,
     logStatus: () => group?.status,
     logFailure: () => group?.failure ?? null,
+    isUsed: () => isUsed,
+    onUsed: (listener) => void (onUsed = listener),
+    keptRecords: async (isStale) => {
+      if (group?.isWanted !== true) return [];
+      try {
+        if (!isStale)
+          return (await toPromise<Snapshot>((done) => coordination.controlStore.read(keptSpans, done)))
+            .entries;
+      } catch (error) {
+        logger.log(
+          'warn',
+          'the control store is unavailable: the backup may lack recent once() keys and revocations',
+          {
+            error: describeError(error),
+          },
+        );
+      }
+      return group?.records?.read(keptSpans).entries ?? [];
+    },
     locateWith: (create) => {
       if (etcd !== undefined) return;
       const log = (): LogComponent | null => group?.log ?? null;
@@ -163,21 +223,24 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
         retry: 'unsafe',
       });
       locator = create({
-        group: controlStoreSettings.groupId,
+        group: groupId,
         log,
         onDetached: () => log()?.failCalls?.(detached),
       });
       locator.check();
     },
     leaveGroup: async (isBootstrapping = false) => {
+      await discarding;
       if (group === null) return;
       await closeGroup();
+      isUsed = false;
       // A node that has neither hosted nor read a control store need not outlast the leases in it.
       if (!isBootstrapping || coordination.records.isKnown) coordination.controlStore.forget();
     },
     enterGroup: () => void (group ??= newGroup()),
     stop: async () => {
       coordination.stop();
+      await discarding;
       await closeGroup();
     },
   };

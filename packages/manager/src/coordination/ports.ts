@@ -1,6 +1,6 @@
 /** The ports of the control store and of certificate revocation. */
 import type { ClusterError } from '@cluster/core';
-import type { Coordination } from '@cluster/leases';
+import type { Coordination, Entry } from '@cluster/leases';
 import type { Deadline } from '../deadline.ts';
 import type { GroupLocator, GroupLocatorOptions } from '../replication/group-locator.ts';
 import type { LogComponent, LogStatus } from '../replication/ports.ts';
@@ -16,6 +16,12 @@ export interface CoordinationComponent {
   logStatus?(): LogStatus | null | undefined;
   /** Why that log has stopped or cannot be opened; null otherwise. */
   logFailure?(): ClusterError | null;
+  /** Whether the local replica has held a lock, a session, a `once()` key or another record that shows use. */
+  isUsed?(): boolean;
+  /** Sets the listener that is called when `isUsed` becomes true. */
+  onUsed?(listener: () => void): void;
+  /** The records that a backup keeps. None with etcd, which has its own backups. */
+  keptRecords?(isStale: boolean): Promise<readonly Entry[]>;
   /** Lets the control store find its members and its leader like every other Raft group. */
   locateWith?(
     create: (parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>) => GroupLocator,

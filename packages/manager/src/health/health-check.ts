@@ -38,7 +38,7 @@ export const healthCheckNames = [
  * - `log`: this node's Raft role: voter, learner, gateway or none.
  * - `leader`, `quorum`: writes can commit. `replica`: a voter has its data and its vote, in every Raft group.
  * - `database`: queries make progress.
- * - `records`: the control store in etcd is reachable.
+ * - `records`: the control store in etcd is reachable, and no Raft group waits for a voter to be founded.
  * - `copies`: the data has enough replicas.
  * - `storage`: this node's data directory was not wiped or replaced.
  * - `disk`: nothing on this node waits for disk space or file descriptors.
@@ -136,7 +136,7 @@ export interface HealthInput {
   readonly stuckMs: number;
   /** A recent event loop stall. Absent: there was none. */
   readonly eventLoopProblem?: string | undefined;
-  /** Why the control store in etcd is unreachable; null if it is reachable. */
+  /** Why the control store in etcd is unreachable, or a Raft group cannot be founded; otherwise null. */
   readonly recordsProblem: string | null;
   /** What a node that has just started serving sessions is waiting for; null if nothing. */
   readonly sessionsAwait: string | null;

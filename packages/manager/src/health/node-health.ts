@@ -49,6 +49,7 @@ export interface MonitoredNode {
     readonly paths: PathsComponent;
     readonly quorum: QuorumComponent | null;
     readonly coordination?: CoordinationComponent | null;
+    foundingProblem?(): string | null;
   };
   readonly members: NodeMembership;
   readonly replicas: Replicas;
@@ -174,7 +175,7 @@ export class HealthReporter {
       isInMemory,
       needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
       eventLoopProblem: this.#eventLoop?.problem() ?? undefined,
-      recordsProblem: components?.coordination?.problem?.() ?? null,
+      recordsProblem: components?.coordination?.problem?.() ?? components?.foundingProblem?.() ?? null,
       stuckMs: node === null ? 0 : (loadOf(database, context.logger)?.stuckMs ?? 0),
       sessionsAwait: node?.sessions?.awaits() ?? null,
       choice: bootstrap && {

@@ -234,6 +234,17 @@ export const controlMessages = {
     ),
     response: empty,
   },
+  /** A member's replicas of these Raft groups. It reports none unless its data log has this ID. */
+  groupSurvey: {
+    id: extended(13),
+    from: nodes,
+    request: json(
+      'group survey',
+      z.object({ log: z.string().nullable(), groups: z.array(index).readonly() }),
+      kibi * kibi,
+    ),
+    response: json('founding reports', z.array(schemas.foundingReportSchema), kibi * kibi),
+  },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

@@ -170,3 +170,15 @@ export const memberUsageSchema = z.object({
   canVote: z.boolean(),
 });
 export type MemberUsage = z.output<typeof memberUsageSchema>;
+
+/** A member's replica of a Raft group: `replication/founding`. */
+export const foundingReportSchema = z.object({
+  group: z.int().min(0),
+  /** The log ID; null until it is committed. */
+  log: z.string().max(64).nullable(),
+  /** It has no entry, and has lost none. */
+  isEmpty: z.boolean(),
+  voters: z.array(z.string()).readonly(),
+  isLeader: z.boolean(),
+});
+export type FoundingReport = z.output<typeof foundingReportSchema>;

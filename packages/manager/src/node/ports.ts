@@ -1,18 +1,18 @@
 /** The ports of a node on Node: TLS sockets and a data directory. */
 import { randomBytes } from 'node:crypto';
-import { join } from 'node:path';
 import { describeError, type Logger, type Metrics } from '@cluster/core';
+import { dirname, join } from 'node:path';
 import { fileDisk, markShared, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
 import { openLogFolder } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
 import { startTransport } from '@cluster/transport/node';
 import type { NodePorts } from '../node-ports.ts';
 import { inMemoryDirectory } from '../replication/open-in-memory.ts';
-import type { NodeFolder } from '../replication/raft-groups.ts';
 import type { ManagerConfig } from '../config.ts';
 import { serveBackups } from './backup-file.ts';
 import { takeDataFolder } from './data-folder.ts';
 import { openEtcdStore } from './open-etcd-store.ts';
+import { recordDatabaseDirectories } from './recovery-plan.ts';
 import type { CertificateRenewal } from './renewal.ts';
 import type { LoadedTls } from './tls.ts';
 
@@ -39,7 +39,7 @@ export function nodePorts({
   admin,
 }: NodePortsInput): NodePorts {
   const { clusterName, dataDir } = config;
-  const takeFolder = async (): Promise<NodeFolder> => {
+  const takeFolder: NodePorts['takeFolder'] = async (databases) => {
     if (dataDir === undefined)
       return inMemoryDirectory({
         clock: systemClock,
@@ -48,6 +48,14 @@ export function nodePorts({
         markShared,
       });
     const lock = await takeDataFolder(dataDir, { clusterName, nodeId });
+    const directories = databases.flatMap(({ group, database: { logDir } }) =>
+      logDir === undefined ? [] : [[group, dirname(logDir)] as const],
+    );
+    await recordDatabaseDirectories(dataDir, new Map(directories)).catch((error: unknown) =>
+      logger.log('warn', 'cannot record the database directories: `cluster recover` will need --databases', {
+        error: describeError(error),
+      }),
+    );
     await admin.openIn(dataDir).catch((error: unknown) => {
       const problem = { error: describeError(error) };
       logger.log(
@@ -74,8 +82,8 @@ export function nodePorts({
         .toString(36)
         .padStart(13, '0'),
     bootId: randomBytes(6).toString('hex'),
-    takeFolder: async () => {
-      const folder = await takeFolder();
+    takeFolder: async (databases) => {
+      const folder = await takeFolder(databases);
       const release = async (): Promise<void> => {
         // The directory lock is released last.
         renewal.stop();

@@ -21,6 +21,7 @@ import { errorForSender } from '../messaging/control.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import type { Priority } from '../types.ts';
+import { mayBeOfEarlierHistory } from '../replication/earlier-history.ts';
 import { AppliedWatch } from '../replication/applied-watch.ts';
 import type { OwnWrites, ReadNeeds } from './own-writes.ts';
 import { longMs } from '../replication/progress/replica-progress.ts';
@@ -448,7 +449,11 @@ export class QueryService {
         'The replication lag of this replica exceeds maxStalenessMs.',
       );
     }
-    if (request.consistency === 'linearizable') {
+    // A barrier covers every position that this history has issued.
+    if (
+      request.consistency === 'linearizable' ||
+      (request.minIndex > 0 && mayBeOfEarlierHistory(request.minIndex, this.#appliedIndex() ?? 0))
+    ) {
       index = await this.#barrier(replica, request, deadline);
     } else if (request.minIndex > 0) {
       index = await this.#applied(request, deadline);
@@ -508,9 +513,10 @@ export class QueryService {
         deadline.leftMs <= 0 ||
         (duringLongWrite !== null && isPinned !== true)
       ) {
+        const isUnknown = minIndex > (replica?.log.status().lastIndex ?? Infinity);
         throw managerError(
           'MANAGER_REPLICA_BEHIND',
-          `This replica has applied index ${applied}, but the read requires index ${minIndex}.`,
+          `This replica has applied index ${applied}, but the read requires index ${minIndex}.${isUnknown ? ' If no replica reaches it, the index is from a different cluster.' : ''}`,
         );
       }
       const leftMs = Math.min(longWrites ? longMs : Infinity, Math.max(0, giveUpMs - clock.nowMs()) + 1);

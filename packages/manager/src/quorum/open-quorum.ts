@@ -11,6 +11,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from './ports.ts';
 import type { ManagerConfig } from '../config.ts';
 import { Deadline } from '../deadline.ts';
+import { raftGroups } from '../replication/durable-state.ts';
 import { forwardRosterChange } from '../replication/roster-wire.ts';
 import { RosterChanges } from '../replication/roster.ts';
 import type { QuorumChange } from '../types.ts';
@@ -26,7 +27,7 @@ export const quorumSettings = (nodeId: string, settings: Readonly<Record<string,
   parseQuorumConfig({ ...(settings as QuorumSettings), name: nodeId, strategy: 'lease-majority' });
 
 /** A few small entries a second, and a state of some kilobytes. */
-const logSettings = { groupId: 1, snapshotEntries: 2000, logTailEntries: 500 };
+const logSettings = { groupId: raftGroups.quorum.groupId, snapshotEntries: 2000, logTailEntries: 500 };
 /** Timeout of a roster change that quorum itself proposes, in heartbeats. */
 const proposalBeats = 20;
 
@@ -62,7 +63,7 @@ export async function openQuorum(parts: QuorumParts): Promise<QuorumComponent | 
       ),
   });
   const machine = leaseMachine(new LeaseReplica(), (index) => lease.applied(index));
-  const raft: Raft | null = await logs.openSmall('coordinator', logSettings, machine);
+  const raft: Raft | null = await logs.openSmall(raftGroups.quorum.folder, logSettings, machine);
   if (raft === null) return null;
   const log = logComponent(raft, onError);
   let isStopped = false;

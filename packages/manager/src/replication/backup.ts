@@ -1,10 +1,13 @@
 /** Online backups at any node: from its own replicas, or streamed from another member. */
 import { ClusterError, throwIfAborted } from '@cluster/core';
+import type { Entry } from '@cluster/leases';
 import type { NodeContext } from '../context.ts';
 import { managerError } from '../errors.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { type BackupTransactions, type Cut, discard, tryCut } from './backup-cut.ts';
 import { BackupStreams } from './backup-streams.ts';
+import { controlStoreSeed } from './durable-state.ts';
+import { backupOfSeed } from './raft-groups.ts';
 import type { Replica } from './replica.ts';
 import type { Replicas } from './replicas.ts';
 
@@ -23,6 +26,8 @@ export interface BackupsOptions {
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly transactions: BackupTransactions | null;
+  /** Reads the records of the control store that a restore keeps. */
+  readonly keptRecords: (isStale: boolean) => Promise<readonly Entry[]>;
 }
 
 const attemptsMax = 8;
@@ -45,7 +50,7 @@ export class Backups {
   }
 
   /**
-   * The bytes of a backup file: the log of the data group, then that of each shard.
+   * The bytes of a backup file: the kept records of the control store, the log of the data group, then that of each shard.
    * @throws ClusterError `MANAGER_BACKUP_FAILED`, `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_ABORTED`, or raft's.
    */
   take(options: BackupOptions): AsyncGenerator<Uint8Array> {
@@ -65,6 +70,10 @@ export class Backups {
   async *#local(replicas: readonly Replica[], options: BackupOptions): AsyncGenerator<Uint8Array> {
     const unread = [...(await this.#cut(replicas, options))];
     try {
+      // Read after the cut, so that a job whose writes are in the backup has its once() key there too.
+      const seed = controlStoreSeed(await this.#options.keptRecords(options.stale === true));
+      if (seed !== null)
+        yield* backupOfSeed(seed, { nodeId: this.#options.context.nodeId, logs: unread.length });
       for (let backup = unread.shift(); backup !== undefined; backup = unread.shift())
         for await (const chunk of backup) {
           throwIfAborted(options.signal);

@@ -11,7 +11,10 @@ export interface LogStatus {
   readonly leaderId: string | null;
   readonly commitIndex: number;
   readonly appliedIndex: number;
+  readonly firstIndex?: number;
   readonly lastIndex: number;
+  /** The log was restored, and has not jumped to its new indexes yet. */
+  readonly awaitsJump?: boolean;
   /** The voters in effect here, committed or not. */
   readonly voters: readonly string[];
   readonly learners: readonly string[];

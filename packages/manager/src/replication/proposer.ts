@@ -13,6 +13,7 @@ import { Deadline, renewed } from '../deadline.ts';
 import { asClusterError, managerError, type ManagerErrorDetails } from '../errors.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import { untilFree, Writer } from './writer.ts';
+import { mayBeOfEarlierHistory } from './earlier-history.ts';
 import { EntryBatcher } from './batched-entries.ts';
 
 const pauseMs = 20;
@@ -196,8 +197,8 @@ export class Proposer {
     const { log, clock, attemptTimeoutMs } = this.#options;
     const giveUpMs = clock.nowMs() + attemptTimeoutMs / 2;
     // A client session's id is the index of the entry that opened it, so a replica that has not applied that index cannot know the
-    // session.
-    for (;;) {
+    // session. After a read barrier it knows every session that this log has opened.
+    for (let hasCaughtUp = false; ;) {
       const owner = log.sessionOwner(clientId);
       if (owner !== undefined) {
         const known = typeof actors === 'string' ? [actors] : actors;
@@ -208,8 +209,20 @@ export class Proposer {
         );
       }
       const { appliedIndex } = log.status();
-      if (appliedIndex >= clientId)
-        throw managerError('MANAGER_SESSION_EXPIRED', 'The client session has expired.', { retry: 'safe' });
+      if (hasCaughtUp || appliedIndex >= clientId)
+        throw managerError(
+          'MANAGER_SESSION_EXPIRED',
+          `Client session ${clientId} has expired, or was opened before the cluster was restored.`,
+          { retry: 'safe' },
+        );
+      if (clock.nowMs() >= giveUpMs || mayBeOfEarlierHistory(clientId, appliedIndex)) {
+        const timeoutMs = Math.max(1, Math.min(deadline.leftMs, attemptTimeoutMs / 4));
+        hasCaughtUp = await log.barrier({ timeoutMs, signal: deadline.signal }).then(
+          () => true,
+          () => false,
+        );
+        if (hasCaughtUp) continue;
+      }
       if (clock.nowMs() >= giveUpMs)
         throw managerError(
           'MANAGER_REPLICA_BEHIND',

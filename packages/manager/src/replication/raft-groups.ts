@@ -1,5 +1,5 @@
 /** Opens the Raft groups of a node. All of them share its connections. */
-import type { Clock, Disk, Logger, MetricsRegistry, Tracer } from '@cluster/core';
+import type { Clock, Disk, Logger, MetricsRegistry, Outcome, Tracer } from '@cluster/core';
 import {
   type DiskWatch,
   groupChannels,
@@ -7,13 +7,18 @@ import {
   type RaftChannel,
   type RaftConfigInput,
   type RaftPorts,
+  type RecoveredLog,
   type WalConfigInput,
 } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import type { LogComponent } from './ports.ts';
 import { dataLogSettings, type ManagerConfig } from '../config.ts';
 import type { DiskProblems } from './disk-problems.ts';
+import { raftGroups } from './durable-state.ts';
 import { followMembers } from './follow-members.ts';
+import { awaitFounding, decideFoundings } from './founding/founding-adapter.ts';
+import type { GroupFoundings } from './founding/group-foundings.ts';
+import { deleteLogsIn, holdsLogIn } from './log-directories.ts';
 import { logComponent } from './raft-adapter.ts';
 
 /** An open directory that stores one or several Raft logs. */
@@ -51,9 +56,10 @@ export interface LogsOptions {
   /** Group 0 is the data group. All others are shards. */
   readonly machines: readonly ReplicatedMachine[];
   readonly ports: { readonly clock: Clock; readonly seed: () => number };
-  readonly folder: Pick<NodeFolder, 'openLogs'>;
+  readonly folder: Pick<NodeFolder, 'disk' | 'openLogs'>;
+  readonly foundings: GroupFoundings;
   readonly diskProblems?: DiskProblems | undefined;
-  /** The initial voters of a group that has no log yet. Empty: it waits to be added. Null: the node hosts no groups. */
+  /** The initial voters of a data log that is still empty. Empty: it waits to be added. Null: the node hosts no groups. */
   readonly voters: readonly string[] | null;
   readonly channel: RaftChannel;
   readonly onError: (error: unknown) => void;
@@ -66,7 +72,15 @@ type GroupSettings = Pick<
   'applyEveryMs' | 'commandBytesMax' | 'groupId' | 'logTailEntries' | 'rests' | 'snapshotEntries'
 >;
 
-const dataGroup = 0;
+/** The voters that a replica is opened with. */
+interface InitialVoters {
+  /** For an empty log. None: it waits for its founding, or to be added. */
+  readonly ofEmptyLog: readonly string[];
+  /** Release 0.4 derived them from the settings and the data log. Only the oldest logs still need them, which record no voters. */
+  readonly derived: readonly string[];
+}
+
+const dataGroup = raftGroups.data.groupId;
 const applyEveryMs = 10;
 /**
  * A quiescence period lasts 21 heartbeats. A group quiesces only if that is short enough for health checks and for
@@ -89,12 +103,41 @@ function fromTerm(storage: RaftPorts['storage'], term: number): RaftPorts['stora
   };
 }
 
+/** Reads a log ahead of its replica, which gets the same outcome from the returned storage. */
+async function readAhead(
+  storage: RaftPorts['storage'],
+  groupId: number,
+): Promise<{ readonly isEmpty: boolean; readonly storage: RaftPorts['storage'] }> {
+  let read: Outcome<RecoveredLog> | null = await new Promise<Outcome<RecoveredLog>>((done) =>
+    storage.recover(groupId, done),
+  );
+  const log = read.ok ? read.value : null;
+  return {
+    isEmpty:
+      log !== null &&
+      log.base.index + log.entries.length === 0 &&
+      (log.loss ?? log.storage?.loss) === undefined,
+    storage: {
+      recover: (_groupId, done) => {
+        // The entries must not stay in memory.
+        const outcome = read as Outcome<RecoveredLog>;
+        read = null;
+        done(outcome);
+      },
+      write: (id, write, done) => storage.write(id, write, done),
+      ...(storage.repair && { repair: storage.repair.bind(storage) }),
+    },
+  };
+}
+
 export class Logs {
   readonly #options: LogsOptions;
   /** The channel of one Raft group on the shared connections. */
   readonly channelOf: (groupId: number) => RaftChannel;
   #voters: readonly string[] | null;
   #firstTerm = 0;
+  /** The voters of a data log that was empty when it was opened. The groups that are opened with it have the same founders. */
+  #cofounders: readonly string[] = [];
 
   constructor(options: LogsOptions) {
     this.#options = options;
@@ -126,7 +169,13 @@ export class Logs {
         'the Raft log is in memory only and is lost on restart: set dataDir to make it durable',
       );
     const ports = { channel: this.channelOf(dataGroup), stateMachine: main.stateMachine };
-    const data = logComponent(await this.#start('.', this.#dataSettings(dataGroup), ports), onError);
+    const data = logComponent(
+      await this.#start(raftGroups.data.folder, this.#dataSettings(dataGroup), ports, this.#wal, {
+        ofEmptyLog: this.#voters,
+        derived: this.#voters,
+      }),
+      onError,
+    );
     try {
       return new Map([[dataGroup, data], ...(await this.#openShards(shards, data))]);
     } catch (error) {
@@ -143,12 +192,26 @@ export class Logs {
       settings,
       { channel: this.channelOf(settings.groupId ?? 0), stateMachine },
       smallWal,
+      { ofEmptyLog: this.#cofounders, derived: this.#voters },
     );
   }
 
   /** Opens a small Raft group on demand, possibly long after the data group was bootstrapped. */
   openBeside(data: LogComponent, name: string, settings: GroupSettings, ports: GroupPorts): Promise<Raft> {
-    return this.#start(name, settings, ports, smallWal, this.#votersBeside(data));
+    return this.#start(name, settings, ports, smallWal, {
+      ofEmptyLog: [],
+      derived: this.#derivedVoters(data),
+    });
+  }
+
+  /** Whether a Raft log has ever been opened in this subdirectory. */
+  isStored(name: string): Promise<boolean> {
+    return holdsLogIn(this.#options.folder.disk, name);
+  }
+
+  /** Deletes the closed Raft log in this subdirectory. */
+  delete(name: string): Promise<void> {
+    return deleteLogsIn(this.#options.folder.disk, [name]);
   }
 
   async #openShards(
@@ -158,7 +221,7 @@ export class Logs {
     const { onError, ports } = this.#options;
     const logs = new Map<number, OpenLog>();
     if (shards.length === 0) return logs;
-    const opened = await this.#openDirectory('shards', this.#wal);
+    const opened = await this.#openDirectory(raftGroups.shards.folder, this.#wal);
     const open = new Set(shards.map(({ group }) => group));
     const closed = async (group: number): Promise<void> => {
       if (open.delete(group) && open.size === 0) await opened.close();
@@ -171,7 +234,7 @@ export class Logs {
           this.#dataSettings(group),
           { channel, stateMachine },
           () => closed(group),
-          this.#votersBeside(data),
+          { ofEmptyLog: this.#cofounders, derived: this.#derivedVoters(data) },
         );
         const log = logComponent(raft, onError);
         const following = followMembers(data, log, ports.clock, this.#options.config.autopilot?.expect);
@@ -189,8 +252,7 @@ export class Logs {
     }
   }
 
-  /** The initial voters of a group that this node opens for the first time, after the data group. */
-  #votersBeside(data: LogComponent): readonly string[] {
+  #derivedVoters(data: LogComponent): readonly string[] {
     const { nodeId } = this.#options;
     const { admission, leaderId, membersIndex, voters } = data.status();
     // A founder with a wiped disk reads the initial configuration again while it catches up, and must not act on it.
@@ -224,8 +286,8 @@ export class Logs {
     name: string,
     settings: GroupSettings,
     ports: GroupPorts,
-    wal = this.#wal,
-    voters = this.#voters ?? [],
+    wal: WalConfigInput | undefined,
+    voters: InitialVoters,
   ): Promise<Raft> {
     const folder = await this.#openDirectory(name, wal);
     try {
@@ -236,24 +298,35 @@ export class Logs {
     }
   }
 
-  #startIn(
+  async #startIn(
     folder: LogFolder,
     settings: GroupSettings,
     group: GroupPorts,
     onStop: () => Promise<void>,
-    voters: readonly string[],
+    { ofEmptyLog, derived }: InitialVoters,
   ): Promise<Raft> {
-    const { config, nodeId, logger, metrics, tracer, ports } = this.#options;
+    const { config, foundings, nodeId, logger, metrics, tracer, ports } = this.#options;
+    const { groupId = dataGroup } = settings;
     const given = Object.entries(dataLogSettings(config)).filter(([name]) => name !== 'wal');
-    const raft = Object.fromEntries(given);
-    const storage =
-      settings.groupId === dataGroup ? fromTerm(folder.ports.storage, this.#firstTerm) : folder.ports.storage;
-    return Raft.start(
-      { ...raft, ...settings, nodeId, voters: [...voters] },
-      { ...folder.ports, storage, ...group, seed: ports.seed(), logger, metrics, tracer },
-      onStop,
+    const isData = groupId === dataGroup;
+    const { isEmpty, storage } = await readAhead(
+      fromTerm(folder.ports.storage, isData ? this.#firstTerm : 0),
+      groupId,
     );
+    if (isData) this.#cofounders = isEmpty ? ofEmptyLog : [];
+    const raft = await Raft.start(
+      { ...Object.fromEntries(given), ...settings, nodeId, voters: [...(isEmpty ? ofEmptyLog : derived)] },
+      { ...folder.ports, storage, ...group, seed: ports.seed(), logger, metrics, tracer },
+      () => {
+        if (isData) foundings.setDataLog(null);
+        else foundings.setReplica(groupId, null);
+        return onStop();
+      },
+    );
+    if (isData) decideFoundings(raft, foundings);
+    else awaitFounding(raft, foundings, derived);
+    return raft;
   }
 }
 
-export { isRestoredFrom } from '@cluster/raft';
+export { backupOfSeed, isRestoredFrom } from '@cluster/raft';

@@ -24,6 +24,8 @@ async function idle(coordination: false | undefined): Promise<Cost> {
       log: data,
       logs: {
         channelOf: () => ({ onMessage: () => undefined }) as never,
+        isStored: async () => false,
+        delete: async () => undefined,
         openBeside: () => {
           logs++;
           return new Promise(() => undefined);

@@ -3,11 +3,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { formatAddress, MetricsRegistry, silentLogger } from '@cluster/core';
-import { lockFolder, systemClock } from '@cluster/core/node';
+import { fileDisk, lockFolder, systemClock } from '@cluster/core/node';
 import { openLogFolder } from '@cluster/raft/node';
 import type { Swim } from '@cluster/swim';
 import { until } from '@cluster/sim/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { GroupFoundings } from '../../src/replication/founding/group-foundings.ts';
 import { Logs } from '../../src/replication/raft-groups.ts';
 import { openQuorum } from '../../src/quorum/open-quorum.ts';
 import { parseManagerConfig } from '../../src/config.ts';
@@ -130,7 +131,16 @@ it("the quorum's Raft log is closed when the quorum fails to start", async () =>
     ...parts,
     machines: [],
     ports: { clock: systemClock, seed: () => 1 },
-    folder: { openLogs: (name) => openLogFolder({ dataDir: join(dataDir, name), nodeId: 'n1' }) },
+    foundings: new GroupFoundings({
+      ...parts,
+      clock: systemClock,
+      messenger: new FakeMessenger(),
+      onBug: onError,
+    }),
+    folder: {
+      disk: fileDisk(dataDir),
+      openLogs: (name) => openLogFolder({ dataDir: join(dataDir, name), nodeId: 'n1' }),
+    },
     voters: ['n1'],
     channel: { send: () => undefined, onMessage: () => undefined },
     onError,

@@ -230,9 +230,17 @@ describe('a session', () => {
     log.state = { ...log.state, appliedIndex: 50 };
     await clock.advance(2);
     await soon;
+    log.barrierPlan = () => Promise.reject(new Error('no leader'));
     const never = code(proposer.authorize({ clientId: 99, sequence: 1 }, 'client/app', deadline));
     await clock.advance(600);
     expect(await never).toBe('MANAGER_REPLICA_BEHIND');
+  });
+
+  it('that a replica does not know after a read barrier is from another history', async () => {
+    const { clock, proposer, deadline } = setUp();
+    const unknown = code(proposer.authorize({ clientId: 99, sequence: 1 }, 'client/app', deadline));
+    await clock.advance(600);
+    expect(await unknown).toBe('MANAGER_SESSION_EXPIRED');
   });
 
   it('that the log has closed is reported as closed', async () => {

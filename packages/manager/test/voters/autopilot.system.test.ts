@@ -98,6 +98,8 @@ it('new nodes do not bootstrap over the last voter of a cluster that has lost it
 it('voters are spread over a datacenter that joins later, and then stay', async () => {
   const cluster = await formed(5, (name) => ({ datacenter: { n4: 'south', n5: 'west' }[name] ?? 'north' }));
   await cluster.until('each datacenter has a voter', () => cluster.voters('n1') === 'n1,n4,n5');
+  // That configuration is announced once it is committed.
+  await cluster.world.pass(500);
   const changes: unknown[] = [];
   cluster.at('n1').onEvent((event) => event.type === 'RosterChanged' && changes.push(event));
   await cluster.world.pass(25_000);

@@ -20,6 +20,7 @@ export const jumpMin = 2 ** 20;
 /** The clock reaches it in the year 2109. The other half of the safe integers is left for entries. */
 const clockTargetMax = 2 ** 52;
 
+/** The contents of a jump entry. @param target 0 for the request. */
 export function encodeJump(target: number): Uint8Array {
   const writer = new ByteWriter(encodedBytes);
   writer.u8(format);

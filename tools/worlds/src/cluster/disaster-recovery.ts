@@ -175,8 +175,13 @@ function recoverFrom(deployment: Deployment, survivor: Machine): Promise<void> {
     mkdirSync(dirname(join(source, path)), { recursive: true });
     writeFileSync(join(source, path), bytes);
   }
-  for (const { group, name } of databases)
-    copyDatabases(join(survivor.databaseDirectory ?? '', name), join(source, group === 0 ? 'sql' : name));
+  for (const { name } of databases)
+    copyDatabases(join(survivor.databaseDirectory ?? '', name), join(source, name));
+  // On a real disk, the node writes this file at its start.
+  writeFileSync(
+    join(source, 'databases.json'),
+    JSON.stringify(Object.fromEntries(databases.map(({ group, name }) => [group, name]))),
+  );
   return writeDisk(deployment, survivor, (dataDir) =>
     deployment.shell.runOffline(
       invariants.recoveryComplete,

@@ -143,6 +143,29 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     breaks: [invariants.dataKept],
     needs: ({ stateless }) => stateless?.losesMajority === true && stateless.use === 'locks',
   },
+  indexesReused: {
+    name: 'a restored log uses the indexes of its source again',
+    patches: [prepend('core/index-jump.ts', 'proposal', 'return null')],
+    breaks: [invariants.positionsUnique, invariants.feedComplete, invariants.serializable, invariants.serves],
+    needs: (plan) => startsWith(plan, 'restoreTwice'),
+  },
+  foundersGuessed: {
+    name: 'each node derives the founders of the control store from its own settings',
+    patches: [
+      { file: 'replication/raft-groups.ts', find: 'isEmpty ? ofEmptyLog : derived', replace: 'derived' },
+    ],
+    breaks: Object.values(invariants),
+    needs: (plan) =>
+      (startsWith(plan, 'resetControlStore') || startsWith(plan, 'addShard')) &&
+      plan.form === 'grown' &&
+      plan.voters === 3,
+  },
+  shardsNotRecovered: {
+    name: '`cluster recover` drops the shards',
+    patches: [{ file: 'node/recovery-plan.ts', find: 'shards ?? stored', replace: 'shards ?? []' }],
+    breaks: [invariants.recoveryComplete, invariants.recovers],
+    needs: (plan) => startsWith(plan, 'loseQuorum') && plan.voters === 3 && plan.shards > 0,
+  },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',
     patches: [{ file: 'health/health-check.ts', find: 'check(hasLeader,', replace: 'check(true,' }],

@@ -157,7 +157,7 @@ class RestoreRun {
     const lastsMs = Math.min(world.prng.between(100, 1500), faultsMs - world.nowMs);
     if (world.prng.chance(0.5)) {
       world.crash(name);
-      return world.after(lastsMs, () => world.restart(name));
+      return void world.after(lastsMs, () => world.restart(name));
     }
     world.partition([[name], this.#names.filter((other) => other !== name)]);
     world.after(lastsMs, () => world.heal());

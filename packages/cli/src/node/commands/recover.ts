@@ -1,3 +1,4 @@
+import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { withElapsedTime } from '../transfer.ts';
@@ -24,39 +25,50 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
     .requiredOption('--to <dataDir>', 'new data directory')
     .requiredOption('--id <name>', 'ID of the node that will use the new directory')
     .option('--voters <ids>', 'comma-separated voter IDs of the new cluster (default: only this node)', words)
-    .option('--shards <groups>', 'comma-separated Raft group IDs of the shards', integers(3, 65_535))
+    .option(
+      '--shards <groups>',
+      'comma-separated Raft group IDs of the shards (default: all that are found)',
+      integers(3, 65_535),
+    )
     .option(
       '--databases <dirs>',
-      'comma-separated directories of the main database and of the shards, relative to each data directory (default: sql)',
+      'comma-separated directories of the main database and of the shards, relative to each data directory (default: those that the node used)',
       words,
     )
     .option('--json', 'print one line of JSON')
     .action(
       async (
         dataDirs: string[],
-        { to: dataDir, id: nodeId, voters = [nodeId], shards = [], databases = [], json }: Options,
+        { to: dataDir, id: nodeId, voters = [nodeId], shards, databases = [], json }: Options,
       ) => {
         const { recoverLogs } = await import('@cluster/raft/node');
-        const { dataFolderAt } = await import('@cluster/manager/node');
-        const groups = shards.map((groupId) => ({ groupId, folder: 'shards' }));
-        const recovery = recoverLogs(await Promise.all(dataDirs.map(dataFolderAt)), {
+        const { dataFolderAt, databaseDirectoriesOf, planRecovery } = await import('@cluster/manager/node');
+        const sources = await Promise.all(dataDirs.map(dataFolderAt));
+        const { losses, ...plan } = await planRecovery(sources, shards);
+        const groups = plan.logs.map(({ groupId }) => groupId);
+        const recovery = recoverLogs(sources, {
+          ...plan,
           dataDir,
           nodeId,
           voters,
-          logs: [{ groupId: 0, folder: '.' }, ...groups],
-          openStateMachine: (source, { groupId }, scratch) => {
-            const given = databases[[0, ...shards].indexOf(groupId)];
-            // The usual places hold the main database.
-            if (given === undefined && groupId !== 0)
+          openStateMachine: async (source, { groupId }, scratch) => {
+            const given = databases[groups.indexOf(groupId)];
+            const recorded = (await databaseDirectoriesOf(source)).get(groupId);
+            const places =
+              given === undefined ? (recorded === undefined ? [] : [recorded]) : [resolve(source, given)];
+            if (given === undefined && groupId === 0)
+              places.push(join(source, 'sql'), source, dirname(source));
+            if (places.length === 0)
               throw usageError(
-                `Missing the database directory of shard ${groupId} in --databases`,
+                `Missing the database directory of shard ${groupId} in --databases, which lists those of the Raft groups ${groups.join(', ')}`,
                 'recover',
               );
-            return openSurvivingDatabase(source, given ?? null, scratch);
+            return openSurvivingDatabase(places, scratch);
           },
         });
         const logs = await withElapsedTime('recovering', err, recovery);
-        if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs })}\n`);
+        for (const loss of losses) err(line`Warning: ${loss}`);
+        if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs, losses })}\n`);
         else {
           for (const { groupId, best, found } of logs) {
             for (const { dataDir: path, lastIndex, lastTerm } of found)

@@ -1,0 +1,66 @@
+/** Implements the ports of the founding with `@cluster/raft`. */
+import { annotationsMax, type Raft } from '@cluster/raft';
+import type { GroupFoundings } from './group-foundings.ts';
+import type { DataLogView } from './ports.ts';
+
+/** Lets this replica of the data group decide the foundings. */
+export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): void {
+  const { core } = replica;
+  const view = (): DataLogView | null => {
+    const { commitIndex, configuration, configurationIndex, leftOut, log, nodeId, role, term } =
+      replica.status();
+    const { voters, outgoing, learners } = configuration;
+    if (core.hasFailed || leftOut || ![...voters, ...learners].includes(nodeId)) return null;
+    return {
+      log,
+      term,
+      voters,
+      learners,
+      isLeader: role === 'leader',
+      isCommitted: outgoing.length === 0 && Math.max(configurationIndex, core.storagesIndex) <= commitIndex,
+      initialVoters: core.storages?.voters ?? voters,
+      annotations: core.storages?.annotations,
+    };
+  };
+  let seenIndex = core.storagesIndex;
+  // An entry with annotations or the log ID has no event of its own.
+  replica.onProgress(() => {
+    if (core.storagesIndex === seenIndex || core.storagesIndex > core.commitIndex) return;
+    seenIndex = core.storagesIndex;
+    foundings.refresh();
+  });
+  replica.onEvent(({ type }) => {
+    if (type === 'LeaderChanged' || type === 'MembersChanged' || type === 'Failed') foundings.refresh();
+  });
+  foundings.setDataLog({
+    view,
+    barrier: (timeoutMs, done) => void replica.read(done, { timeoutMs }),
+    annotate: (annotations) => {
+      if (annotations.size <= annotationsMax) replica.annotate(annotations);
+      return annotations.size <= annotationsMax;
+    },
+  });
+}
+
+/** Lets the data log found this replica's group. */
+export function awaitFounding(
+  { replica }: Raft,
+  foundings: GroupFoundings,
+  olderFounders: readonly string[],
+): void {
+  const { groupId: group } = replica.config;
+  replica.onEvent(({ type }) => {
+    if (type === 'LeaderChanged' || type === 'StrangerHeard') foundings.refresh();
+  });
+  foundings.setReplica(group, {
+    olderFounders,
+    bootstrap: (founders) => replica.bootstrap(founders),
+    report: () => {
+      const { isLogIncomplete, lastIndex, log, role, voters } = replica.status();
+      if (replica.core.hasFailed) return null;
+      // A corrupt log is not a reset one.
+      const isEmpty = lastIndex === 0 && isLogIncomplete !== true;
+      return { group, log, isEmpty, voters, isLeader: role === 'leader' };
+    },
+  });
+}

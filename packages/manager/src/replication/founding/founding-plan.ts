@@ -1,0 +1,95 @@
+/** Decides the next step in the founding of one Raft group, from the data log and the members' reports. */
+import type { FoundingReport } from '../../messaging/control-schemas.ts';
+import type { Founding } from './founding-record.ts';
+
+/** The committed configuration of the data group, and this node's part in it. */
+export interface Electorate {
+  readonly nodeId: string;
+  readonly isLeader: boolean;
+  readonly voters: readonly string[];
+  readonly learners: readonly string[];
+  /** The voters that bootstrapped the data log. They may have bootstrapped other groups with it, or under an older release. */
+  readonly initialVoters: readonly string[];
+}
+
+export interface GroupSurvey {
+  readonly founding: Founding | undefined;
+  /** By member, including this node. A member is missing if it did not respond, or has not opened the group. */
+  readonly reports: ReadonlyMap<string, FoundingReport>;
+}
+
+export type FoundingStep =
+  /** The leader of the data group appends this founding. */
+  | { readonly type: 'record'; readonly founding: Founding }
+  /** This node is a founder. */
+  | { readonly type: 'bootstrap'; readonly founders: readonly string[] }
+  /** The local replica is left over from an earlier generation. */
+  | { readonly type: 'discard' };
+
+const isMajority = (voters: readonly string[], isCounted: (id: string) => boolean): boolean =>
+  2 * voters.filter(isCounted).length > voters.length;
+
+/** Whether nothing is left to do at this node, judging by its own replica. Only the leader records foundings. */
+export function isSettled(
+  own: FoundingReport | undefined,
+  founding: Founding | undefined,
+  isLeader: boolean,
+): boolean {
+  if (founding?.log != null) return own === undefined || own.log === founding.log;
+  return !isLeader && own?.isEmpty !== true;
+}
+
+/** @returns null if this node has to wait. */
+export function nextStep(electorate: Electorate, survey: GroupSurvey): FoundingStep | null {
+  const { nodeId, isLeader, voters } = electorate;
+  const { founding, reports } = survey;
+  const next = isLeader ? (adoption(electorate, survey) ?? newFounding(electorate, survey)) : null;
+  if (next !== null) return { type: 'record', founding: next };
+  const own = reports.get(nodeId);
+  if (founding === undefined || own === undefined) return null;
+  if (founding.log === null) {
+    const { founders } = founding;
+    const isDone = own.voters.toSorted().join() === founders.toSorted().join();
+    const mayBootstrap = founders.includes(nodeId) && !isDone && isAbsent(electorate, reports);
+    return mayBootstrap ? { type: 'bootstrap', founders } : null;
+  }
+  const isReplaced = isMajority(voters, (id) => reports.get(id)?.log === founding.log);
+  return own.log !== null && own.log !== founding.log && isReplaced ? { type: 'discard' } : null;
+}
+
+/** No voter has an entry of the group, and no member leads it. A learner may keep the log of a group that was reset. */
+export const isAbsent = ({ voters }: Pick<Electorate, 'voters'>, reports: GroupSurvey['reports']): boolean =>
+  [...reports].every(([id, { isLeader, isEmpty }]) => !isLeader && (isEmpty || !voters.includes(id)));
+
+/**
+ * Records the log of a working group. Only a majority of the voters replaces a recorded log: an older release has reset the group
+ * then. If such a release has founded a group twice, the log that more members have wins.
+ */
+function adoption({ voters }: Electorate, { founding, reports }: GroupSurvey): Founding | null {
+  const all = [...reports.values()];
+  const working = all.flatMap(({ isLeader, log }) => (isLeader && log !== null ? log : []));
+  const holders = (log: string): number => all.filter((report) => report.log === log).length;
+  const [log] = working.toSorted((a, b) => holders(b) - holders(a));
+  if (log === undefined || log === founding?.log) return null;
+  if (founding === undefined) return { generation: 1, log };
+  if (founding.log === null) return { generation: founding.generation, log };
+  return isMajority(voters, (id) => reports.get(id)?.log === log)
+    ? { generation: founding.generation + 1, log }
+    : null;
+}
+
+/**
+ * A group that has existed is founded again only if every voter reports that it is gone: one that is down may hold it. A group
+ * without a record needs only majorities, so that its first use does not wait for a failed node.
+ */
+function newFounding(electorate: Electorate, { founding, reports }: GroupSurvey): Founding | null {
+  const { voters, learners, initialVoters } = electorate;
+  const hasReported = (id: string): boolean => reports.has(id);
+  const isInProgress =
+    founding?.log === null &&
+    isMajority(founding.founders, (id) => voters.includes(id) || learners.includes(id));
+  const isFirst =
+    founding === undefined && isMajority(voters, hasReported) && isMajority(initialVoters, hasReported);
+  if (isInProgress || !isAbsent(electorate, reports) || !(isFirst || voters.every(hasReported))) return null;
+  return { generation: (founding?.generation ?? 0) + 1, founders: voters, log: null };
+}

@@ -1,0 +1,40 @@
+/** The foundings in the data log. They are annotations of that log, so no state machine or change feed sees them. */
+
+/** How a Raft group beside the data group came to exist. */
+export type Founding =
+  /** These voters are to bootstrap the group. */
+  | { readonly generation: number; readonly founders: readonly string[]; readonly log: null }
+  /** The group has elected its first leader, and has this log ID. From now on no node bootstraps this generation. */
+  | { readonly generation: number; readonly log: string };
+
+/** By Raft group. */
+export type Foundings = ReadonlyMap<number, Founding>;
+
+/** `group/<ID>` is the generation. `group/<ID>/log` is the log ID, and `group/<ID>/founder/<node>` names a founder. */
+export function encodeFoundings(foundings: Foundings): ReadonlyMap<string, number> {
+  const annotations = new Map<string, number>();
+  for (const [group, founding] of foundings) {
+    annotations.set(`group/${group}`, founding.generation);
+    if (founding.log !== null) annotations.set(`group/${group}/log`, Number.parseInt(founding.log, 16));
+    else for (const founder of founding.founders) annotations.set(`group/${group}/founder/${founder}`, 0);
+  }
+  return annotations;
+}
+
+export function decodeFoundings(annotations: ReadonlyMap<string, number> = new Map()): Foundings {
+  const foundings = new Map<number, Founding>();
+  for (const [name, generation] of annotations) {
+    if (!/^group\/\d+$/.test(name)) continue;
+    const [log, prefix] = [annotations.get(`${name}/log`), `${name}/founder/`];
+    const founders = (): readonly string[] =>
+      [...annotations.keys()].filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
+    foundings.set(
+      Number(name.slice('group/'.length)),
+      log === undefined ? { generation, founders: founders(), log: null } : { generation, log: logIdOf(log) },
+    );
+  }
+  return foundings;
+}
+
+/** As in `RaftStatus.log`. */
+const logIdOf = (log: number): string => log.toString(16).padStart(13, '0');

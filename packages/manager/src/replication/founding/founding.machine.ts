@@ -1,0 +1,82 @@
+/**
+ * How a member of the data group takes part in founding the other Raft groups: the control store, the shards and the quorum group.
+ *
+ * A group must be bootstrapped once, by one list of voters. A node cannot derive that list from its own view: the cluster may have
+ * grown, and an empty directory may be new, wiped or reset. So the data log decides, in three steps:
+ *
+ * 1. Its leader asks the members. If the group is absent, it records a founding: the next generation, and the current voters.
+ * 2. Each founder confirms with a read barrier that the founding is still open, and bootstraps its empty replica.
+ * 3. The leader records the group's log ID, which closes the founding. A founder that is wiped later waits to be added again.
+ *
+ * A group that exists without a record, from an older release or from a backup, is adopted by step 3 alone. So is one that was
+ * bootstrapped together with the data log, by the same voters.
+ */
+import { effect } from '@cluster/core';
+import { assign, setup } from 'xstate';
+
+export type FoundingEvent =
+  /** The data log or a local replica has changed, and a group is not settled. */
+  | { readonly type: 'UNSETTLED' }
+  | { readonly type: 'SETTLED' }
+  /** All members have responded or timed out. `hasSteps`: their reports call for a step of this node. */
+  | { readonly type: 'SURVEYED'; readonly hasOlderMember: boolean; readonly hasSteps: boolean }
+  /** The read barrier has ended. `isCurrent`: it succeeded, and the survey was made under the current term, members and foundings. */
+  | { readonly type: 'CONFIRMED'; readonly isCurrent: boolean };
+
+const retryMs = { first: 10, last: 2000 };
+
+/** Founds or adopts each Raft group through the data log. */
+export const foundingMachine = setup({
+  types: { context: {} as { readonly attempts: number }, events: {} as FoundingEvent },
+  guards: {
+    hasOlderMember: ({ event }) => event.type === 'SURVEYED' && event.hasOlderMember,
+    hasSteps: ({ event }) => event.type === 'SURVEYED' && event.hasSteps,
+    isCurrent: ({ event }) => event.type === 'CONFIRMED' && event.isCurrent,
+  },
+  delays: { retry: ({ context }) => Math.min(retryMs.first * 2 ** context.attempts, retryMs.last) },
+  actions: {
+    resetBackoff: assign({ attempts: 0 }),
+    backOff: assign({ attempts: ({ context }) => Math.min(context.attempts + 1, 10) }),
+    askMembers: effect(),
+    awaitBarrier: effect(),
+    takeSteps: effect(),
+    bootstrapAsOlderRelease: effect(),
+  },
+}).createMachine({
+  id: 'manager.founding',
+  context: { attempts: 0 },
+  initial: 'settled',
+  on: { SETTLED: '.settled', UNSETTLED: { actions: 'resetBackoff' } },
+  states: {
+    settled: {
+      description: 'Every open group has the log ID that the data log records for it.',
+      entry: 'resetBackoff',
+      on: { UNSETTLED: 'surveying' },
+    },
+    surveying: {
+      description:
+        'Asking every member for its replicas. An older release knows no foundings, so beside one nothing is recorded.',
+      entry: 'askMembers',
+      on: {
+        SURVEYED: [
+          { guard: 'hasOlderMember', target: 'waiting', actions: 'bootstrapAsOlderRelease' },
+          { guard: 'hasSteps', target: 'confirming' },
+          { target: 'waiting' },
+        ],
+      },
+    },
+    confirming: {
+      description:
+        'Waiting for a read barrier of the data group. A node that replays the log must not act on a founding that was closed since.',
+      entry: 'awaitBarrier',
+      on: {
+        CONFIRMED: [{ guard: 'isCurrent', target: 'waiting', actions: 'takeSteps' }, { target: 'waiting' }],
+      },
+    },
+    waiting: {
+      description: 'Another node has to act, or to respond. The survey is repeated with exponential backoff.',
+      after: { retry: { target: 'surveying', actions: 'backOff' } },
+      on: { UNSETTLED: { target: 'surveying', actions: 'resetBackoff' } },
+    },
+  },
+});

@@ -1,0 +1,251 @@
+/** Runs `founding.machine.ts` for all Raft groups of a node, and responds to the surveys of other members. */
+import { type Clock, Driver, type Logger, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import { isUnknownType } from '../../errors.ts';
+import { handleControl, requestControl } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import type { FoundingReport } from '../../messaging/control-schemas.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { raftGroups } from '../durable-state.ts';
+import { type FoundingStep, type GroupSurvey, isAbsent, isSettled, nextStep } from './founding-plan.ts';
+import { decodeFoundings, encodeFoundings, type Foundings } from './founding-record.ts';
+import { type FoundingEvent, foundingMachine } from './founding.machine.ts';
+import type { DataLogView, FoundedReplica, FoundingLog, OnDemandGroup } from './ports.ts';
+
+export interface GroupFoundingsOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly tracer: Tracer | undefined;
+  readonly messenger: Pick<MessengerComponent, 'handle' | 'request'>;
+  readonly onBug: (error: unknown) => void;
+}
+
+/** The reports of the members, and the state of the data log when they were asked. */
+interface Survey {
+  readonly view: DataLogView;
+  readonly groups: ReadonlyMap<number, GroupSurvey>;
+}
+
+type Effect = MachineEffect<typeof foundingMachine>;
+
+const timeoutMs = 1000;
+
+/** What the steps of a survey depend on. */
+const premisesOf = ({
+  log,
+  term,
+  isLeader,
+  voters,
+  learners,
+  annotations = new Map(),
+}: DataLogView): string => JSON.stringify([log, term, isLeader, voters, learners, [...annotations]]);
+
+export class GroupFoundings {
+  readonly #options: GroupFoundingsOptions;
+  readonly #driver: Driver<FoundingEvent, Effect>;
+  readonly #replicas = new Map<number, FoundedReplica>();
+  readonly #onDemand = new Map<number, OnDemandGroup>();
+  #data: FoundingLog | null = null;
+  #survey: Survey | null = null;
+  #isSettled = true;
+  /** Numbers the surveys and barriers, so that the result of an abandoned one is dropped. */
+  #round = 0;
+
+  /** Create it before any peer can connect: a node that does not respond to a survey counts as an older release. */
+  constructor(options: GroupFoundingsOptions) {
+    this.#options = options;
+    const { nodeId, clock, messenger, tracer, onBug } = options;
+    const core = new MachineCore(foundingMachine);
+    this.#driver = new Driver({
+      node: nodeId,
+      name: 'founding',
+      core,
+      clock,
+      tracer,
+      onBug,
+      view: () => ({ founding: core.state || 'settled' }),
+      execute: (effect) => this.#execute(effect),
+    });
+    handleControl(messenger, controlMessages.groupSurvey, ({ log, groups }) => {
+      if (log === null || log !== this.#data?.view()?.log) return [];
+      for (const group of groups) this.#onDemand.get(group)?.open();
+      return groups.flatMap((group) => this.#replicas.get(group)?.report() ?? []);
+    });
+  }
+
+  /** Sets the replica of the data group, or null once it is closed. Call `refresh` when its view changes. */
+  setDataLog(data: FoundingLog | null): void {
+    this.#data = data;
+    this.refresh();
+  }
+
+  /** Sets the replica of another group, or null once it is closed. */
+  setReplica(group: number, replica: FoundedReplica | null): void {
+    if (replica === null) this.#replicas.delete(group);
+    else this.#replicas.set(group, replica);
+    this.refresh();
+  }
+
+  /** Lets the data log and other members open a group on this node. */
+  openOnDemand(group: number, onDemand: OnDemandGroup): void {
+    this.#onDemand.set(group, onDemand);
+    this.refresh();
+  }
+
+  /** Whether this node is a voter of the data group, and no founding of this group has been closed. */
+  isAboutToFound(group: number): boolean {
+    const view = this.#data?.view();
+    return (
+      view?.voters.includes(this.#options.nodeId) === true &&
+      decodeFoundings(view.annotations).get(group)?.log == null
+    );
+  }
+
+  /** Why a group that no voter has reported is not founded; null if there is no such group. */
+  get problem(): string | null {
+    const { view, groups = [] } = this.#survey ?? {};
+    for (const [group, { founding, reports }] of groups) {
+      const silent = view?.voters.filter((id) => !reports.has(id)) ?? [];
+      if (!view || silent.length === 0 || founding?.log === null || !isAbsent(view, reports)) continue;
+      const name = group === raftGroups.controlStore.groupId ? 'the control store' : `Raft group ${group}`;
+      return `${name} is not founded until ${silent.join(', ')} can report that it has no replica: start it with the same settings, if necessary on an empty data directory`;
+    }
+    return null;
+  }
+
+  refresh(): void {
+    if (this.#unsettledGroups().length === 0) return this.#settle();
+    this.#isSettled = false;
+    this.#driver.dispatch({ type: 'UNSETTLED' });
+  }
+
+  stop(): void {
+    this.#round++;
+    this.#data = null;
+    this.#driver.stop();
+  }
+
+  #settle(): void {
+    if (this.#isSettled) return;
+    this.#isSettled = true;
+    this.#survey = null;
+    this.#round++;
+    this.#driver.dispatch({ type: 'SETTLED' });
+  }
+
+  #unsettledGroups(): readonly number[] {
+    const view = this.#data?.view();
+    if (!view) return [];
+    const foundings = decodeFoundings(view.annotations);
+    for (const group of foundings.keys()) this.#onDemand.get(group)?.open();
+    return [...new Set([...this.#replicas.keys(), ...foundings.keys()])].filter(
+      (group) =>
+        !isSettled(this.#replicas.get(group)?.report() ?? undefined, foundings.get(group), view.isLeader),
+    );
+  }
+
+  #execute({ type }: Effect): void {
+    const survey = this.#survey;
+    if (type === 'askMembers') return void this.#askMembers().catch(this.#options.onBug);
+    if (survey === null) return;
+    if (type === 'awaitBarrier') this.#awaitBarrier(survey);
+    else if (type === 'takeSteps') this.#takeSteps(survey);
+    else if (type === 'bootstrapAsOlderRelease') this.#bootstrapAsOlderRelease(survey);
+  }
+
+  async #askMembers(): Promise<void> {
+    const { messenger, nodeId } = this.#options;
+    const [groups, view] = [this.#unsettledGroups(), this.#data?.view()];
+    if (groups.length === 0 || !view) return this.#settle();
+    const round = ++this.#round;
+    const members = [...view.voters, ...view.learners];
+    const call = { timeoutMs, failFast: true, priority: 'High' } as const;
+    const responses = await Promise.allSettled(
+      members.map(async (id) =>
+        id === nodeId
+          ? groups.flatMap((group) => this.#replicas.get(group)?.report() ?? [])
+          : requestControl(messenger, id, controlMessages.groupSurvey, { log: view.log, groups }, call),
+      ),
+    );
+    if (round !== this.#round) return;
+    const foundings = decodeFoundings(view.annotations);
+    const surveys = new Map(
+      groups.map((group) => [
+        group,
+        { founding: foundings.get(group), reports: new Map<string, FoundingReport>() },
+      ]),
+    );
+    responses.forEach((response, at) => {
+      for (const report of response.status === 'fulfilled' ? response.value : [])
+        surveys.get(report.group)?.reports.set(members[at] as string, report);
+    });
+    this.#survey = { view, groups: surveys };
+    this.#driver.dispatch({
+      type: 'SURVEYED',
+      hasOlderMember: responses.some((one) => one.status === 'rejected' && isUnknownType(one.reason)),
+      hasSteps: this.#stepsOf(this.#survey).size > 0,
+    });
+  }
+
+  #stepsOf({ view, groups }: Survey): ReadonlyMap<number, FoundingStep> {
+    const steps = new Map<number, FoundingStep>();
+    for (const [group, survey] of view.log === null ? [] : groups) {
+      const step = nextStep({ ...view, nodeId: this.#options.nodeId }, survey);
+      // A shard's replica may be the last one with its data, so only an operator deletes it.
+      if (step !== null && (step.type !== 'discard' || this.#onDemand.has(group))) steps.set(group, step);
+    }
+    return steps;
+  }
+
+  #awaitBarrier(survey: Survey): void {
+    const round = ++this.#round;
+    this.#data?.barrier(timeoutMs, ({ ok }) => {
+      if (round !== this.#round) return;
+      const view = this.#data?.view();
+      const isCurrent = ok && view?.isCommitted === true && premisesOf(view) === premisesOf(survey.view);
+      this.#driver.dispatch({ type: 'CONFIRMED', isCurrent });
+    });
+  }
+
+  #takeSteps(survey: Survey): void {
+    const { logger } = this.#options;
+    const recorded = decodeFoundings(survey.view.annotations);
+    const changed = new Map(recorded);
+    for (const [group, step] of this.#stepsOf(survey)) {
+      if (step.type === 'record') changed.set(group, step.founding);
+      else if (step.type === 'bootstrap') this.#replicas.get(group)?.bootstrap(step.founders);
+      else {
+        logger.log('warn', 'discarding a replica: its Raft group has been founded again', { group });
+        this.#onDemand.get(group)?.discard();
+      }
+    }
+    this.#record(recorded, changed);
+  }
+
+  /** Appends as many of the changes as the log has room for. A closed founding takes less room, so the rest follows later. */
+  #record(recorded: Foundings, changed: Foundings): void {
+    const news = [...changed]
+      .filter(([group, founding]) => founding !== recorded.get(group))
+      .toSorted(([, a], [, b]) => Number(a.log === null) - Number(b.log === null));
+    while (
+      news.length > 0 &&
+      this.#data?.annotate(encodeFoundings(new Map([...recorded, ...news]))) === false
+    )
+      news.pop();
+    for (const [group, founding] of news)
+      if (founding.log === null && founding.generation > 1)
+        this.#options.logger.log('warn', 'founding a Raft group again: no voter has its log', {
+          group,
+          generation: founding.generation,
+        });
+  }
+
+  #bootstrapAsOlderRelease({ view, groups }: Survey): void {
+    for (const [group, { founding, reports }] of groups) {
+      const replica = this.#replicas.get(group);
+      const founders = founding?.log === null ? founding.founders : (replica?.olderFounders ?? []);
+      if (founding?.log == null && founders.length > 0 && isAbsent(view, reports))
+        replica?.bootstrap(founders);
+    }
+  }
+}

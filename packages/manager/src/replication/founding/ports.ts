@@ -1,0 +1,39 @@
+/** What the founding of Raft groups needs of the local replicas. */
+import type { Done } from '@cluster/core';
+import type { FoundingReport } from '../../messaging/control-schemas.ts';
+import type { Electorate } from './founding-plan.ts';
+
+/** The data log as this node has it. */
+export interface DataLogView extends Omit<Electorate, 'nodeId'> {
+  /** Null until the log ID is committed. */
+  readonly log: string | null;
+  readonly term: number;
+  /** Whether the configuration and the annotations are committed. */
+  readonly isCommitted: boolean;
+  readonly annotations: ReadonlyMap<string, number> | undefined;
+}
+
+/** The local replica of the data group. */
+export interface FoundingLog {
+  /** Null if this node is no member, or its log has stopped. */
+  view(): DataLogView | null;
+  barrier(timeoutMs: number, done: Done<unknown>): void;
+  /** @returns false if they do not fit into the log. */
+  annotate(annotations: ReadonlyMap<string, number>): boolean;
+}
+
+/** The local replica of any other group. */
+export interface FoundedReplica {
+  /** Null once its log has stopped. */
+  report(): FoundingReport | null;
+  bootstrap(founders: readonly string[]): void;
+  /** The voters with which release 0.4 would have opened it. Empty: it would have waited to be added. */
+  readonly olderFounders: readonly string[];
+}
+
+/** A group that is opened on first use, and that holds nothing which its other replicas lack. */
+export interface OnDemandGroup {
+  open(): void;
+  /** Deletes the local replica, and opens an empty one. */
+  discard(): void;
+}

@@ -1,0 +1,83 @@
+import { expect, test } from 'vitest';
+import { nextStep } from '../../src/replication/founding/founding-plan.ts';
+import {
+  decodeFoundings,
+  encodeFoundings,
+  type Founding,
+} from '../../src/replication/founding/founding-record.ts';
+
+const voters = ['a', 'b', 'c'];
+const [first, second] = ['000000000000a', '000000000000b'];
+const empty = { group: 2, log: null, isEmpty: true, voters: [], isLeader: false };
+const holding = (log: string, isLeader = true) => ({ group: 2, log, isEmpty: false, voters, isLeader });
+const open = { generation: 1, founders: voters, log: null };
+const closed = { generation: 1, log: first };
+const records = (founding: Founding) => ({ type: 'record', founding });
+
+test.each([
+  {
+    what: 'a majority founds a group that never existed',
+    reports: { a: empty, b: empty },
+    step: records(open),
+  },
+  { what: 'a minority does not', reports: { a: empty }, step: null },
+  {
+    what: 'nor does a majority without the initial voter, which may hold the group',
+    initialVoters: ['c'],
+    reports: { a: empty, b: empty },
+    step: null,
+  },
+  { what: 'an existing group is adopted', reports: { a: empty, b: holding(first) }, step: records(closed) },
+  {
+    what: 'one without a leader is waited for',
+    reports: { a: empty, b: holding(first, false), c: empty },
+    step: null,
+  },
+  {
+    what: 'an open founding is bootstrapped',
+    founding: open,
+    reports: { a: empty },
+    step: { type: 'bootstrap', founders: voters },
+  },
+  {
+    what: 'a wiped majority does not found a group again',
+    founding: closed,
+    reports: { a: empty, b: empty },
+    step: null,
+  },
+  {
+    what: 'all voters do, whatever a learner has kept',
+    founding: closed,
+    reports: { a: empty, b: empty, c: empty, d: holding(first, false) },
+    step: records({ ...open, generation: 2 }),
+  },
+  {
+    what: 'a reset by an older release is adopted',
+    founding: closed,
+    reports: { a: holding(second), b: holding(second) },
+    step: records({ generation: 2, log: second }),
+  },
+  {
+    what: 'the minority of a group that was founded twice is discarded',
+    founding: closed,
+    reports: { a: holding(second), b: holding(first), c: holding(first) },
+    step: { type: 'discard' },
+  },
+  {
+    what: 'nothing is discarded before a majority has the recorded log',
+    founding: closed,
+    reports: { a: holding(second), b: holding(first) },
+    step: null,
+  },
+])('$what', ({ founding, initialVoters = voters, reports, step }) => {
+  const electorate = { nodeId: 'a', isLeader: true, voters, learners: ['d'], initialVoters };
+  expect(nextStep(electorate, { founding, reports: new Map(Object.entries(reports)) })).toEqual(step);
+});
+
+test('foundings are read as they were recorded', () => {
+  const foundings = new Map<number, Founding>([
+    [2, closed],
+    [21, open],
+  ]);
+  expect(decodeFoundings(encodeFoundings(foundings))).toEqual(foundings);
+});
