@@ -7,6 +7,7 @@ import { parseQuorumConfig, parseSwimConfig } from '@cluster/swim';
 import { transportConfigSchema } from '@cluster/transport';
 import { describe, expect, it } from 'vitest';
 import { parseManagerConfig } from '../src/config.ts';
+import { SimulatedCluster } from './simulated-cluster.ts';
 
 const parsers = {
   manager: parseManagerConfig,
@@ -63,4 +64,11 @@ describe('a default that conflicts with a given setting', () => {
   ])('is refused by its rule where no value fits: %s with %j', (name, given, message) => {
     expect(() => parsers[name](given)).toThrow(message);
   });
+});
+
+it('the control store opens although the Raft message size is below its own command size', async () => {
+  const cluster = new SimulatedCluster('a');
+  await cluster.start('a', { raft: { messageBytesMax: 65_536 } });
+  const lock = await cluster.world.settle(cluster.at('a').leases.acquire('job', { timeoutMs: 5000 }));
+  expect(lock.isHeld()).toBe(true);
 });

@@ -307,7 +307,9 @@ export class Logs {
   ): Promise<Raft> {
     const { config, foundings, nodeId, logger, metrics, tracer, ports } = this.#options;
     const { groupId = dataGroup } = settings;
-    const given = Object.entries(dataLogSettings(config)).filter(([name]) => name !== 'wal');
+    // The message size of a group with its own command size follows from that, not from a limit that is meant for the data.
+    const ignored = settings.commandBytesMax === undefined ? ['wal'] : ['wal', 'messageBytesMax'];
+    const given = Object.entries(dataLogSettings(config)).filter(([name]) => !ignored.includes(name));
     const isData = groupId === dataGroup;
     const { isEmpty, storage } = await readAhead(
       fromTerm(folder.ports.storage, isData ? this.#firstTerm : 0),
