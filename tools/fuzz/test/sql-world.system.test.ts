@@ -12,10 +12,15 @@ it('interactive transactions are atomic and replicas stay identical while progra
 });
 
 it.each([
-  ['statementOutside', /a transfer is half done/, 1],
-  ['entriesSkipped', /n1 has lost|saw \d+ of \d+/, 5],
-] as const)('the injected bug %s is found', async (bug, problem, seed) => {
-  const world = new World({ seed });
-  await Promise.resolve(sqlWorld(bug).run(world)).catch(() => undefined);
-  expect(world.broke?.says).toMatch(problem);
+  ['statementOutside', /a transfer is half done/],
+  ['entriesSkipped', /n1 has lost|saw \d+ of \d+/],
+] as const)('the injected bug %s is found', async (bug, problem) => {
+  // Any new message between the nodes changes the schedule of a seed, and with it how the bug shows.
+  let said = '';
+  for (let seed = 1; seed <= 10 && !problem.test(said); seed++) {
+    const world = new World({ seed });
+    await Promise.resolve(sqlWorld(bug).run(world)).catch(() => undefined);
+    said = world.broke?.says ?? '';
+  }
+  expect(said).toMatch(problem);
 });
