@@ -5,7 +5,7 @@
 import { ClusterError } from '@cluster/core';
 import { coordinationSettings } from '@cluster/leases';
 import { ManagerMetrics } from './base/metrics.ts';
-import { NodeBootstrap } from './bootstrap/node-bootstrap.ts';
+import { type Bootstrap, openBootstrap } from './bootstrap/node-bootstrap.ts';
 import { SeedSearch } from './bootstrap/seed-search.ts';
 import { NodeChanges } from './changes/node-changes.ts';
 import type { Components } from './components.ts';
@@ -51,7 +51,7 @@ export interface RunningNode {
   readonly replicas: Replicas;
   readonly reports: VoterReports;
   readonly divergence: Divergence;
-  readonly bootstrap: NodeBootstrap;
+  readonly bootstrap: Bootstrap;
   /** Null unless `voters` is `{ expect }`. */
   readonly autopilot: Autopilot | null;
   readonly reconfiguration: Reconfiguration;
@@ -281,14 +281,18 @@ export class Runtime {
     const onDiverged = (problem: string): void => this.events.copyDiffers(problem);
     const divergence = this.#own(new Divergence({ ...shared, replicas, reports, onDiverged, onBug }));
     const bootstrap = this.#own(
-      new NodeBootstrap({
-        ...shared,
-        members,
-        replicas,
-        onBug,
-        hasWritten: () => this.own.index > 0,
-        onDiscard: () => this.events.noLeader(replicas.logOf(0)),
-      }),
+      openBootstrap(
+        {
+          ...shared,
+          coordination: components.coordination ?? null,
+          members,
+          replicas,
+          onBug,
+          hasWritten: () => this.own.index > 0,
+          onDiscard: () => this.events.noLeader(replicas.logOf(0)),
+        },
+        components.localLogs,
+      ),
     );
     const reconfiguration = new Reconfiguration({
       ...shared,
@@ -312,7 +316,7 @@ export class Runtime {
       new NodeQueries({
         ...shared,
         replicas,
-        bootstrap,
+        bootstrap: bootstrap.gate,
         callers,
         own,
         ownerOf: (sessionId) => this.node?.sessions?.ownerOf(sessionId) ?? null,

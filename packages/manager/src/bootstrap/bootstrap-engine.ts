@@ -25,6 +25,7 @@ import {
   type BootstrapState,
   hasSeenLogId,
   holdsLog,
+  isAlive,
   isDiscardable,
   isLiveHolder,
   isLost,
@@ -418,9 +419,7 @@ export class BootstrapEngine {
   /** The holders that a peer waits for, and that this node cannot ask either. */
   #unreachableOf({ missing }: LogReport): readonly string[] {
     const { nodeId, peers } = this.#situation;
-    return missing.filter(
-      (id) => id !== nodeId && !peers.some((peer) => peer.id === id && peer.state === 'alive'),
-    );
+    return missing.filter((id) => id !== nodeId && !isAlive(peers, id));
   }
 
   #remember(holders: readonly string[]): void {

@@ -1,5 +1,5 @@
 /** Explains the state of bootstrap to an operator. */
-import type { ClusterError } from '@cluster/core';
+import type { ClusterError, Logger } from '@cluster/core';
 import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
 import { proposers, type Situation, type Survey } from './survey.ts';
@@ -21,6 +21,23 @@ export function obstacleOf(situation: Situation, survey: Survey): string | null 
   return 2 * dead.length > peers.length
     ? `a bootstrap needs a majority of the known nodes: start ${dead.join(', ')}, or call removeNode()`
     : null;
+}
+
+/** Logs the state changes of `manager.bootstrap` that an operator should know of. */
+export function logTransition(logger: Logger, from: string, to: string, { stored }: Situation): void {
+  if (to === 'bootstrapping') logger.log('info', 'bootstrapping a new cluster');
+  if (to === 'discarding') logger.log('info', 'joining an existing cluster: discarding the empty Raft log');
+  if (to === 'startingOver.muting')
+    logger.log(
+      'warn',
+      'starting over: most voters have restarted without a data directory, and no member has seen the cluster used',
+    );
+  if (to === 'fenced')
+    logger.log('error', 'split brain: this node is fenced and refuses writes', {
+      otherCluster: stored.fencedBy,
+    });
+  else if (from === 'fenced' && !to.startsWith('startingOver'))
+    logger.log('warn', 'the other cluster is gone: lifting the fence');
 }
 
 /** The setting by which this node could bootstrap a second cluster after losing its disk; null if there is none. */

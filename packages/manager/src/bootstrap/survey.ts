@@ -1,4 +1,4 @@
-/** Condenses the member list, the local Raft log and the stored bootstrap state into the few facts that `manager.bootstrap` decides on. */
+/** Condenses the member list, the local Raft log and the stored bootstrap state into the few facts that `manager.bootstrap`, joins and removals decide on. */
 import type { LogClaim } from './log-claim.ts';
 import { isForeign, isRestoreOf, logIdOf, yieldsTo } from './precedence.ts';
 
@@ -125,6 +125,9 @@ export function holdsLog({ state, claim }: Peer): boolean {
   return (claim.type === 'empty' || claim.type === 'opening') && state !== 'left';
 }
 
+export const isAlive = (peers: readonly Peer[], nodeId: string): boolean =>
+  peers.some(({ id, state }) => id === nodeId && state === 'alive');
+
 export const isLiveHolder = (peer: Peer): boolean => peer.state === 'alive' && holdsLog(peer);
 
 /** The remembered holders that cannot be asked now. */
@@ -183,6 +186,58 @@ export function votersOf({ peers, stored }: Pick<Situation, 'stored' | 'peers'>)
 /** The live peers that are voters of a different cluster. */
 export const foreignPeers = (claim: LogClaim, peers: readonly Peer[]): readonly Peer[] =>
   peers.filter((peer) => peer.state === 'alive' && peer.claim !== null && isForeign(claim, peer.claim));
+
+/** Whether gossip shows the node as a voter of another cluster than the one that this node belongs to. */
+export function isForeignNode(situation: Situation, nodeId: string): boolean {
+  const { claim, peers, stored } = situation;
+  const claimOf = (id: string | undefined): LogClaim => peers.find((peer) => peer.id === id)?.claim ?? claim;
+  const ours = logIdOf(claim) === null ? claimOf(votersOf(situation)[0]) : claim;
+  return stored.fencedBy.includes(nodeId) || isForeign(ours, claimOf(nodeId));
+}
+
+/** Two logs can be told apart only after their first elections. The initial voters share one log, whatever its ID is. */
+export function knowsLogIds({ claim, peers }: Situation, initialVoters: readonly string[]): boolean {
+  const others = peers.flatMap((peer) =>
+    peer.state === 'alive' && !initialVoters.includes(peer.id) ? (peer.claim ?? []) : [],
+  );
+  const isKnown = (one: LogClaim): boolean =>
+    one.type !== 'opening' && (one.type !== 'kept' || one.log !== null);
+  return others.length === 0 || [claim, ...others].every(isKnown);
+}
+
+/** The voters of a second cluster that make a join fail. A stray node in the gossip pool does not keep a member of the larger cluster from rejoining. */
+export function secondCluster({ claim, peers }: Situation, isFenced: boolean): readonly string[] {
+  const foreign = foreignPeers(claim, peers).map(({ id }) => id);
+  const fellows = peers.filter(
+    (peer) => peer.state === 'alive' && peer.claim !== null && logIdOf(peer.claim) === logIdOf(claim),
+  );
+  return isFenced || fellows.length < foreign.length ? foreign : [];
+}
+
+/**
+ * What it takes to remove a node. Forgetting it needs no leader, and is enough for a voter of a different cluster that has stopped, and for a
+ * holder that nodes without a log wait for.
+ */
+export function removalOf(
+  situation: Situation,
+  nodeId: string,
+): 'forget' | 'forgetIfStopped' | 'reconfigure' {
+  const { awaitedElsewhere, peers, stored } = situation;
+  const { standing = 'none', voters = [], learners = [] } = situation.log ?? {};
+  if (standing !== 'none' && isForeignNode(situation, nodeId) && ![...voters, ...learners].includes(nodeId))
+    return 'forgetIfStopped';
+  const { holders, log } = surveyOf(situation);
+  const isAwaited = [...holders, ...awaitedElsewhere].includes(nodeId);
+  // A listed voter announces a log also when it is empty. That of the remembered cluster has an ID.
+  const hasData = (peer: Peer): boolean =>
+    isLiveHolder(peer) &&
+    (stored.voters === undefined ||
+      peer.claim?.type === 'empty' ||
+      (peer.claim !== null && logIdOf(peer.claim) !== null));
+  const isLostHolder = isAwaited && (log === 'unconfirmed' || (log === 'none' && !peers.some(hasData)));
+  const isStoppedWinner = stored.fencedBy.includes(nodeId) && !isAlive(peers, nodeId);
+  return isLostHolder || isStoppedWinner ? 'forget' : 'reconfigure';
+}
 
 /** The live nodes without a log that may propose, among those with the highest `expect`. This node is included. */
 export function proposers({ nodeId, claim, settings, peers }: Situation): {

@@ -2,7 +2,7 @@
 import { askUser, type CallOptions, encodeJson } from '@cluster/core';
 import { coordinationSettings } from '@cluster/leases';
 import { loadOf } from '../base/database-load.ts';
-import type { NodeBootstrap } from '../bootstrap/node-bootstrap.ts';
+import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { NodeContext } from '../context.ts';
 import type { CoordinationComponent } from '../coordination/ports.ts';
 import { corruptParts } from '../events/integrity-watch.ts';
@@ -55,7 +55,7 @@ export interface MonitoredNode {
   readonly replicas: Replicas;
   readonly reports: VoterReports;
   readonly divergence: { readonly unconfirmed: readonly string[] };
-  readonly bootstrap: NodeBootstrap;
+  readonly bootstrap: Bootstrap;
   readonly sessions: NodeSessions | null;
   readonly transactions: NodeTransactions | null;
   readonly departure: Departure;

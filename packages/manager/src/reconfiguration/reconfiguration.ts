@@ -1,7 +1,7 @@
 /** `addNode` and `removeNode`: membership changes that span the Raft groups, the quorum roster, the certificates and the gossip pool. */
 import { type CallOptions, ClusterError } from '@cluster/core';
 import { splitBrain, twoClusters } from '../bootstrap/diagnostics.ts';
-import type { NodeBootstrap } from '../bootstrap/node-bootstrap.ts';
+import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { NodeContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
 import { Deadline } from '../deadline.ts';
@@ -23,7 +23,7 @@ import { whileProgressing } from './while-progressing.ts';
 export interface ReconfigurationOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
-  readonly bootstrap: Pick<NodeBootstrap, 'isFenced' | 'isRunningForeign' | 'mayForget'>;
+  readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'mayForget'>;
   readonly members: NodeMembership;
   readonly membership: MembershipComponent;
   readonly replicas: Replicas;

@@ -29,8 +29,8 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     name: 'a failed Raft log is announced as no log, so the other nodes bootstrap an empty cluster',
     patches: [
       prepend(
-        'bootstrap/node-bootstrap.ts',
-        '#localLog',
+        'bootstrap/cluster-usage.ts',
+        'localLog',
         'if (this.#options.replicas.failure !== null) return null',
       ),
       prepend('bootstrap/survey.ts', 'function lostVoters', 'return []'),
@@ -41,7 +41,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   emptyClusterWins: {
     name: 'three empty nodes fence a smaller cluster with data',
     patches: [
-      prepend('bootstrap/node-bootstrap.ts', '#usage', "if (arguments[0].voters.length > 1) return 'some'"),
+      prepend('bootstrap/cluster-usage.ts', '#usage', "if (arguments[0].voters.length > 1) return 'some'"),
     ],
     breaks: [invariants.strangerHarmless, invariants.dataKept],
     needs: (plan) => startsWith(plan, 'startEmptyCluster') && plan.voters === 1,
@@ -139,7 +139,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   },
   usedClusterStartsOver: {
     name: 'a cluster starts over although it has granted locks',
-    patches: [prepend('bootstrap/node-bootstrap.ts', '#isUsed', 'return false')],
+    patches: [prepend('bootstrap/cluster-usage.ts', 'isUsed', 'return false')],
     breaks: [invariants.dataKept],
     needs: ({ stateless }) => stateless?.losesMajority === true && stateless.use === 'locks',
   },

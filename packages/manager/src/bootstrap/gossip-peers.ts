@@ -1,0 +1,99 @@
+/** The other nodes and their claims, according to gossip. */
+import type { NodeContext } from '../context.ts';
+import { isManager, tagNames } from '../membership/node-info.ts';
+import type { MembershipComponent, MemberView } from '../membership/ports.ts';
+import type { Dispatcher } from '../messaging/dispatcher.ts';
+import { decodeClaim, type LogClaim } from './log-claim.ts';
+import type { LocalLogsComponent } from './ports.ts';
+import type { Peer } from './survey.ts';
+
+export interface GossipPeersOptions {
+  readonly context: NodeContext;
+  readonly dispatcher: Pick<Dispatcher, 'send'>;
+  readonly membership: MembershipComponent;
+  readonly localLogs: LocalLogsComponent;
+}
+
+/** An old release discards its log when it joins a cluster, so it is asked again after this many surveys. */
+const surveysPerAnswer = 5;
+
+interface Answer {
+  /** Null while the node has never answered. */
+  readonly claim: LogClaim | null;
+  readonly surveysLeft: number;
+}
+
+export const isUp = ({ state }: MemberView): boolean => state === 'Alive' || state === 'Suspect';
+
+export class GossipPeers {
+  readonly #options: GossipPeersOptions;
+  readonly #onAnswer: () => void;
+  readonly #answers = new Map<string, Answer>();
+
+  constructor(options: GossipPeersOptions, onAnswer: () => void) {
+    this.#options = options;
+    this.#onAnswer = onAnswer;
+  }
+
+  list(): readonly Peer[] {
+    const { context, localLogs, membership } = this.#options;
+    const members = membership.members();
+    // A node whose address another one has taken is not merely paused.
+    const isSuperseded = ({ address }: MemberView): boolean =>
+      members.some(
+        (other) => isUp(other) && other.address.port === address.port && other.address.host === address.host,
+      );
+    let mustInfer: boolean | undefined;
+    return members
+      .filter((member) => member.id !== context.nodeId && isManager(member))
+      .map((member): Peer => {
+        const { id, incarnation, tags } = member;
+        const state = isUp(member)
+          ? 'alive'
+          : member.state === 'Left' || isSuperseded(member)
+            ? 'left'
+            : 'dead';
+        const expect = Number(tags[tagNames.expectedVoters]) || 0;
+        const claim = decodeClaim(tags[tagNames.log]);
+        if (claim !== null || state !== 'alive') return { id, state, incarnation, expect, claim };
+        mustInfer ??= localLogs.inspect()?.content === 'none' && (context.config.voters?.length ?? 1) === 1;
+        return {
+          id,
+          state,
+          incarnation,
+          expect,
+          claim: mustInfer ? this.#inferClaim(member) : { type: 'none' },
+        };
+      });
+  }
+
+  /**
+   * Infers the claim of a node that announces none: an old release, or a node whose metadata fills the gossip packet. It is asked for a
+   * change feed, which only a node with a Raft log serves. Null until it has answered.
+   */
+  #inferClaim({ id, tags }: MemberView): LogClaim | null {
+    const process = `${id} ${tags[tagNames.boot] ?? ''}`;
+    const known = this.#answers.get(process) ?? { claim: null, surveysLeft: 0 };
+    if (known.surveysLeft > 0) this.#answers.set(process, { ...known, surveysLeft: known.surveysLeft - 1 });
+    else {
+      // One request at a time.
+      this.#answers.set(process, { ...known, surveysLeft: Infinity });
+      void this.#ask(id).then((claim) => {
+        this.#answers.set(process, { claim, surveysLeft: surveysPerAnswer });
+        return this.#onAnswer();
+      });
+    }
+    return known.claim;
+  }
+
+  async #ask(id: string): Promise<LogClaim> {
+    try {
+      const question = { kind: 'ReplicationLog' as const, fromIndex: 0, term: 0, entries: [] };
+      await this.#options.dispatcher.send(id, question, { timeoutMs: 2000, failFast: true });
+      // Such a node keeps its log, whether or not that is empty.
+      return { type: 'kept', log: null, isStored: false };
+    } catch {
+      return { type: 'none' };
+    }
+  }
+}

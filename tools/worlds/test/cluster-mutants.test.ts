@@ -1,0 +1,25 @@
+/** The planted bugs are built only at night, so this finds a patch that a refactoring has left behind. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, test } from 'vitest';
+import { clusterMutants } from '../src/cluster/mutants.ts';
+
+const packages = fileURLToPath(new URL('../../../packages', import.meta.url));
+const sources = readdirSync(packages).flatMap((name) => {
+  const src = join(packages, name, 'src');
+  return readdirSync(src, { recursive: true, encoding: 'utf8' }).map((path) => join(src, path));
+});
+
+test.each(Object.entries(clusterMutants))(
+  'each patch of %s changes exactly one file',
+  (_name, { patches }) => {
+    for (const { file, find, replace } of patches) {
+      const changed = sources
+        .filter((path) => path.replaceAll('\\', '/').endsWith(file))
+        .map((path) => readFileSync(path, 'utf8'))
+        .filter((text) => text.replace(find, replace) !== text);
+      expect(changed.length, `${String(find)} in ${file}`).toBe(1);
+    }
+  },
+);
