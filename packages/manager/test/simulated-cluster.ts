@@ -21,6 +21,8 @@ export class SimulatedCluster {
   readonly inMemory = new Set<string>();
   /** False: the nodes have no database, as in the README. */
   hasDatabase = true;
+  /** Creates the main database of a node. */
+  createDatabase: (name: string) => KvDatabase = () => new KvDatabase();
   readonly #managers = new Map<string, Manager>();
   readonly #configs = new Map<string, ManagerConfigInput>();
 
@@ -36,7 +38,7 @@ export class SimulatedCluster {
           const shards = this.hasShard ? [{ group: 3, name: 'stock', database: new KvDatabase() }] : [];
           const options = {
             config: { raft, ...this.#configs.get(name) },
-            ...(this.hasDatabase && { database: new KvDatabase(), shards }),
+            ...(this.hasDatabase && { database: this.createDatabase(name), shards }),
             inMemory: this.inMemory.has(name),
             writeBackup: async (path: string, chunks: AsyncIterable<Uint8Array>) => {
               const parts: Uint8Array[] = [];

@@ -89,7 +89,7 @@ export class RaftReplica {
   readonly #meter: Meter;
   readonly #driver: Driver<RaftInput, RaftEffect>;
   readonly #listeners = new Set<(event: RaftEvent) => void>();
-  /** Called with the index of each snapshot that the state machine has pinned. */
+  /** Called with the index of each snapshot that the state machine begins to take. */
   readonly #pinListeners = new Set<(index: number) => void>();
   readonly #progressListeners = new CallbackList();
   readonly #calls: Calls;
@@ -348,6 +348,7 @@ export class RaftReplica {
         callUser(this.logger, 'onPinned', onPinned);
     };
     this.#pinListeners.add(pinned);
+    if (this.core.snapshotState === 'taking') pinned(appliedIndex);
     return this.#hold((outcome) => {
       if (outcome.ok) pinned(Infinity);
       else this.#pinListeners.delete(pinned);
@@ -487,10 +488,11 @@ export class RaftReplica {
       groupId: this.config.groupId,
       images,
       storage: guardedSnapshots(storage),
+      onTaking: () => {
+        for (const pinned of this.#pinListeners) pinned(this.core.appliedIndex);
+      },
       dispatch: (input) => {
         if (this.#phase !== 'running') return;
-        if (input.type === 'IMAGE_TAKEN')
-          for (const pinned of this.#pinListeners) pinned(this.core.appliedIndex);
         if (input.type === 'SNAPSHOT_INSTALLED') this.#offerFlush();
         this.#dispatch(input);
       },

@@ -245,6 +245,13 @@ export const controlMessages = {
     ),
     response: json('founding reports', z.array(schemas.foundingReportSchema), kibi * kibi),
   },
+  /** Holds back the writes of explicit sessions for a backup's lock, or resumes them: `replication/write-gate.ts`. */
+  writeGate: {
+    id: extended(14),
+    from: nodes,
+    request: json('write gate request', z.object({ lockId: z.string().max(256), isClosed: z.boolean() })),
+    response: empty,
+  },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

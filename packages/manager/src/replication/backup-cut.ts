@@ -3,13 +3,14 @@
  *
  * The backup takes the write lock of every database, as a transaction does. The Raft log enforces that lock, so it also
  * binds nodes of older releases, and a leader releases it if this node dies. Writes pause only until each state machine has
- * pinned its snapshot, however large that is. Reads continue.
+ * begun its snapshot, however long that takes. Reads continue. `write-gate.ts` keeps writes from being rejected meanwhile.
  *
  * A transaction that is prepared in one database may be waiting for the backup's lock in another. Such a database is
- * frozen just as well, so the backup does not wait for it. After the snapshots are pinned, it reads that transaction's
- * decision from the control store, and then checks with a read barrier that no lock has changed hands. All databases were
- * then frozen at the same moment, at which the decision was valid. The backup carries one command per lock, which the
- * restore appends to the log: it commits or aborts the holder.
+ * frozen just as well, so the backup does not wait for it. It reads that transaction's decision from the control
+ * store, and then checks with a read barrier that no lock has changed hands. All databases were then frozen at the same
+ * moment, at which the decision was valid, and a snapshot with the same holder has the data of that moment. The barrier
+ * precedes the snapshots, because a replica applies nothing while it takes one. The backup carries one command per lock,
+ * which the restore appends to the log: it commits or aborts the holder.
  */
 import { type Clock, describeError, toPromise } from '@cluster/core';
 import type { DatabaseTransactions, TransactionOutcome } from '@cluster/transactions';
@@ -17,6 +18,7 @@ import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { Replica } from './replica.ts';
 import type { Shard } from './shard.ts';
+import type { WriteGates } from './write-gates.ts';
 
 /** What a backup needs from distributed transactions. */
 export interface BackupTransactions {
@@ -30,6 +32,7 @@ export interface BackupTransactions {
 
 export interface CutOptions {
   readonly clock: Clock;
+  readonly gates: Pick<WriteGates, 'set'>;
   /** The data group first. */
   readonly replicas: readonly Replica[];
   /** Null without a control store, where no transaction can exist. */
@@ -60,6 +63,7 @@ class Lock {
   readonly holders = new Map<string, boolean>();
   /** Releases those holders in a restored log. */
   readonly closingCommands: Uint8Array[] = [];
+  #wasFree = false;
 
   constructor(replica: Replica, shard: Shard, transactions: DatabaseTransactions) {
     this.replica = replica;
@@ -77,7 +81,13 @@ class Lock {
 
   noteHolder(): void {
     const { holderId, preparedId } = this.#shard.watch;
-    if (holderId !== null) this.holders.set(holderId, preparedId !== null);
+    if (holderId === null) this.#wasFree = true;
+    else this.holders.set(holderId, preparedId !== null);
+  }
+
+  /** Whether every call of `noteHolder` has found the same holder. */
+  get hasOneHolder(): boolean {
+    return this.holders.size === 1 && !this.#wasFree;
   }
 
   close(id: string, outcome: TransactionOutcome): void {
@@ -113,22 +123,26 @@ class Lock {
  * @returns null if a transaction has moved during the attempt, or the locks were not available in time.
  */
 export async function tryCut(options: CutOptions, attempt: number): Promise<Cut | null> {
-  const { clock, isStale, replicas, signal, timeMs, transactions } = options;
+  const { clock, gates, isStale, replicas, signal, timeMs, transactions } = options;
   const locks = replicas.flatMap((replica) => {
     const { shard } = replica;
     const own = shard?.database.transactions;
     return shard === undefined || own === undefined ? [] : [new Lock(replica, shard, own)];
   });
-  const deadline = new Deadline(clock, lockMs.attempt, signal);
   const isSeveral = replicas.length > 1;
   const contended =
     isStale || !isSeveral ? [] : locks.filter(({ name }) => transactions?.mayLock(name) === true);
   const id = transactions?.lockId() ?? '';
+  if (contended.length > 0) await gates.set(id, true, replicas);
+  const deadline = new Deadline(clock, lockMs.attempt, signal);
   const { promise: released, resolve: release } = deferred();
   // If a proposal fails, the attempt times out. The leader releases a lock that is left behind.
   const holding = contended.map((lock) =>
     lock.hold(id, new Deadline(clock, 2 * lockMs.abandoned, undefined), released).catch(() => undefined),
   );
+  const unlocked = Promise.all(holding).then(() => {
+    if (contended.length > 0) void gates.set(id, false, replicas);
+  });
   const backups: Promise<AsyncIterable<Uint8Array>>[] = [];
   let isValid = false;
   try {
@@ -136,9 +150,12 @@ export async function tryCut(options: CutOptions, attempt: number): Promise<Cut 
     if (!(await frozen(contended, id, grace, clock, deadline))) return null;
     // A transaction that is being decided may have been acknowledged.
     const undecided = isStale || isSeveral ? null : await outlasting(replicas[0], deadline);
+    // In a single database, a transaction that was prepared after the call has not happened yet.
+    const needsDecision = (holder: string): boolean => isSeveral || isStale || holder === undecided;
     for (const lock of locks) lock.noteHolder();
-    // A snapshot is taken at Raft's applied index, which may lag behind the state machine.
-    if (!(await barriers(contended, deadline))) return null;
+    await closeHolders(contended, needsDecision, options);
+    // The barrier also brings Raft's applied index, at which a snapshot is taken, up to the state machine.
+    if (!(await isUnchanged(contended, deadline))) return null;
     const label = {
       timeMs,
       signal,
@@ -160,26 +177,33 @@ export async function tryCut(options: CutOptions, attempt: number): Promise<Cut 
       ))
     )
       return null;
-    for (const lock of locks)
-      for (const [holder, isPrepared] of lock.holders) {
-        // In a single database, a transaction that was prepared after the call has not happened yet.
-        const needsDecision = isPrepared && (isSeveral || isStale || holder === undecided);
-        const outcome = needsDecision ? await decisionOf(holder, options) : 'aborted';
-        if (outcome !== null) lock.close(holder, outcome);
-      }
-    const proven = undecided === null ? contended : locks;
-    if (!(await barriers(proven, new Deadline(clock, lockMs.attempt, signal)))) return null;
-    if (!proven.every(({ holderId, holders }) => holders.size === 1 && holders.has(holderId ?? '')))
-      return null;
+    if (!contended.every(({ hasOneHolder }) => hasOneHolder)) return null;
     release();
+    const others = locks.filter((lock) => !contended.includes(lock));
+    await closeHolders(others, needsDecision, options);
+    if (undecided !== null && !(await isUnchanged(locks, new Deadline(clock, lockMs.attempt, signal))))
+      return null;
     const cut = await Promise.all(backups);
     isValid = true;
     return cut;
   } finally {
     release();
-    await Promise.all(holding);
+    await unlocked;
     if (!isValid) await discardAll(backups);
   }
+}
+
+/** Adds the commands that release the holders in a restored log. */
+async function closeHolders(
+  locks: readonly Lock[],
+  needsDecision: (holder: string) => boolean,
+  options: CutOptions,
+): Promise<void> {
+  for (const lock of locks)
+    for (const [holder, isPrepared] of lock.holders) {
+      const outcome = isPrepared && needsDecision(holder) ? await decisionOf(holder, options) : 'aborted';
+      if (outcome !== null) lock.close(holder, outcome);
+    }
 }
 
 function deferred(): { readonly promise: Promise<void>; readonly resolve: () => void } {
@@ -218,10 +242,14 @@ async function outlasting(replica: Replica | undefined, deadline: Deadline): Pro
   );
 }
 
-async function barriers(locks: readonly Lock[], { leftMs, signal }: Deadline): Promise<boolean> {
+/** Proves by read barriers that each lock still had its first holder when this call began. */
+async function isUnchanged(locks: readonly Lock[], { leftMs, signal }: Deadline): Promise<boolean> {
   const call = { timeoutMs: Math.max(1, leftMs), signal };
   const outcomes = await Promise.allSettled(locks.map(({ replica }) => replica.log.barrier(call)));
-  return outcomes.every(({ status }) => status === 'fulfilled');
+  for (const lock of locks) lock.noteHolder();
+  return (
+    outcomes.every(({ status }) => status === 'fulfilled') && locks.every(({ hasOneHolder }) => hasOneHolder)
+  );
 }
 
 /** Starts the backup of one group, and adds it to `backups`. Resolves once its contents are fixed, or it has failed. */

@@ -10,6 +10,7 @@ import { controlStoreSeed } from './durable-state.ts';
 import { backupOfSeed } from './raft-groups.ts';
 import type { Replica } from './replica.ts';
 import type { Replicas } from './replicas.ts';
+import { WriteGates } from './write-gates.ts';
 
 /** Options of a backup. */
 export interface BackupOptions {
@@ -37,10 +38,12 @@ const staleAdvice =
 export class Backups {
   readonly #options: BackupsOptions;
   readonly #streams: BackupStreams;
+  readonly #gates: WriteGates;
 
   constructor(options: BackupsOptions) {
     this.#options = options;
     const { replicas } = options;
+    this.#gates = new WriteGates(options);
     this.#streams = new BackupStreams(options, (call) =>
       this.#local(
         replicas.ids.map((group) => replicas.requireServing(group)),
@@ -65,6 +68,7 @@ export class Backups {
 
   stop(): void {
     this.#streams.stop();
+    this.#gates.stop();
   }
 
   async *#local(replicas: readonly Replica[], options: BackupOptions): AsyncGenerator<Uint8Array> {
@@ -91,7 +95,7 @@ export class Backups {
       if (!isStale)
         await Promise.all(replicas.map((replica) => catchUp(replica, config.queryTimeoutMs, signal)));
       const cut = await tryCut(
-        { clock, isStale, replicas, signal, timeMs: wallClock.nowMs(), transactions },
+        { clock, gates: this.#gates, isStale, replicas, signal, timeMs: wallClock.nowMs(), transactions },
         attempt,
       );
       if (cut !== null) return cut;

@@ -139,12 +139,14 @@ export class Replica {
     deadline: Deadline,
     { isRetried, session }: CallerMark,
   ): Promise<Committed> {
-    const propose = (): Promise<Committed> =>
+    const { shard } = this;
+    const proposeNow = (): Promise<Committed> =>
       withCommand(source, (command) => this.proposer.proposeAs(command, session, deadline));
-    if (this.shard === undefined) return propose();
+    if (shard === undefined) return proposeNow();
+    const propose = (): Promise<Committed> => shard.gate.pass(deadline, proposeNow);
     const { leftMs } = deadline;
     const waitMs = isRetried ? leftMs : Math.max(leftMs / 2, leftMs - commitReserveMs);
-    return this.shard.released({ leftMs: waitMs }).then(propose, async (cause: unknown) => {
+    return shard.released({ leftMs: waitMs }).then(propose, async (cause: unknown) => {
       if (isRetried) throw deadline.error('MANAGER_QUERY_TIMEOUT', cause);
       const committed = await propose();
       if (this.heldError(committed.result) !== null) throw cause;

@@ -12,6 +12,7 @@ import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import type { Proposer } from './proposer.ts';
+import { WriteGate } from './write-gate.ts';
 
 export interface ShardOptions {
   /** Name of the database as a participant. */
@@ -37,6 +38,7 @@ export class Shard {
   /** The database's state machine, watched by `watch`. The log has to use this one. */
   readonly stateMachine: StateMachine;
   readonly watch: HolderWatch;
+  readonly gate: WriteGate;
   /** Null before the start, on a gateway, and for a database that does not report long writes. */
   longWrites: LongWrites | null = null;
   /** Another program has changed the data, and the verdict of `unverified-replica.ts` is pending. No result may be based on it meanwhile. */
@@ -49,6 +51,9 @@ export class Shard {
     this.database = database;
     this.#clock = clock;
     this.watch = new HolderWatch(() => database.transactions?.holder() ?? null, clock);
+    this.gate = new WriteGate(clock);
+    // The backup's own node may learn of the release much later, because it applies nothing while it takes a snapshot.
+    this.watch.onChange((_id, before) => before !== null && this.gate.open(before));
     const watched = this.watch.watching(database.stateMachine);
     this.stateMachine = {
       ...watched,

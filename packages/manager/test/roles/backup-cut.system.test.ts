@@ -3,18 +3,22 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { packPlain, runTask, unpackPlain } from '@cluster/core';
 import { restoreBackup } from '@cluster/raft/node';
 import { encode } from '@cluster/sim/testing';
+import type { StateImages } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { ClusterNetworkManager } from '../../src/node.ts';
-import type { SimulatedCluster } from '../simulated-cluster.ts';
+import { piecesOf, readImage } from '../../src/replication/snapshot-chunks.ts';
+import { SimulatedCluster } from '../simulated-cluster.ts';
 import { addToBoth, clusterWithEveryRole, roles, voters } from './every-role.ts';
 
 /** The value of `both` in each database after a restore, and the warnings. The node has no control store to resolve a lock. */
 async function restore(
   cluster: SimulatedCluster,
   name: string,
+  database = new KvDatabase(),
 ): Promise<{ values: unknown[]; warnings: string[] }> {
   const dataDir = await mkdtemp(join(tmpdir(), 'backup-cut-'));
   const warnings: string[] = [];
@@ -27,7 +31,7 @@ async function restore(
       ...owner,
       coordination: false,
       log: { level: 'error' },
-      database: new KvDatabase(),
+      database,
       shards: [{ group: 3, name: 'stock', database: new KvDatabase() }],
     });
     await manager.start();
@@ -120,3 +124,104 @@ it('warns when a stale backup has several shards', async () => {
   await cluster.world.settle(cluster.at('gateway').backup('stale', { stale: true }));
   expect((await restore(cluster, 'stale')).warnings).toEqual([expect.stringContaining('different moments')]);
 });
+
+/** A database whose snapshots have its values. @param delay decides when a snapshot is taken. */
+function withSnapshots(delay: (finish: () => void) => unknown = (finish) => finish()): KvDatabase {
+  const database = new KvDatabase();
+  const images: StateImages = {
+    take: (done) => void delay(() => done({ ok: true, value: piecesOf(packPlain(database.values)) })),
+    install: (_meta, image, done) =>
+      runTask(readImage(image), (outcome) => {
+        if (outcome.ok) database.values = unpackPlain(outcome.value) as Map<string, number>;
+        done(outcome.ok ? { ok: true, value: undefined } : outcome);
+      }),
+  };
+  Object.assign(database.stateMachine, { images });
+  return database;
+}
+
+/** Adds 1 to `both` again and again in an explicit session of each node, until `work` has ended. */
+async function numberedWritesDuring(
+  cluster: SimulatedCluster,
+  ids: readonly string[],
+  work: () => Promise<unknown>,
+) {
+  const { world } = cluster;
+  const state = { isOver: false, acknowledged: 0, longestMs: 0, failures: [] as string[] };
+  const write = async (id: string): Promise<void> => {
+    const manager = cluster.at(id);
+    const clientId = await manager.openSession();
+    for (let sequence = 1; !state.isOver; sequence++) {
+      const startMs = world.nowMs;
+      await manager.query('ADD both 1', { session: { clientId, sequence } }).then(
+        () => state.acknowledged++,
+        ({ code }: { readonly code: string }) => state.failures.push(`${id}: ${code}`),
+      );
+      state.longestMs = Math.max(state.longestMs, world.nowMs - startMs);
+    }
+  };
+  await world.settle(
+    Promise.all([
+      ...ids.map(write),
+      world
+        .wait(200)
+        .then(work)
+        .finally(() => (state.isOver = true)),
+    ]),
+  );
+  return state;
+}
+
+it('fails no write of an explicit session, whichever nodes take the backup and the writes', async () => {
+  const cluster = await clusterWithEveryRole();
+  cluster.setLinks(10);
+  const state = await numberedWritesDuring(cluster, ['n1', 'n3', ...Object.values(roles)], async () => {
+    for (const id of Object.values(roles)) await cluster.at(id).backup(id);
+    await Promise.all(voters.map((id) => cluster.at(id).backup(id)));
+  });
+  expect(state.failures).toEqual([]);
+  expect(state.longestMs).toBeLessThan(1000);
+  expect(await cluster.query('n1', 'GET both')).toBe(state.acknowledged);
+});
+
+it('resumes the writes of explicit sessions when a member is down, and when the node of the backup dies', async () => {
+  const cluster = await clusterWithEveryRole();
+  const { world } = cluster;
+  cluster.setLinks(100);
+  const state = await numberedWritesDuring(cluster, ['n1'], async () => {
+    world.pause('n3');
+    await cluster.at('n2').backup('beside a paused member');
+    void cluster
+      .at('learner')
+      .backup('never finished')
+      .catch(() => undefined);
+    await world.wait(700);
+    world.crash('learner');
+    await world.wait(5000);
+  });
+  expect(state.failures).toEqual([]);
+  expect(state.longestMs).toBeGreaterThan(2500);
+  expect(state.longestMs).toBeLessThan(4000);
+});
+
+it.each([3000, 20_000])(
+  'takes one snapshot that needs %i ms, while other nodes keep writing',
+  async (delayMs) => {
+    const cluster = new SimulatedCluster(...voters);
+    let snapshots = 0;
+    cluster.createDatabase = () =>
+      withSnapshots((finish) => (snapshots++, cluster.world.after(delayMs, finish)));
+    await cluster.startAll(voters, { voters: [...voters] });
+    await cluster.untilReady(...voters);
+    await cluster.world.settle(addToBoth(cluster.at('n1'), 'both'));
+    cluster.setLinks(100);
+    const state = await numberedWritesDuring(cluster, ['n1'], () => cluster.at('n2').backup('slow'));
+    expect([state.failures, snapshots]).toEqual([[], 1]);
+    expect(state.longestMs).toBeLessThan(1500);
+    const { values, warnings } = await restore(cluster, 'slow', withSnapshots());
+    expect([values[1], warnings]).toEqual([1, []]);
+    // It has the first writes, and none of those during the snapshot.
+    expect(values[0]).toBeGreaterThan(1);
+    expect(values[0]).toBeLessThan(10);
+  },
+);

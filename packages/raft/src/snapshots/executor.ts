@@ -17,6 +17,8 @@ export interface SnapshotExecutorOptions {
   readonly images: StateImages;
   readonly storage: SnapshotStorage;
   /** Gives an input to the core. Ignored once the replica has stopped. */
+  /** Called before the state machine takes a snapshot. No entry is applied until it has, so the contents are fixed. */
+  readonly onTaking: () => void;
   readonly dispatch: (input: RaftInput) => void;
   /** Stops the replica, because the state machine could not install a snapshot. */
   readonly fail: (error: ClusterError) => void;
@@ -215,6 +217,7 @@ export class SnapshotExecutor {
 
   *#take(meta: SnapshotMeta): Task<StoredSnapshot> {
     const { groupId, images, storage, dispatch } = this.#options;
+    this.#options.onTaking();
     const image = yield* wait<ByteSource>((done) => images.take(done));
     dispatch({ type: 'IMAGE_TAKEN' });
     return yield* wait<StoredSnapshot>((done) => storage.save(groupId, meta, image, done));
