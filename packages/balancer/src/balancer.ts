@@ -249,6 +249,7 @@ export class Balancer {
     }
     const changes = this.#hotspots.setNodes(endpoints.map(({ nodeId }) => nodeId));
     this.#dispatch({ type: 'SET_ENDPOINTS', endpoints });
+    this.#metrics?.retain(seen);
     this.#hotspotsChanged(changes);
   }
 

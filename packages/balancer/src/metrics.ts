@@ -41,7 +41,7 @@ export class BalancerMetrics {
   readonly #notRouted: Counter;
   readonly #totals: Counts<TotalName>;
 
-  /** @param labelsMax nodes that get a gauge of their own; a registry never forgets a series. */
+  /** @param labelsMax nodes that get a gauge of their own. */
   constructor(metrics: Metrics, labelsMax: number) {
     this.#metrics = metrics;
     this.#labelsMax = labelsMax;
@@ -114,6 +114,16 @@ export class BalancerMetrics {
 
   ignored(what: 'outcome' | 'report' | 'replicas' | 'session'): void {
     this.#ignored[what].add();
+  }
+
+  /** Removes the gauges of all other nodes. */
+  retain(nodeIds: ReadonlySet<string>): void {
+    if (this.#metrics.remove === undefined) return;
+    for (const node of this.#inFlight.keys()) {
+      if (nodeIds.has(node)) continue;
+      this.#inFlight.delete(node);
+      this.#metrics.remove('endpoint_in_flight', { node });
+    }
   }
 
   setInFlight(nodeId: string, inFlight: number): void {

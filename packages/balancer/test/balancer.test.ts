@@ -284,14 +284,14 @@ describe('a balancer', () => {
     expect(metrics.value('route_expired', { cause: 'time' })).toBe(0);
   });
 
-  it('limits the number of node labels in its metrics', () => {
+  it('has metrics only for its current endpoints', () => {
     const { balancer, metrics } = workbench([], { endpointsMax: 3 });
     for (let i = 0; i < 50; i++) {
       balancer.setEndpoints([{ nodeId: `n${i}` }]);
       balancer.pick();
     }
     const named = Object.keys(metrics.snapshot()).filter((name) => name.startsWith('endpoint_in_flight'));
-    expect(named).toHaveLength(3);
+    expect(named).toEqual(['endpoint_in_flight{node="n49"}']);
   });
 });
 

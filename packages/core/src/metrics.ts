@@ -62,6 +62,11 @@ export class MetricsRegistry implements Metrics {
     };
   }
 
+  /** Removes one series. Its counter, gauge or histogram has no effect afterwards. */
+  remove(name: string, labels: Readonly<Record<string, string>>): void {
+    this.#families.get(name)?.series.delete(keyOf(labels));
+  }
+
   /** The value of a counter or gauge (a histogram's mean); 0 for a series that does not exist. */
   value(name: string, labels: Readonly<Record<string, string>> = {}): number {
     const family = this.#families.get(name);

@@ -183,6 +183,8 @@ export interface Metrics {
   gauge(name: string, options: MetricOptions): Gauge;
   /** A histogram, which counts observations in buckets. */
   histogram(name: string, options: MetricOptions): Histogram;
+  /** Removes one series, because what its labels name is gone. Without this method, a metric keeps its first series only. */
+  remove?(name: string, labels: Readonly<Record<string, string>>): void;
 }
 
 /** Marks this memory as untransferable to other threads. */

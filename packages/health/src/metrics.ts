@@ -13,11 +13,25 @@ interface PeerSeries {
   bandwidth: Gauge | null;
 }
 
+const peerMetrics = [
+  'health_checks',
+  'failed_health_checks',
+  'route_optimizations',
+  'peer_latency_ms',
+  'peer_quality_score',
+  'packet_loss_rate',
+  'bandwidth_mbps',
+];
+/** How many unwatched peers keep their series, so that a peer's last failures are still scraped, and its restart resets no counter. */
+const unwatchedMax = 16;
+
 /** The health monitor's metrics, with their names and descriptions. */
 export class HealthMetrics {
   readonly #metrics: Metrics;
   readonly #peersMax: number;
   readonly #peers = new Map<string, PeerSeries>();
+  /** The peers among them whose path is not watched, oldest first. */
+  readonly #unwatched = new Set<string>();
   readonly #failures: Readonly<Record<LossCause, Counter>>;
   readonly #changes: Readonly<Record<HealthEvent['type'], Counter>>;
   readonly #ignored: Counter;
@@ -25,7 +39,7 @@ export class HealthMetrics {
   readonly #average: Gauge;
   readonly #paths: Gauge;
 
-  /** @param peersMax peers that get series of their own; a registry never forgets a series. */
+  /** @param peersMax peers that get series of their own. */
   constructor(metrics: Metrics, peersMax: number) {
     this.#metrics = metrics;
     this.#peersMax = peersMax;
@@ -59,6 +73,7 @@ export class HealthMetrics {
   count(effect: HealthEffect): void {
     switch (effect.type) {
       case 'sendProbe':
+        this.#unwatched.delete(effect.peer);
         return this.#peer(effect.peer)?.checks.add();
       case 'answered':
         return this.#peer(effect.peer)?.latency.observe(effect.roundTripMs);
@@ -78,7 +93,7 @@ export class HealthMetrics {
   }
 
   setPath(peer: string, path: PathQuality | undefined): void {
-    const series = this.#peer(peer);
+    const series = path && this.#peer(peer);
     if (series === undefined || path === undefined) return;
     if (path.score !== null) series.score.set(path.score);
     const of = (help: string): MetricOptions => ({ help, labels: { peer } });
@@ -98,10 +113,21 @@ export class HealthMetrics {
     }
   }
 
-  /** The registry keeps the series; an unwatched path has no quality to report. */
+  /** An unwatched path has no quality to report. */
   forget(peer: string): void {
     const series = this.#peers.get(peer);
-    for (const gauge of [series?.score, series?.loss, series?.bandwidth]) gauge?.set(0);
+    if (series === undefined) return;
+    for (const gauge of [series.score, series.loss, series.bandwidth]) gauge?.set(0);
+    if (this.#metrics.remove === undefined) return;
+    if (this.#unwatched.add(peer).size > unwatchedMax) this.#removeOldest();
+  }
+
+  #removeOldest(): void {
+    const [peer] = this.#unwatched;
+    if (peer === undefined) return;
+    this.#unwatched.delete(peer);
+    this.#peers.delete(peer);
+    for (const name of peerMetrics) this.#metrics.remove?.(name, { peer });
   }
 
   setTotals(paths: number, averageMs: number | null): void {
@@ -111,6 +137,7 @@ export class HealthMetrics {
 
   #peer(peer: string): PeerSeries | undefined {
     let series = this.#peers.get(peer);
+    if (series === undefined && this.#peers.size >= this.#peersMax) this.#removeOldest();
     if (series === undefined && this.#peers.size < this.#peersMax) {
       const of = (help: string): MetricOptions => ({ help, labels: { peer } });
       const metrics = this.#metrics;

@@ -208,7 +208,18 @@ describe('a monitor', () => {
       sent.at(-1)?.done({ ok: true, value: 1 });
     }
     const named = Object.keys(metrics.snapshot()).filter((name) => name.startsWith('peer_quality_score'));
-    expect(named).toHaveLength(3);
+    expect(named).toEqual(['q', 'r', 'n19'].map((peer) => `peer_quality_score{peer="${peer}"}`));
+  });
+
+  it('keeps the series of the last 16 peers that it no longer watches', () => {
+    const { monitor, sent, clock, metrics } = workbench();
+    for (let i = 0; i <= 40; i++) {
+      monitor.setEndpoints(['p', `n${i}`]);
+      clock.advance(0);
+      sent.at(-1)?.done({ ok: true, value: 1 });
+    }
+    const peers = new Set(Array.from(metrics.prometheus().matchAll(/peer="(\w+)"/g), ([, peer]) => peer));
+    expect([...peers]).toEqual(['p', ...Array.from({ length: 17 }, (_, at) => `n${24 + at}`)]);
   });
 
   it('averages over its paths, not over their probes', () => {

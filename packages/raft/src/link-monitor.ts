@@ -19,6 +19,7 @@ export interface LinkMonitorOptions {
 }
 
 interface Link {
+  readonly createdMs: number;
   /** When the last complete message of this group arrived. */
   heardMs: number;
   polledMs: number;
@@ -39,6 +40,8 @@ const receivingTimeoutsMax = 20;
 const roundTripTolerance = 0.2;
 /** The round-trip time of a closed connection is forgotten after this time. */
 const roundTripValidMs = 30_000;
+/** A peer that has been silent for this long is forgotten when a new one appears. */
+const silentMsMax = 3_600_000;
 /** A successful election sends a pre-vote request and a vote request. */
 const requestsPerElection = 2;
 
@@ -138,8 +141,13 @@ export class LinkMonitor {
   #linkTo(peer: string): Link {
     let link = this.#links.get(peer);
     if (link === undefined) {
+      const nowMs = this.#options.clock.nowMs();
+      for (const [other, { createdMs, heardMs, roundTripMs }] of this.#links)
+        if (roundTripMs === null && nowMs - Math.max(createdMs, heardMs) > silentMsMax)
+          this.#links.delete(other);
       const never = -Infinity;
       link = {
+        createdMs: nowMs,
         heardMs: never,
         polledMs: never,
         receivingMs: never,

@@ -602,6 +602,22 @@ describe('a dead node', () => {
     expect(outcomes).toMatchObject([{ ok: true }]);
     expect(a.engine.peers().length).toBeLessThanOrEqual(2);
   });
+
+  it("does not count against a client's share of the peer table", () => {
+    const world = new EngineWorld(2);
+    const a = world.boot('a', { peersMax: 4 });
+    echo(a);
+    for (const dead of ['w', 'x', 'y', 'z']) {
+      world.portOf(dead);
+      a.engine.post(dead, type, number(0));
+      world.run(60_000);
+    }
+    for (let process = 0; process < 2; process++) {
+      world.boot('web', { role: 'client' }).engine.post('a', type, number(process));
+      world.run(100);
+    }
+    expect(a.events.filter((event) => event.type === 'up')).toHaveLength(2);
+  });
 });
 
 describe('responses', () => {

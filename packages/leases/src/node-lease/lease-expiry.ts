@@ -1,7 +1,7 @@
 /** The lease controller's work for standalone locks, which every process does: it expires leases, and removes what they leave behind. */
 import type { Clock, TimerHandle } from '@cluster/core';
 import { endedClaimsIn } from '../locks/lock-queues.ts';
-import { type ControlStore, recordLimits } from '../store/control-store.ts';
+import { type Commit, type ControlStore, recordLimits } from '../store/control-store.ts';
 import { pruneEndedLeases } from '../store/ended-leases.ts';
 import { claimRecord, nodeLeaseRecord } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';
@@ -23,7 +23,7 @@ interface Seen {
 export class LeaseExpiry {
   readonly #options: LeaseExpiryOptions;
   #seen = new Map<string, Seen>();
-  /** This process may have expired a lease that still has claims. */
+  /** An ended lease may still have claims. */
   #mustRemoveClaims = false;
   #timer: TimerHandle;
 
@@ -37,16 +37,16 @@ export class LeaseExpiry {
   }
 
   #poll(): void {
-    const { clock, controlStore, outlastMs, records } = this.#options;
+    const { clock, outlastMs, records } = this.#options;
     this.#timer = clock.setTimer(outlastMs / 8, () => this.#poll());
     if (this.#mustRemoveClaims) this.#removeClaims();
     this.#expire();
     const removal = pruneEndedLeases(records);
-    if (removal !== null) controlStore.commit(removal, () => undefined);
+    if (removal !== null) this.#commit(removal);
   }
 
   #expire(): void {
-    const { clock, records, controlStore, outlastMs } = this.#options;
+    const { clock, records, outlastMs } = this.#options;
     const nowMs = clock.nowMs();
     const before = this.#seen;
     this.#seen = new Map();
@@ -58,10 +58,15 @@ export class LeaseExpiry {
       if (nowMs - seen.atMs < outlastMs) continue;
       const put = [nodeLeaseRecord.put(node, { ...value, ended: true })];
       const condition = { key: nodeLeaseRecord.key(node), revision };
-      controlStore.commit({ if: [condition], put, remove: [] }, (outcome) => {
-        this.#mustRemoveClaims ||= !outcome.ok || outcome.value.committed;
-      });
+      this.#commit({ if: [condition], put, remove: [] });
     }
+  }
+
+  /** Claims are also removed after pruning, because a process that expires a lease may die next, or run an older release. */
+  #commit(commit: Commit): void {
+    this.#options.controlStore.commit(commit, (outcome) => {
+      this.#mustRemoveClaims ||= !outcome.ok || outcome.value.committed;
+    });
   }
 
   /** Waiters ignore the claims of ended leases, so this only frees space for locks that are never requested again. */

@@ -10,5 +10,6 @@ export function scopedMetrics(metrics: Metrics, scope: Readonly<Record<string, s
     counter: (name, options) => metrics.counter(name, scoped(options)),
     gauge: (name, options) => metrics.gauge(name, scoped(options)),
     histogram: (name, options) => metrics.histogram(name, scoped(options)),
+    ...(metrics.remove && { remove: (name, labels) => metrics.remove?.(name, { ...labels, ...scope }) }),
   };
 }

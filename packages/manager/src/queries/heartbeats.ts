@@ -29,7 +29,7 @@ export interface HeartbeatsOptions {
 
 export class Heartbeats {
   readonly #options: HeartbeatsOptions;
-  /** When to poll each node again; one entry per node. */
+  /** When to poll each node again. A node without an entry is due. */
   readonly #nextMs = new Map<string, number>();
   #timer: TimerHandle | null = null;
   #isUsed = false;
@@ -81,7 +81,10 @@ export class Heartbeats {
   }
 
   #record(from: string, heartbeat: Heartbeat): void {
-    this.#nextMs.set(from, this.#options.clock.nowMs() + freshMs);
+    const nowMs = this.#options.clock.nowMs();
+    if (!this.#nextMs.has(from))
+      for (const [id, nextMs] of this.#nextMs) if (nextMs <= nowMs) this.#nextMs.delete(id);
+    this.#nextMs.set(from, nowMs + freshMs);
     this.#options.onHeartbeat(from, heartbeat);
   }
 }

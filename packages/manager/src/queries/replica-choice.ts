@@ -126,7 +126,9 @@ export class ReplicaChoice {
   /** To be called when a node has refused a read because it is behind. */
   refused(id: string): void {
     this.#positions.forget(id);
-    this.#behind.set(id, this.#options.clock.nowMs() + behindPauseMs);
+    const nowMs = this.#options.clock.nowMs();
+    for (const [other, untilMs] of this.#behind) if (untilMs <= nowMs) this.#behind.delete(other);
+    this.#behind.set(id, nowMs + behindPauseMs);
   }
 
   /** The replicas among `ids` that have applied the index; undefined: as far as is known, all have or none. */

@@ -18,6 +18,8 @@ const keepsUpMs = 100;
 /** Number of log indexes whose first appearance is remembered. */
 const marksMax = 64;
 const markMs = 2;
+/** A replica that has reported nothing for this long is forgotten when a new one appears. */
+const silentMsMax = 3_600_000;
 
 interface Mark {
   index: number;
@@ -30,6 +32,7 @@ interface Position {
   readonly appliedIndex: number;
   readonly isLeader: boolean;
   readonly keepsUp: boolean;
+  readonly reportedMs: number;
   /** How long an index must have been known before the replica is expected to have applied it. */
   readonly waitMs: number;
 }
@@ -77,12 +80,15 @@ export class ReplicaPositions {
     return position.keepsUp && this.#knownForMs(this.#firstWith(index), nowMs) > position.waitMs;
   }
 
-  #set(id: string, position: Omit<Position, 'keepsUp'>, nowMs: number): void {
+  #set(id: string, position: Omit<Position, 'keepsUp' | 'reportedMs'>, nowMs: number): void {
     const missing = this.#firstWith(position.appliedIndex + 1);
     // It is unknown when indexes before the first mark appeared.
     const keepsUp =
       missing === this.#marks.length || (missing > 0 && this.#knownForMs(missing, nowMs) < keepsUpMs);
-    this.#positions.set(id, { keepsUp, ...position });
+    if (!this.#positions.has(id))
+      for (const [other, { reportedMs }] of this.#positions)
+        if (nowMs - reportedMs > silentMsMax) this.forget(other);
+    this.#positions.set(id, { keepsUp, reportedMs: nowMs, ...position });
     this.reached(position.appliedIndex, nowMs);
   }
 

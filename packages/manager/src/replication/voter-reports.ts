@@ -95,7 +95,10 @@ export class VoterReports {
       this.#sent.delete(peer);
       this.#soon();
     });
-    membership.onEvent(() => this.#soon());
+    membership.onEvent(({ type }) => {
+      if (type === 'Reaped') this.#forgetDeparted();
+      this.#soon();
+    });
     options.context.diskProblems?.onChange(() => this.#soon());
     this.#watchLogs();
     this.#soon();
@@ -104,6 +107,12 @@ export class VoterReports {
   stop(): void {
     this.#isStopped = true;
     this.#timer?.handle.cancel();
+  }
+
+  #forgetDeparted(): void {
+    const { membership, replicas } = this.#options;
+    const known = new Set([...replicas.voters(), ...membership.members().map(({ id }) => id)]);
+    for (const id of this.#heard) if (!known.has(id)) this.#heard.delete(id);
   }
 
   /** The current report of this node. */

@@ -19,6 +19,8 @@ export const heartbeatRound = 0;
 const roundTripsPerTimeout = 3;
 /** Limits the failover time after a wrong measurement. */
 const timeoutMsMax = 5000;
+/** No response is awaited for this long, so an older backlog is forgotten. */
+const idleMsMax = 3_600_000;
 
 export class Links {
   readonly #timeoutMs: number;
@@ -37,6 +39,8 @@ export class Links {
 
   /** Bulk data occupies the link now, and for `forMs` longer. */
   busy(peer: string, forMs: number, nowMs: number): void {
+    if (!this.#busyMs.has(peer))
+      for (const [other, busyMs] of this.#busyMs) if (nowMs - busyMs > idleMsMax) this.#busyMs.delete(other);
     const untilMs = nowMs + Math.min(forMs, timeoutMsMax);
     this.#busyMs.set(peer, Math.max(untilMs, this.#busyMs.get(peer) ?? untilMs));
   }

@@ -32,8 +32,10 @@ export class Pool {
   hasShare(key: string): boolean {
     if (!isClient(key)) return true;
     const name = peerOf(key);
-    const own = [...this.#peers.keys()].filter((known) => peerOf(known) === name).length;
-    return own === 0 || own < this.#config.peersMax - this.#peers.size;
+    // Departed peers stay for their failures until they are evicted, so over time they take all slots that are free.
+    const active = [...this.#peers.values()].filter((peer) => !isOver(peer));
+    const own = active.filter((peer) => peerOf(peer.key) === name).length;
+    return own === 0 || own < this.#config.peersMax - active.length;
   }
 
   /** Null when there is no room. */
