@@ -42,12 +42,16 @@ export class Applying {
   readonly #skipped = new Set<number>();
   /** The last index that was applied before this node started. */
   recoveredIndex = 0;
-  /** The state machine holds everything up to this index. */
-  appliedIndex = 0;
+  #appliedIndex = 0;
 
   constructor(shared: Shared) {
     this.#shared = shared;
     this.#sessions = new Sessions(shared.config);
+  }
+
+  /** The state machine holds everything up to this index. */
+  get appliedIndex(): number {
+    return this.#appliedIndex;
   }
 
   get sessions(): number {
@@ -59,9 +63,16 @@ export class Applying {
   }
 
   load(appliedIndex: number, records: readonly SessionRecord[]): void {
-    this.appliedIndex = appliedIndex;
+    assert(this.#batch === null, 'no batch is in flight while the state is replaced');
+    this.#applyTo(appliedIndex);
     this.recoveredIndex = appliedIndex;
     this.#sessions.load(records);
+  }
+
+  #applyTo(index: number): void {
+    assert(index >= this.#appliedIndex, 'the applied index never decreases');
+    assert(index <= this.#shared.commitIndex, 'only committed entries are applied');
+    this.#appliedIndex = index;
   }
 
   /**
@@ -115,7 +126,7 @@ export class Applying {
     const batch = this.#batch;
     assert(batch !== null, 'results belong to a batch under way');
     this.#batch = null;
-    this.appliedIndex = batch.lastIndex;
+    this.#applyTo(batch.lastIndex);
     let index = batch.firstIndex;
     for (const planned of batch.plan) {
       const entry = this.#shared.log.entryAt(index++);
@@ -169,7 +180,7 @@ export class Applying {
   }
 
   restore({ appliedIndex, batch, sessions }: ApplyingCheckpoint): void {
-    this.appliedIndex = appliedIndex;
+    this.#appliedIndex = appliedIndex;
     this.#batch = batch;
     this.#sessions.restore(sessions);
   }

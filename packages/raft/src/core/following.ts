@@ -51,7 +51,7 @@ export class Following {
     this.#verified = Math.max(this.#verified, prevIndex + entries.length);
     // Entries after the last one in this message may differ from the leader's log, so they are not committed yet,
     // whatever the leader's commit index is.
-    this.#commit(Math.min(message.commit, prevIndex + entries.length));
+    this.#shared.commitTo(Math.min(message.commit, prevIndex + entries.length));
     if (first === undefined) this.#acknowledge(out);
     else this.#owesAck = true;
     return null;
@@ -75,16 +75,13 @@ export class Following {
    * agree with the leader's.
    */
   commit(index: number): void {
-    this.#commit(Math.min(index, this.#verified));
+    // Only a faulty leader truncates entries that it has sent before.
+    this.#shared.commitTo(Math.min(index, this.#verified, this.#shared.log.lastIndex));
   }
 
   /** A write has completed. */
   persisted(out: RaftOut): void {
     if (this.#owesAck && !this.#shared.isLeader && this.#shared.leaderId !== null) this.#acknowledge(out);
-  }
-
-  #commit(index: number): void {
-    this.#shared.commitIndex = Math.max(this.#shared.commitIndex, index);
   }
 
   // Acknowledges only entries that are on the disk (thesis 3.8). The rest is acknowledged after its write.

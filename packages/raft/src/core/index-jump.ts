@@ -132,13 +132,10 @@ export class IndexJump {
     const shared = this.#shared;
     return new MachineInstance('indexJump', shared.steppers.indexJump, ({ type }, nowMs, out) => {
       const { restored } = jumpEntriesOf(shared.log);
-      if (type === 'compactToTarget') {
-        shared.commitIndex = Math.max(shared.commitIndex, restored.index);
-        return;
-      }
+      if (type === 'compactToTarget') return shared.commitTo(restored.index);
       const { configuration } = shared.membership;
       shared.rebase({ index: this.#target, term: restored.term }, { configuration }, out);
-      shared.commitIndex = this.#target;
+      shared.commitTo(this.#target);
       this.#applying.load(this.#target, this.#applying.sessionRecords());
       this.#onJumped(nowMs, out);
     });

@@ -155,6 +155,12 @@ export class Membership {
     this.#changed(this.#chosen());
   }
 
+  /** Forgets the configurations that were replaced at or before `index`, which is committed. */
+  compact(index: number): void {
+    const first = this.#placed.findLastIndex((placed) => placed.index <= index);
+    if (first > 0) this.#placed = this.#placed.slice(first);
+  }
+
   /** The log is committed up to `commitIndex`. @returns whether this commits the configuration in effect. */
   committed(commitIndex: number): boolean {
     this.#commitIndex = commitIndex;

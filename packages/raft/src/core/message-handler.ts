@@ -346,7 +346,7 @@ export class MessageHandler {
   #handleLeftOut({ index, indexTerm }: LeftOut, out: Out): null {
     const { shared } = this.#parts;
     // This log has the same entry, and so the same entries before it (log matching, thesis 3.5). They include the membership change.
-    if (shared.log.has(index, indexTerm)) shared.commitIndex = Math.max(shared.commitIndex, index);
+    if (shared.log.has(index, indexTerm)) shared.commitTo(index);
     else if (shared.membership.leftOutUpTo(index)) out.emit({ type: 'leftOut', index });
     return null;
   }

@@ -210,6 +210,17 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     return this.#parts.applying.sessions;
   }
 
+  /**
+   * Handles the input, and then lets every part react to what has changed. These orders matter:
+   *
+   * - Repair comes first. It may fail the replica, and then no other part may act.
+   * - An index jump advances before the snapshots, which compact the log to its target.
+   * - Snapshots advance before entries are applied. A snapshot begins only between two batches, so under load it would never begin.
+   * - The storage identity is evaluated before the role is adjusted, because it decides whether this node may campaign or lead.
+   * - The role is adjusted before changes are announced and proposals resume, so that both see the final leader of this step.
+   * - Entries are applied before reads are served, because a read waits for the applied index.
+   * - The hard state is persisted last, because any earlier step may have changed the term or the vote.
+   */
   handle(input: RaftInput | TimerInput, nowMs: number, out: Out): void {
     this.#parts.readRounds.noteTime(nowMs);
     this.#parts.shared.identity.noteTime(nowMs, out);
@@ -354,10 +365,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     durability.index = log.lastIndex;
     durability.term = hardState.term;
     const coveredIndex = covered?.index ?? 0;
-    // Everything in the state machine or in a snapshot was committed.
-    shared.commitIndex = Math.max(appliedIndex, coveredIndex);
-    this.#parts.applying.load(appliedIndex, sessions);
     this.#parts.snapshots.start({ latest: snapshot, covered, flushedIndex }, nowMs, out);
+    // Everything in the state machine or in a snapshot was committed.
+    shared.commitTo(Math.max(appliedIndex, coveredIndex));
+    this.#parts.applying.load(appliedIndex, sessions);
     if (covered !== null && configuration !== null) {
       shared.membership.rebase(coveredIndex, configuration, false);
       identity.rebase(coveredIndex, storages, false);

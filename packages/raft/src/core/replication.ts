@@ -380,7 +380,7 @@ export class Replication {
       voter === config.nodeId ? durability.index : this.#countedMatch(voter),
     );
     if (index <= shared.commitIndex || !rules.mayCommit(log.termAt(index), term)) return false;
-    shared.commitIndex = index;
+    shared.commitTo(index);
     this.#replicateToAll(out);
     return true;
   }

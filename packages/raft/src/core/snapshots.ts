@@ -423,8 +423,8 @@ export class Snapshots implements SnapshotSource {
     const meta = this.#incoming?.meta;
     if (meta === undefined || meta === null) return;
     const { index, term } = meta;
-    shared.commitIndex = Math.max(shared.commitIndex, index);
     shared.rebase({ index, term }, meta, out);
+    shared.commitTo(index);
     this.#beginSequence = shared.durability.sequence;
   }
 

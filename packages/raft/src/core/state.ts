@@ -2,6 +2,7 @@
  * State that all parts of the core share (thesis figure 3.1), and the two ways out of the core: writes to the disk and
  * messages to peers.
  */
+import { assert } from '@cluster/core';
 import { Durability, type DurabilityCheckpoint } from './durability.ts';
 import { jumpMin, targetOf } from './jump-entries.ts';
 import { Links, type LinksCheckpoint } from './links.ts';
@@ -103,7 +104,6 @@ export class Shared {
   leaderId: string | null = null;
   /** When this node last heard from the leader of this term. */
   leaderContactMs: number | null = null;
-  commitIndex = 0;
   /** A caller has asked for a leadership transfer, which is in progress. */
   isTransferring = false;
   /** The log is compacted by flushing the state machine, without a snapshot. */
@@ -116,6 +116,7 @@ export class Shared {
   staysAwake = false;
   // Term or vote have changed and are not written yet. Never true between two inputs.
   #hardStateIsNew = false;
+  #commitIndex = 0;
 
   constructor(config: CoreConfig, rules: Rules) {
     this.config = config;
@@ -170,6 +171,17 @@ export class Shared {
     return this.membership.peers;
   }
 
+  get commitIndex(): number {
+    return this.#commitIndex;
+  }
+
+  /** Raises the commit index, which never decreases. A lower index is old news. */
+  commitTo(index: number): void {
+    if (index <= this.#commitIndex) return;
+    assert(index <= this.log.lastIndex, 'a committed entry is in the log or in a snapshot');
+    this.#commitIndex = index;
+  }
+
   /** Appends entries to the log. Configurations among them take effect immediately. */
   append(entries: readonly Entry[]): void {
     this.log.append(entries);
@@ -178,6 +190,7 @@ export class Shared {
   }
 
   truncateAfter(index: number): void {
+    assert(index >= this.#commitIndex, 'a committed entry is never truncated');
     this.log.truncateAfter(index);
     this.membership.truncatedAfter(index);
     this.identity.truncatedAfter(index);
@@ -209,6 +222,8 @@ export class Shared {
    * on them.
    */
   setHardState(term: number, vote: string | null): void {
+    assert(term >= this.term, 'the term never decreases');
+    assert(term > this.term || this.vote === null || vote === this.vote, 'a node votes once in a term');
     this.term = term;
     this.vote = vote;
     this.#hardStateIsNew = true;
@@ -249,6 +264,10 @@ export class Shared {
     if (covered !== null) {
       this.membership.rebase(base.index, covered.configuration, keepsLater);
       this.identity.rebase(base.index, covered.storages ?? null, keepsLater);
+    } else {
+      // A start ID binds only a node that was a voter before its entry, so the configuration before the oldest such entry stays.
+      const oldestIndex = this.identity.compact(base.index);
+      this.membership.compact(Math.min(base.index, oldestIndex - 1));
     }
     // If the log has no matching entry at `base`, all its entries are dropped, and earlier writes prove nothing about
     // the new log.
@@ -319,7 +338,7 @@ export class Shared {
     this.role = from.role;
     this.leaderId = from.leaderId;
     this.leaderContactMs = from.leaderContactMs;
-    this.commitIndex = from.commitIndex;
+    this.#commitIndex = from.commitIndex;
     this.isTransferring = from.holdsProposals;
     this.flushes = from.flushes === true;
     this.corruption = from.corruption ?? null;

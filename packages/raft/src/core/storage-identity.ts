@@ -330,6 +330,16 @@ export class StorageIdentity {
     this.#checkOwnStartId();
   }
 
+  /**
+   * Forgets the storages that were replaced at or before `index`, as a restart from a snapshot does.
+   * @returns the index of the oldest storages that stay; Infinity if the log has none.
+   */
+  compact(index: number): number {
+    const first = this.#placed.findLastIndex((placed) => placed.index <= index);
+    if (first > 0) this.#placed = this.#placed.slice(first);
+    return this.#placed.find(({ storages }) => storages !== null)?.index ?? Infinity;
+  }
+
   /** The storages for a snapshot at an index that is in the log or at its base. */
   at(index: number): Storages | null {
     const placed = this.#placed.findLast((each) => each.index <= index);
