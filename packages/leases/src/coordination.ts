@@ -68,6 +68,7 @@ export interface CoordinationOptions {
   /** A core with an injected bug, for testing the invariant checkers. */
   readonly controllerCore?: LeaseControllerCore | undefined;
   readonly claimsCore?: ClaimsCore | undefined;
+  /** Called after an internal error. Coordination has stopped on this node, as if it had crashed. */
   readonly onBug: (error: unknown) => void;
 }
 
@@ -98,7 +99,11 @@ export class Coordination {
   #woken = false;
 
   constructor(given: CoordinationOptions) {
-    const options = { ...given, logger: guardedLogger(given.logger) };
+    const onBug = (error: unknown): void => {
+      this.stop();
+      given.onBug(asClusterError(error));
+    };
+    const options = { ...given, logger: guardedLogger(given.logger), onBug };
     this.#options = options;
     const { clock, logger, nodeId } = options;
     const controlStore = new RestoreGuard(options.controlStore, (isExpected) => this.#forget(isExpected));

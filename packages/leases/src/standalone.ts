@@ -9,7 +9,14 @@
  * etcd keeps every renewal until it is compacted. So a process that only waits renews at half the rate, since a late
  * renewal costs it only its position in the queue, and an idle process ends its lease.
  */
-import { type AnyLogger, type Clock, type Done, guardedLogger, type WallClock } from '@cluster/core';
+import {
+  type AnyLogger,
+  type Clock,
+  describeError,
+  type Done,
+  guardedLogger,
+  type WallClock,
+} from '@cluster/core';
 import { formatVersion } from './coordination.ts';
 import { Leases } from './locks/leases.ts';
 import { randomId } from './locks/node-jobs.ts';
@@ -55,7 +62,13 @@ export class StandaloneLeases extends Leases {
       tracer: undefined,
       records,
       randomId,
-      onBug: (error: unknown) => logger.log('error', String(error)),
+      onBug: (error: unknown) => {
+        logger.log(
+          'error',
+          `stopping the locks of this process after an internal error: ${describeError(error)}`,
+        );
+        this.stop();
+      },
     };
     let renewedMs = -Infinity;
     let used = { count: 0, atMs: 0 };

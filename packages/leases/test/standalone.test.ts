@@ -1,6 +1,7 @@
 import { ManualClock } from '@cluster/sim/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { StandaloneLeases } from '../src/standalone.ts';
+import type { ControlStore } from '../src/store/control-store.ts';
 import { MemoryStore } from '../src/store/memory-store.ts';
 
 let clock: ManualClock;
@@ -63,4 +64,30 @@ it("a process that is restarted immediately gets its lock when its predecessor's
   const { value, tookMs } = await ended(open('one').acquire('report'));
   expect(tookMs).toBeLessThan(6000);
   expect(value.fence).toBeGreaterThan(lease.fence);
+});
+
+it('a process that would grant a lock twice stops its locks instead, without throwing', async () => {
+  const errors: string[] = [];
+  const real = store.controlStore();
+  // A store that is not linearizable: it shows the latest claim as the oldest.
+  const read: ControlStore['read'] = (spans, done) =>
+    real.read(spans, (outcome) => {
+      if (!outcome.ok || spans[0] !== 'lease/report/') return done(outcome);
+      const entries = outcome.value.entries.map((entry) => ({ ...entry, revision: 1000 - entry.revision }));
+      done({ ok: true, value: { ...outcome.value, entries } });
+    });
+  const logger = {
+    log: (level: string, message: string) => void (level === 'error' && errors.push(message)),
+  };
+  const leases = new StandaloneLeases({
+    nodeId: 'one',
+    clock,
+    wallClock: clock,
+    logger,
+    controlStore: { ...real, read },
+  });
+  const { value: first } = await ended(leases.acquire('report'));
+  await expect(leases.acquire('report')).rejects.toMatchObject({ code: 'MANAGER_STOPPED' });
+  expect([first.isHeld(), first.signal.aborted]).toEqual([false, true]);
+  expect(errors).toEqual([expect.stringContaining('a lock has one holder')]);
 });

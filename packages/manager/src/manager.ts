@@ -21,7 +21,7 @@ import { queryDeadline } from './context.ts';
 import { LeaseAccess } from './coordination/lease-access.ts';
 import type { RevocationsComponent } from './coordination/ports.ts';
 import type { Environment } from './environment.ts';
-import { controlStoreMissing, managerError } from './errors.ts';
+import { asClusterError, controlStoreMissing, managerError } from './errors.ts';
 import { allMetrics, type HealthSummary } from './health/all-metrics.ts';
 import type { ClusterStatus } from './health/cluster-status.ts';
 import type { HealthReport } from './health/health-check.ts';
@@ -113,6 +113,7 @@ export class PortableManager implements AsyncDisposable {
       channel: runtime.gatewayChannel,
       tracer: environment.tracer,
       wroteElsewhere: () => runtime.own.transactionEnded(),
+      onBug: (error) => runtime.lifecycle.componentFailed(asClusterError(error)),
       hasReplica: () => (runtime.node?.replicas.serving(0) ?? null) !== null,
     });
   }

@@ -379,6 +379,10 @@ export class LeaseController {
     runTask(this.#pass(), (outcome) => {
       this.#isInPass = false;
       if (!this.isServing) return;
+      if (!outcome.ok && outcome.error.code === 'CORE_ASSERTION_FAILED') {
+        this.stop();
+        return this.#options.onBug(outcome.error);
+      }
       if (!outcome.ok)
         this.#options.logger.log('warn', 'reconciliation failed, retrying', {
           error: outcome.error.line,

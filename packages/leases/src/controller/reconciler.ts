@@ -54,7 +54,7 @@ export interface Reconciler {
   /**
    * Called when this node becomes the lease controller, after each control store change, and after `againMs`. Calls
    * never overlap; a change during a pass triggers another pass. An error is logged, and the pass is retried after a
-   * second.
+   * second. A failed assertion stops the lease controller instead.
    */
   reconcile(context: ControllerContext, done: Done<PassReport>): void;
 }

@@ -5,6 +5,7 @@
  * everything else it owns, and locks need no heartbeats of their own.
  */
 import {
+  assert,
   type Clock,
   type ClusterError,
   type Done,
@@ -91,6 +92,8 @@ export class Claims {
   readonly #removals = new Throttle();
   readonly #watches: readonly Cancellable[];
   readonly #claims = new Map<string, OwnClaim>();
+  /** The claim that acquired each lock last, until it ends. Only `#grant` adds to it. */
+  readonly #holders = new Map<string, string>();
   /** The records of these claims, and whether each is in the control store, as far as this node was told. */
   readonly #keys = new Map<string, boolean>();
   /**
@@ -126,7 +129,7 @@ export class Claims {
 
   /** Whether this node holds a lock, has only claims that do not, or has no claim. */
   get activity(): 'holding' | 'waiting' | 'idle' {
-    for (const claim of this.#claims.keys()) if (this.#core.stateOf(claim) === 'held') return 'holding';
+    for (const claim of this.#holders.values()) if (this.#core.stateOf(claim) === 'held') return 'holding';
     return this.#claims.size > 0 ? 'waiting' : 'idle';
   }
 
@@ -185,8 +188,8 @@ export class Claims {
     this.#orphanTimer?.cancel();
     this.#queues.stop();
     this.#driver.stop();
-    for (const [claim, { listener, released }] of this.#claims) {
-      if (this.#core.stateOf(claim) === 'held') listener.lost();
+    for (const [claim, { name, listener, released }] of this.#claims) {
+      if (this.#core.stateOf(claim) === 'held' && this.#holders.get(name) === claim) listener.lost();
       else listener.failed(nodeStopped());
       for (const done of released) done();
     }
@@ -210,16 +213,24 @@ export class Claims {
       case 'remove':
         return this.#remove(claim, own);
       case 'tellHeld':
-        this.#options.onGranted?.(own.fence);
-        return own.listener.held(own.fence);
+        return this.#grant(claim, own);
       case 'tellLost':
         return own.listener.lost();
       case 'forget':
         this.#dropRecord(own);
         this.#claims.delete(claim);
+        if (this.#holders.get(own.name) === claim) this.#holders.delete(own.name);
         own.following?.cancel();
         for (const done of own.released) done();
     }
+  }
+
+  #grant(claim: string, { name, fence, listener }: OwnClaim): void {
+    const last = this.#holders.get(name);
+    assert(last === undefined || this.#core.stateOf(last) !== 'held', 'a lock has one holder');
+    this.#holders.set(name, claim);
+    this.#options.onGranted?.(fence);
+    listener.held(fence);
   }
 
   #write(claim: string, own: OwnClaim): void {
@@ -294,6 +305,10 @@ export class Claims {
     own.fenceEra = fenceEra;
     if (place.fenceEra !== this.#fenceEra(fenceEra)) return this.#dispatch('ERA_RAISED', claim);
     own.fence = place.fence;
+    // If the record of a holder on this node was removed manually, that holder learns it first.
+    const last = this.#holders.get(own.name);
+    if (last !== undefined && !places.has(this.#claims.get(last)?.sent?.key ?? ''))
+      this.#dispatch('REMOVED', last);
     this.#dispatch('FIRST', claim);
     if (ended.length > 0)
       this.#options.controlStore.commit({ ...nothing, remove: ended.slice(0, removedMax) }, () => undefined);

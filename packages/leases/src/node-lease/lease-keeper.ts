@@ -6,6 +6,7 @@
  * their rates must agree within 10%.
  */
 import {
+  assert,
   callUser,
   detached,
   type Clock,
@@ -101,7 +102,11 @@ export class LeaseKeeper implements NodeLease {
       clock,
       tracer,
       execute: (effect) => this.#execute(effect),
-      onBug,
+      // A machine that has stopped would stay in `held` forever.
+      onBug: (error) => {
+        this.stop();
+        onBug(error);
+      },
       view: () => ({ life: this.#id, state: this.#core.state || 'absent', steward: this.#controller }),
     });
     this.#watch = records.onChange(() => this.#recordsChanged());
@@ -206,13 +211,14 @@ export class LeaseKeeper implements NodeLease {
     const id = this.#id;
     switch (type) {
       case 'takeLife':
+        assert(id === null, 'a node has at most one lease');
         return this.#take(this.#options.randomId());
       case 'beat':
         return this.#heartbeat();
       case 'tellHeld':
+        assert(id !== null, 'a held lease is in the control store');
         this.#armExpiry();
-        if (id !== null) this.#notify({ type: 'held', id });
-        return;
+        return this.#notify({ type: 'held', id });
       case 'tellLapsed':
         if (id !== null) this.#notify({ type: 'lapsed', id });
         return;

@@ -1,5 +1,13 @@
 /** Runs `command-version.machine.ts` for one Raft group, through callback ports. */
-import { type Clock, type Done, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import {
+  assert,
+  type Clock,
+  type Done,
+  Driver,
+  MachineCore,
+  type MachineEffect,
+  type Tracer,
+} from '@cluster/core';
 import type { DatabaseRules } from '@cluster/transactions';
 import { type CommandVersionEvent, commandVersionMachine } from './command-version.machine.ts';
 
@@ -26,7 +34,7 @@ export class CommandVersionUpgrade {
 
   constructor(options: CommandVersionUpgradeOptions) {
     this.#options = options;
-    const { nodeId, group, clock, tracer, rules, onBug, machine = commandVersionMachine } = options;
+    const { nodeId, group, clock, tracer, onBug, machine = commandVersionMachine } = options;
     const core = new MachineCore(machine);
     this.#driver = new Driver({
       node: nodeId,
@@ -36,7 +44,7 @@ export class CommandVersionUpgrade {
       tracer,
       view: () => ({ upgrade: core.state || 'settled' }),
       execute: (effect) => {
-        if (effect.type === 'raiseVersion') rules.raise(effect.version);
+        if (effect.type === 'raiseVersion') this.#raise(effect.version);
         else if (effect.type === 'queryMembers') for (const member of effect.members) this.#query(member);
       },
       onBug,
@@ -55,10 +63,19 @@ export class CommandVersionUpgrade {
     this.#driver.stop();
   }
 
+  #raise(version: number): void {
+    const { rules } = this.#options;
+    assert(version <= rules.newest, 'a node supports the command version that it uses');
+    rules.raise(version);
+  }
+
   #query(member: string): void {
     const { nodeId, rules, members, versionOf } = this.#options;
-    const report = (version: number): void =>
+    const report = (newest: number): void => {
+      // While this node is being added or removed, it is not among the members, and they may all run a newer release.
+      const version = Math.min(newest, rules.newest);
       this.#driver.dispatch({ type: 'VERSION_REPORTED', nodeId: member, version, members: members() });
+    };
     if (member === nodeId) report(rules.newest);
     else versionOf(member, (outcome) => report(outcome.ok ? outcome.value : 0));
   }

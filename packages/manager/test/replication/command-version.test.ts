@@ -121,3 +121,13 @@ it('knows whether another member has applied an entry', async () => {
   const { hasApplied } = node({ n2: knows(1, 7), n3: () => Promise.reject(failure('DOWN', 'safe')) });
   expect([await hasApplied(7), await hasApplied(8)]).toEqual([true, false]);
 });
+
+it('a node that is not among the members does not follow them beyond its own newest version', async () => {
+  const { clock, log, rules, stop } = node({ n2: knows(5), n3: knows(5) });
+  await clock.advance(0);
+  rules.now = 0;
+  log.state = { ...log.state, voters: ['n2', 'n3'] };
+  await clock.advance(1000);
+  expect(rules.now).toBe(2);
+  stop();
+});

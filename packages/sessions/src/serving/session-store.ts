@@ -47,7 +47,7 @@ export class SessionStore {
    */
   own(slot: number, { value: { epoch, since }, revision }: Held<SlotRecord>): void {
     const stored = this.use(slot);
-    stored.epoch = epoch;
+    stored.enterEpoch(epoch);
     stored.revision = Math.max(stored.revision, revision);
     this.#dropStateBefore(stored, since);
   }
@@ -110,7 +110,7 @@ export class SessionStore {
     const { slot: number, epoch, since, revision, id, opener, version, usedSeconds, memory } = copied;
     const slot = this.use(number);
     if (epoch < slot.epoch) return false;
-    slot.epoch = epoch;
+    slot.enterEpoch(epoch);
     slot.revision = Math.max(slot.revision, revision);
     slot.version = Math.max(slot.version, version);
     if (since > slot.since) this.#dropStateBefore(slot, since);

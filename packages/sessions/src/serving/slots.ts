@@ -5,6 +5,7 @@
  * Each slot's state machine decides, and this class executes its effects. Requests do not pass through the machine, see `runner.ts`.
  */
 import {
+  assert,
   type Clock,
   Driver,
   DueTimes,
@@ -18,7 +19,7 @@ import {
 import { type ControlStore, type Held, type NodeLease, nodeOfLease } from '@cluster/leases';
 import type { OpenSession } from '../handler.ts';
 import type { SessionLimits } from '../limits.ts';
-import type { SlotRecord } from '../slots/slot-record.ts';
+import { reassigned, type SlotRecord } from '../slots/slot-record.ts';
 import { type SlotChange, SlotWriter } from '../slots/slot-writer.ts';
 import type { SlotEvent } from '../slots/slot.machine.ts';
 import { type SlotEffect, type SlotInput, SlotsCore } from '../slots/slots-core.ts';
@@ -448,11 +449,11 @@ export class Slots {
     const { record, revision, slot } = owned;
     if (record.next === null) return;
     const { owner, copy } = record.next;
-    const epoch = owner === record.owner ? record.epoch : record.epoch + 1;
+    assert(owned.runningRequests === 0, 'a slot is handed over while none of its requests runs');
     owned.handover = {
       slot,
       revision,
-      record: { ...record, owner, copy, next: null, epoch },
+      record: reassigned(record, { owner, copy }),
       needs: [owner, copy].filter((lease) => lease !== null && lease !== record.owner) as string[],
     };
     this.#writer.write(owned.handover);

@@ -7,7 +7,7 @@
  * the lease controller writes only `next`, the desired assignment.
  */
 import { type Held, recordLimits } from '@cluster/leases';
-import type { SlotRecord } from './slot-record.ts';
+import { reassigned, type SlotRecord } from './slot-record.ts';
 
 export interface PlacementInput {
   /** The slots by number. Undefined: the slot has never had an owner. */
@@ -98,7 +98,7 @@ export function placeSlots(input: PlacementInput): readonly Placement[] {
   return [...placements.filter(isOrphan), ...placements.filter((placement) => !isOrphan(placement))];
 
   function place({ value, revision }: Held<SlotRecord>, slot: number): Placement | null {
-    const { owner, copy, next, epoch } = value;
+    const { owner, copy, next } = value;
     const written = (record: SlotRecord, isLost = false): Placement => {
       const orphanOf = stands(owner) ? null : owner;
       return { slot, revision, record, orphanOf, isLost };
@@ -106,13 +106,11 @@ export function placeSlots(input: PlacementInput): readonly Placement[] {
     if (!stands(owner)) {
       if (copy !== null && stands(copy)) {
         // Callers wait until another lease has a backup replica, so the same commit assigns one.
-        const record = { ...value, owner: copy, copy: null, epoch: epoch + 1 };
+        const record = reassigned(value, { owner: copy, copy: null });
         return written({ ...record, next: assignmentFor(record) });
       }
       const begun = begin(input, load, slot);
-      return begun === null
-        ? null
-        : written({ ...value, ...begun.record, epoch: epoch + 1, since: epoch + 1 }, true);
+      return begun === null ? null : written(reassigned(value, begun.record, true), true);
     }
     const planned = next ?? value;
     const isFine =

@@ -1,3 +1,4 @@
+import { assert } from '@cluster/core';
 import { leaseId, RecordKind, type RecordOf } from '@cluster/leases';
 import * as z from 'zod';
 
@@ -27,3 +28,18 @@ export const slotRecord = new RecordKind(
 
 /** The owner and backup replica of a slot. */
 export type SlotRecord = RecordOf<typeof slotRecord>;
+
+/**
+ * The record after a change. Every change of owner goes through here, and begins an epoch: a backup replica tells the state of an earlier
+ * owner by its lower epoch.
+ * @param isLost the new owner has none of the slot's state.
+ */
+export function reassigned(
+  record: SlotRecord,
+  { owner, copy, next = null }: Pick<SlotRecord, 'owner' | 'copy'> & Partial<Pick<SlotRecord, 'next'>>,
+  isLost = false,
+): SlotRecord {
+  assert(!isLost || owner !== record.owner, 'a slot loses its state only with its owner');
+  const epoch = owner === record.owner ? record.epoch : record.epoch + 1;
+  return { ...record, owner, copy, next, epoch, since: isLost ? epoch : record.since };
+}

@@ -4,6 +4,7 @@
  */
 import {
   type ActionOf,
+  assert,
   type MachineStep,
   MachineTable,
   packPlain,
@@ -235,9 +236,11 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
           timeoutMs: Math.max(1, row.dueMs - nowMs),
         });
       case 'writeDecision':
+        assert(row.awaited.length === 0, 'a transaction commits only after every participant has voted yes');
         return out.emit({ type: 'writeDecision', id, participants: [...participants] });
       case 'tellParticipants': {
         const { outcome } = action.params;
+        assert(!row.isCommitted, 'a committed transaction has no second outcome');
         row.awaited = [...participants];
         row.isCommitted = outcome === 'committed';
         if (outcome === 'aborted')

@@ -7,7 +7,7 @@
 import { type Clock, type Done, Driver, type Tracer } from '@cluster/core';
 import type { LockOutcome } from '../ports/held-data.ts';
 import type { writeQueueMachine } from '../write-queue/write-queue.machine.ts';
-import { type WriteGrant, WriteQueue } from '../write-queue/write-queue.ts';
+import { rethrow, type WriteGrant, WriteQueue } from '../write-queue/write-queue.ts';
 import { InteractiveCore, type InteractiveEffect, type InteractiveInput } from './interactive-core.ts';
 import {
   type HeldLock,
@@ -40,6 +40,8 @@ export interface InteractiveTransactionsOptions {
   readonly mayKeepLock: () => boolean;
   /** How long a transaction waits for the lock, in milliseconds. */
   readonly waitMaxMs: number;
+  /** Called after an internal error, which has stopped these transactions. Default: the error is thrown. */
+  readonly onBug?: ((error: unknown) => void) | undefined;
   /** Machines with injected bugs, for testing the invariant checkers. */
   readonly machines?: {
     readonly interactive?: typeof interactiveMachine | undefined;
@@ -64,12 +66,13 @@ export class InteractiveTransactions {
 
   constructor(options: InteractiveTransactionsOptions) {
     this.#options = options;
-    const { nodeId, clock, tracer, waitMaxMs, mayKeepLock, machines = {} } = options;
+    const { nodeId, clock, tracer, waitMaxMs, mayKeepLock, onBug = rethrow, machines = {} } = options;
     this.#queue = new WriteQueue({
       nodeId,
       clock,
       tracer,
       waitMaxMs,
+      onBug,
       machine: machines.writeQueue,
       mayKeep: mayKeepLock,
       acquire: (done) => this.#acquire(done),
@@ -88,9 +91,7 @@ export class InteractiveTransactions {
         if (effect.type === 'end') this.#open.delete(effect.id);
         transaction?.perform(effect);
       },
-      onBug: (error) => {
-        throw error;
-      },
+      onBug,
     });
     this.#node = {
       pending: new PendingCommits(),

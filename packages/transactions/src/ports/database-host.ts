@@ -48,4 +48,6 @@ export interface DatabaseHost {
   wroteElsewhere(): void;
   /** Whether this node has a replica of the database that follows the leader. A removed voter keeps its data, but has none. */
   hasReplica?(): boolean;
+  /** Reports an internal error after which the database cannot serve its clients. The node fails, and its readiness with it. */
+  readonly onBug?: (error: unknown) => void;
 }

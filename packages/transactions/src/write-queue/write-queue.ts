@@ -1,5 +1,6 @@
 /** Runs `writeQueueMachine`: admits the interactive write transactions of one node, under a cluster-wide lock. Clients are served round-robin. */
 import {
+  assert,
   type Clock,
   type Done,
   Driver,
@@ -24,6 +25,8 @@ export interface WriteQueueOptions<Lock> {
   readonly waitMaxMs: number;
   /** Whether the node may keep the lock after a commit. Then report every other writer that waits with `contended()`. Default: never. */
   readonly mayKeep?: (() => boolean) | undefined;
+  /** Called after an internal error, which has stopped the queue. Default: the error is thrown. */
+  readonly onBug?: ((error: unknown) => void) | undefined;
   /** A machine with an injected bug, for testing the invariant checkers. */
   readonly machine?: typeof writeQueueMachine | undefined;
 }
@@ -66,6 +69,10 @@ const keptMaxMs = 5000;
 /** A writer that meets a kept lock waits for two more Raft round trips. Then no lock is kept for a pause, which doubles while that recurs. */
 const pauseMs = { first: 250, longest: 8000, forgottenAfter: 16_000 };
 
+export function rethrow(error: unknown): never {
+  throw error;
+}
+
 /** Lets the write transactions of one node run one after another, while their commits overlap. */
 export class WriteQueue<Lock> {
   readonly #options: WriteQueueOptions<Lock>;
@@ -95,9 +102,7 @@ export class WriteQueue<Lock> {
       tracer,
       view: () => ({ writeQueue: core.state || 'idle', waiting: this.#waiting.size }),
       execute: (effect) => this.#perform(effect),
-      onBug: (error) => {
-        throw error;
-      },
+      onBug: options.onBug ?? rethrow,
     });
   }
 
@@ -230,6 +235,10 @@ export class WriteQueue<Lock> {
     const tenure = this.#tenure;
     switch (type) {
       case 'acquireLock':
+        assert(
+          tenure === null && !this.#isAcquiring,
+          'a node requests the write lock only while it has none',
+        );
         this.#isAcquiring = true;
         this.#isContended = false;
         return this.#options.acquire((outcome) =>

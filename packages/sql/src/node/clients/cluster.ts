@@ -71,6 +71,7 @@ export class ClusterAccess {
       clock,
       tracer: local?.host?.tracer,
       waitMaxMs: lockWaitMaxMs,
+      onBug: local?.host?.onBug,
       acquire: (done) => void complete(() => this.#acquire(), done),
       lockHolder: () => local?.lockHolder ?? null,
       barrier: (done) => void complete(() => this.barrier().catch(replicaLost), done),
