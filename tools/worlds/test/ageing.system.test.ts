@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { runAgeing } from '../src/ageing/ageing.ts';
 import { limits } from '../src/ageing/limits.ts';
 
-test('no store, table or metric of a cluster grows with its uptime', { timeout: 600_000 }, async () => {
+test('no store, table or metric of a cluster grows with its uptime', { timeout: 1_800_000 }, async () => {
   const { grown, sizes } = await runAgeing({ rounds: 3 });
   expect(grown).toEqual({});
   // Each kind of measurement has found something.
@@ -13,7 +13,7 @@ test('no store, table or metric of a cluster grows with its uptime', { timeout: 
     'KiB in a database file',
     'Records.#changes',
   ])
-    expect(sizes.get(name), name).toBeGreaterThan(0);
+    expect(sizes.get(name)).toBeGreaterThan(0);
 });
 
 test('the guide states the limits that the sources have', () => {

@@ -140,9 +140,6 @@ export async function tryCut(options: CutOptions, attempt: number): Promise<Cut 
   const holding = contended.map((lock) =>
     lock.hold(id, new Deadline(clock, 2 * lockMs.abandoned, undefined), released).catch(() => undefined),
   );
-  const unlocked = Promise.all(holding).then(() => {
-    if (contended.length > 0) void gates.set(id, false, replicas);
-  });
   const backups: Promise<AsyncIterable<Uint8Array>>[] = [];
   let isValid = false;
   try {
@@ -188,7 +185,8 @@ export async function tryCut(options: CutOptions, attempt: number): Promise<Cut 
     return cut;
   } finally {
     release();
-    await unlocked;
+    await Promise.all(holding);
+    if (contended.length > 0) void gates.set(id, false, replicas);
     if (!isValid) await discardAll(backups);
   }
 }

@@ -88,7 +88,7 @@ class Ageing {
   readonly services = new Map<string, Service>();
   /** The replica of the control store on each permanent node. */
   readonly records = new Map<string, Records>();
-  #specimen: Specimen | null = null;
+  specimen: Specimen | null = null;
   readonly #root = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'cluster-ageing-'));
   #calls = 0;
 
@@ -158,7 +158,7 @@ class Ageing {
       ...permanentNodes.map((name) => this.#node(name)),
       this.services.get('web') as Service,
     ];
-    this.#specimen ??= new Specimen(permanent);
+    this.specimen ??= new Specimen(permanent);
     for (const process of permanent) {
       const metrics = await process.call((api) => api.prometheus());
       if (!metrics.ok) throw new Error(metrics.error);
@@ -202,7 +202,7 @@ class Ageing {
       directory: join(this.#root, name),
       log: () => undefined,
       writeBackup: async (_path, chunks) => {
-        for await (const _ of chunks);
+        for await (const chunk of chunks) this.world.counters.add('backupBytes', chunk.length);
       },
       onServing: ({ api }) => api.sessions.serve(openSession),
       onExit: (error) => this.world.fail('no node fails', `${name}: ${error}`),

@@ -23,7 +23,9 @@ export async function createTables({ transactions }: Manager): Promise<void> {
 }
 
 async function first(values: AsyncIterable<unknown>): Promise<void> {
-  for await (const _ of values) break;
+  const iterator = values[Symbol.asyncIterator]();
+  await iterator.next();
+  await iterator.return?.();
 }
 
 /** It abandons its sessions, as a process that crashes does. */
