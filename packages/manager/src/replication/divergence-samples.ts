@@ -26,7 +26,7 @@ export interface DivergenceSamplesOptions {
   readonly onMismatch: (block: number, index: number) => void;
 }
 
-/** Above the number of every block of the Raft log. */
+/** A sample's number is this plus the time in milliseconds. No block of a database has such a number. */
 const firstSampleBlock = 2 ** 44;
 /** A dispute ends when its sample is dropped. While replicas differ, the same rows are sampled again. */
 const samplesKept = 3;
@@ -44,8 +44,9 @@ export class DivergenceSamples {
 
   /** This replica's checksum of a block or sample. */
   of(block: number): number | null {
-    if (block < firstSampleBlock) return this.#options.checksums.of(block);
-    return this.#options.log()?.status().repair ? null : (this.#checksums.get(block) ?? null);
+    const sample = this.#checksums.get(block);
+    if (sample === undefined) return this.#options.checksums.of(block);
+    return this.#options.log()?.status().repair ? null : sample;
   }
 
   /** The data was replaced, so the samples no longer describe it. */

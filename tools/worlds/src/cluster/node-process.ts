@@ -37,6 +37,15 @@ export function copyDatabases(from: string, to: string): void {
   if (existsSync(from)) cpSync(from, to, { recursive: true, filter: (path) => !path.endsWith('-shm') });
 }
 
+const processes = new WeakMap<Manager, NodeProcess>();
+
+/** The database that a node's program has given to its manager for a Raft group. */
+export function databaseOf(manager: Manager, group: number): SqliteDatabase {
+  const database = processes.get(manager)?.databases.get(group);
+  if (database === undefined) throw new Error(`this node has no database for Raft group ${group}`);
+  return database;
+}
+
 export class NodeProcess extends Process<Manager> {
   readonly options: ProcessOptions;
   /** It has started without data, and may have to fetch a snapshot first. */
@@ -86,6 +95,7 @@ export class NodeProcess extends Process<Manager> {
       this.world.counters,
     );
     this.started = manager;
+    processes.set(manager, this);
     await manager.start();
     // A restarted node also rejoins through its stored peers, even if the seeds are gone.
     const hasRejoined = (): boolean =>

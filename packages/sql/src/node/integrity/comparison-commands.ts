@@ -15,7 +15,10 @@ export type ComparisonStatus =
   | { readonly state: 'due' | 'compared' }
   | { readonly state: 'scanning' | 'scanned'; readonly index: number; readonly sum: number };
 
-/** The block number of a comparison is this plus the index of its last step: above the blocks of the Raft log, and below the manager's samples. */
+/**
+ * The block number of a comparison is this plus the index of its last step. That is above the blocks of the Raft log. It is below the manager's
+ * samples, or far above them once a restore has raised the index.
+ */
 export const firstComparisonBlock: number = 2 ** 43;
 
 const commandBytesMax = 128;

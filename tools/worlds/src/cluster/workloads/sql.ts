@@ -1,12 +1,12 @@
 /** The SQL operations of clients. Each appends unique elements to lists and reads them, and records what it saw in the history. */
 import { ClusterError } from '@cluster/core';
-import type { Database, QueryOptions, SqlValue } from '@cluster/manager';
+import type { QueryOptions, SqlValue } from '@cluster/manager';
 import { libsqlClient, type SqliteDatabase } from '@cluster/sql';
 import type { History, Lists, Pending } from '../history.ts';
 import { invariants } from '../invariants.ts';
 import type { Machine } from '../machine.ts';
 import { pick } from '../mix.ts';
-import type { DatabaseName, Manager } from '../node-process.ts';
+import { type DatabaseName, databaseOf, type Manager } from '../node-process.ts';
 import { errorText } from '../result.ts';
 import { codeOf, type NodeOperation, type Operation } from './operation.ts';
 
@@ -44,12 +44,10 @@ const mainOf = ({ deployment }: Operation): DatabaseName => deployment.databases
 /** The client's pause between two statements. */
 const think = ({ prng, process }: Operation): Promise<void> => process.sleep(prng.exponential(2));
 
-/** All databases of a node encode a statement alike. */
-const encode = ({ database }: Manager, sql: string, params: readonly SqlValue[] = []): Uint8Array =>
-  (database as Database).encodeWrite(sql, params);
-
 export const createTable = (manager: Manager, group: number): Promise<unknown> =>
-  group === 0 ? manager.query(createTableSql) : manager.propose(encode(manager, createTableSql), { group });
+  group === 0
+    ? manager.query(createTableSql)
+    : manager.propose(databaseOf(manager, group).encodeWrite(createTableSql), { group });
 
 async function runStep(
   { prng }: Operation,
@@ -140,9 +138,10 @@ export async function command(operation: NodeOperation, appends: boolean): Promi
     appends,
     async (sql, params, { group }) => {
       if (!appends) return api.read(sql, { params, group });
-      const { result } = await api.propose(encode(api, sql, params), { group });
+      const database = databaseOf(api, group);
+      const { result } = await api.propose(database.encodeWrite(sql, params), { group });
       // This throws the statement's error.
-      return (api.database as Database).decodeResult(result);
+      return database.decodeResult(result);
     },
   );
   history().end(pending, 'ok');
