@@ -525,10 +525,7 @@ export class PortableManager implements AsyncDisposable {
    */
   async measureBandwidth(nodeId: string): Promise<number> {
     calls.check('measureBandwidth', { nodeId });
-    const { paths } = this.#runtime.running('measureBandwidth').components;
-    if (paths.measureBandwidth === undefined)
-      throw managerError('MANAGER_INTERNAL', 'The path monitor of this manager cannot measure bandwidth.');
-    return paths.measureBandwidth(nodeId);
+    return this.#runtime.running('measureBandwidth').components.paths.measureBandwidth(nodeId);
   }
 
   /** The main metrics as numbers, grouped by subsystem. `prometheus()` returns all metrics. */

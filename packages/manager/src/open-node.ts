@@ -21,11 +21,11 @@ import type { SwimConfigInput } from '@cluster/swim';
 import { type Database, type StateMachine, volatileStateMachine } from '@cluster/transactions';
 import type { Transport } from '@cluster/transport';
 import type { Components, OnComponentFailed, TakeBackup } from './components.ts';
-import type { MembershipComponent } from './membership/ports.ts';
+import type { MembershipPort } from './membership/ports.ts';
 import type { MessengerComponent } from './messaging/ports.ts';
 import { managerError } from './errors.ts';
 import type { Environment } from './environment.ts';
-import type { LogComponent } from './replication/ports.ts';
+import type { LogPort } from './replication/ports.ts';
 import type { Shard } from './replication/shard.ts';
 import { isWildcard, type ManagerConfig } from './config.ts';
 import { FairScheduler, withFairScheduling } from './messaging/fair-scheduler.ts';
@@ -265,7 +265,7 @@ async function openNode(
     );
     closers.push(() => balancer.stop());
     const paths = openPaths(parts, ports, { transport, messenger, membership, directory });
-    const ownLogs = (): (LogComponent | null)[] => [...opened.values(), coordination?.log?.() ?? null];
+    const ownLogs = (): (LogPort | null)[] => [...opened.values(), coordination?.log() ?? null];
     const paused = new PausedLeader({
       nodeId,
       clock,
@@ -310,7 +310,7 @@ async function openNode(
 interface Connected {
   readonly transport: Transport;
   readonly messenger: MessengerComponent;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly directory: MemberDirectory;
 }
 

@@ -8,7 +8,7 @@ import { ManagerMetrics } from './base/metrics.ts';
 import { type Bootstrap, openBootstrap } from './bootstrap/node-bootstrap.ts';
 import { SeedSearch } from './bootstrap/seed-search.ts';
 import { NodeChanges } from './changes/node-changes.ts';
-import type { Components } from './components.ts';
+import { completeComponents, type NodeComponents } from './complete-components.ts';
 import type { Environment } from './environment.ts';
 import { asClusterError, managerError } from './errors.ts';
 import { logEvent } from './events/event-log.ts';
@@ -33,7 +33,7 @@ import { Backups } from './replication/backup.ts';
 import { CommandVersions } from './replication/command-version.ts';
 import { Divergence } from './replication/divergence.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
-import type { LogComponent } from './replication/ports.ts';
+import type { LogPort } from './replication/ports.ts';
 import { PreferredLeader } from './replication/preferred-leader.ts';
 import { VoterReports } from './replication/voter-reports.ts';
 import { Replicas } from './replication/replicas.ts';
@@ -46,7 +46,7 @@ import { Autopilot } from './voters/autopilot.ts';
 
 /** The features of a node that has started. */
 export interface RunningNode {
-  readonly components: Components;
+  readonly components: NodeComponents;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
@@ -87,7 +87,7 @@ export class Runtime {
   readonly #environment: Environment;
   readonly #guard: ClientGuard;
   readonly #search: SeedSearch | null;
-  #components: Components | null = null;
+  #components: NodeComponents | null = null;
   /** Stopped in reverse order, before the components close. */
   readonly #features: { stop(): void }[] = [];
   #joining: JoinRequest = { seeds: [], signal: undefined };
@@ -201,10 +201,10 @@ export class Runtime {
   /** The application may act on leadership changes, so it must learn of them promptly. An explicit `raft.rests` takes precedence. */
   disableQuiescence(): void {
     this.#isQuiescenceDisabled = this.#environment.config.raft['rests'] === undefined;
-    if (this.#isQuiescenceDisabled) this.node?.replicas.openLog?.stayAwake?.();
+    if (this.#isQuiescenceDisabled) this.node?.replicas.openLog?.stayAwake();
   }
 
-  get #dataLog(): LogComponent | null {
+  get #dataLog(): LogPort | null {
     return this.lifecycle.isOpen ? (this.node?.replicas.logOf(0) ?? null) : null;
   }
 
@@ -236,7 +236,8 @@ export class Runtime {
     await recording?.open();
     try {
       await admin?.open();
-      this.#components = await this.#environment.open(signal, (error) => this.#componentFailed(error));
+      const opened = await this.#environment.open(signal, (error) => this.#componentFailed(error));
+      this.#components = completeComponents(opened);
       this.node = this.#wire(this.#components);
       this.#startFeatures(this.node);
     } catch (error) {
@@ -246,7 +247,7 @@ export class Runtime {
   }
 
   /** Creates the features, each after those that it depends on. */
-  #wire(components: Components): RunningNode {
+  #wire(components: NodeComponents): RunningNode {
     const { callers, dispatcher, inFlight, lifecycle, metrics, own } = this;
     const { messenger } = components;
     const [context, guard, events] = [this.#environment, this.#guard, this.events.hub];
@@ -266,9 +267,9 @@ export class Runtime {
       new Replicas({
         ...shared,
         databases: context.shards ?? [],
-        shardLogs: components.shards ?? new Map(),
+        shardLogs: components.shards,
         controlStoreStatus: () => {
-          const status = components.coordination?.logStatus?.();
+          const status = components.coordination?.logStatus();
           return status === undefined && reports.isControlStoreStranded ? null : status;
         },
         advertisedVoters: () => this.node?.bootstrap.advertisedVoters ?? [],
@@ -276,7 +277,7 @@ export class Runtime {
         onBug,
       }),
     );
-    components.coordination?.locateWith?.((parts) => replicas.addLocator(parts));
+    components.coordination?.locateWith((parts) => replicas.addLocator(parts));
     const reports: VoterReports = this.#own(new VoterReports({ ...shared, members, replicas }));
     const onDiverged = (problem: string): void => this.events.copyDiffers(problem);
     const divergence = this.#own(new Divergence({ ...shared, replicas, reports, onDiverged, onBug }));
@@ -284,7 +285,7 @@ export class Runtime {
       openBootstrap(
         {
           ...shared,
-          coordination: components.coordination ?? null,
+
           members,
           replicas,
           onBug,
@@ -334,7 +335,7 @@ export class Runtime {
           messenger,
           replicas,
           onBug,
-          logs: [[0, components.log], ...(components.shards ?? [])],
+          logs: [[0, components.log], ...components.shards],
           onSettled: ({ id, participant }, outcome) =>
             this.events.transactionSettled(id, participant, outcome),
         }),
@@ -345,11 +346,11 @@ export class Runtime {
         messenger,
         replicas,
         transactions: transactions?.forBackups ?? null,
-        keptRecords: async (isStale) => components.coordination?.keptRecords?.(isStale) ?? [],
+        keptRecords: async (isStale) => components.coordination?.keptRecords(isStale) ?? [],
       }),
     );
-    components.serveBackups?.((options) => backups.take(options));
-    const controlStore = components.coordination ?? null;
+    components.serveBackups((options) => backups.take(options));
+    const controlStore = components.coordination;
     const sessions = this.#own(
       openSessions({ ...shared, controlStore, members, replicas, reports, transactions, onBug }),
     );
@@ -409,9 +410,9 @@ export class Runtime {
     for (const { name, log } of replicas.groups)
       watchIntegrity(name, log, this.metrics, (change) => events.publish(change));
     const { prefer } = config.leadership ?? {};
-    const logs = (): (LogComponent | null)[] => [
+    const logs = (): (LogPort | null)[] => [
       ...replicas.all.map(({ log }) => log),
-      coordination?.log?.() ?? null,
+      coordination?.log() ?? null,
     ];
     if (prefer !== undefined) this.#own(new PreferredLeader({ ...components, ...context, prefer, logs }));
 
@@ -485,11 +486,11 @@ export class Runtime {
     return [
       await settle(coordination?.stop()),
       await settle(quorum?.stop()),
-      ...(await Promise.all([...(shards?.values() ?? [])].map((shard) => settle(shard.stop())))),
+      ...(await Promise.all([...shards.values()].map((shard) => settle(shard.stop())))),
       await settle(log?.stop()),
       await settle(membership.stop()),
       await settle(messenger.close()),
-      await settle(components.release?.()),
+      await settle(components.release()),
     ];
   }
 }

@@ -1,5 +1,5 @@
 /** Minimal fake components, for tests of the code above them. */
-import type { ClusterError } from '@cluster/core';
+import { type ClusterError, complete, type Done } from '@cluster/core';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import type { Database, SessionMark, SqlValue, StateMachine } from '@cluster/transactions';
 import type { BalancerComponent, PickRequest } from '../src/queries/ports.ts';
@@ -7,7 +7,8 @@ import type { ByteHandler, MessengerComponent } from '../src/messaging/ports.ts'
 import type {
   Committed,
   LogChange,
-  LogComponent,
+  LogPort,
+  LogPosition,
   LogStatus,
   MemberChange,
 } from '../src/replication/ports.ts';
@@ -27,7 +28,7 @@ type Plan = (
 ) => Promise<Committed>;
 
 /** A log whose proposals end as the plan says; each command is remembered as applied once per mark. */
-export class FakeLog implements LogComponent {
+export class FakeLog implements LogPort {
   readonly proposed: { readonly text: string; readonly session: SessionMark | undefined }[] = [];
   readonly #listeners: ((change: LogChange) => void)[] = [];
   sessionsOpened = 0;
@@ -57,6 +58,10 @@ export class FakeLog implements LogComponent {
     return this.plan(command, session, signal);
   }
 
+  submit(command: Uint8Array, options: Parameters<LogPort['submit']>[1], done: Done<Committed>): void {
+    void complete(() => this.propose(command, options), done);
+  }
+
   readonly owners = new Map<number, string>();
 
   async openSession({ owner }: { readonly owner: string }): Promise<number> {
@@ -83,6 +88,17 @@ export class FakeLog implements LogComponent {
   status(): LogStatus {
     return this.state;
   }
+
+  position = (): LogPosition => this.status();
+  applyAtOnce = (): void => undefined;
+  onProgress = (): null => null;
+  failCalls = (): void => undefined;
+  hasFailed = (): boolean => false;
+  hasUnappliedCommands = (): boolean => false;
+  stayAwake = (): void => undefined;
+  restMs = (): number => 0;
+  applied: LogPort['applied'] = (nextIndex) => ({ commands: [], nextIndex });
+  backup: LogPort['backup'] = () => Promise.reject(failure('MANAGER_BACKUP_FAILED', 'useless'));
 
   onEvent(listener: (change: LogChange) => void): void {
     this.#listeners.push(listener);

@@ -3,6 +3,7 @@ import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import type { MessengerComponent } from '../src/messaging/ports.ts';
 import { BurstLimiter } from '../src/base/burst-limiter.ts';
+import { completeMembership } from '../src/complete-components.ts';
 import { Growth } from '../src/health/growth.ts';
 import { connectDelayMs, nodesToMeasure } from '../src/health/measured-peers.ts';
 import { join } from '../src/membership/join.ts';
@@ -31,7 +32,8 @@ describe('a node that joins a hundred others', () => {
       membership,
       messenger,
       pinged,
-      joined: () => join({ ...options, replicas, signal: undefined }),
+      joined: () =>
+        join({ ...options, membership: completeMembership(membership), replicas, signal: undefined }),
     };
   }
 

@@ -7,8 +7,9 @@ import { MetricsRegistry, noRecording, RingRecorder, silentLogger, Tracer } from
 import { type ControlStore, type EtcdStore, MemoryStore, type News } from '@cluster/leases';
 import { CountingClock, failure } from '@cluster/sim/testing';
 import type { Participant } from '@cluster/transactions';
+import { completeMembership } from '../src/complete-components.ts';
 import { openCoordination, type OpenCoordinationInput } from '../src/coordination/open-coordination.ts';
-import type { LogComponent } from '../src/replication/ports.ts';
+import type { LogPort } from '../src/replication/ports.ts';
 import type { MemberView } from '../src/membership/ports.ts';
 import type { SendOptions } from '../src/messaging/ports.ts';
 import { parseManagerConfig } from '../src/config.ts';
@@ -28,7 +29,7 @@ interface NodeOptions {
   /** Default: the control store is in the cluster's memory, and every node has a lease. */
   readonly coordination?: ManagerConfigInput['coordination'];
   readonly participants?: Readonly<Record<string, Participant>>;
-  readonly log?: LogComponent;
+  readonly log?: LogPort;
   readonly leaveTimeoutMs?: number;
   readonly sessions?: ManagerConfigInput['sessions'];
   readonly logs?: OpenCoordinationInput['logs'];
@@ -157,7 +158,7 @@ export class ManagerCluster {
           openEtcd: async () => this.#coordinatorOf(nodeId) as unknown as EtcdStore,
           data: log,
           messenger,
-          membership,
+          membership: completeMembership(membership),
           onError: (error) => {
             throw error;
           },

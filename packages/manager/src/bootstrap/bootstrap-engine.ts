@@ -70,7 +70,7 @@ export interface BootstrapPorts {
   /** The node is an initial voter that must ask for an existing cluster while its log is empty. */
   readonly mustDiscover: boolean;
   /** The data directory had no log when this process started. */
-  readonly isNew?: boolean;
+  readonly isNew: boolean;
   /** Nodes that can be asked without gossip. */
   readonly knownPeers: readonly string[];
   readonly stored: BootstrapState;
@@ -79,7 +79,7 @@ export interface BootstrapPorts {
   /** Whether the node has contacted others while it knew none. */
   readonly hasJoined: () => boolean;
   readonly isAlone: () => boolean;
-  readonly isJoining?: () => boolean;
+  readonly isJoining: () => boolean;
   readonly hasAskedSeeds: () => boolean;
   readonly announce: (claim: LogClaim) => void;
   /** Completes with null if the peer runs a release that does not know the request. */
@@ -89,11 +89,11 @@ export interface BootstrapPorts {
   /** Deletes the empty log. The new one starts at `term`. */
   readonly replaceLog: (as: NewLog, term: number, done: Done<void>) => void;
   /** Tells the other members to start over too. */
-  readonly announceStartOver?: () => void;
+  readonly announceStartOver: () => void;
   /** Stops serving from the local log, until a leader adds this node again. */
   readonly standAside: () => void;
   /** Whether a call is waiting for the next survey. */
-  readonly isAwaited?: () => boolean;
+  readonly isAwaited: () => boolean;
   /** Called after every survey. */
   readonly onSurveyed: () => void;
   readonly onBug: (error: unknown) => void;
@@ -327,7 +327,7 @@ export class BootstrapEngine {
       case 'discardLog':
         return this.#replaceLog('waiting');
       case 'announceStartOver':
-        return this.#ports.announceStartOver?.();
+        return this.#ports.announceStartOver();
       case 'resetLog':
         return this.#replaceLog('configured');
       case 'standAside':
@@ -411,7 +411,7 @@ export class BootstrapEngine {
     const { nodeId, peers } = this.#situation;
     return missing.filter((id) =>
       id === nodeId
-        ? this.#ports.isNew === true || this.#stored.holders.includes(id) || this.#survey.log === 'none'
+        ? this.#ports.isNew || this.#stored.holders.includes(id) || this.#survey.log === 'none'
         : !peers.some((peer) => peer.id === id && isLiveHolder(peer)),
     );
   }
@@ -526,7 +526,7 @@ export class BootstrapEngine {
     const { state } = this;
     const { log, claim, peers } = this.#situation;
     const isChanging =
-      this.#ports.isAwaited?.() === true ||
+      this.#ports.isAwaited() ||
       ['opening', 'member.growing'].includes(state) ||
       (claim.type === 'kept' && claim.log === null && log?.hasLeader === true);
     const isSettled = log === null || (state === 'member.serving' && log.id !== null);
@@ -562,7 +562,7 @@ export class BootstrapEngine {
       unasked: isInquiring ? this.#inquiry.pending(peers, this.#isDiscovering) : [],
       isAlone: ports.isAlone(),
       awaitedElsewhere: this.#isDiscovering ? this.#inquiry.awaited : this.#awaitedElsewhere,
-      isJoining: ports.isJoining?.() === true,
+      isJoining: ports.isJoining(),
     };
   }
 

@@ -2,14 +2,14 @@
 import type { NodeContext } from '../context.ts';
 import type { Deadline } from '../deadline.ts';
 import { tagNames } from '../membership/node-info.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { BootstrapEngine } from './bootstrap-engine.ts';
 
 export interface CallGateOptions {
   readonly context: NodeContext;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
 }

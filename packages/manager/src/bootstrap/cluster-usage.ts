@@ -1,7 +1,7 @@
 /** Tracks whether the cluster of this node has been used. Locks and sessions count like writes when two clusters meet, or one starts over. */
 import { nodeLeaseRecord } from '@cluster/leases';
 import { slotRecord } from '@cluster/sessions';
-import type { CoordinationComponent } from '../coordination/ports.ts';
+import type { CoordinationPort } from '../coordination/ports.ts';
 import { usageSpans } from '../replication/durable-state.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { committedVoters } from './local-logs.ts';
@@ -10,7 +10,7 @@ import type { BootstrapState, LocalLog } from './survey.ts';
 
 export interface ClusterUsageOptions {
   readonly localLogs: LocalLogsComponent;
-  readonly coordination: CoordinationComponent | null;
+  readonly coordination: CoordinationPort | null;
   readonly replicas: Replicas;
   /** Whether a write of this node has been acknowledged, perhaps by a replica on another node. */
   readonly hasWritten: () => boolean;
@@ -25,7 +25,7 @@ export class ClusterUsage {
   constructor(options: ClusterUsageOptions, onUsed: () => void) {
     this.#options = options;
     const { coordination } = options;
-    coordination?.onUsed?.(onUsed);
+    coordination?.onUsed(onUsed);
     const listening = coordination?.coordination.records.onChange((keys) => {
       if (![...keys].some((key) => usageSpans.some((span) => key.startsWith(span) && key !== span))) return;
       listening?.cancel();
@@ -47,7 +47,7 @@ export class ClusterUsage {
     const log = { ...inspected, usage: this.#usage(inspected) };
     // Reading the status opens the control store, which a node with other voters has done anyway.
     if (log.voters.length < 2 || !expectsVoters) return log;
-    const controlStore = coordination?.logStatus?.();
+    const controlStore = coordination?.logStatus();
     if (controlStore === undefined) return log;
     return {
       ...log,
@@ -61,11 +61,11 @@ export class ClusterUsage {
     return (
       hasWritten() ||
       (localLogs.inspect()?.content ?? 'none') !== 'none' ||
-      replicas.groups.some(({ log }) => log.hasUnappliedCommands?.()) ||
+      replicas.groups.some(({ log }) => log.hasUnappliedCommands()) ||
       stored.hasServed === true ||
       this.#isControlStoreUsed() ||
       // A leader that has lost its quorum still appends the node leases of the restarted nodes.
-      coordination?.log?.()?.hasUnappliedCommands?.({ exceptOwn: true }) === true
+      coordination?.log()?.hasUnappliedCommands({ exceptOwn: true }) === true
     );
   }
 
@@ -73,7 +73,7 @@ export class ClusterUsage {
   #usage({ content }: LocalLog): LocalLog['content'] {
     const { coordination, replicas } = this.#options;
     if (content !== 'none') return content;
-    if (coordination?.log?.() && this.#isControlStoreUsed()) return 'some';
+    if (coordination?.log() && this.#isControlStoreUsed()) return 'some';
     return replicas.data?.freshness.isCaughtUp === true ? 'none' : 'unknown';
   }
 
@@ -81,7 +81,7 @@ export class ClusterUsage {
     const { coordination } = this.#options;
     if (coordination === null) return false;
     const { records } = coordination.coordination;
-    if (this.#hasSeenUse || coordination.isUsed?.() === true || records.all(slotRecord).size > 0) return true;
+    if (this.#hasSeenUse || coordination.isUsed() || records.all(slotRecord).size > 0) return true;
     // A node with databases holds a node lease for their transactions. Any other one took it for a lock.
     return [...records.all(nodeLeaseRecord).values()].some(({ value }) => value.participants.length === 0);
   }

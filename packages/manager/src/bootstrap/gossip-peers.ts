@@ -1,7 +1,7 @@
 /** The other nodes and their claims, according to gossip. */
 import type { NodeContext } from '../context.ts';
 import { isManager, tagNames } from '../membership/node-info.ts';
-import type { MembershipComponent, MemberView } from '../membership/ports.ts';
+import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { decodeClaim, type LogClaim } from './log-claim.ts';
 import type { LocalLogsComponent } from './ports.ts';
@@ -10,7 +10,7 @@ import type { Peer } from './survey.ts';
 export interface GossipPeersOptions {
   readonly context: NodeContext;
   readonly dispatcher: Pick<Dispatcher, 'send'>;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly localLogs: LocalLogsComponent;
 }
 

@@ -3,10 +3,10 @@ import type { Clock } from '@cluster/core';
 import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
-import type { LogStatus } from '../replication/ports.ts';
+import type { LogPort, LogStatus } from '../replication/ports.ts';
 import type { Admission, NewLog } from './bootstrap-engine.ts';
 import { splitBrain } from './diagnostics.ts';
-import { type Gate, type GateOptions, type OpenLog, ReplaceableLog } from './replaceable-log.ts';
+import { type Gate, type GateOptions, ReplaceableLog } from './replaceable-log.ts';
 import type { LocalLog } from './survey.ts';
 
 export interface LocalLogsOptions {
@@ -16,7 +16,7 @@ export interface LocalLogsOptions {
   /** The logs were on disk before this start, so their content is unknown until they are replayed. */
   readonly isReplaying: boolean;
   /** Deletes the closed logs and opens new ones, by group. */
-  readonly reopen: (as: NewLog, term: number) => Promise<ReadonlyMap<number, OpenLog>>;
+  readonly reopen: (as: NewLog, term: number) => Promise<ReadonlyMap<number, LogPort>>;
 }
 
 const isIsolated = (admission: Admission): boolean => admission === 'isolated' || admission === 'fenced';
@@ -62,7 +62,7 @@ export class LocalLogs {
   }
 
   /** Puts an open log under the control of bootstrap. */
-  wrap(group: number, log: OpenLog): OpenLog {
+  wrap(group: number, log: LogPort): LogPort {
     const replaceable = new ReplaceableLog(log, this.#gate);
     this.#logs.set(group, replaceable);
     return replaceable.component;

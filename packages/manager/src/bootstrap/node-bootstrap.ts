@@ -55,9 +55,9 @@ export type Bootstrap = Omit<NodeBootstrap, 'health'> & { readonly health: Boots
 /** Without `localLogs`, the Raft groups are fixed, and bootstrap does not run. */
 export function openBootstrap(
   options: Omit<NodeBootstrapOptions, 'localLogs'>,
-  localLogs: NodeBootstrapOptions['localLogs'] | undefined,
+  localLogs: NodeBootstrapOptions['localLogs'] | null,
 ): Bootstrap {
-  if (localLogs !== undefined) return new NodeBootstrap({ ...options, localLogs });
+  if (localLogs !== null) return new NodeBootstrap({ ...options, localLogs });
   const gate = new CallGate(options, null);
   const ignore = (): void => undefined;
   return {
@@ -371,7 +371,7 @@ export class NodeBootstrap {
   #setTag(name: string, value: string): void {
     const { context, membership } = this.#options;
     try {
-      membership.setTag?.(name, value);
+      membership.setTag(name, value);
     } catch (error) {
       // The application's metadata fills the packet. Peers then ask this node, as they ask an old release.
       context.logger.log('warn', 'cannot announce the state of the Raft log in gossip', {

@@ -2,7 +2,7 @@
 import type { Disk } from '@cluster/core';
 import type { RaftChannel } from '@cluster/raft';
 import type { ManagerConfig } from '../config.ts';
-import type { LogComponent } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 import { Logs, type LogsOptions } from '../replication/raft-groups.ts';
 import {
   deleteLogs,
@@ -18,7 +18,7 @@ import type { LocalLogsComponent } from './ports.ts';
 export interface OpenedLogs {
   readonly logs: Logs;
   /** By group; none on a gateway. */
-  readonly opened: ReadonlyMap<number, LogComponent>;
+  readonly opened: ReadonlyMap<number, LogPort>;
   readonly localLogs: LocalLogsComponent;
   readonly isolation: Pick<LocalLogs, 'isIsolated' | 'onIsolationChanged'>;
 }

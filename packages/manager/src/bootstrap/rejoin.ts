@@ -5,7 +5,7 @@
 import { describeError, formatAddress, type TimerHandle } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { BootstrapEngine } from './bootstrap-engine.ts';
 import type { LocalLogsComponent } from './ports.ts';
@@ -13,7 +13,7 @@ import { isAlive } from './survey.ts';
 
 export interface RejoinOptions {
   readonly context: NodeContext;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly members: NodeMembership;
   readonly localLogs: LocalLogsComponent;
   readonly replicas: Replicas;

@@ -1,9 +1,7 @@
 /** A Raft group whose replica bootstrap can replace, gate and mask, while the rest of the manager keeps using the same component. */
 import { complete } from '@cluster/core';
 import { managerError } from '../errors.ts';
-import type { LogChange, LogComponent, LogPosition, LogStatus } from '../replication/ports.ts';
-
-export type OpenLog = Required<LogComponent>;
+import type { LogChange, LogPort, LogPosition, LogStatus } from '../replication/ports.ts';
 
 export interface GateOptions {
   readonly timeoutMs?: number;
@@ -33,15 +31,15 @@ const noStatus: LogStatus = {
 };
 
 export class ReplaceableLog {
-  readonly component: OpenLog;
+  readonly component: LogPort;
   readonly #gate: Gate;
   readonly #listeners: ((change: LogChange) => void)[] = [];
-  #current: OpenLog | null = null;
+  #current: LogPort | null = null;
   #whileClosed = noStatus;
 
-  constructor(first: OpenLog, gate: Gate) {
+  constructor(first: LogPort, gate: Gate) {
     this.#gate = gate;
-    const current = (): OpenLog => {
+    const current = (): LogPort => {
       if (this.#current !== null) return this.#current;
       throw managerError('MANAGER_NO_LEADER', 'The Raft log of this node is being replaced.', {
         retry: 'safe',
@@ -98,7 +96,7 @@ export class ReplaceableLog {
     return this.#current?.status() ?? this.#whileClosed;
   }
 
-  follow(log: OpenLog): void {
+  follow(log: LogPort): void {
     this.#current = log;
     log.onEvent((change) => {
       const isOfLeadership = change.type === 'LeaderChanged' || change.type === 'RoleChanged';

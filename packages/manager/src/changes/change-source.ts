@@ -1,6 +1,6 @@
 /** Serves `ReplicationLog` requests as a long poll: the commands applied on this node from an index on. */
 import { type Clock, ClusterError } from '@cluster/core';
-import type { LogComponent } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
@@ -18,12 +18,12 @@ const entriesMax = 10_000;
 
 export class ChangeSource {
   readonly #clock: Clock;
-  readonly #logOf: (group: number) => LogComponent | null;
+  readonly #logOf: (group: number) => LogPort | null;
   /** By Raft group. */
   readonly #watches = new Map<number, AppliedWatch>();
 
   /** @param logOf returns null if this node is not a member of the Raft group. */
-  constructor(clock: Clock, logOf: (group: number) => LogComponent | null) {
+  constructor(clock: Clock, logOf: (group: number) => LogPort | null) {
     this.#clock = clock;
     this.#logOf = logOf;
   }
@@ -42,7 +42,7 @@ export class ChangeSource {
     let hasAwaitedJump = false;
     for (;;) {
       const log = this.#logOf(group);
-      if (log?.applied === undefined)
+      if (log === null)
         throw managerError('MANAGER_NOT_VOTER', `This node has no replica in Raft group ${group}.`);
       const { appliedIndex, awaitsJump, firstIndex = 1, term } = log.status();
       if (next === 0 && awaitsJump === true) {

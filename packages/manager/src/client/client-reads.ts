@@ -5,7 +5,7 @@ import { ManagerMetrics, type MetricValues } from '../base/metrics.ts';
 import { Semaphore } from '../base/semaphore.ts';
 import type { Deadline } from '../deadline.ts';
 import { type BalancerSettings, clientBalancer } from '../queries/balancer-adapter.ts';
-import type { BalancerComponent } from '../queries/ports.ts';
+import type { BalancerPort } from '../queries/ports.ts';
 import { type ReadRequest, ReadRouter } from '../queries/read-router.ts';
 import type { RemotePort } from '../queries/remote.ts';
 import { ReplicaChoice, type RouteRequest } from '../queries/replica-choice.ts';
@@ -33,7 +33,7 @@ export interface ClientReadsOptions extends Omit<ClusterViewOptions, 'balancer'>
 }
 
 export class ClientReads {
-  readonly balancer: BalancerComponent;
+  readonly balancer: BalancerPort;
   readonly view: ClusterView;
   readonly registry: MetricsRegistry;
   readonly #metrics: ManagerMetrics;

@@ -9,7 +9,7 @@ import { isUnknownType } from '../errors.ts';
 import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import type { BalancerComponent, Endpoint } from '../queries/ports.ts';
+import type { BalancerPort, Endpoint } from '../queries/ports.ts';
 
 const probeEveryMs = 1000;
 const topologyEveryMs = 5000;
@@ -17,7 +17,7 @@ const topologyEveryMs = 5000;
 export interface ClusterViewOptions {
   readonly clock: Clock;
   readonly messenger: Pick<MessengerComponent, 'ping' | 'request'>;
-  readonly balancer: Pick<BalancerComponent, 'setEndpoints' | 'setUnready'>;
+  readonly balancer: Pick<BalancerPort, 'setEndpoints' | 'setUnready'>;
   /** All nodes with a known address. */
   readonly nodes: () => readonly string[];
   readonly attemptTimeoutMs: number;
@@ -123,12 +123,12 @@ export class ClusterView {
     const { attemptTimeoutMs: timeoutMs, balancer, messenger } = this.#options;
     const call = { timeoutMs, failFast: true };
     try {
-      balancer.setUnready?.(
+      balancer.setUnready(
         await requestControl(messenger, nodeId, controlMessages.unreadyNodes, undefined, call),
       );
     } catch (error) {
       // After a downgrade, no node would ever correct the last list.
-      if (isUnknownType(error)) balancer.setUnready?.([]);
+      if (isUnknownType(error)) balancer.setUnready([]);
     }
   }
 

@@ -22,9 +22,9 @@ import {
   type Records,
   type Snapshot,
 } from '@cluster/leases';
-import type { CoordinationComponent } from './ports.ts';
-import type { LogComponent } from '../replication/ports.ts';
-import type { MembershipComponent, MemberView } from '../membership/ports.ts';
+import type { CoordinationPort } from './ports.ts';
+import type { LogPort } from '../replication/ports.ts';
+import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
@@ -55,9 +55,9 @@ export interface OpenCoordinationInput {
   readonly isolation: { readonly isIsolated: boolean; onIsolationChanged(listener: () => void): void };
   /** Connects to etcd, if that is the control store. */
   readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
-  readonly data: LogComponent | null;
+  readonly data: LogPort | null;
   readonly messenger: MessengerComponent;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   /**
    * False if the member gossips that it is no voter of a permanent Raft log. A provisional log has its own control store, which is
    * used only if the locator names it. Default: any member may be a voter.
@@ -66,7 +66,7 @@ export interface OpenCoordinationInput {
   readonly onError: (error: unknown) => void;
 }
 
-export async function openCoordination(input: OpenCoordinationInput): Promise<CoordinationComponent | null> {
+export async function openCoordination(input: OpenCoordinationInput): Promise<CoordinationPort | null> {
   const { config, nodeId, clock, wallClock, logger, tracer, data, messenger, membership, onError } = input;
   const settings = coordinationSettings(config.coordination);
   if (settings === null) return null;
@@ -218,14 +218,14 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     },
     locateWith: (create) => {
       if (etcd !== undefined) return;
-      const log = (): LogComponent | null => group?.log ?? null;
+      const log = (): LogPort | null => group?.log ?? null;
       const detached = managerError('MANAGER_REPLICA_BEHIND', 'This replica cannot reach the leader.', {
         retry: 'unsafe',
       });
       locator = create({
         group: groupId,
         log,
-        onDetached: () => log()?.failCalls?.(detached),
+        onDetached: () => log()?.failCalls(detached),
       });
       locator.check();
     },

@@ -2,7 +2,7 @@
 import type { ClusterError } from '@cluster/core';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import { managerError } from '../errors.ts';
-import type { LogComponent, LogStatus } from '../replication/ports.ts';
+import type { LogPort, LogStatus } from '../replication/ports.ts';
 import type { IntegrityChange } from '../types.ts';
 
 type Part = IntegrityChange['part'];
@@ -34,7 +34,7 @@ export const corruptParts = (
 /** Publishes each change once. Corruption that Raft found at startup, before anyone listened, is read from the status. */
 export function watchIntegrity(
   database: string,
-  log: LogComponent,
+  log: LogPort,
   metrics: ManagerMetrics,
   publish: (change: IntegrityChange) => void,
 ): void {

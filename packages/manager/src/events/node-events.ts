@@ -1,11 +1,11 @@
 /** Reports what happens at a node: as events to the application, and as metrics and log lines to operators. */
 import { type ClusterError, EventHub } from '@cluster/core';
 import { type FailoverNews, watchFailovers } from '@cluster/leases';
-import type { CoordinationComponent } from '../coordination/ports.ts';
-import type { BalancerComponent } from '../queries/ports.ts';
+import type { CoordinationPort } from '../coordination/ports.ts';
+import type { BalancerPort } from '../queries/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
-import type { LogChange, LogComponent } from '../replication/ports.ts';
-import type { MembershipChange, MembershipComponent } from '../membership/ports.ts';
+import type { LogChange, LogPort } from '../replication/ports.ts';
+import type { MembershipChange, MembershipPort } from '../membership/ports.ts';
 import { managerError } from '../errors.ts';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import type { Leadership } from '../replication/leadership.ts';
@@ -21,9 +21,9 @@ type News = ClusterEvent extends infer Event
   : never;
 
 interface EventSources {
-  readonly balancer: BalancerComponent;
-  readonly membership: MembershipComponent;
-  readonly coordination?: CoordinationComponent | null;
+  readonly balancer: BalancerPort;
+  readonly membership: MembershipPort;
+  readonly coordination: CoordinationPort | null;
   readonly quorum: QuorumComponent | null;
 }
 
@@ -55,7 +55,7 @@ export class NodeEvents {
   /** Publishes the events of these components. */
   watch({ balancer, coordination, membership, quorum }: EventSources): void {
     membership.metadata.onChange((change) => this.publish({ type: 'MetadataChanged', ...change }));
-    balancer.onEvent?.((change) => this.publish(change));
+    balancer.onEvent((change) => this.publish(change));
     quorum?.onEvent((change) => this.publish(change));
     if (coordination)
       watchFailovers(coordination.coordination.records, (news) => this.#failover(news), this.#context.logger);
@@ -107,7 +107,7 @@ export class NodeEvents {
   }
 
   /** Publishes that this node is not the leader and knows none, because it is about to discard its Raft log. */
-  noLeader(log: LogComponent | null): void {
+  noLeader(log: LogPort | null): void {
     if (log === null) return;
     const { role, leaderId, term } = log.status();
     if (role !== 'follower') this.#leadershipChanged({ type: 'RoleChanged', role: 'follower', term });
@@ -118,7 +118,7 @@ export class NodeEvents {
    * Tells the application immediately that this node is no longer the leader, although its Raft log may lead until it is
    * closed. No later change of leader or role is published.
    */
-  resign(log: LogComponent | null): void {
+  resign(log: LogPort | null): void {
     if (this.#hasResigned) return;
     this.#hasResigned = true;
     this.noLeader(log);

@@ -4,18 +4,18 @@ import { coordinationSettings } from '@cluster/leases';
 import { loadOf } from '../base/database-load.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { NodeContext } from '../context.ts';
-import type { CoordinationComponent } from '../coordination/ports.ts';
+import type { CoordinationPort } from '../coordination/ports.ts';
 import { corruptParts } from '../events/integrity-watch.ts';
 import type { Departure } from '../leave/departure.ts';
 import type { Lifecycle } from '../lifecycle/lifecycle.ts';
 import { unreadyAmong } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
-import type { BalancerComponent } from '../queries/ports.ts';
+import type { BalancerPort } from '../queries/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import type { LeadershipStatus } from '../replication/leadership.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
@@ -36,20 +36,20 @@ import { requestEngine } from '../replication/engine-versions.ts';
 import { activitiesOf } from './node-activity.ts';
 import { surveyPaths } from './path-survey.ts';
 import { encodeMatrix } from './path-wire.ts';
-import type { PathsComponent } from './ports.ts';
+import type { PathsPort } from './ports.ts';
 import { ReadinessAnnouncer } from './readiness-announcer.ts';
 import { recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 
 /** What health reporting reads of a running node. */
 export interface MonitoredNode {
   readonly components: {
-    readonly membership: MembershipComponent;
+    readonly membership: MembershipPort;
     readonly messenger: MessengerComponent;
-    readonly balancer: BalancerComponent;
-    readonly paths: PathsComponent;
+    readonly balancer: BalancerPort;
+    readonly paths: PathsPort;
     readonly quorum: QuorumComponent | null;
-    readonly coordination?: CoordinationComponent | null;
-    foundingProblem?(): string | null;
+    readonly coordination: CoordinationPort | null;
+    foundingProblem(): string | null;
   };
   readonly members: NodeMembership;
   readonly replicas: Replicas;
@@ -134,8 +134,8 @@ export class HealthReporter {
     const data = node?.replicas.data ?? null;
     const bootstrap = node?.bootstrap.health ?? null;
     const stopped = [
-      { name: 'the balancer', error: components?.balancer.failure?.() ?? null },
-      { name: 'the path probes', error: components?.paths.failure?.() ?? null },
+      { name: 'the balancer', error: components?.balancer.failure() ?? null },
+      { name: 'the path probes', error: components?.paths.failure() ?? null },
     ];
     const status = data?.log.status();
     const reports = node?.reports.all;
@@ -175,7 +175,7 @@ export class HealthReporter {
       isInMemory,
       needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
       eventLoopProblem: this.#eventLoop?.problem() ?? undefined,
-      recordsProblem: components?.coordination?.problem?.() ?? components?.foundingProblem?.() ?? null,
+      recordsProblem: components?.coordination?.problem() ?? components?.foundingProblem() ?? null,
       stuckMs: node === null ? 0 : (loadOf(database, context.logger)?.stuckMs ?? 0),
       sessionsAwait: node?.sessions?.awaits() ?? null,
       choice: bootstrap && {

@@ -1,6 +1,6 @@
 /** Collects the path measurements of every node. */
 import type { CallOptions } from '@cluster/core';
-import type { PathsComponent } from './ports.ts';
+import type { PathsPort } from './ports.ts';
 import type { MeasuredPath, PathMatrix } from '../types.ts';
 import { pathMatrix } from './path-matrix.ts';
 
@@ -10,7 +10,7 @@ export interface PathSurvey {
   readonly nodeId: string;
   /** All live nodes, including this one. */
   readonly nodes: readonly string[];
-  readonly paths: PathsComponent;
+  readonly paths: PathsPort;
 }
 
 /** A node that does not answer in time is listed as silent. */
@@ -19,9 +19,8 @@ export async function surveyPaths(
   { timeoutMs = timeoutMsDefault, signal }: CallOptions,
 ): Promise<PathMatrix> {
   const ask = async (node: string): Promise<readonly MeasuredPath[] | null> => {
-    if (node === nodeId) return paths.measured?.() ?? null;
     try {
-      return (await paths.ask?.(node, { timeoutMs, signal })) ?? null;
+      return node === nodeId ? paths.measured() : await paths.ask(node, { timeoutMs, signal });
     } catch {
       return null;
     }

@@ -5,16 +5,14 @@
 import { type Clock, ClusterError, type Done, type MetricsRegistry, type Outcome } from '@cluster/core';
 import type { HealthMonitor, HealthReport, PathHealth, ProbeAnswer, Prober } from '@cluster/health';
 import type { Transport } from '@cluster/transport';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import type { PathsComponent } from './ports.ts';
+import type { PathsPort } from './ports.ts';
 import { asClusterError } from '../errors.ts';
 import { decodePathReport, encodePathReport, type PathReport } from './path-wire.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import type { MeasuredPath } from '../types.ts';
-
-type Pings = Pick<MembershipComponent, 'ping' | 'heardMsAgo'>;
 
 /** The remaining time of a probe, which has two seconds, is for the connection. */
 const datagramTimeoutMs = 1000;
@@ -25,7 +23,7 @@ const connectionTimeoutMs = 600;
  * peer that should be connected and is not: only reachable nodes get queries.
  */
 export function pathProber(
-  pings: Pings,
+  pings: Pick<MembershipPort, 'ping'>,
   messenger: Pick<MessengerComponent, 'ping' | 'isConnected'>,
   isDirect: (peer: string) => boolean,
 ): Prober {
@@ -38,16 +36,16 @@ export function pathProber(
 }
 
 async function measure(
-  pings: Pings,
+  pings: Pick<MembershipPort, 'ping'>,
   messenger: Pick<MessengerComponent, 'ping'>,
   isDirect: (peer: string) => boolean,
   peer: string,
   count: number,
 ): Promise<Outcome<ProbeAnswer>> {
   try {
-    const train = await pings.ping?.(peer, { count, timeoutMs: datagramTimeoutMs });
-    const answered = train?.roundTripsMs.length ?? 0;
-    if (train !== undefined && answered > 0) {
+    const train = await pings.ping(peer, { count, timeoutMs: datagramTimeoutMs });
+    const answered = train.roundTripsMs.length;
+    if (answered > 0) {
       const sorted = train.roundTripsMs.toSorted((a, b) => a - b);
       const roundTripMs = sorted[answered >> 1] as number;
       // Other software that speaks this gossip answers single pings only.
@@ -112,13 +110,13 @@ export const trainOver = (messenger: Pick<MessengerComponent, 'request'>) => {
 export interface MeasuredPathsOptions {
   readonly monitor: HealthMonitor;
   readonly messenger: Pick<MessengerComponent, 'request' | 'handle' | 'onPeer'>;
-  readonly pings: Pings;
+  readonly pings: Pick<MembershipPort, 'heardMsAgo'>;
   readonly registry: MetricsRegistry;
 }
 
 const reportTimeoutMs = 1000;
 
-export class MeasuredPaths implements PathsComponent {
+export class MeasuredPaths implements PathsPort {
   readonly #options: MeasuredPathsOptions;
   readonly #connected = new Set<string>();
   /** Peers of a release that reports no paths. */
@@ -226,7 +224,7 @@ export class MeasuredPaths implements PathsComponent {
       work: path.work,
       relay: path.relay,
       relaySavesMs: path.relaySavesMs,
-      heardMsAgo: pings.heardMsAgo?.(path.peer) ?? null,
+      heardMsAgo: pings.heardMsAgo(path.peer),
     }));
     return { paths, doubted: [...doubted] };
   }

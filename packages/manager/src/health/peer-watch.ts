@@ -2,20 +2,20 @@
 import { BurstLimiter } from '../base/burst-limiter.ts';
 import type { NodeContext } from '../context.ts';
 import { capacityOf, tagNames, unreadyAmong } from '../membership/node-info.ts';
-import type { MembershipComponent, MemberView } from '../membership/ports.ts';
+import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import type { BalancerComponent, Endpoint } from '../queries/ports.ts';
+import type { BalancerPort, Endpoint } from '../queries/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { Growth } from './growth.ts';
 import { connectDelayMs, nodesToMeasure } from './measured-peers.ts';
-import type { PathsComponent } from './ports.ts';
+import type { PathsPort } from './ports.ts';
 
 export interface PeerWatchOptions {
   readonly context: NodeContext;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
-  readonly balancer: BalancerComponent;
-  readonly paths: PathsComponent;
+  readonly balancer: BalancerPort;
+  readonly paths: PathsPort;
   readonly replicas: Pick<Replicas, 'hosts'>;
 }
 
@@ -55,7 +55,7 @@ export class PeerWatch {
       this.#update();
     } catch (error) {
       const { balancer, paths } = this.#options;
-      if ((balancer.failure?.() ?? paths.failure?.() ?? null) === null) throw error;
+      if ((balancer.failure() ?? paths.failure()) === null) throw error;
     }
   }
 
@@ -81,12 +81,11 @@ export class PeerWatch {
     // A node whose path is not monitored may be unreachable; the first query to it will show.
     const isUsable = ({ id }: MemberView): boolean => !measured.has(id) || messenger.isConnected(id);
     // Sticky sessions leave a node that is no longer an endpoint. Strict ones stay until it is dead.
-    const endpoints =
-      balancer.isStrict === true
-        ? members.filter(({ state }) => state === 'Alive' || state === 'Suspect')
-        : alive.filter(isUsable);
+    const endpoints = balancer.isStrict
+      ? members.filter(({ state }) => state === 'Alive' || state === 'Suspect')
+      : alive.filter(isUsable);
     balancer.setEndpoints(endpoints.map(toEndpoint));
-    balancer.setUnready?.(unreadyAmong(endpoints));
+    balancer.setUnready(unreadyAmong(endpoints));
     for (const peer of measured) {
       if (this.#watched.has(peer)) continue;
       paths.watch(peer);

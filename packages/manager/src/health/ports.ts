@@ -40,3 +40,6 @@ export interface PathsComponent {
   stop(): void;
   metrics(): Readonly<Record<string, number>>;
 }
+
+/** What the features use: `complete-components.ts` fills in the optional members. */
+export type PathsPort = Required<PathsComponent>;

@@ -4,7 +4,7 @@
  */
 import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
 import { tagNames } from '../membership/node-info.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 
 /** A node that has recovered should get its share of the queries soon. An idle one should rarely wake up. */
 const pollMs = { announced: 250, changing: 1000, settled: 30_000 };
@@ -16,7 +16,7 @@ const graceMs = 2000;
 export interface ReadinessAnnouncerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly membership: Pick<MembershipComponent, 'setTag'>;
+  readonly membership: Pick<MembershipPort, 'setTag'>;
   readonly isReady: () => boolean;
   /** Whether the application holds readiness back, which is announced without delay. */
   readonly isHeld: () => boolean;
@@ -69,7 +69,7 @@ export class ReadinessAnnouncer {
     this.#isAnnounced = isUnready;
     const { logger, membership } = this.#options;
     try {
-      membership.setTag?.(tagNames.unready, isUnready ? '1' : null);
+      membership.setTag(tagNames.unready, isUnready ? '1' : null);
     } catch (error) {
       if (!this.#options.isMember()) return;
       // The application's metadata may fill the packet.

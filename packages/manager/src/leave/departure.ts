@@ -4,7 +4,7 @@ import { tagNames } from '../membership/node-info.ts';
 import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { marginOf, weakestOf } from '../replication/fault-tolerance.ts';
-import type { LogComponent } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import { GracefulLeave } from './graceful-leave.ts';
 import { LeavePermits } from './leave-permits.ts';
@@ -12,7 +12,7 @@ import { leaveSteps, type LeavingNode } from './leave-steps.ts';
 import { leaveTimings } from './leave.machine.ts';
 
 export interface DepartureOptions extends LeavingNode {
-  readonly log: LogComponent | null;
+  readonly log: LogPort | null;
   readonly reports: VoterReports;
   readonly onBug: (error: unknown) => void;
 }

@@ -12,11 +12,11 @@ import { farewellMs } from '../config.ts';
 import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { NodeQueries } from '../queries/node-queries.ts';
-import type { LogComponent } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeSessions } from '../sessions/node-sessions.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
@@ -32,7 +32,7 @@ const lockReleaseMs = 5000;
 
 export interface LeavingNode {
   readonly context: NodeContext;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly coordination: Coordination | null;
   readonly replicas: Replicas;
@@ -83,9 +83,9 @@ async function drainSessions(
   if (lost.length > 0) lifecycle.leaveCutShort(error);
 }
 
-async function transferLeadership({ context, messenger }: LeavingNode, log: LogComponent): Promise<void> {
+async function transferLeadership({ context, messenger }: LeavingNode, log: LogPort): Promise<void> {
   const { config, logger, nodeId } = context;
-  if (log.transferLeadership === undefined || log.status().role !== 'leader') return;
+  if (log.status().role !== 'leader') return;
   const { followers = [], voters } = log.status();
   // Writes wait during a transfer, so it must not go to a voter that is frozen or lagging.
   const matchIndex = (id: string): number => followers.find((one) => one.nodeId === id)?.matchIndex ?? 0;

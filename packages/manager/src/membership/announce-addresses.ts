@@ -1,7 +1,7 @@
 /** Connects both ends of the address announcements to the transport. */
 import type { Clock } from '@cluster/core';
 import type { Transport } from '@cluster/transport';
-import type { MembershipComponent } from './ports.ts';
+import type { MembershipPort } from './ports.ts';
 import { AddressAnnouncer, AddressFollower } from './node-addresses.ts';
 import { tagNames } from './node-info.ts';
 import { controlTypeIds } from '../messaging/control-messages.ts';
@@ -10,7 +10,7 @@ import type { MemberDirectory } from './directory.ts';
 /** At a node. */
 export function announceAddresses(
   transport: Pick<Transport, 'handle' | 'onEvent' | 'post'>,
-  membership: Pick<MembershipComponent, 'members' | 'onEvent'>,
+  membership: Pick<MembershipPort, 'members' | 'onEvent'>,
   clock: Clock,
 ): void {
   const addresses = (): ReadonlyMap<string, string> =>

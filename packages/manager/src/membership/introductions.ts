@@ -8,7 +8,7 @@
  */
 import { type ClusterError, decodeJson, encodeJson } from '@cluster/core';
 import * as z from 'zod';
-import type { MembershipComponent } from './ports.ts';
+import type { MembershipPort } from './ports.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import { asClusterError } from '../errors.ts';
 import { handleControl } from '../messaging/control.ts';
@@ -32,7 +32,7 @@ export const orderlyEnds: ReadonlySet<string> = new Set([
 
 export interface IntroductionsOptions {
   readonly messenger: MessengerComponent;
-  readonly membership: Pick<MembershipComponent, 'address' | 'vouch' | 'onKnownElsewhere'>;
+  readonly membership: Pick<MembershipPort, 'address' | 'vouch' | 'onKnownElsewhere'>;
   /** The other nodes that are alive. */
   readonly others: () => readonly string[];
   /** A peer has reported that a newer process with this node's certificate has started. */
@@ -50,7 +50,7 @@ export class Introductions {
     handleControl(options.messenger, controlMessages.introduction, (bytes, context) =>
       this.#receive(bytes, context),
     );
-    options.membership.onKnownElsewhere?.(() => {
+    options.membership.onKnownElsewhere(() => {
       this.#isKnownElsewhere = true;
       this.membersChanged();
     });
@@ -106,7 +106,7 @@ export class Introductions {
   }
 
   async #receive(bytes: Uint8Array, { from }: PeerContext): Promise<Uint8Array> {
-    this.#options.membership.vouch?.(from, decodeJson(addressSchema, bytes, accepted));
+    this.#options.membership.vouch(from, decodeJson(addressSchema, bytes, accepted));
     return noBytes;
   }
 }

@@ -4,7 +4,7 @@
  * would appear to have joined but could not connect to any node.
  */
 import { type Clock, type ClusterError, StallMeter } from '@cluster/core';
-import type { MembershipComponent } from './ports.ts';
+import type { MembershipPort } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
@@ -12,7 +12,7 @@ import { tagNames } from './node-info.ts';
 
 export interface JoinOptions {
   readonly clock: Clock;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly seeds: readonly string[];
   /** The replicas, to which this node connects in any case. */

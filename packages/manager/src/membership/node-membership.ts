@@ -9,7 +9,7 @@ import { Introductions, orderlyEnds } from './introductions.ts';
 import { join } from './join.ts';
 import { isManager, toNodeInfo } from './node-info.ts';
 import { PartitionWatch } from './partition-watch.ts';
-import type { MembershipComponent } from './ports.ts';
+import type { MembershipPort } from './ports.ts';
 import { RemovedMembers } from './removed-members.ts';
 
 export interface JoinRequest {
@@ -19,7 +19,7 @@ export interface JoinRequest {
 
 export interface NodeMembershipOptions {
   readonly context: NodeContext;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly dispatcher: Dispatcher;
   readonly metrics: ManagerMetrics;
@@ -49,7 +49,7 @@ export class NodeMembership {
       if (up) return;
       if (isOpen()) this.#introductions.connectionLost(peer, reason);
       // The connections of a killed process end immediately. All nodes then probe it concurrently, and confirm its failure sooner.
-      if (!orderlyEnds.has(reason)) membership.probeNext?.(peer);
+      if (!orderlyEnds.has(reason)) membership.probeNext(peer);
     });
     this.#serveMetadata();
   }

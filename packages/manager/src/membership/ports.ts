@@ -70,3 +70,6 @@ export interface MembershipComponent {
   stop(): Promise<void>;
   metrics(): Readonly<Record<string, number>>;
 }
+
+/** What the features use: `complete-components.ts` fills in the optional members. */
+export type MembershipPort = Required<MembershipComponent>;

@@ -2,7 +2,7 @@
  * Removes a node that will not return from every member list. Otherwise it would stay listed as dead for a day, and
  * block rolling restarts.
  */
-import type { MembershipComponent } from './ports.ts';
+import type { MembershipPort } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { isUnknownType } from '../errors.ts';
 import { handleControl, requestControl } from '../messaging/control.ts';
@@ -11,7 +11,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 const timeoutMs = 2000;
 
 export interface RemovedMembersParts {
-  readonly membership: Pick<MembershipComponent, 'forget'>;
+  readonly membership: Pick<MembershipPort, 'forget'>;
   readonly messenger: Pick<MessengerComponent, 'handle' | 'request'>;
   /** The other nodes that are alive. */
   readonly others: () => readonly string[];
@@ -58,11 +58,11 @@ export class RemovedMembers {
 
   #dropHere(nodeId: string, from: 'members' | 'seeds'): void {
     if (from === 'members') this.#forgetHere(nodeId, true);
-    else this.#parts.membership.forget?.(nodeId);
+    else this.#parts.membership.forget(nodeId);
   }
 
   #forgetHere(nodeId: string, redial = false): void {
-    this.#parts.membership.forget?.(nodeId, { redial });
+    this.#parts.membership.forget(nodeId, { redial });
     for (const listener of this.#listeners) listener(nodeId);
   }
 }

@@ -1,6 +1,6 @@
 import type { Clock, MetricsRegistry } from '@cluster/core';
 import type { Member, Swim } from '@cluster/swim';
-import type { MembershipChange, MembershipComponent, MemberView, MetadataView } from './ports.ts';
+import type { MembershipChange, MembershipPort, MemberView, MetadataView } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
 export function membershipComponent(
@@ -9,7 +9,7 @@ export function membershipComponent(
   registry: MetricsRegistry,
   scope: Readonly<Record<string, string>>,
   onError: (error: unknown) => void,
-): MembershipComponent {
+): MembershipPort {
   const listeners: ((change: MembershipChange) => void)[] = [];
   const { name: ownName } = swim.self;
   const view = (member: Member): MemberView => ({

@@ -7,11 +7,11 @@ import { type Clock, notBegun, type TimerHandle } from '@cluster/core';
 import type { Database, SessionMark, SqlValue, WriteAdmission } from '@cluster/transactions';
 import { type Deadline, renewed } from '../deadline.ts';
 import { managerError } from '../errors.ts';
-import type { LogComponent } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 
 export interface AdmissionsOptions {
   readonly clock: Clock;
-  readonly log: LogComponent | null;
+  readonly log: LogPort | null;
   readonly attemptTimeoutMs: number;
 }
 

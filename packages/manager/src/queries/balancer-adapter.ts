@@ -1,6 +1,6 @@
 import { Balancer, type BalancerConfigInput, type BalancerPorts, explanationLine } from '@cluster/balancer';
 import type { Clock } from '@cluster/core';
-import type { BalancerComponent, Endpoint, PathQuality, PickRequest } from './ports.ts';
+import type { BalancerPort, Endpoint, PathQuality, PickRequest } from './ports.ts';
 
 /** How often the balancer gets the state of the paths, while there are queries. */
 const pathsEveryMs = 1000;
@@ -14,7 +14,7 @@ const qualityOf = ({ score, work }: PathQuality): number | null =>
 export type BalancerSettings = BalancerConfigInput;
 
 /** A balancer for a client, which measures no paths. @throws ClusterError `BALANCER_CONFIG_INVALID` */
-export const clientBalancer = (settings: BalancerSettings, ports: BalancerPorts): BalancerComponent =>
+export const clientBalancer = (settings: BalancerSettings, ports: BalancerPorts): BalancerPort =>
   balancerComponent(new Balancer(settings, ports), { paths: () => [] }, ports.clock);
 
 /** @param paths the measured paths to the nodes. */
@@ -22,7 +22,7 @@ export function balancerComponent(
   balancer: Balancer,
   paths: { paths(): readonly PathQuality[] },
   clock: Clock,
-): BalancerComponent {
+): BalancerPort {
   let updatedMs = -Infinity;
   let hasRouted = false;
   let newEndpoints: readonly Endpoint[] | null = null;

@@ -92,7 +92,7 @@ export class LogWrites {
 
   #isApplied(index: number): boolean {
     const log = this.#options.replicas.serving(0)?.log;
-    return log === undefined || (log.position?.() ?? log.status()).appliedIndex >= index;
+    return log === undefined || log.position().appliedIndex >= index;
   }
 
   /** A follower mostly gets a result just before it applies the command, so it seldom has to ask its leader. */

@@ -5,7 +5,7 @@ import { mainParticipant, withCapturedParams } from '@cluster/transactions/datab
 import { Deadline } from '../deadline.ts';
 import { askAnother, logMissing, managerError } from '../errors.ts';
 import { toNodeInfo } from '../membership/node-info.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import type { Callers } from '../messaging/callers.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import { handleControl } from '../messaging/control.ts';
@@ -23,7 +23,7 @@ import { ReplicaReads } from './replica-reads.ts';
 import { RowStreams } from './row-streams.ts';
 
 export interface NodeQueriesOptions extends QueryRoutingOptions {
-  readonly membership: Pick<MembershipComponent, 'members'>;
+  readonly membership: Pick<MembershipPort, 'members'>;
   readonly guard: ClientGuard;
   readonly callers: Callers;
   readonly inFlight: InFlightCalls;
@@ -188,7 +188,7 @@ export class NodeQueries {
       dispatcher.setBuiltIn('Query', (message, _from, peer) => this.#serve(message, peer));
     dispatcher.setBuiltIn('HeartBeat', ({ load }, from) => {
       assertOpen('HeartBeat');
-      if (load !== null && from !== nodeId) balancer.report?.(from, load);
+      if (load !== null && from !== nodeId) balancer.report(from, load);
       const { term = 0, commitIndex = 0 } = replicas.data?.log.status() ?? {};
       return { kind: 'HeartBeat', nodeId, term, commitIndex, load: this.routing.load.report() };
     });

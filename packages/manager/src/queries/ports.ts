@@ -88,6 +88,9 @@ export interface BalancerComponent {
   metrics(): Readonly<Record<string, number>>;
 }
 
+/** What the features use: `complete-components.ts` fills in the optional members. */
+export type BalancerPort = Required<BalancerComponent>;
+
 /** What routing needs to know about the path to a peer. */
 export interface PathQuality {
   readonly peer: string;

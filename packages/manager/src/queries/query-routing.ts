@@ -14,7 +14,7 @@ import type { Replica } from '../replication/replica.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { LoadMeter } from './load.ts';
 import type { OwnWrites } from './own-writes.ts';
-import type { BalancerComponent } from './ports.ts';
+import type { BalancerPort } from './ports.ts';
 import { QueryService, type QueryServiceOptions } from './query-service.ts';
 import { RemoteQueries } from './remote.ts';
 import { RetryBudget } from './retry-budget.ts';
@@ -24,7 +24,7 @@ export interface QueryRoutingOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly dispatcher: Dispatcher;
-  readonly balancer: BalancerComponent;
+  readonly balancer: BalancerPort;
   readonly replicas: Replicas;
   readonly metrics: ManagerMetrics;
   /** The writes of this node, including those in earlier roles. */
@@ -104,12 +104,12 @@ export class QueryRouting {
       replicas: () => (database === null ? [] : replicas.hosts()),
       read: () => ({
         replica: this.main.replicaReport(),
-        demand: balancer.demand?.() ?? { queriesPerSecond: 0, keys: [] },
+        demand: balancer.demand(),
       }),
       onHeartbeat: (from, { replica, demand }) => {
         if (replica === null) return;
         this.main.reported(from, replica);
-        balancer.reportDemand?.(from, demand);
+        balancer.reportDemand(from, demand);
       },
     });
   }

@@ -8,7 +8,7 @@
 import { type CallOptions, failureOf, Shares } from '@cluster/core';
 import type { Database, QueryResult, SessionMark, SqlParams, SqlValue } from '@cluster/transactions';
 import { withNumbers } from '@cluster/transactions/database';
-import type { BalancerComponent, Route } from './ports.ts';
+import type { BalancerPort, Route } from './ports.ts';
 import type { Replica } from '../replication/replica.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import type { RetryBudget } from './retry-budget.ts';
@@ -70,7 +70,7 @@ export interface QueryOptions extends CallOptions {
 
 export interface QueryServiceOptions extends WritePipelineOptions, Pick<ReadRouterOptions, 'isStopped'> {
   readonly database: Database | null;
-  readonly balancer: BalancerComponent;
+  readonly balancer: BalancerPort;
   readonly budget: RetryBudget;
   readonly load: LoadMeter;
   readonly queryTimeoutMs: number;
@@ -311,8 +311,7 @@ export class QueryService {
 
   /** Null without a log. */
   #appliedIndex(): number | null {
-    const log = this.#options.replica?.log;
-    return (log?.position?.() ?? log?.status())?.appliedIndex ?? null;
+    return this.#options.replica?.log.position().appliedIndex ?? null;
   }
 
   #database(): Database {
@@ -389,7 +388,7 @@ export class QueryService {
     }
     if (!result) return null;
     metrics.add('queries_served');
-    balancer.countServed?.(undefined);
+    balancer.countServed(undefined);
     onRouted?.();
     const { columns, rows } = result;
     return { columns, rows, rowsAffected: 0, lastInsertRowid: null, nodeId, index };
@@ -420,8 +419,7 @@ export class QueryService {
     const { balancer, clock, queryTimeoutMs } = this.#options;
     const { key, sql, params, consistency, minIndex, sessionId } = request;
     const isShared = key !== undefined && consistency === 'stale' && sessionId === undefined;
-    if (!isShared || balancer.coalesce === undefined || balancer.isHotKey?.(key) !== true)
-      return this.#router.read(request, deadline);
+    if (!isShared || !balancer.isHotKey(key)) return this.#router.read(request, deadline);
     const question = JSON.stringify([minIndex, sql, ...params.map((one) => `${typeof one} ${String(one)}`)]);
     const answer = balancer.coalesce(key, question, () =>
       // Other callers may wait for the same response, so this caller's signal must not cancel it.
@@ -432,7 +430,7 @@ export class QueryService {
   }
 
   #readHere(request: LocalRead, deadline: Deadline): Promise<QueryResult> {
-    this.#options.balancer.countServed?.(request.key ?? undefined);
+    this.#options.balancer.countServed(request.key ?? undefined);
     return this.#options.load.count(() => this.#readFresh(request, deadline));
   }
 
@@ -505,7 +503,7 @@ export class QueryService {
       if (!hasWaited) {
         hasWaited = true;
         this.#options.metrics.add('reads_waited');
-        replica?.log.applyAtOnce?.();
+        replica?.log.applyAtOnce();
         continue;
       }
       if (

@@ -15,7 +15,7 @@ import { Silence } from '../messaging/silence.ts';
 import type { LoadReport, Priority } from '../types.ts';
 import { databaseError } from './database-error.ts';
 import type { ReadNeeds } from './own-writes.ts';
-import type { BalancerComponent, Route } from './ports.ts';
+import type { BalancerPort, Route } from './ports.ts';
 import { queryMessage, type RemotePort } from './remote.ts';
 import type { ReplicaChoice, RouteRequest } from './replica-choice.ts';
 import type { RetryBudget } from './retry-budget.ts';
@@ -36,7 +36,7 @@ export interface ReadRouterOptions {
   readonly clock: Clock;
   /** How long a node may be unresponsive. A read without latency history is hedged after this time, too. */
   readonly attemptTimeoutMs: number;
-  readonly balancer: Pick<BalancerComponent, 'hedge'>;
+  readonly balancer: Pick<BalancerPort, 'hedge'>;
   readonly budget: RetryBudget;
   readonly metrics: Pick<ManagerMetrics, 'add'>;
   readonly choice: Pick<ReplicaChoice, 'answered' | 'refused'>;
@@ -131,7 +131,6 @@ export class ReadRouter {
     deadline: Deadline,
   ): Promise<QueryResult> {
     const { attemptTimeoutMs, balancer, budget, clock, pick } = this.#options;
-    if (balancer.hedge === undefined) return this.#attempt(route, request, deadline);
     const at =
       (to: Route) =>
       (lost: AbortSignal): Promise<QueryResult> =>

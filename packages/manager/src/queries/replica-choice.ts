@@ -10,8 +10,8 @@
  *   than others.
  */
 import type { Clock } from '@cluster/core';
-import type { BalancerComponent, PickRequest, Route } from './ports.ts';
-import type { LogComponent, LogStatus } from '../replication/ports.ts';
+import type { BalancerPort, PickRequest, Route } from './ports.ts';
+import type { LogPort, LogStatus } from '../replication/ports.ts';
 import type { ReplicaReport } from '../messaging/control-schemas.ts';
 import { ReplicaPositions } from './replica-positions.ts';
 
@@ -20,8 +20,8 @@ export interface ReplicaChoiceOptions {
   readonly clock: Clock;
   /** Whether there is a database, which the replicas hold; otherwise every node can serve a query. */
   readonly hasDatabase: boolean;
-  readonly log: LogComponent | null;
-  readonly balancer: BalancerComponent;
+  readonly log: LogPort | null;
+  readonly balancer: BalancerPort;
   readonly replicas: () => readonly string[];
   /** The leader according to other nodes, while there is no log here. */
   readonly leader?: () => string | null;
@@ -64,7 +64,7 @@ export class ReplicaChoice {
 
   /** The node that `pick` would choose now, and why; null when no node can take the query. */
   explain(request: RouteRequest): string | null {
-    return this.#choose(request, (among) => this.#options.balancer.explain?.(among) ?? null);
+    return this.#choose(request, (among) => this.#options.balancer.explain(among));
   }
 
   #choose<T>(request: RouteRequest, ask: (among: PickRequest) => T | null): T | null {
@@ -138,7 +138,7 @@ export class ReplicaChoice {
     this.#positions.reached(index, nowMs);
     const hasApplied = (id: string): boolean =>
       id === nodeId
-        ? ((log?.position?.() ?? log?.status())?.appliedIndex ?? 0) >= index
+        ? (log?.position().appliedIndex ?? 0) >= index
         : this.#positions.hasApplied(id, index, nowMs);
     const upToDate = ids.filter(hasApplied);
     if (upToDate.length === ids.length) return undefined;

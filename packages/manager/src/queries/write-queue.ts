@@ -9,7 +9,7 @@
 import { type Clock, notBegun } from '@cluster/core';
 import { Semaphore } from '../base/semaphore.ts';
 import type { Deadline } from '../deadline.ts';
-import type { LogComponent } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 
 /** The database lags if it takes longer than this to apply a committed entry. */
 const lagMs = 50;
@@ -18,12 +18,12 @@ const limitAtStart = 8;
 
 export class WriteQueue {
   readonly #clock: Clock;
-  readonly #log: Pick<LogComponent, 'position' | 'status'>;
+  readonly #log: Pick<LogPort, 'position' | 'status'>;
   readonly #inFlight: Semaphore;
   /** A commit index that the database has yet to apply, and when it was observed. */
   #mark = { index: 0, atMs: 0 };
 
-  constructor(clock: Clock, log: Pick<LogComponent, 'position' | 'status'>) {
+  constructor(clock: Clock, log: Pick<LogPort, 'position' | 'status'>) {
     this.#clock = clock;
     this.#log = log;
     this.#inFlight = new Semaphore(clock, limitAtStart);
@@ -43,7 +43,7 @@ export class WriteQueue {
 
   #adapt(): void {
     const { permits } = this.#inFlight;
-    const { appliedIndex, commitIndex } = this.#log.position?.() ?? this.#log.status();
+    const { appliedIndex, commitIndex } = this.#log.position();
     const nowMs = this.#clock.nowMs();
     const isLagging = appliedIndex < this.#mark.index && nowMs - this.#mark.atMs > lagMs;
     if (isLagging) permits.limit = Math.max(limitMin, Math.floor(Math.min(permits.limit, permits.taken) / 2));

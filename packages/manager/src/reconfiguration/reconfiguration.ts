@@ -7,7 +7,7 @@ import type { RevocationsComponent } from '../coordination/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { controlStoreMissing, managerError } from '../errors.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl, orFailure } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -25,11 +25,11 @@ export interface ReconfigurationOptions {
   readonly messenger: MessengerComponent;
   readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'mayForget'>;
   readonly members: NodeMembership;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
   readonly quorum: QuorumComponent | null;
-  readonly revocations?: RevocationsComponent | null | undefined;
+  readonly revocations: RevocationsComponent | null;
   /** Describes the snapshots that a node is being sent, with their progress; empty if there are none. */
   readonly snapshotsTo: (nodeId: string) => Promise<string>;
 }

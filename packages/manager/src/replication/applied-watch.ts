@@ -3,9 +3,9 @@
  * log reports progress. A log without progress notifications is polled.
  */
 import type { Clock } from '@cluster/core';
-import type { LogComponent } from './ports.ts';
+import type { LogPort } from './ports.ts';
 
-type Log = Pick<LogComponent, 'status' | 'position' | 'onProgress'>;
+type Log = Pick<LogPort, 'position' | 'onProgress'>;
 
 interface Waiting {
   readonly index: number;
@@ -45,11 +45,11 @@ export class AppliedWatch {
 
   #appliedIndex(): number {
     const log = this.#log();
-    return (log?.position?.() ?? log?.status())?.appliedIndex ?? Infinity;
+    return log?.position().appliedIndex ?? Infinity;
   }
 
   #awaitProgress(): void {
-    this.#plan(this.#log()?.onProgress?.(this.#progressed) ?? null);
+    this.#plan(this.#log()?.onProgress(this.#progressed) ?? null);
     if (this.#cancel === null) this.#checkIn(this.#everyMs);
   }
 

@@ -263,16 +263,15 @@ function pin(
   backups: Promise<AsyncIterable<Uint8Array>>[],
 ): Promise<void> {
   return new Promise((resolve) => {
-    const backup =
-      log.backup?.({
-        ...label,
-        folder: group === 0 ? '.' : shardsFolder,
-        closingCommands: lock?.closingCommands,
-        onPinned: () => {
-          lock?.noteHolder();
-          resolve();
-        },
-      }) ?? Promise.reject(managerError('MANAGER_BACKUP_FAILED', 'This Raft log does not support backups.'));
+    const backup = log.backup({
+      ...label,
+      folder: group === 0 ? '.' : shardsFolder,
+      closingCommands: lock?.closingCommands,
+      onPinned: () => {
+        lock?.noteHolder();
+        resolve();
+      },
+    });
     backups.push(backup);
     backup.catch(() => resolve());
   });

@@ -9,7 +9,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
-import type { LogComponent } from './ports.ts';
+import type { LogPort } from './ports.ts';
 
 const pollMs = 1000;
 const timeoutMs = 5000;
@@ -21,7 +21,7 @@ export interface CommandVersionsOptions {
   readonly messenger: MessengerComponent;
   readonly databases: readonly { readonly group: number; readonly database: Database }[];
   /** Null while this node is not a member of the Raft group. */
-  readonly logOf: (group: number) => LogComponent | null;
+  readonly logOf: (group: number) => LogPort | null;
   readonly onBug: (error: unknown) => void;
 }
 

@@ -4,7 +4,7 @@ import type { DatabaseEngine } from '@cluster/transactions';
 import type { NodeContext } from '../context.ts';
 import { type ComparisonEvent, comparisonMachine } from './comparison.machine.ts';
 import type { EngineVersions } from './engine-versions.ts';
-import type { LogComponent } from './ports.ts';
+import type { LogPort } from './ports.ts';
 import type { Shard } from './shard.ts';
 
 const stepTimeoutMs = 30_000;
@@ -15,7 +15,7 @@ export interface ComparisonOptions {
   readonly engine: DatabaseEngine;
   readonly versions: EngineVersions;
   /** Null while this node is not a member. */
-  readonly log: () => LogComponent | null;
+  readonly log: () => LogPort | null;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -59,7 +59,7 @@ export class Comparison {
   }
 
   /** Null unless this node leads with a healthy replica, and its disk has room. */
-  #usableLog(): LogComponent | null {
+  #usableLog(): LogPort | null {
     const { log: logOf, shard } = this.#options;
     const log = logOf();
     const status = log?.status();

@@ -11,7 +11,7 @@ import { DivergenceSamples } from './divergence-samples.ts';
 import { DivergenceVote } from './divergence-vote.ts';
 import { EngineVersions, noEngine } from './engine-versions.ts';
 import { groupName } from './fault-tolerance.ts';
-import type { LogComponent } from './ports.ts';
+import type { LogPort } from './ports.ts';
 import type { VoterReports } from './voter-reports.ts';
 import type { Replicas } from './replicas.ts';
 import type { Shard } from './shard.ts';
@@ -110,7 +110,7 @@ export class Divergence {
     const { group, name } = shard;
     const { context, messenger, onBug, replicas } = this.#options;
     const { clock, nodeId, tracer } = context;
-    const logOf = (): LogComponent | null => replicas.logOf(group);
+    const logOf = (): LogPort | null => replicas.logOf(group);
     const { engine } = checksums;
     const versions = engine && new EngineVersions({ nodeId, group, engine, messenger, log: logOf });
     const comparison = versions && new Comparison({ context, shard, engine, versions, log: logOf, onBug });

@@ -7,7 +7,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { agreedMembers } from './committed-members.ts';
 import type { EngineReport } from './comparison.machine.ts';
-import type { LogComponent } from './ports.ts';
+import type { LogPort } from './ports.ts';
 
 /** Short, because the report of a divergence waits for the responses. */
 const timeoutMs = 2000;
@@ -41,7 +41,7 @@ export interface EngineVersionsOptions {
   readonly engine: DatabaseEngine;
   readonly messenger: MessengerComponent;
   /** Null while this node is not a member. */
-  readonly log: () => LogComponent | null;
+  readonly log: () => LogPort | null;
 }
 
 /** The engine versions of the members of one Raft group. */

@@ -4,7 +4,7 @@
  * data log has failed, no longer learns of changes, and transfers leadership instead.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import type { LogComponent, LogStatus, MemberChange } from './ports.ts';
+import type { LogPort, LogStatus, MemberChange } from './ports.ts';
 
 const checkIntervalMs = 1000;
 /** A caller is waiting for a change in progress. */
@@ -73,8 +73,8 @@ function changesOf(data: LogStatus, follower: LogStatus, expectedVoters: number)
 
 /** @param expectedVoters `voters.expect`, if the voters are managed automatically. */
 export function followMembers(
-  data: LogComponent,
-  follower: LogComponent,
+  data: LogPort,
+  follower: LogPort,
   clock: Clock,
   expectedVoters = Infinity,
 ): { cancel(): void } {
@@ -88,7 +88,7 @@ export function followMembers(
   const check = async (): Promise<void> => {
     timer = null;
     const [from, to] = [data.status(), follower.status()];
-    if (data.hasFailed?.() === true) {
+    if (data.hasFailed()) {
       const isDue = to.role === 'leader' && clock.nowMs() >= nextTransferMs;
       if (isDue && (await transferLeadership(follower, successors(to)[0])))
         nextTransferMs = clock.nowMs() + transferBackoffMs;
@@ -132,8 +132,8 @@ function successors(status: LogStatus): readonly string[] {
 }
 
 /** @returns whether it has succeeded. */
-async function transferLeadership(log: LogComponent, to: string | undefined): Promise<boolean> {
-  if (to === undefined || log.transferLeadership === undefined) return false;
+async function transferLeadership(log: LogPort, to: string | undefined): Promise<boolean> {
+  if (to === undefined) return false;
   return log.transferLeadership(to, { timeoutMs: checkIntervalMs }).then(
     () => true,
     () => false,

@@ -11,7 +11,7 @@
  * Limit: a process that was suspended trusts its old leader until its next election timeout.
  */
 import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
-import type { LogComponent, LogPosition } from './ports.ts';
+import type { LogPort, LogPosition } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 
 const barrierTimeoutMs = 2000;
@@ -19,7 +19,7 @@ const pauseMs = 50;
 
 export interface FreshnessOptions {
   readonly clock: Clock;
-  readonly log: LogComponent;
+  readonly log: LogPort;
   /** 0 = every replica is fresh enough, always. */
   readonly maxStalenessMs: number;
   readonly longWrites?: Pick<LongWrites, 'keptUpMs' | 'upToDateMs'> | null | undefined;
@@ -57,7 +57,7 @@ export class Freshness {
     const { log, longWrites, maxStalenessMs, shard } = this.#options;
     if (shard?.isUnverified === true) return false;
     if (maxStalenessMs === 0) return true;
-    const position = log.position?.() ?? log.status();
+    const position = log.position();
     // Only a voter notices a disconnection, by its election timeout.
     if (position.standing !== 'voter')
       return (
@@ -78,14 +78,14 @@ export class Freshness {
   get #isLeaderLongGone(): boolean {
     const { leaderlessMs } = this;
     const { log, maxStalenessMs } = this.#options;
-    return leaderlessMs !== null && leaderlessMs + (log.restMs?.() ?? 0) > maxStalenessMs;
+    return leaderlessMs !== null && leaderlessMs + log.restMs() > maxStalenessMs;
   }
 
   /** Whether the replica has caught up since its start or its last disconnection, and since then applies committed entries in time. */
   get isCaughtUp(): boolean {
     const { log, longWrites, maxStalenessMs } = this.#options;
     if (maxStalenessMs === 0) return true;
-    return this.#appliesInTime(log.position?.() ?? log.status()) || this.#isRecent(longWrites?.keptUpMs);
+    return this.#appliesInTime(log.position()) || this.#isRecent(longWrites?.keptUpMs);
   }
 
   #appliesInTime({ appliedIndex, commitIndex }: LogPosition): boolean {

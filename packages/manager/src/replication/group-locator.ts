@@ -72,8 +72,7 @@ export class GroupLocator {
   /** The other voters, in a stable order. */
   peers(): readonly string[] {
     const { dataVoters, log, nodeId } = this.#options;
-    const local = log();
-    const voters = local === null ? dataVoters() : (local.position?.() ?? local.status()).voters;
+    const voters = log()?.status().voters ?? dataVoters();
     // A replica without a leader may have missed its own removal, and all voters that it knows may have been replaced.
     const known = this.#timer === null ? voters : [...new Set([...voters, ...dataVoters()])];
     return known.filter((id) => id !== nodeId);

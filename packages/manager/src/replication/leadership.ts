@@ -12,7 +12,7 @@
  */
 import { aborted, type CallOptions, type Clock, type ClusterError, EventHub, onAbort } from '@cluster/core';
 import { calls } from '../arguments.ts';
-import type { LogComponent } from './ports.ts';
+import type { LogPort } from './ports.ts';
 import { logMissing, managerError } from '../errors.ts';
 import type { FailoverEvent, OverflowEvent, RaftRole } from '../types.ts';
 
@@ -58,7 +58,7 @@ export class Leadership {
   /** Throws while the manager is not running. */
   readonly #assertOpen: (what: string) => void;
   /** Null if there is no Raft log, and while the manager is not running. */
-  readonly #log: () => LogComponent | null;
+  readonly #log: () => LogPort | null;
 
   readonly #logFailure: () => ClusterError | null;
 
@@ -73,7 +73,7 @@ export class Leadership {
   constructor(
     clock: Clock,
     assertOpen: (what: string) => void,
-    log: () => LogComponent | null,
+    log: () => LogPort | null,
     logFailure: () => ClusterError | null,
     wallNow: () => number,
     eventQueue: number,
@@ -191,7 +191,7 @@ const timerMsMax = 2 ** 31 - 1;
 const timeoutSignal = (timeoutMs: number): AbortSignal =>
   AbortSignal.timeout(Math.ceil(Math.min(Math.max(timeoutMs, 0), timerMsMax)));
 
-export function leadershipOf(log: LogComponent | null): LeadershipStatus {
+export function leadershipOf(log: LogPort | null): LeadershipStatus {
   if (log === null) return noLog;
   const status = log.status();
   const { term, role, commitIndex, appliedIndex, lastIndex, voters, isCutOff = false } = status;

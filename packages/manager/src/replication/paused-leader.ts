@@ -3,7 +3,7 @@ import type { Clock, TimerHandle } from '@cluster/core';
 import { isPause } from '../base/disk-problem.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { DiskProblems } from './disk-problems.ts';
-import type { LogComponent } from './ports.ts';
+import type { LogPort } from './ports.ts';
 
 /** A transfer briefly blocks writes, and the other nodes may be paused as well. So attempts back off. */
 const delayMs = { min: 500, max: 30_000 };
@@ -13,7 +13,7 @@ export interface PausedLeaderOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly problems: Pick<DiskProblems, 'current' | 'onChange'>;
-  readonly logs: () => readonly (LogComponent | null)[];
+  readonly logs: () => readonly (LogPort | null)[];
   readonly messenger: Pick<MessengerComponent, 'isConnected'>;
 }
 
@@ -50,12 +50,12 @@ export class PausedLeader {
 
   async #transfer(): Promise<void> {
     const { logs, messenger, nodeId } = this.#options;
-    const led = logs().filter((log): log is LogComponent => log?.status().role === 'leader');
+    const led = logs().filter((log): log is LogPort => log?.status().role === 'leader');
     const attempt = led.length > 0 ? this.#attempts++ : 0;
     const transfers = led.map(async (log) => {
       const others = log.status().voters.filter((id) => id !== nodeId && messenger.isConnected(id));
       const to = others[attempt % others.length];
-      if (to !== undefined) await log.transferLeadership?.(to, { timeoutMs });
+      if (to !== undefined) await log.transferLeadership(to, { timeoutMs });
     });
     await Promise.allSettled(transfers);
   }

@@ -194,6 +194,9 @@ export interface LogComponent {
   stop(): Promise<void>;
 }
 
+/** What the features use: `complete-components.ts` fills in the optional members. */
+export type LogPort = Required<LogComponent>;
+
 /** Changes the members of a Raft group, whichever node is its leader. */
 export interface RosterComponent {
   add(nodeId: string, voter: boolean, deadline: Deadline): Promise<void>;

@@ -6,8 +6,8 @@
  * failed attempts back off.
  */
 import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
-import type { LogComponent } from './ports.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { LogPort } from './ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { tagNames } from '../membership/node-info.ts';
 
@@ -21,11 +21,11 @@ export interface PreferredLeaderOptions {
   readonly prefer: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly membership: Pick<MembershipComponent, 'members'>;
+  readonly membership: Pick<MembershipPort, 'members'>;
   readonly messenger: Pick<MessengerComponent, 'isConnected'>;
   /** Nodes in state `draining` are about to restart. */
   readonly balancer: { endpoints(): readonly { readonly nodeId: string; readonly state: string }[] };
-  readonly logs: () => readonly (LogComponent | null)[];
+  readonly logs: () => readonly (LogPort | null)[];
 }
 
 export class PreferredLeader {
@@ -75,13 +75,13 @@ export class PreferredLeader {
   }
 
   /** @returns false when it failed. */
-  async #transferLeadership(log: LogComponent | null, able: readonly string[]): Promise<boolean> {
+  async #transferLeadership(log: LogPort | null, able: readonly string[]): Promise<boolean> {
     const voters = log?.status().voters.filter((id) => able.includes(id)) ?? [];
     const to = voters[this.#attempts % Math.max(1, voters.length)];
     if (to === undefined) return true;
     this.#attempts++;
     try {
-      await log?.transferLeadership?.(to, { timeoutMs });
+      await log?.transferLeadership(to, { timeoutMs });
       return true;
     } catch (error) {
       const { logger, prefer } = this.#options;

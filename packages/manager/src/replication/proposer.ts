@@ -8,7 +8,7 @@
  */
 import { type Clock, ClusterError, complete, type Done } from '@cluster/core';
 import type { SessionMark, WriteSharing } from '@cluster/transactions';
-import type { Committed, LogComponent } from './ports.ts';
+import type { Committed, LogPort } from './ports.ts';
 import { Deadline, renewed } from '../deadline.ts';
 import { asClusterError, managerError, type ManagerErrorDetails } from '../errors.ts';
 import type { LongWrites } from './progress/long-writes.ts';
@@ -31,7 +31,7 @@ export interface ProposerOptions {
   readonly clock: Clock;
   /** Runs a function after this event loop iteration. Default: by a timer. */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
-  readonly log: LogComponent;
+  readonly log: LogPort;
   /** A lagging replica may take half of it to learn of a caller's client session. */
   readonly attemptTimeoutMs: number;
   /** The identity of this node: it owns the client sessions that it opens for itself. */
@@ -91,7 +91,7 @@ export class Proposer {
   proposeNow(command: Uint8Array, timeoutMs: number, dueMs: number, done: Done<Committed>): boolean {
     const { clock, log } = this.#options;
     const { marks } = this.#writer;
-    if (log.submit === undefined || marks === null) return false;
+    if (marks === null) return false;
     const mark = marks.takeNow();
     if (mark === null) return false;
     log.submit(command, { session: mark, timeoutMs }, (outcome) => {

@@ -1,8 +1,8 @@
 import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
-import type { LogChange, LogComponent, LogStatus } from './ports.ts';
+import type { LogChange, LogPort, LogStatus } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
-export function logComponent(raft: Raft, onError: (error: unknown) => void): Required<LogComponent> {
+export function logComponent(raft: Raft, onError: (error: unknown) => void): LogPort {
   const listeners: ((change: LogChange) => void)[] = [];
   const changeCalls = { begun: 0, ended: 0 };
   let hasFailed = false;

@@ -11,7 +11,7 @@ import {
   type WalConfigInput,
 } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
-import type { LogComponent } from './ports.ts';
+import type { LogPort } from './ports.ts';
 import { dataLogSettings, type ManagerConfig } from '../config.ts';
 import type { DiskProblems } from './disk-problems.ts';
 import { raftGroups } from './durable-state.ts';
@@ -65,7 +65,6 @@ export interface LogsOptions {
   readonly onError: (error: unknown) => void;
 }
 
-type OpenLog = Required<LogComponent>;
 type GroupPorts = Pick<RaftPorts, 'channel' | 'stateMachine'>;
 type GroupSettings = Pick<
   RaftConfigInput,
@@ -158,7 +157,7 @@ export class Logs {
    * Opens the databases' Raft logs, by group; none on a node without a log. The shards share one store on disk, so that writes in
    * the same tick need only one flush.
    */
-  async open(machines = this.#options.machines): Promise<ReadonlyMap<number, OpenLog>> {
+  async open(machines = this.#options.machines): Promise<ReadonlyMap<number, LogPort>> {
     const { config, logger, onError } = this.#options;
     const [main, ...shards] = machines;
     if (this.#voters === null || main === undefined) return new Map();
@@ -197,7 +196,7 @@ export class Logs {
   }
 
   /** Opens a small Raft group on demand, possibly long after the data group was bootstrapped. */
-  openBeside(data: LogComponent, name: string, settings: GroupSettings, ports: GroupPorts): Promise<Raft> {
+  openBeside(data: LogPort, name: string, settings: GroupSettings, ports: GroupPorts): Promise<Raft> {
     return this.#start(name, settings, ports, smallWal, {
       ofEmptyLog: [],
       derived: this.#derivedVoters(data),
@@ -216,10 +215,10 @@ export class Logs {
 
   async #openShards(
     shards: readonly ReplicatedMachine[],
-    data: LogComponent,
-  ): Promise<ReadonlyMap<number, OpenLog>> {
+    data: LogPort,
+  ): Promise<ReadonlyMap<number, LogPort>> {
     const { onError, ports } = this.#options;
-    const logs = new Map<number, OpenLog>();
+    const logs = new Map<number, LogPort>();
     if (shards.length === 0) return logs;
     const opened = await this.#openDirectory(raftGroups.shards.folder, this.#wal);
     const open = new Set(shards.map(({ group }) => group));
@@ -252,7 +251,7 @@ export class Logs {
     }
   }
 
-  #derivedVoters(data: LogComponent): readonly string[] {
+  #derivedVoters(data: LogPort): readonly string[] {
     const { nodeId } = this.#options;
     const { admission, leaderId, membersIndex, voters } = data.status();
     // A founder with a wiped disk reads the initial configuration again while it catches up, and must not act on it.

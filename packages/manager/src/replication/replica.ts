@@ -4,7 +4,7 @@ import type { SessionMark } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import { Freshness } from './freshness.ts';
-import type { Committed, LogComponent } from './ports.ts';
+import type { Committed, LogPort } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import { type CommandSource, Proposer, type ProposerOptions, withCommand } from './proposer.ts';
 import type { Shard } from './shard.ts';
@@ -26,7 +26,7 @@ export interface ReplicaOptions extends Pick<
 > {
   readonly clock: Clock;
   readonly group: number;
-  readonly log: LogComponent;
+  readonly log: LogPort;
   /** The database that applies the log; undefined for another kind of state machine. */
   readonly shard: Shard | undefined;
   readonly maxStalenessMs: number;
@@ -34,7 +34,7 @@ export interface ReplicaOptions extends Pick<
 
 export class Replica {
   readonly group: number;
-  readonly log: LogComponent;
+  readonly log: LogPort;
   readonly shard: Shard | undefined;
   readonly longWrites: LongWrites | null;
   readonly proposer: Proposer;
@@ -104,7 +104,7 @@ export class Replica {
   }
 
   /** Resolves once this replica has applied every acknowledged write, and its data is verified. */
-  barrier(call: Parameters<LogComponent['barrier']>[0], mayRedirect = false): Promise<number> {
+  barrier(call: Parameters<LogPort['barrier']>[0], mayRedirect = false): Promise<number> {
     const applied = this.longWrites?.readBarrier(call, mayRedirect) ?? this.log.barrier(call);
     const verified = this.verified(call);
     return verified === undefined ? applied : Promise.all([applied, verified]).then(([index]) => index);
@@ -122,7 +122,7 @@ export class Replica {
   /** Ends the calls that wait for the leader, so that they continue at another member. */
   interrupt(): void {
     const problem = `The replica of Raft group ${this.group} on this node no longer follows the leader.`;
-    this.log.failCalls?.(managerError('MANAGER_REPLICA_BEHIND', problem));
+    this.log.failCalls(managerError('MANAGER_REPLICA_BEHIND', problem));
   }
 
   stop(): void {

@@ -14,7 +14,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
-import type { LogChange, LogComponent, LogStatus } from './ports.ts';
+import type { LogChange, LogPort, LogStatus } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
 import { RemoteLog, serveRemoteLogs } from './remote-log.ts';
 import { Replica } from './replica.ts';
@@ -29,7 +29,7 @@ export type DataReplica = Replica & { readonly roster: RosterChanges };
 export interface DataGroup {
   readonly name: string;
   readonly database: Database | null;
-  readonly log: LogComponent;
+  readonly log: LogPort;
 }
 
 export interface ReplicasOptions {
@@ -37,8 +37,8 @@ export interface ReplicasOptions {
   /** All replicated databases, the main one first. */
   readonly databases: readonly Shard[];
   /** The Raft log of the data group; null on a node that is configured as a gateway. */
-  readonly log: LogComponent | null;
-  readonly shardLogs: ReadonlyMap<number, LogComponent>;
+  readonly log: LogPort | null;
+  readonly shardLogs: ReadonlyMap<number, LogPort>;
   readonly messenger: MessengerComponent;
   /** The status of the control store group: null while it opens or cannot follow, undefined if there is none. */
   readonly controlStoreStatus: () => LogStatus | null | undefined;
@@ -54,7 +54,7 @@ interface Group {
   readonly id: number;
   readonly shard: Shard | undefined;
   /** Null on a node that is configured as a gateway. */
-  readonly log: LogComponent | null;
+  readonly log: LogPort | null;
   readonly locator: GroupLocator;
   replica: Replica | null;
   /** Created on first use, and again after a change of role, so that no client session outlives a replaced log. */
@@ -125,7 +125,7 @@ export class Replicas {
   }
 
   /** The Raft log of the data group, whether or not this node is in its configuration. Null once it has failed. */
-  get openLog(): LogComponent | null {
+  get openLog(): LogPort | null {
     return this.failure === null ? this.#options.log : null;
   }
 
@@ -158,7 +158,7 @@ export class Replicas {
     return this.#groups.get(group)?.replica ?? null;
   }
 
-  logOf(group: number): LogComponent | null {
+  logOf(group: number): LogPort | null {
     return this.of(group)?.log ?? null;
   }
 
@@ -212,7 +212,7 @@ export class Replicas {
   /** The voters of the data group, as far as this node knows. */
   voters(): readonly string[] {
     const { advertisedVoters, context, log } = this.#options;
-    const { voters = [] } = log?.position?.() ?? log?.status() ?? {};
+    const { voters = [] } = log?.position() ?? {};
     if (voters.length > 0 && (this.data !== null || this.failure !== null)) return voters;
     const configured = context.config.voters ?? [];
     if (log === null && configured.length > 0) return this.#votersOfGateway(configured);
@@ -280,8 +280,7 @@ export class Replicas {
   #refresh(group: Group): void {
     if (this.#isStopped) return;
     const { id, failure, locator, log, replica: before } = group;
-    const isMember =
-      log !== null && failure === null && (log.position?.() ?? log.status()).standing !== 'none';
+    const isMember = log !== null && failure === null && log.position().standing !== 'none';
     if (isMember === (before !== null)) return locator.check();
     group.replica = isMember ? this.#replica(group, log) : null;
     group.remote = null;
@@ -293,7 +292,7 @@ export class Replicas {
     for (const listener of this.#listeners) listener(id);
   }
 
-  #replica(group: Group, log: LogComponent): Replica {
+  #replica(group: Group, log: LogPort): Replica {
     const { afterTurn, clock, config } = this.#options.context;
     const { attemptTimeoutMs, maxStalenessMs } = config;
     const { id, shard } = group;
@@ -340,7 +339,7 @@ export class Replicas {
     });
   }
 
-  #roster(log: LogComponent): RosterChanges {
+  #roster(log: LogPort): RosterChanges {
     const { context, controlStoreStatus, messenger, shardLogs } = this.#options;
     return new RosterChanges({
       nodeId: context.nodeId,

@@ -9,7 +9,7 @@
  * have. Otherwise a removed node could be stopped while it held the only replica of a shard.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import type { LogComponent, LogStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
+import type { LogPort, LogStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import { haveVotes, silentMembers } from './follow-members.ts';
@@ -19,7 +19,7 @@ const pauseMs = 20;
 export interface RosterOptions {
   readonly nodeId: string;
   readonly clock: Clock;
-  readonly log: LogComponent;
+  readonly log: LogPort;
   readonly attemptTimeoutMs: number;
   /** Whether this node has stopped, which ends every wait. */
   readonly isStopped: () => boolean;

@@ -7,7 +7,7 @@ import {
   type Participant,
   type StateMachine,
 } from '@cluster/transactions';
-import type { LogComponent } from './ports.ts';
+import type { LogPort } from './ports.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { LongWrites } from './progress/long-writes.ts';
@@ -25,7 +25,7 @@ export interface ShardOptions {
 
 /** The log of a shard, and the proposer that puts commands into the log exactly once. */
 export interface ShardLog {
-  readonly log: LogComponent;
+  readonly log: LogPort;
   readonly proposer: Proposer;
   /** Waits for the verdict on unverified data. Undefined: none is pending. */
   verified?(call: CallOptions): Promise<void> | undefined;

@@ -8,7 +8,7 @@ import type { NodeContext } from '../context.ts';
 import { isUnknownType } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { VoterReport } from '../messaging/control-schemas.ts';
@@ -21,23 +21,23 @@ import {
   type VoterSet,
   voterSetsOf,
 } from './fault-tolerance.ts';
-import type { LogComponent, LogStatus } from './ports.ts';
+import type { LogComponent, LogPort, LogStatus } from './ports.ts';
 import type { Replicas } from './replicas.ts';
 
 type Replica = VoterReport['replicas'][number];
 
 export interface VoterReportsOptions {
   readonly context: NodeContext;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
-  readonly log: LogComponent | null;
-  readonly shards?: ReadonlyMap<number, LogComponent> | undefined;
-  readonly coordination?: {
-    log?(): LogComponent | null;
-    logStatus?(): LogStatus | null | undefined;
-    logFailure?(): ClusterError | null;
+  readonly log: LogPort | null;
+  readonly shards?: ReadonlyMap<number, LogPort> | undefined;
+  readonly coordination: {
+    log(): LogPort | null;
+    logStatus(): LogStatus | null | undefined;
+    logFailure(): ClusterError | null;
   } | null;
   readonly quorum: { readonly log?: LogComponent | undefined } | null;
 }
@@ -153,7 +153,7 @@ export class VoterReports {
     const failureOf = (log: LogComponent | undefined) => log && this.#failures.get(log);
     const all = [
       ...Array.from(shards, ([group, log]) => [groupName(group), failureOf(log)] as const),
-      ['records', coordination?.logFailure?.()] as const,
+      ['records', coordination?.logFailure()] as const,
       ['quorum', failureOf(quorum?.log)] as const,
     ];
     return new Map(all.flatMap(([group, error]) => (error ? [[group, error]] : [])));
@@ -209,7 +209,7 @@ export class VoterReports {
     });
     // Reading its status opens the control store, which a node has done anyway once the voters have changed.
     const controlStore =
-      data.membersIndex > 0 ? coordination?.logStatus?.() : (coordination?.log?.()?.status() ?? undefined);
+      data.membersIndex > 0 ? coordination?.logStatus() : (coordination?.log()?.status() ?? undefined);
     if (controlStore === null) all.push({ group: 'records', state: 'none', ...noMembers });
     else if (controlStore !== undefined) all.push(of('records', controlStore));
     if (quorum?.log !== undefined) all.push(of('quorum', quorum.log.status()));
@@ -283,7 +283,7 @@ export class VoterReports {
   /** The control store opens on first use, and bootstrap may replace the quorum group. */
   #watchLogs(): void {
     const { coordination, log, quorum, shards } = this.#options;
-    for (const one of [log, ...(shards?.values() ?? []), coordination?.log?.(), quorum?.log]) {
+    for (const one of [log, ...(shards?.values() ?? []), coordination?.log(), quorum?.log]) {
       if (!one || this.#watched.has(one)) continue;
       this.#watched.add(one);
       one.onEvent((change) => {

@@ -4,14 +4,14 @@ import { coordinationSettings } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import type { NodeContext } from '../context.ts';
-import type { CoordinationComponent } from '../coordination/ports.ts';
+import type { CoordinationPort } from '../coordination/ports.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
-import type { MembershipComponent } from '../membership/ports.ts';
+import type { MembershipPort } from '../membership/ports.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
-import type { BalancerComponent } from '../queries/ports.ts';
+import type { BalancerPort } from '../queries/ports.ts';
 import { groupName, replicaIn } from '../replication/fault-tolerance.ts';
-import type { LogComponent } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import type { RestartGroup } from '../restart/agent.ts';
@@ -25,12 +25,12 @@ export interface OpenSessionsOptions extends Pick<
   'datacenterOf' | 'guard' | 'messenger'
 > {
   readonly context: NodeContext & { readonly tracing?: Tracing | undefined };
-  readonly controlStore: CoordinationComponent | null;
-  readonly membership: MembershipComponent;
+  readonly controlStore: CoordinationPort | null;
+  readonly membership: MembershipPort;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
   readonly reports: Pick<VoterReports, 'own'>;
-  readonly balancer: BalancerComponent;
+  readonly balancer: BalancerPort;
   readonly transactions: NodeTransactions | null;
   readonly inFlight: InFlightCalls;
   readonly events: EventHub<ClusterEvent>;
@@ -86,7 +86,7 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
         .map(({ group }, at) => [`shard ${at + 1}`, groupName(group), replicas.logOf(group)] as const);
       const logs = [
         ['data', 'data', replicas.logOf(0)] as const,
-        ['records', 'records', controlStore.log?.() ?? null] as const,
+        ['records', 'records', controlStore.log()] as const,
         ...shards,
       ];
       const { own } = options.reports;
@@ -104,8 +104,8 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
     onMigrated: () => metrics.add('session_migrations'),
     onRestartProgress: (progress) => {
       const leaving = progress !== null && downSteps.has(progress.step) ? progress.nodeId : null;
-      if (leaving !== null) balancer.drain?.(leaving);
-      if (drained !== null && drained !== leaving) balancer.resume?.(drained);
+      if (leaving !== null) balancer.drain(leaving);
+      if (drained !== null && drained !== leaving) balancer.resume(drained);
       drained = leaving;
       if (progress !== null)
         events.publish({ type: 'RestartProgressed', ...progress, at: wallClock.nowMs() });
@@ -116,7 +116,7 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
 }
 
 /** @param isSound false for a voter that lacks its data or its vote. It reports no progress, so that no coordinator counts it. */
-function groupOf(name: string, log: LogComponent, isDurable: boolean, isSound: boolean): RestartGroup {
+function groupOf(name: string, log: LogPort, isDurable: boolean, isSound: boolean): RestartGroup {
   return {
     report: () => {
       const { role, commitIndex, appliedIndex, voters, membersIndex } = log.status();
@@ -132,7 +132,7 @@ function groupOf(name: string, log: LogComponent, isDurable: boolean, isSound: b
       };
     },
     transferLeadership: (to) => {
-      log.transferLeadership?.(to, { timeoutMs: handoverMs }).catch(() => undefined);
+      log.transferLeadership(to, { timeoutMs: handoverMs }).catch(() => undefined);
     },
   };
 }

@@ -1,7 +1,7 @@
 /** Wires distributed transactions into a running node. */
 import type { Coordination } from '@cluster/leases';
 import type { NodeContext } from '../context.ts';
-import type { LogComponent } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { NodeTransactions, type NodeTransactionsOptions } from './node-transactions.ts';
 
@@ -13,7 +13,7 @@ export interface OpenTransactionsOptions extends Pick<
   readonly coordination: Coordination;
   readonly replicas: Replicas;
   /** The open Raft logs by group, whether or not this node is in their configuration. */
-  readonly logs: Iterable<readonly [number, LogComponent | null]>;
+  readonly logs: Iterable<readonly [number, LogPort | null]>;
 }
 
 export function openTransactions({

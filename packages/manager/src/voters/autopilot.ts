@@ -4,7 +4,7 @@ import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
-import type { MembershipComponent, MemberView } from '../membership/ports.ts';
+import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -15,7 +15,7 @@ import { bestSpare, type Change, type Server } from './plan.ts';
 
 export interface AutopilotOptions {
   readonly context: NodeContext;
-  readonly membership: MembershipComponent;
+  readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
@@ -57,7 +57,7 @@ const placeOf = (member?: MemberView): Pick<Server, 'datacenter' | 'rack'> => ({
 /** Tells a node that an operator removes it, so that it is not promoted again before its next start. */
 export async function withdraw(
   messenger: MessengerComponent,
-  membership: MembershipComponent,
+  membership: MembershipPort,
   nodeId: string,
 ): Promise<void> {
   if (isManaged(membership.members().find(({ id }) => id === nodeId)))

@@ -29,7 +29,12 @@ function makeNodes(names: readonly string[], old: readonly string[] = []) {
         tell: (report) => paths.tell(report),
       },
     );
-    const paths = new MeasuredPaths({ monitor, messenger, pings: {}, registry: new MetricsRegistry() });
+    const paths = new MeasuredPaths({
+      monitor,
+      messenger,
+      pings: { heardMsAgo: () => null },
+      registry: new MetricsRegistry(),
+    });
     messenger.requestPlan = async (to, typeId, bytes) => {
       asked.push(`${name} ${to}`);
       const handler = nodes.get(to)?.messenger.handlers.get(typeId);
@@ -124,7 +129,7 @@ it('each path metric in getAllMetrics() tracks the paths, in total and per peer'
     },
   );
   const messenger = new FakeMessenger();
-  const paths = new MeasuredPaths({ monitor, messenger, pings: {}, registry });
+  const paths = new MeasuredPaths({ monitor, messenger, pings: { heardMsAgo: () => null }, registry });
   for (const peer of ['n2', 'n3']) paths.watch(peer);
   expect(paths.metrics()).toMatchObject({ health_checks: 0, packet_loss_rate: 0 });
   expect(paths.metrics()).not.toHaveProperty(['packet_loss_rate{peer="n2"}']);

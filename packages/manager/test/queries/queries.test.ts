@@ -19,6 +19,7 @@ import { OwnWrites } from '../../src/queries/own-writes.ts';
 import { Failover } from '../../src/replication/failover.ts';
 import { Replica } from '../../src/replication/replica.ts';
 import { ClientTargets } from '../../src/client/client-targets.ts';
+import { completeBalancer } from '../../src/complete-components.ts';
 import { QueryService } from '../../src/queries/query-service.ts';
 import { RemoteQueries } from '../../src/queries/remote.ts';
 import { FakeBalancer, FakeDatabase, FakeLog } from '../fakes.ts';
@@ -80,7 +81,7 @@ function setUp(
     database,
     replica: voting ? replica : null,
     remote,
-    balancer,
+    balancer: completeBalancer(balancer),
     metrics,
     budget: new RetryBudget({ ratio, perSecond: 0 }, 0),
     load: new LoadMeter(database, () => 0.25),

@@ -1,5 +1,6 @@
 import { ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
+import { completeBalancer } from '../../src/complete-components.ts';
 import type { PickRequest } from '../../src/queries/ports.ts';
 import { ReplicaChoice, type ReplicaChoiceOptions } from '../../src/queries/replica-choice.ts';
 import { FakeBalancer, FakeLog } from '../fakes.ts';
@@ -20,7 +21,7 @@ function setUp(options: Partial<ReplicaChoiceOptions> = {}) {
     clock,
     hasDatabase: true,
     log,
-    balancer,
+    balancer: completeBalancer(balancer),
     replicas: () => ['n1', 'n2', 'n3'],
     isFresh: () => true,
     ...options,

@@ -8,7 +8,10 @@ const statusAt = (appliedIndex: number): LogStatus => ({ appliedIndex }) as LogS
 it('one timer polls for all waiters, and each is woken when its index is applied', async () => {
   const clock = new CountingClock();
   let applied = 3;
-  const watch = new AppliedWatch(clock, 20, () => ({ status: () => statusAt(applied) }));
+  const watch = new AppliedWatch(clock, 20, () => ({
+    position: () => statusAt(applied),
+    onProgress: () => null,
+  }));
   const woken: number[] = [];
   const stops = [4, 5, 5, 9].map((index) => {
     const stop = watch.until(index, () => {
@@ -38,7 +41,7 @@ it('a log that reports its progress needs a timer only while it is busy or canno
     return () => void (listener = listener === own ? null : listener);
   };
   const tell = (index: number): void => ((applied = index), listener?.());
-  const watch = new AppliedWatch(clock, 20, () => ({ status: () => statusAt(applied), onProgress }));
+  const watch = new AppliedWatch(clock, 20, () => ({ position: () => statusAt(applied), onProgress }));
   const woken: string[] = [];
   const wait = (index: number): void => {
     const stop = watch.until(index, () => (woken.push(`${index} at ${clock.nowMs()}`), stop()));

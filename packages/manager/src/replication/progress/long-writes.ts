@@ -6,11 +6,11 @@
 import { type ClusterError, onAbort } from '@cluster/core';
 import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
-import type { LogComponent } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import { type ReceivedReport, ReplicaProgress, type ReplicaProgressOptions } from './replica-progress.ts';
 import type { ProgressReport } from '../../messaging/control-schemas.ts';
 
-type BarrierOptions = Parameters<LogComponent['barrier']>[0];
+type BarrierOptions = Parameters<LogPort['barrier']>[0];
 type Applying = NonNullable<ProgressReport['applying']>;
 
 /** After a long entry, the replicas get this time for the entries behind it, and for an election that their load has caused. */
@@ -161,7 +161,7 @@ export class LongWrites {
 
   #isBehindVoter(visibleIndex: number | null): boolean {
     const { log } = this.#options;
-    const { voters } = log.position?.() ?? log.status();
+    const { voters } = log.position();
     return voters.some(
       (id) => (this.progress.reports.get(id)?.visibleIndex ?? 0) > (visibleIndex ?? Infinity),
     );

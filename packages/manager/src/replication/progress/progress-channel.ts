@@ -4,7 +4,7 @@ import { managerError } from '../../errors.ts';
 import { handleControl, requestControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
-import type { LogComponent } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { Shard } from '../shard.ts';
 import { LongWrites } from './long-writes.ts';
 import { pollTimeoutMs } from './replica-progress.ts';
@@ -15,7 +15,7 @@ export interface ProgressChannelOptions {
   readonly messenger: MessengerComponent;
   readonly databases: readonly Shard[];
   /** The Raft log of a group, whether or not this node is a member now. */
-  readonly logOf: (group: number) => LogComponent | null;
+  readonly logOf: (group: number) => LogPort | null;
   readonly onBug: (error: unknown) => void;
 }
 

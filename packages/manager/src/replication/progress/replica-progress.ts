@@ -14,7 +14,7 @@ import {
 } from '@cluster/core';
 import type { Database, HolderWatch } from '@cluster/transactions';
 import { loadOf } from '../../base/database-load.ts';
-import type { LogComponent, LogStatus } from '../ports.ts';
+import type { LogPort, LogStatus } from '../ports.ts';
 import { type ProgressEvent, replicaProgressMachine } from './progress.machine.ts';
 import type { ProgressReport, ReadBound } from '../../messaging/control-schemas.ts';
 
@@ -34,7 +34,7 @@ export interface ReplicaProgressOptions {
   readonly clock: Clock;
   readonly tracer: Tracer | undefined;
   readonly shard: { readonly group: number; readonly database: Database; readonly watch: HolderWatch };
-  readonly log: LogComponent;
+  readonly log: LogPort;
   /** Sends this replica's report to a member, and resolves to that of the member. */
   readonly exchange: (nodeId: string, report: ProgressReport) => Promise<ProgressReport>;
   readonly onBug: (error: unknown) => void;
@@ -113,7 +113,7 @@ export class ReplicaProgress {
   get visibleIndex(): number | null {
     const { shard, log } = this.#options;
     const visible = shard.database.visibleIndex?.() ?? null;
-    return visible === null ? null : Math.max(visible, (log.position?.() ?? log.status()).appliedIndex);
+    return visible === null ? null : Math.max(visible, log.position().appliedIndex);
   }
 
   report(): ProgressReport {

@@ -1,0 +1,142 @@
+/**
+ * The released component types have optional members, because a program may implement the types of an earlier release. They are filled in
+ * here, once, so that the features can rely on every member.
+ */
+import { complete } from '@cluster/core';
+import type { LocalLogsComponent } from './bootstrap/ports.ts';
+import type { Components } from './components.ts';
+import type { CoordinationComponent, CoordinationPort, RevocationsComponent } from './coordination/ports.ts';
+import { managerError, type ManagerErrorCode } from './errors.ts';
+import type { PathsComponent, PathsPort } from './health/ports.ts';
+import type { MembershipComponent, MembershipPort } from './membership/ports.ts';
+import type { BalancerComponent, BalancerPort } from './queries/ports.ts';
+import type { LogComponent, LogPort } from './replication/ports.ts';
+
+export interface NodeComponents extends Required<
+  Pick<Components, 'datacenterOf' | 'foundingProblem' | 'messenger' | 'quorum' | 'release' | 'serveBackups'>
+> {
+  readonly membership: MembershipPort;
+  readonly balancer: BalancerPort;
+  readonly paths: PathsPort;
+  readonly log: LogPort | null;
+  readonly shards: ReadonlyMap<number, LogPort>;
+  readonly localLogs: LocalLogsComponent | null;
+  readonly coordination: CoordinationPort | null;
+  readonly revocations: RevocationsComponent | null;
+}
+
+type Fallbacks<T> = Required<Pick<T, { [K in keyof T]-?: object extends Pick<T, K> ? K : never }[keyof T]>>;
+
+const ignore = (): void => undefined;
+const unsupported = (code: ManagerErrorCode, problem: string) => (): never => {
+  throw managerError(code, problem);
+};
+/** A component is wrapped only once, because features recognise a Raft log by its identity. */
+const wrappers = new WeakMap<object, object>();
+
+/** Our own adapters are complete, and are returned as they are. A copy of any other component would lose its private fields and getters. */
+function withFallbacks<T extends object>(given: T, fallbacks: Fallbacks<T>): Required<T> {
+  if (Object.keys(fallbacks).every((name) => Reflect.get(given, name) !== undefined))
+    return given as Required<T>;
+  const get = (_target: object, name: string): unknown => {
+    const member: unknown = Reflect.get(given, name) ?? Reflect.get(fallbacks, name);
+    return typeof member === 'function' ? member.bind(given) : member;
+  };
+  if (!wrappers.has(given)) wrappers.set(given, new Proxy({}, { get }));
+  return wrappers.get(given) as Required<T>;
+}
+
+export const completeLog = (log: LogComponent): LogPort =>
+  withFallbacks(log, {
+    submit: (command, options, done) => void complete(() => log.propose(command, options), done),
+    position: () => log.status(),
+    applyAtOnce: ignore,
+    onProgress: () => null,
+    failCalls: ignore,
+    hasFailed: () => false,
+    hasUnappliedCommands: () => false,
+    stayAwake: ignore,
+    restMs: () => 0,
+    applied: unsupported('MANAGER_NOT_VOTER', 'This Raft log does not support change feeds.'),
+    backup: async () => unsupported('MANAGER_BACKUP_FAILED', 'This Raft log does not support backups.')(),
+    transferLeadership: async () => undefined,
+  });
+
+export const completeMembership = (membership: MembershipComponent): MembershipPort =>
+  withFallbacks(membership, {
+    vouch: ignore,
+    probeNext: ignore,
+    forget: ignore,
+    setTag: ignore,
+    onKnownElsewhere: ignore,
+    ping: async () => ({ sent: 0, roundTripsMs: [] }),
+    heardMsAgo: () => null,
+  });
+
+export const completeBalancer = (balancer: BalancerComponent): BalancerPort =>
+  withFallbacks(balancer, {
+    isStrict: false,
+    setUnready: ignore,
+    // With this strategy, the balancer is asked for every read.
+    strategy: 'round-robin',
+    report: ignore,
+    explain: () => null,
+    isHotKey: () => false,
+    countServed: ignore,
+    demand: () => ({ queriesPerSecond: 0, keys: [] }),
+    reportDemand: ignore,
+    coalesce: (_key, _question, ask) => ask(),
+    hedge: (ask) => ask(new AbortController().signal),
+    onEvent: ignore,
+    drain: ignore,
+    resume: ignore,
+    failure: () => null,
+  });
+
+const completePaths = (paths: PathsComponent): PathsPort =>
+  withFallbacks(paths, {
+    beginCall: () => ignore,
+    ask: unsupported('MANAGER_INTERNAL', 'The path monitor of this manager has no reports.'),
+    measured: unsupported('MANAGER_INTERNAL', 'The path monitor of this manager has no reports.'),
+    measureBandwidth: unsupported(
+      'MANAGER_INTERNAL',
+      'The path monitor of this manager cannot measure bandwidth.',
+    ),
+    failure: () => null,
+  });
+
+/** Always wrapped, because its Raft log opens later, and is replaced. */
+const completeCoordination = (given: CoordinationComponent): CoordinationPort => ({
+  coordination: given.coordination,
+  problem: () => given.problem?.() ?? null,
+  log: () => {
+    const log = given.log?.();
+    return log ? completeLog(log) : null;
+  },
+  logStatus: () => given.logStatus?.(),
+  logFailure: () => given.logFailure?.() ?? null,
+  isUsed: () => given.isUsed?.() ?? false,
+  onUsed: (listener) => given.onUsed?.(listener),
+  keptRecords: async (isStale) => given.keptRecords?.(isStale) ?? [],
+  locateWith: (create) => given.locateWith?.(create),
+  leaveGroup: (isBootstrapping) => given.leaveGroup(isBootstrapping),
+  enterGroup: () => given.enterGroup(),
+  stop: () => given.stop(),
+});
+
+export const completeComponents = (given: Components): NodeComponents => ({
+  membership: completeMembership(given.membership),
+  messenger: given.messenger,
+  balancer: completeBalancer(given.balancer),
+  paths: completePaths(given.paths),
+  log: given.log && completeLog(given.log),
+  shards: new Map(Array.from(given.shards ?? [], ([group, log]) => [group, completeLog(log)])),
+  localLogs: given.localLogs ?? null,
+  quorum: given.quorum,
+  coordination: given.coordination ? completeCoordination(given.coordination) : null,
+  revocations: given.revocations ?? null,
+  datacenterOf: given.datacenterOf ?? (() => ''),
+  foundingProblem: () => given.foundingProblem?.() ?? null,
+  serveBackups: (take) => given.serveBackups?.(take),
+  release: async () => given.release?.(),
+});
