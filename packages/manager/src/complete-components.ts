@@ -10,6 +10,7 @@ import { managerError, type ManagerErrorCode } from './errors.ts';
 import type { PathsComponent, PathsPort } from './health/ports.ts';
 import type { MembershipComponent, MembershipPort } from './membership/ports.ts';
 import type { BalancerComponent, BalancerPort } from './queries/ports.ts';
+import { dataGroup } from './replication/durable-state.ts';
 import type { LogComponent, LogPort } from './replication/ports.ts';
 
 export interface NodeComponents extends Required<
@@ -18,8 +19,8 @@ export interface NodeComponents extends Required<
   readonly membership: MembershipPort;
   readonly balancer: BalancerPort;
   readonly paths: PathsPort;
-  readonly log: LogPort | null;
-  readonly shards: ReadonlyMap<number, LogPort>;
+  /** The Raft logs of the data group and the shards, in that order; none on a gateway. */
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly localLogs: LocalLogsComponent | null;
   readonly coordination: CoordinationPort | null;
   readonly revocations: RevocationsComponent | null;
@@ -129,8 +130,11 @@ export const completeComponents = (given: Components): NodeComponents => ({
   messenger: given.messenger,
   balancer: completeBalancer(given.balancer),
   paths: completePaths(given.paths),
-  log: given.log && completeLog(given.log),
-  shards: new Map(Array.from(given.shards ?? [], ([group, log]) => [group, completeLog(log)])),
+  logs: new Map(
+    [[dataGroup, given.log] as const, ...(given.shards ?? [])].flatMap(([group, log]) =>
+      log === null ? [] : [[group, completeLog(log)]],
+    ),
+  ),
   localLogs: given.localLogs ?? null,
   quorum: given.quorum,
   coordination: given.coordination ? completeCoordination(given.coordination) : null,

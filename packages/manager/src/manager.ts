@@ -45,6 +45,7 @@ import { endingPromptly } from './queries/row-iterator.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
 import type { BackupOptions } from './replication/backup.ts';
+import { dataGroup } from './replication/durable-state.ts';
 import type { Leadership } from './replication/leadership.ts';
 import { checkRestartOptions, type RollingRestartOptions } from './restart/service.ts';
 import { Runtime } from './runtime.ts';
@@ -93,7 +94,7 @@ export class PortableManager implements AsyncDisposable {
     this.leadership = runtime.leadership;
     this.transactions = new Transactions(
       (call) => (runtime.running(call).transactions ?? controlStoreMissing(call)).parts,
-      () => runtime.own.transactionEnded(),
+      () => runtime.own.data.transactionEnded(),
       (work) => this.#traced(() => callSpan('transaction'), work),
     );
     this.sessions = new SessionAccess(
@@ -112,9 +113,9 @@ export class PortableManager implements AsyncDisposable {
       manager: this,
       channel: runtime.gatewayChannel,
       tracer: environment.tracer,
-      wroteElsewhere: () => runtime.own.transactionEnded(),
+      wroteElsewhere: () => runtime.own.data.transactionEnded(),
       onBug: (error) => runtime.lifecycle.componentFailed(asClusterError(error)),
-      hasReplica: () => (runtime.node?.replicas.serving(0) ?? null) !== null,
+      hasReplica: () => (runtime.node?.replicas.serving(dataGroup) ?? null) !== null,
     });
   }
 
@@ -222,7 +223,7 @@ export class PortableManager implements AsyncDisposable {
     const { queries } = this.#runtime.running('explainRoute');
     throwIfAborted(options.signal);
     return (
-      (await queries.routing.main.explain(queries.routeRequest(sql, options), this.#runtime.own)) ??
+      (await queries.routing.main.explain(queries.routeRequest(sql, options), this.#runtime.own.data)) ??
       noEndpoint()
     );
   }
@@ -412,7 +413,7 @@ export class PortableManager implements AsyncDisposable {
     calls.check('barrier', {}, options);
     const { queries } = this.#runtime.running('barrier');
     const deadline = queryDeadline(this.#environment, options).ofRead();
-    return this.#runtime.inFlight.during(() => queries.barrier(options.group ?? 0, deadline));
+    return this.#runtime.inFlight.during(() => queries.barrier(options.group ?? dataGroup, deadline));
   }
 
   /**
@@ -434,7 +435,7 @@ export class PortableManager implements AsyncDisposable {
     calls.check('openSession', {}, options);
     return this.#runtime
       .running('openSession')
-      .queries.openSession(options.group ?? 0, queryDeadline(this.#environment, options));
+      .queries.openSession(options.group ?? dataGroup, queryDeadline(this.#environment, options));
   }
 
   /**

@@ -54,6 +54,7 @@ import { openRevocations } from './coordination/revocations.ts';
 import { Relays } from './health/relays.ts';
 import { packageLogger } from './base/package-logger.ts';
 import { scopedMetrics } from './base/scoped-metrics.ts';
+import { dataGroup, shardsIn } from './replication/durable-state.ts';
 
 /** Where one of these is smaller than its default, a sender may have to wait for acknowledgements. */
 const senderBounds = [
@@ -123,7 +124,7 @@ async function openNode(
   const { config, logger, metrics, nodeId, shards: databases, tracer } = parts;
   const machines =
     parts.database === undefined
-      ? [{ group: 0, stateMachine: parts.stateMachine ?? volatileStateMachine() }, ...databases]
+      ? [{ group: dataGroup, stateMachine: parts.stateMachine ?? volatileStateMachine() }, ...databases]
       : databases;
   const { bootId, clock, wallClock } = ports;
   const closers: (() => Promise<void> | void)[] = [];
@@ -204,8 +205,8 @@ async function openNode(
       onError,
     });
     for (const log of opened.values()) closers.push(() => log.stop());
-    const log = opened.get(0) ?? null;
-    const shards = new Map([...opened].filter(([group]) => group !== 0));
+    const log = opened.get(dataGroup) ?? null;
+    const shards = new Map(shardsIn(opened));
     throwIfAborted(signal);
     const quorum = await replaceableQuorum(
       () => openQuorum({ ...parts, clock, bootId, swim, messenger, logs, data: log, onError }),

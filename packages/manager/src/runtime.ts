@@ -26,12 +26,13 @@ import { Dispatcher } from './messaging/dispatcher.ts';
 import { InFlightCalls } from './messaging/in-flight-calls.ts';
 import { ClientGuard } from './queries/client-permissions.ts';
 import { NodeQueries } from './queries/node-queries.ts';
-import { OwnWrites } from './queries/own-writes.ts';
+import { OwnWritesByGroup } from './queries/own-writes.ts';
 import { GatewayChannel, SqlStreamChannel } from './queries/sql-streams.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
 import { Backups } from './replication/backup.ts';
 import { CommandVersions } from './replication/command-version.ts';
 import { Divergence } from './replication/divergence.ts';
+import { dataGroup, shardsIn } from './replication/durable-state.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
 import type { LogPort } from './replication/ports.ts';
 import { PreferredLeader } from './replication/preferred-leader.ts';
@@ -79,7 +80,7 @@ export class Runtime {
   /** The calls that this node completes before it leaves. */
   readonly inFlight = new InFlightCalls();
   /** The writes of this manager, which its reads must see. */
-  readonly own = new OwnWrites();
+  readonly own = new OwnWritesByGroup();
   readonly sqlStreams = new SqlStreamChannel();
   readonly gatewayChannel = new GatewayChannel();
   /** Null before the start. */
@@ -136,7 +137,7 @@ export class Runtime {
       {
         term: () => (this.lifecycle.isOpen ? (this.node?.replicas.term ?? 0) : 0),
         askVoters: () => {
-          const locator = this.node?.replicas.locate(0);
+          const locator = this.node?.replicas.dataLocator;
           // With automatic voters, the cluster may not exist yet.
           const mayFind =
             locator !== undefined && (config.autopilot !== undefined || locator.peers().length > 0);
@@ -205,7 +206,7 @@ export class Runtime {
   }
 
   get #dataLog(): LogPort | null {
-    return this.lifecycle.isOpen ? (this.node?.replicas.logOf(0) ?? null) : null;
+    return this.lifecycle.isOpen ? (this.node?.replicas.dataLog ?? null) : null;
   }
 
   #started(): RunningNode {
@@ -215,7 +216,7 @@ export class Runtime {
 
   #stateChanged(state: LifecycleState): void {
     if (!this.lifecycle.isOpen) {
-      if (this.node !== null) this.events.resign(this.node.replicas.logOf(0));
+      if (this.node !== null) this.events.resign(this.node.replicas.dataLog);
       if (state !== 'starting') this.#search?.stop();
     }
     this.events.publish({ type: 'LifecycleChanged', state });
@@ -267,7 +268,6 @@ export class Runtime {
       new Replicas({
         ...shared,
         databases: context.shards ?? [],
-        shardLogs: components.shards,
         controlStoreStatus: () => {
           const status = components.coordination?.logStatus();
           return status === undefined && reports.isControlStoreStranded ? null : status;
@@ -289,8 +289,8 @@ export class Runtime {
           members,
           replicas,
           onBug,
-          hasWritten: () => this.own.index > 0,
-          onDiscard: () => this.events.noLeader(replicas.logOf(0)),
+          hasWritten: () => own.data.index > 0,
+          onDiscard: () => this.events.noLeader(replicas.dataLog),
         },
         components.localLogs,
       ),
@@ -312,7 +312,7 @@ export class Runtime {
     );
     const changes = this.#own(new NodeChanges({ ...shared, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
-    this.gatewayChannel.open(messenger, context.nodeId, replicas.locate(0));
+    this.gatewayChannel.open(messenger, context.nodeId, replicas.dataLocator);
     const queries = this.#own(
       new NodeQueries({
         ...shared,
@@ -335,7 +335,7 @@ export class Runtime {
           messenger,
           replicas,
           onBug,
-          logs: [[0, components.log], ...components.shards],
+          logs: components.logs,
           onSettled: ({ id, participant }, outcome) =>
             this.events.transactionSettled(id, participant, outcome),
         }),
@@ -429,7 +429,7 @@ export class Runtime {
       bootstrap.connectionsChanged();
       events.publish({ type: up ? 'PeerUp' : 'PeerDown', nodeId: peer, reason });
     });
-    components.log?.onEvent((change) => {
+    replicas.openLog?.onEvent((change) => {
       // Bootstrap may have replaced the Raft log.
       if (this.#isQuiescenceDisabled) this.disableQuiescence();
       bootstrap.reconsider();
@@ -480,14 +480,14 @@ export class Runtime {
   async #closeComponents(): Promise<(string | null)[]> {
     const components = this.#components;
     if (components === null) return [];
-    const { balancer, coordination, log, membership, messenger, paths, quorum, shards } = components;
+    const { balancer, coordination, logs, membership, messenger, paths, quorum } = components;
     paths.stop();
     balancer.stop();
     return [
       await settle(coordination?.stop()),
       await settle(quorum?.stop()),
-      ...(await Promise.all([...shards.values()].map((shard) => settle(shard.stop())))),
-      await settle(log?.stop()),
+      ...(await Promise.all(shardsIn(logs).map(([, shard]) => settle(shard.stop())))),
+      await settle(logs.get(dataGroup)?.stop()),
       await settle(membership.stop()),
       await settle(messenger.close()),
       await settle(components.release()),

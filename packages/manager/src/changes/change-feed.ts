@@ -8,6 +8,7 @@ import type { AppliedEntry } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
+import { dataGroup } from '../replication/durable-state.ts';
 import { areInDifferentHistories } from '../replication/earlier-history.ts';
 import { decodeChange } from './wire.ts';
 
@@ -31,8 +32,8 @@ export interface ChangeFeedOptions {
     question: { readonly group: number; readonly fromIndex: number },
     signal: AbortSignal | undefined,
   ) => Promise<ClusterMessage | undefined>;
-  /** Learns of each change to the main database before the reader does, so that a query after a change sees it. */
-  readonly own: { observed(index: number): void };
+  /** Learns of each change before the reader does, so that a query after a change sees it. */
+  readonly own: { of(group: number): { observed(index: number): void } };
   /** False once the manager leaves or stops. */
   readonly isOpen: () => boolean;
 }
@@ -42,7 +43,7 @@ const pauseMs = 100;
 /** Ends when the signal aborts or the manager stops. @throws ClusterError `MANAGER_CHANGES_GONE`, `MANAGER_RIGHT_MISSING` */
 export const followChanges = (
   feed: ChangeFeedOptions,
-  { fromIndex, group = 0, signal: given }: ChangeOptions,
+  { fromIndex, group = dataGroup, signal: given }: ChangeOptions,
 ): AsyncGenerator<AppliedEntry, void, undefined> =>
   interruptible(given, (signal) => {
     const reader = new ChangeReader(feed, group, signal);
@@ -74,7 +75,7 @@ class ChangeReader {
     for (let page = await this.read(await start); page !== null; page = await this.read(page.nextIndex))
       for (const change of page.changes) {
         if (!this.#isWanted()) return;
-        if (this.#group === 0) this.#feed.own.observed(change.index);
+        this.#feed.own.of(this.#group).observed(change.index);
         yield change;
       }
   }

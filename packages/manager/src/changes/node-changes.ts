@@ -3,6 +3,7 @@ import type { Clock } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import type { MessageOf } from '../messaging/messages.ts';
+import { dataGroup } from '../replication/durable-state.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { type ChangeFeedOptions, type ChangeOptions, codeOf, followChanges } from './change-feed.ts';
 import { ChangeSource, indexGone, patienceMs } from './change-source.ts';
@@ -37,7 +38,7 @@ export class NodeChanges {
   /** A client ends its feed only when all its nodes report that the index is gone. So a node without a replica asks one that has. */
   async #refuseIfGone(request: MessageOf<'ReplicationLog'>, signal: AbortSignal): Promise<void> {
     const { dispatcher, replicas } = this.#options;
-    const [replica] = replicas.locate(0).candidates();
+    const [replica] = replicas.dataLocator.candidates();
     if (replica === undefined || request.fromIndex === 0) return;
     await dispatcher
       .send(replica, request, { timeoutMs: goneTimeoutMs, failFast: true, signal })
@@ -62,8 +63,7 @@ export class NodeChanges {
         own,
         // The local replica comes first: reading it needs no network.
         sources: (group) => {
-          const isKnown = replicas.databases.some((shard) => shard.group === group);
-          const others = replicas.locate(isKnown ? group : 0).peers();
+          const others = replicas.locate(replicas.databaseOf(group) === null ? dataGroup : group).peers();
           return replicas.serving(group) === null ? others : [nodeId, ...others];
         },
         ask: (to, { group, fromIndex }, signal) =>

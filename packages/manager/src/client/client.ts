@@ -20,7 +20,7 @@ import { decodeWriterAnswer } from '../messaging/writer-wire.ts';
 import { joinIdempotencyKey } from '../queries/idempotency-key.ts';
 import { ClientTargets } from './client-targets.ts';
 import { Failover } from '../replication/failover.ts';
-import { OwnWrites } from '../queries/own-writes.ts';
+import { OwnWritesByGroup } from '../queries/own-writes.ts';
 import type { QueryOptions } from '../queries/query-service.ts';
 import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
 import { endingPromptly } from '../queries/row-iterator.ts';
@@ -59,7 +59,7 @@ export class PortableClient implements AsyncDisposable {
   readonly sessions: Pick<Sessions, 'call' | 'end' | 'listen'>;
   readonly #remote: RemoteQueries;
   readonly #reads: ClientReads;
-  readonly #own = new OwnWrites();
+  readonly #own = new OwnWritesByGroup();
   #closed = false;
 
   /** @internal Applications call `connect()` of `@cluster/manager/node`. */
@@ -134,7 +134,8 @@ export class PortableClient implements AsyncDisposable {
     const { consistency = 'read-your-writes', key, minIndex = 0, local = false } = options;
     const { idempotencyKey, session, sessionId, priority } = options;
     const deadline = this.#deadline(options);
-    const needs = consistency === 'read-your-writes' ? this.#own.needs(minIndex) : { consistency, minIndex };
+    const needs =
+      consistency === 'read-your-writes' ? this.#own.data.needs(minIndex) : { consistency, minIndex };
     const read = { sql, params, key, ...needs, priority, sessionId };
     const mayBeRead = session === undefined && idempotencyKey === undefined;
     const result = mayBeRead ? await this.#reads.read(read, local, deadline) : null;
@@ -147,7 +148,7 @@ export class PortableClient implements AsyncDisposable {
         routed: local,
         actor: null,
       };
-      return this.#own.write(() => this.#remote.write(write, session, priority, deadline));
+      return this.#own.data.write(() => this.#remote.write(write, session, priority, deadline));
     }
     return consistency === 'read-your-writes' && minIndex === 0 ? { ...result, index: null } : result;
   }

@@ -4,7 +4,6 @@ import { tagNames } from '../membership/node-info.ts';
 import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { marginOf, weakestOf } from '../replication/fault-tolerance.ts';
-import type { LogPort } from '../replication/ports.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import { GracefulLeave } from './graceful-leave.ts';
 import { LeavePermits } from './leave-permits.ts';
@@ -12,7 +11,6 @@ import { leaveSteps, type LeavingNode } from './leave-steps.ts';
 import { leaveTimings } from './leave.machine.ts';
 
 export interface DepartureOptions extends LeavingNode {
-  readonly log: LogPort | null;
   readonly reports: VoterReports;
   readonly onBug: (error: unknown) => void;
 }
@@ -26,9 +24,9 @@ export class Departure {
 
   constructor(options: DepartureOptions) {
     this.#options = options;
-    const { context, log, messenger, onBug, replicas, reports } = options;
+    const { context, messenger, onBug, replicas, reports } = options;
     const { clock, config, nodeId, tracer } = context;
-    const status = () => replicas.logOf(0)?.status() ?? null;
+    const status = () => replicas.dataLog?.status() ?? null;
     const shared = { nodeId, clock, tracer, timings: leaveTimings, status, onBug };
     this.#permits = new LeavePermits({
       ...shared,
@@ -47,7 +45,7 @@ export class Departure {
     }));
     // A sole voter elects itself while its log opens, before any listener exists.
     this.#permits.refresh();
-    log?.onEvent(() => void this.#permits.refresh());
+    replicas.openLog?.onEvent(() => void this.#permits.refresh());
     replicas.onChange(() => void this.#permits.refresh());
   }
 
@@ -110,10 +108,7 @@ export class Departure {
 
   #decide(nodeId: string): Promise<string | null> {
     // A quiesced leader rarely hears from its followers. The barrier wakes the group, so that the retry sees who is up.
-    this.#options.replicas
-      .logOf(0)
-      ?.barrier({ timeoutMs: barrierMs })
-      .catch(() => undefined);
+    this.#options.replicas.dataLog?.barrier({ timeoutMs: barrierMs }).catch(() => undefined);
     return new Promise((resolve) => this.#permits.request(nodeId, resolve));
   }
 

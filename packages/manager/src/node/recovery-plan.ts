@@ -7,7 +7,13 @@ import type { LogSeed } from '@cluster/raft';
 import { type LogPlace, readSurvivingLog, survivingGroups } from '@cluster/raft/node';
 import * as z from 'zod';
 import { managerError } from '../errors.ts';
-import { controlStoreSeed, keptSpans, raftGroups, recordKinds } from '../replication/durable-state.ts';
+import {
+  controlStoreSeed,
+  dataGroup,
+  keptSpans,
+  raftGroups,
+  recordKinds,
+} from '../replication/durable-state.ts';
 
 /** What `recoverLogs()` of `@cluster/raft/node` needs to recover a manager's cluster. */
 export interface RecoveryPlan {
@@ -43,7 +49,7 @@ export async function planRecovery(
     ...one.keys(),
   ]);
   const omitted = [...new Set([...stored, ...configured])].filter(
-    (group) => group !== 0 && !recovered.includes(group),
+    (group) => group !== dataGroup && !recovered.includes(group),
   );
   const { seeds, losses } = await planControlStore(dataDirs);
   return {

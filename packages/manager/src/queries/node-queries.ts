@@ -13,6 +13,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
 import { decodeWriterRequest, encodeWriterAnswer, identityOf } from '../messaging/writer-wire.ts';
+import { dataGroup } from '../replication/durable-state.ts';
 import type { ClientGuard } from './client-permissions.ts';
 import { LogWrites } from './log-writes.ts';
 import type { RouteOptions } from './options.ts';
@@ -50,7 +51,7 @@ export class NodeQueries {
     this.#writerOpens = new TokenBuckets({ perSecond, burst }, clientsMax);
     this.routing = new QueryRouting(options);
     replicas.onChange((group) => {
-      if (group !== 0) return;
+      if (group !== dataGroup) return;
       this.routing.stop();
       this.routing = new QueryRouting(options);
     });
@@ -78,17 +79,15 @@ export class NodeQueries {
     );
   }
 
-  routeRequest(sql: string, { group = 0, key, readOnly, sessionId }: RouteOptions): RouteRequest {
-    const { context, replicas } = this.#options;
-    const database =
-      group === 0 ? context.database : replicas.databases.find((shard) => shard.group === group)?.database;
+  routeRequest(sql: string, { group = dataGroup, key, readOnly, sessionId }: RouteOptions): RouteRequest {
+    const { replicas } = this.#options;
     return {
       key,
       sql,
-      readOnly: readOnly ?? database?.classify(sql, []).readOnly ?? true,
+      readOnly: readOnly ?? replicas.databaseOf(group)?.classify(sql, []).readOnly ?? true,
       sessionId,
       ownerId: this.#ownerOf(sessionId),
-      shard: group === 0 ? undefined : replicas.locate(group).view(),
+      shard: group === dataGroup ? undefined : replicas.locate(group).view(),
     };
   }
 
@@ -102,7 +101,7 @@ export class NodeQueries {
     const { self } = replicas;
     const proposer = replicas.serving(group)?.proposer;
     // Older voters know only the request without a group.
-    if (proposer === undefined && group === 0) return this.routing.openRemoteWriter(self, deadline);
+    if (proposer === undefined && group === dataGroup) return this.routing.openRemoteWriter(self, deadline);
     return (proposer ?? replicas.requireRemote(group, 'openSession')).openWriter(self, deadline);
   }
 
@@ -151,7 +150,7 @@ export class NodeQueries {
     } = this.#options;
     return this.routing.main.query(sql, options, {
       ownerId: this.#ownerOf(options.sessionId),
-      own,
+      own: own.data,
       actor: caller?.actor,
       isRouted: caller?.isRouted,
     });
@@ -197,7 +196,7 @@ export class NodeQueries {
     );
     handleControl(messenger, controlMessages.openSession, (bytes, peer) => this.#openWriter(bytes, peer));
     handleControl(messenger, controlMessages.leader, (_request, { role, from }) => {
-      return replicas.locate(this.#groupOf(identityOf(role, from)) ?? 0).report().leaderId;
+      return replicas.locate(this.#groupOf(identityOf(role, from)) ?? dataGroup).report().leaderId;
     });
     handleControl(messenger, controlMessages.topology, () => {
       const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? replicas.hosts() : [];
@@ -232,7 +231,9 @@ export class NodeQueries {
   #groupOf(identity: string): number | undefined {
     const { guard, replicas } = this.#options;
     const name = guard.databaseOf(identity);
-    return name === mainParticipant ? 0 : replicas.databases.find((shard) => shard.name === name)?.group;
+    return name === mainParticipant
+      ? dataGroup
+      : replicas.databases.find((shard) => shard.name === name)?.group;
   }
 
   async #serve(message: MessageOf<'Query'>, peer: PeerContext): Promise<ClusterMessageInput> {
@@ -240,10 +241,10 @@ export class NodeQueries {
     const actor = peer.role === 'node' ? (message.actor ?? sender) : sender;
     const { guard, replicas } = this.#options;
     const group = this.#groupOf(actor);
-    if (group === 0) return this.routing.main.serve(message, peer);
+    if (group === dataGroup) return this.routing.main.serve(message, peer);
     const replica = group === undefined ? null : replicas.serving(group);
     if (replica === null)
-      return this.routing.forward({ ...message, actor }, peer, guard.databaseOf(actor), group ?? 0);
+      return this.routing.forward({ ...message, actor }, peer, guard.databaseOf(actor), group ?? dataGroup);
     return this.routing.ofShard(replica).serve({ ...message, routed: true }, peer);
   }
 

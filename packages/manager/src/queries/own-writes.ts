@@ -5,6 +5,8 @@
  * have within a few milliseconds; one that has not waits. A transaction returns no index, so the first read after it is
  * linearizable, and returns one.
  */
+import { dataGroup } from '../replication/durable-state.ts';
+
 /** What a read requires of the replica that serves it. */
 export interface ReadNeeds {
   readonly consistency: 'stale' | 'linearizable';
@@ -68,5 +70,18 @@ export class OwnWrites {
       this.#index = Math.max(this.#index, result.index);
     }
     return result;
+  }
+}
+
+/** A log index has a meaning only in its Raft group. */
+export class OwnWritesByGroup {
+  /** Of the data group, which `query()` reads. */
+  readonly data = new OwnWrites();
+  readonly #groups = new Map<number, OwnWrites>([[dataGroup, this.data]]);
+
+  of(group: number): OwnWrites {
+    let own = this.#groups.get(group);
+    if (own === undefined) this.#groups.set(group, (own = new OwnWrites()));
+    return own;
   }
 }

@@ -9,11 +9,12 @@ import { controlTypeIds } from '../messaging/control-messages.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import { decodeWriterAnswer, encodeWriterRequest } from '../messaging/writer-wire.ts';
+import { dataGroup } from '../replication/durable-state.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { Replica } from '../replication/replica.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { LoadMeter } from './load.ts';
-import type { OwnWrites } from './own-writes.ts';
+import type { OwnWritesByGroup } from './own-writes.ts';
 import type { BalancerPort } from './ports.ts';
 import { QueryService, type QueryServiceOptions } from './query-service.ts';
 import { RemoteQueries } from './remote.ts';
@@ -28,7 +29,7 @@ export interface QueryRoutingOptions {
   readonly replicas: Replicas;
   readonly metrics: ManagerMetrics;
   /** The writes of this node, including those in earlier roles. */
-  readonly own: OwnWrites;
+  readonly own: OwnWritesByGroup;
 }
 
 export class QueryRouting {
@@ -50,7 +51,7 @@ export class QueryRouting {
     const send: QueryServiceOptions['send'] = (to, message, call) => this.#send(to, message, call);
     this.#remote = new RemoteQueries({
       clock,
-      failover: replicas.remote(0).failover,
+      failover: replicas.remote(dataGroup).failover,
       port: {
         query: send,
         openWriter: async (to, owner, call) =>
@@ -60,11 +61,12 @@ export class QueryRouting {
       },
     });
     this.#sentQueries = new SentQueries({
-      own,
+      own: own.data,
       database,
       send: (to, message, call) => dispatcher.send(to, message, call),
       holdsData: (id) => replicas.hosts().includes(id),
-      withMark: (deadline, work) => (replicas.serving(0)?.proposer ?? this.#remote).withMark(deadline, work),
+      withMark: (deadline, work) =>
+        (replicas.serving(dataGroup)?.proposer ?? this.#remote).withMark(deadline, work),
     });
     this.load = new LoadMeter(
       database,
@@ -93,7 +95,7 @@ export class QueryRouting {
       isStopped: () => replicas.isStopped,
       onRouted: () => this.heartbeats.routed(),
       replicas: () => replicas.hosts(),
-      leader: () => replicas.locate(0).view().leaderId,
+      leader: () => replicas.dataLocator.view().leaderId,
     };
     this.main = new QueryService(this.#serviceOptions);
     this.heartbeats = new Heartbeats({

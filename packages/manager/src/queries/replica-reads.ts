@@ -9,6 +9,7 @@ import { handleControl, requestControl, settled, unwrap } from '../messaging/con
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Silence } from '../messaging/silence.ts';
+import { dataGroup } from '../replication/durable-state.ts';
 import type { Replica } from '../replication/replica.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { databaseError, rowsToSend } from './database-error.ts';
@@ -56,7 +57,7 @@ export class ReplicaReads {
 
   async read(sql: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
     const { context, replicas } = this.#options;
-    const { consistency = 'linearizable', group = 0 } = options;
+    const { consistency = 'linearizable', group = dataGroup } = options;
     replicas.locate(group);
     const database = this.#database(group);
     const deadline = queryDeadline(context, options).ofRead();
@@ -81,7 +82,7 @@ export class ReplicaReads {
   }
 
   /** The rows of a database for the application, or for another process. @param reader its identity. */
-  async *rows(sql: string, params: Params, options: RowsOptions, group = 0, reader?: string): Rows {
+  async *rows(sql: string, params: Params, options: RowsOptions, group = dataGroup, reader?: string): Rows {
     const { context, messenger, replicas } = this.#options;
     const database = this.#database(group);
     const { signal } = options;
@@ -89,7 +90,7 @@ export class ReplicaReads {
     const replica = replicas.serving(group);
     if (replica === null) {
       // The request names no database, and a forwarded one is never forwarded again. A client tries the next node.
-      if (group !== 0 || reader?.startsWith('node/') === true) replicas.requireServing(group);
+      if (group !== dataGroup || reader?.startsWith('node/') === true) replicas.requireServing(group);
       return yield* rowsOfNodes(messenger, replicas.locate(group).candidates(), { sql, params, signal });
     }
     if (database.rows === undefined) return yield* (await this.read(sql, params, { ...options, group })).rows;
@@ -101,9 +102,7 @@ export class ReplicaReads {
   }
 
   #database(group: number): Database {
-    const { context, replicas } = this.#options;
-    const shard = replicas.databases.find((one) => one.group === group);
-    const database = group === 0 ? context.database : (shard?.database ?? null);
+    const database = this.#options.replicas.databaseOf(group);
     if (database !== null) return database;
     throw managerError('MANAGER_DATABASE_REQUIRED', 'This node has no database to read.');
   }

@@ -16,6 +16,7 @@ import { type Clock, describeError, toPromise } from '@cluster/core';
 import type { DatabaseTransactions, TransactionOutcome } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
+import { dataGroup } from './durable-state.ts';
 import type { Replica } from './replica.ts';
 import type { Shard } from './shard.ts';
 import type { WriteGates } from './write-gates.ts';
@@ -265,7 +266,7 @@ function pin(
   return new Promise((resolve) => {
     const backup = log.backup({
       ...label,
-      folder: group === 0 ? '.' : shardsFolder,
+      folder: group === dataGroup ? '.' : shardsFolder,
       closingCommands: lock?.closingCommands,
       onPinned: () => {
         lock?.noteHolder();

@@ -16,6 +16,13 @@ export const raftGroups = {
   shards: { folder: 'shards' },
 } as const;
 
+/** The group of the main database or state machine. Calls use it by default, and all other groups follow its configuration. */
+export const dataGroup: number = raftGroups.data.groupId;
+
+/** The entries of the shards, in a map by Raft group. */
+export const shardsIn = <T>(groups: ReadonlyMap<number, T>): readonly (readonly [number, T])[] =>
+  [...groups].filter(([group]) => group !== dataGroup);
+
 interface RecordKindPolicy {
   /** A key, or a prefix that ends with a slash. */
   readonly span: string;

@@ -1,5 +1,6 @@
 /** Fault tolerance over all Raft groups. `survives()`, `status()`, leave, `removeNode` and rolling restart all compute it here. */
 import type { VoterReport } from '../messaging/control-schemas.ts';
+import { dataGroup } from './durable-state.ts';
 
 /** A set of voters of which a Raft group needs a majority. A group has two during a joint configuration. */
 export interface VoterSet {
@@ -16,7 +17,7 @@ export type PeerReport = VoterReport | 'unknown';
 export const dataGroupName = 'data';
 
 /** The name of the data group or a shard in reports. */
-export const groupName = (group: number): string => (group === 0 ? dataGroupName : `shard ${group}`);
+export const groupName = (group: number): string => (group === dataGroup ? dataGroupName : `shard ${group}`);
 
 export const majorityOf = ({ voters }: Pick<VoterSet, 'voters'>): number => Math.floor(voters.length / 2) + 1;
 

@@ -14,7 +14,7 @@ import type { StateMachine } from '@cluster/transactions';
 import type { LogPort } from './ports.ts';
 import { dataLogSettings, type ManagerConfig } from '../config.ts';
 import type { DiskProblems } from './disk-problems.ts';
-import { raftGroups } from './durable-state.ts';
+import { dataGroup, raftGroups } from './durable-state.ts';
 import { followMembers } from './follow-members.ts';
 import { awaitFounding, decideFoundings } from './founding/founding-adapter.ts';
 import type { GroupFoundings } from './founding/group-foundings.ts';
@@ -79,7 +79,6 @@ interface InitialVoters {
   readonly derived: readonly string[];
 }
 
-const dataGroup = raftGroups.data.groupId;
 const applyEveryMs = 10;
 /**
  * A quiescence period lasts 21 heartbeats. A group quiesces only if that is short enough for health checks and for

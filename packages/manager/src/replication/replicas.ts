@@ -13,6 +13,7 @@ import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
+import { dataGroup, shardsIn } from './durable-state.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
 import type { LogChange, LogPort, LogStatus } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
@@ -36,9 +37,8 @@ export interface ReplicasOptions {
   readonly context: NodeContext;
   /** All replicated databases, the main one first. */
   readonly databases: readonly Shard[];
-  /** The Raft log of the data group; null on a node that is configured as a gateway. */
-  readonly log: LogPort | null;
-  readonly shardLogs: ReadonlyMap<number, LogPort>;
+  /** By group; none on a node that is configured as a gateway. */
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly messenger: MessengerComponent;
   /** The status of the control store group: null while it opens or cannot follow, undefined if there is none. */
   readonly controlStoreStatus: () => LogStatus | null | undefined;
@@ -53,6 +53,7 @@ export interface ReplicasOptions {
 interface Group {
   readonly id: number;
   readonly shard: Shard | undefined;
+  readonly database: Database | null;
   /** Null on a node that is configured as a gateway. */
   readonly log: LogPort | null;
   readonly locator: GroupLocator;
@@ -63,8 +64,6 @@ interface Group {
   failure: ClusterError | null;
 }
 
-const dataGroup = 0;
-
 export class Replicas {
   /** The identity under which this node opens client sessions in Raft. */
   readonly self: string;
@@ -73,6 +72,7 @@ export class Replicas {
   data: DataReplica | null = null;
   readonly #options: ReplicasOptions;
   readonly #groups = new Map<number, Group>();
+  readonly #data: Group;
   readonly #locators = new Map<number, GroupLocator>();
   readonly #listeners: ((group: number) => void)[] = [];
   /** On a gateway whose list of voters is outdated: those that it has followed since. */
@@ -83,11 +83,10 @@ export class Replicas {
 
   constructor(options: ReplicasOptions) {
     this.#options = options;
-    const { context, databases, messenger, shardLogs } = options;
+    const { context, databases, logs, messenger } = options;
     this.self = identityOf('node', context.nodeId);
     this.databases = databases;
-    const logs = new Map([[dataGroup, options.log], ...shardLogs]);
-    for (const id of new Set([...logs.keys(), ...databases.map(({ group }) => group)])) {
+    for (const id of new Set([dataGroup, ...logs.keys(), ...databases.map(({ group }) => group)])) {
       const shard = databases.find(({ group }) => group === id);
       const locator = this.addLocator({
         group: id,
@@ -97,6 +96,7 @@ export class Replicas {
       this.#groups.set(id, {
         id,
         shard,
+        database: id === dataGroup ? context.database : (shard?.database ?? null),
         log: logs.get(id) ?? null,
         locator,
         replica: null,
@@ -104,7 +104,8 @@ export class Replicas {
         failure: null,
       });
     }
-    watchLongWrites({ ...options, logOf: (group) => logs.get(group) ?? null });
+    this.#data = this.#group(dataGroup);
+    watchLongWrites(options);
     for (const group of this.#groups.values())
       group.log?.onEvent((change) => this.#logChanged(group, change));
     messenger.onPeer(() => {
@@ -119,19 +120,28 @@ export class Replicas {
     this.refresh();
   }
 
+  /** The Raft log of the data group; null while this node is a gateway. */
+  get dataLog(): LogPort | null {
+    return this.data?.log ?? null;
+  }
+
+  get dataLocator(): GroupLocator {
+    return this.#data.locator;
+  }
+
   /** The error that stopped the Raft log of the data group; null if there was none. */
   get failure(): ClusterError | null {
-    return this.#group(dataGroup).failure;
+    return this.#data.failure;
   }
 
   /** The Raft log of the data group, whether or not this node is in its configuration. Null once it has failed. */
   get openLog(): LogPort | null {
-    return this.failure === null ? this.#options.log : null;
+    return this.failure === null ? this.#data.log : null;
   }
 
   /** The term of that log, also after it has failed. */
   get term(): number {
-    return this.#options.log?.status().term ?? 0;
+    return this.#data.log?.status().term ?? 0;
   }
 
   /** The data group and the shards, whether or not this node is in their configuration, without those whose log has failed. */
@@ -160,6 +170,11 @@ export class Replicas {
 
   logOf(group: number): LogPort | null {
     return this.of(group)?.log ?? null;
+  }
+
+  /** Null if another kind of state machine applies the group's log, or the group is not in `shards`. */
+  databaseOf(group: number): Database | null {
+    return this.#groups.get(group)?.database ?? null;
   }
 
   /** As `of`, and null too while the replica is detached from its leader. */
@@ -211,7 +226,8 @@ export class Replicas {
 
   /** The voters of the data group, as far as this node knows. */
   voters(): readonly string[] {
-    const { advertisedVoters, context, log } = this.#options;
+    const { advertisedVoters, context } = this.#options;
+    const { log } = this.#data;
     const { voters = [] } = log?.position() ?? {};
     if (voters.length > 0 && (this.data !== null || this.failure !== null)) return voters;
     const configured = context.config.voters ?? [];
@@ -340,7 +356,7 @@ export class Replicas {
   }
 
   #roster(log: LogPort): RosterChanges {
-    const { context, controlStoreStatus, messenger, shardLogs } = this.#options;
+    const { context, controlStoreStatus, logs, messenger } = this.#options;
     return new RosterChanges({
       nodeId: context.nodeId,
       clock: context.clock,
@@ -350,7 +366,7 @@ export class Replicas {
       contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
       forward: forwardRosterChange(messenger, 'data'),
       followers: () => {
-        const shards = [...shardLogs.values()].map((shard) => shard.status());
+        const shards = shardsIn(logs).map(([, shard]) => shard.status());
         const controlStore = controlStoreStatus();
         return controlStore === undefined ? shards : [controlStore, ...shards];
       },

@@ -13,6 +13,7 @@ import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { VoterReport } from '../messaging/control-schemas.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import { dataGroup, shardsIn } from './durable-state.ts';
 import {
   dataGroupName,
   groupName,
@@ -32,8 +33,7 @@ export interface VoterReportsOptions {
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
-  readonly log: LogPort | null;
-  readonly shards?: ReadonlyMap<number, LogPort> | undefined;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly coordination: {
     log(): LogPort | null;
     logStatus(): LogStatus | null | undefined;
@@ -149,10 +149,10 @@ export class VoterReports {
 
   /** The Raft groups other than the data group whose log has stopped at this node, with the cause. */
   get failures(): ReadonlyMap<string, ClusterError> {
-    const { coordination, quorum, shards = [] } = this.#options;
+    const { coordination, logs, quorum } = this.#options;
     const failureOf = (log: LogComponent | undefined) => log && this.#failures.get(log);
     const all = [
-      ...Array.from(shards, ([group, log]) => [groupName(group), failureOf(log)] as const),
+      ...shardsIn(logs).map(([group, log]) => [groupName(group), failureOf(log)] as const),
       ['records', coordination?.logFailure()] as const,
       ['quorum', failureOf(quorum?.log)] as const,
     ];
@@ -187,8 +187,9 @@ export class VoterReports {
   }
 
   #replicas(): Replica[] {
-    const { context, coordination, log, quorum, replicas, shards } = this.#options;
-    if (log === null) return [];
+    const { context, coordination, logs, quorum, replicas } = this.#options;
+    const data = logs.get(dataGroup)?.status();
+    if (data === undefined) return [];
     if (replicas.failure !== null) return [{ group: dataGroupName, state: 'failed', ...noMembers }];
     // A node that waits for its disk cannot make up a majority.
     const isPaused = context.diskProblems?.current.some(isPause) === true;
@@ -198,8 +199,7 @@ export class VoterReports {
       const members = { voters: [...voters], outgoing: [...outgoing], staging: [...staging], index };
       return { group, state, ...(state === 'none' ? noMembers : members) };
     };
-    const data = log.status();
-    const all = [[0, log] as const, ...(shards ?? [])].map(([group, one]): Replica => {
+    const all = Array.from(logs, ([group, one]): Replica => {
       const local = replicas.of(group);
       const replica = of(groupName(group), one.status(), local?.freshness.isCaughtUp === true);
       if (replica.state === 'none' || replica.state === 'wiped') return replica;
@@ -282,8 +282,8 @@ export class VoterReports {
 
   /** The control store opens on first use, and bootstrap may replace the quorum group. */
   #watchLogs(): void {
-    const { coordination, log, quorum, shards } = this.#options;
-    for (const one of [log, ...(shards?.values() ?? []), coordination?.log(), quorum?.log]) {
+    const { coordination, logs, quorum } = this.#options;
+    for (const one of [...logs.values(), coordination?.log(), quorum?.log]) {
       if (!one || this.#watched.has(one)) continue;
       this.#watched.add(one);
       one.onEvent((change) => {

@@ -10,6 +10,7 @@ import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import type { BalancerPort } from '../queries/ports.ts';
+import { dataGroup } from '../replication/durable-state.ts';
 import { groupName, replicaIn } from '../replication/fault-tolerance.ts';
 import type { LogPort } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
@@ -82,10 +83,10 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
     datacenterOf: options.datacenterOf,
     groups: () => {
       const shards = replicas.databases
-        .filter(({ group }) => group !== 0)
+        .filter(({ group }) => group !== dataGroup)
         .map(({ group }, at) => [`shard ${at + 1}`, groupName(group), replicas.logOf(group)] as const);
       const logs = [
-        ['data', 'data', replicas.logOf(0)] as const,
+        ['data', 'data', replicas.dataLog] as const,
         ['records', 'records', controlStore.log()] as const,
         ...shards,
       ];

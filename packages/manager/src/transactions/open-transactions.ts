@@ -13,7 +13,7 @@ export interface OpenTransactionsOptions extends Pick<
   readonly coordination: Coordination;
   readonly replicas: Replicas;
   /** The open Raft logs by group, whether or not this node is in their configuration. */
-  readonly logs: Iterable<readonly [number, LogPort | null]>;
+  readonly logs: ReadonlyMap<number, LogPort>;
 }
 
 export function openTransactions({
@@ -35,7 +35,7 @@ export function openTransactions({
     locate: (group) => replicas.locate(group),
     timeoutMs: config.queryTimeoutMs,
   });
-  for (const [group, log] of logs) log?.onEvent((change) => transactions.logChanged(group, change));
+  for (const [group, log] of logs) log.onEvent((change) => transactions.logChanged(group, change));
   replicas.onChange(() => transactions.declare());
   transactions.start();
   return transactions;

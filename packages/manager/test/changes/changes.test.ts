@@ -6,7 +6,7 @@ import { ChangeSource, patienceMs } from '../../src/changes/change-source.ts';
 import { decodeChange, encodeChange } from '../../src/changes/wire.ts';
 import type { LogPort } from '../../src/replication/ports.ts';
 import { type ClusterMessage, replicationLogSchema } from '../../src/messaging/messages.ts';
-import { OwnWrites } from '../../src/queries/own-writes.ts';
+import { OwnWritesByGroup } from '../../src/queries/own-writes.ts';
 import { FakeLog } from '../fakes.ts';
 
 const change = (index: number): AppliedEntry => ({
@@ -33,7 +33,7 @@ function setUp(nodes: Readonly<Record<string, LogPort>>, options: ChangeOptions)
   const clock = new ManualClock();
   const asked: string[] = [];
   const dead = new Set<string>();
-  const own = new OwnWrites();
+  const own = new OwnWritesByGroup();
   let isOpen = true;
   const feed = followChanges(
     {
@@ -86,7 +86,7 @@ describe('the change feed', () => {
     await settle();
     log.last = 6;
     expect(await next()).toBe('5 c5');
-    expect(own.needs(0).minIndex).toBe(5);
+    expect(own.data.needs(0).minIndex).toBe(5);
   });
 
   it('ends when the signal aborts or the manager stops', async () => {
@@ -122,7 +122,7 @@ describe('the change feed', () => {
     const feed = followChanges(
       {
         clock,
-        own: new OwnWrites(),
+        own: new OwnWritesByGroup(),
         isOpen: () => true,
         sources: () => ['a', 'b'],
         ask: async (to) => ({

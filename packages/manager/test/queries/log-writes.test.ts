@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { Committed } from '../../src/replication/ports.ts';
 import { LogWrites, type LogWritesOptions } from '../../src/queries/log-writes.ts';
 import { InFlightCalls } from '../../src/messaging/in-flight-calls.ts';
-import { OwnWrites } from '../../src/queries/own-writes.ts';
+import { OwnWritesByGroup } from '../../src/queries/own-writes.ts';
 import { FakeLog } from '../fakes.ts';
 
 it.each([
@@ -21,13 +21,16 @@ it.each([
   const node = {
     context: {
       clock: new ManualClock(),
-      database: null,
       config: { queryTimeoutMs: 900, attemptTimeoutMs: 90 },
     },
     bootstrap: { isDecided: true },
     inFlight: new InFlightCalls(),
-    own: new OwnWrites(),
-    replicas: { serving: () => ({ log, proposer: { proposeNow } }), logOf: () => log },
+    own: new OwnWritesByGroup(),
+    replicas: {
+      serving: () => ({ log, proposer: { proposeNow } }),
+      logOf: () => log,
+      databaseOf: () => null,
+    },
   };
   expect(await new LogWrites(node as unknown as LogWritesOptions).propose(encode('a'), {})).toEqual(
     committed,

@@ -14,8 +14,8 @@ export interface ProgressChannelOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly databases: readonly Shard[];
-  /** The Raft log of a group, whether or not this node is a member now. */
-  readonly logOf: (group: number) => LogPort | null;
+  /** By group, whether or not this node is a member now. */
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -24,7 +24,7 @@ export function watchLongWrites({
   context,
   messenger,
   databases,
-  logOf,
+  logs,
   onBug,
 }: ProgressChannelOptions): void {
   const { nodeId, clock, tracer } = context;
@@ -32,8 +32,8 @@ export function watchLongWrites({
   const exchange = (to: string, report: ProgressReport): Promise<ProgressReport> =>
     requestControl(messenger, to, controlMessages.replicaProgress, report, call);
   for (const shard of databases) {
-    const log = logOf(shard.group);
-    if (log !== null && shard.database.visibleIndex !== undefined)
+    const log = logs.get(shard.group);
+    if (log !== undefined && shard.database.visibleIndex !== undefined)
       shard.longWrites = new LongWrites({ nodeId, clock, tracer, shard, log, exchange, onBug });
   }
   handleControl(messenger, controlMessages.replicaProgress, (report, { from }) => {
