@@ -19,6 +19,7 @@ import { HealthReporter } from './health/node-health.ts';
 import { PeerWatch } from './health/peer-watch.ts';
 import { Departure } from './leave/departure.ts';
 import { Lifecycle } from './lifecycle/lifecycle.ts';
+import { KnownVoters } from './membership/known-voters.ts';
 import { type JoinRequest, NodeMembership } from './membership/node-membership.ts';
 import { Callers } from './messaging/callers.ts';
 import { MessageCodec } from './messaging/codec.ts';
@@ -31,6 +32,7 @@ import { GatewayChannel, SqlStreamChannel } from './queries/sql-streams.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
 import { Backups } from './replication/backup.ts';
 import { CommandVersions } from './replication/command-version.ts';
+import { dataRoster } from './replication/data-roster.ts';
 import { Divergence } from './replication/divergence.ts';
 import { dataGroup, shardsIn } from './replication/durable-state.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
@@ -49,6 +51,7 @@ import { Autopilot } from './voters/autopilot.ts';
 export interface RunningNode {
   readonly components: NodeComponents;
   readonly members: NodeMembership;
+  readonly knownVoters: KnownVoters;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
   readonly divergence: Divergence;
@@ -250,92 +253,76 @@ export class Runtime {
   /** Creates the features, each after those that it depends on. */
   #wire(components: NodeComponents): RunningNode {
     const { callers, dispatcher, inFlight, lifecycle, metrics, own } = this;
-    const { messenger } = components;
+    const { balancer, coordination, logs, membership, messenger, quorum } = components;
     const [context, guard, events] = [this.#environment, this.#guard, this.events.hub];
-    const shared = { ...components, context, dispatcher, events, guard, inFlight, metrics };
-    const coordination = components.coordination?.coordination ?? null;
     const isOpen = (): boolean => lifecycle.isOpen;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
     dispatcher.bind(messenger, components.paths.beginCall);
 
     const members = new NodeMembership({
-      ...shared,
+      context,
+      membership,
+      messenger,
+      dispatcher,
+      metrics,
       isOpen,
       isJoining: () => lifecycle.state === 'running.joining',
       onNameLost: (refusal) => this.#componentFailed(refusal),
     });
-    const replicas: Replicas = this.#own(
-      new Replicas({
-        ...shared,
-        databases: context.shards ?? [],
-        controlStoreStatus: () => {
-          const status = components.coordination?.logStatus();
-          return status === undefined && reports.isControlStoreStranded ? null : status;
-        },
-        advertisedVoters: () => this.node?.bootstrap.advertisedVoters ?? [],
-        advertisedLogId: () => this.node?.bootstrap.advertisedLogId ?? null,
-        onBug,
+    const knownVoters = new KnownVoters(context, logs.get(dataGroup));
+    const databases = context.shards ?? [];
+    const replicas = this.#own(new Replicas({ context, databases, logs, messenger, knownVoters, onBug }));
+    coordination?.locateWith((parts) => replicas.addLocator(parts));
+    const reports = this.#own(
+      new VoterReports({
+        context,
+        membership,
+        messenger,
+        logs,
+        coordination,
+        quorum,
+        members,
+        knownVoters,
+        replicas,
       }),
     );
-    components.coordination?.locateWith((parts) => replicas.addLocator(parts));
-    const reports: VoterReports = this.#own(new VoterReports({ ...shared, members, replicas }));
+    const requireRoster = dataRoster({ context, messenger, logs, coordination, replicas, reports });
     const onDiverged = (problem: string): void => this.events.copyDiffers(problem);
-    const divergence = this.#own(new Divergence({ ...shared, replicas, reports, onDiverged, onBug }));
+    const divergence = this.#own(
+      new Divergence({ context, messenger, replicas, reports, onDiverged, onBug }),
+    );
     const bootstrap = this.#own(
-      openBootstrap(
-        {
-          ...shared,
-
-          members,
-          replicas,
-          onBug,
-          hasWritten: () => own.data.index > 0,
-          onDiscard: () => this.events.noLeader(replicas.dataLog),
-        },
-        components.localLogs,
-      ),
+      openBootstrap(components.localLogs, {
+        context,
+        membership,
+        messenger,
+        coordination,
+        quorum,
+        dispatcher,
+        members,
+        knownVoters,
+        replicas,
+        onBug,
+        hasWritten: () => own.data.index > 0,
+        onDiscard: () => this.events.noLeader(replicas.dataLog),
+      }),
     );
-    const reconfiguration = new Reconfiguration({
-      ...shared,
-      bootstrap,
-      members,
-      replicas,
-      reports,
-      snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(this.#started(), {})),
-    });
-    const { autopilot: expected } = context.config;
-    const isLeaveBlocked = (): boolean => this.node?.departure.isBlocking === true;
-    const autopilot = this.#own(
-      expected === undefined
-        ? null
-        : new Autopilot({ ...shared, bootstrap, members, replicas, isLeaveBlocked, isOpen, onBug }, expected),
-    );
-    const changes = this.#own(new NodeChanges({ ...shared, own, replicas, isOpen }));
+    const changes = this.#own(new NodeChanges({ context, dispatcher, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
     this.gatewayChannel.open(messenger, context.nodeId, replicas.dataLocator);
-    const queries = this.#own(
-      new NodeQueries({
-        ...shared,
-        replicas,
-        bootstrap: bootstrap.gate,
-        callers,
-        own,
-        ownerOf: (sessionId) => this.node?.sessions?.ownerOf(sessionId) ?? null,
-        assertOpen: (what) => lifecycle.assertOpen(what),
-      }),
-    );
-    if (coordinationSettings(context.config.coordination)?.lives === 'always') coordination?.lease.need({});
+    if (coordinationSettings(context.config.coordination)?.lives === 'always')
+      coordination?.coordination.lease.need({});
     const transactions =
       coordination &&
       this.#own(
         openTransactions({
           context,
-          coordination,
+          coordination: coordination.coordination,
           dispatcher,
           messenger,
+          logs,
           replicas,
           onBug,
-          logs: components.logs,
           onSettled: ({ id, participant }, outcome) =>
             this.events.transactionSettled(id, participant, outcome),
         }),
@@ -346,52 +333,123 @@ export class Runtime {
         messenger,
         replicas,
         transactions: transactions?.forBackups ?? null,
-        keptRecords: async (isStale) => components.coordination?.keptRecords(isStale) ?? [],
+        keptRecords: async (isStale) => coordination?.keptRecords(isStale) ?? [],
       }),
     );
     components.serveBackups((options) => backups.take(options));
-    const controlStore = components.coordination;
     const sessions = this.#own(
-      openSessions({ ...shared, controlStore, members, replicas, reports, transactions, onBug }),
-    );
-    const departure = this.#own(
-      new Departure({
-        ...shared,
-        coordination,
-        lifecycle,
-        queries,
+      openSessions({
+        context,
+        membership,
+        messenger,
+        balancer,
+        controlStore: coordination,
+        datacenterOf: components.datacenterOf,
+        events,
+        guard,
+        inFlight,
+        metrics,
+        members,
         replicas,
         reports,
-        sessions,
         transactions,
         onBug,
       }),
     );
-    return {
+    const queries = this.#own(
+      new NodeQueries({
+        context,
+        membership,
+        messenger,
+        balancer,
+        callers,
+        dispatcher,
+        guard,
+        inFlight,
+        metrics,
+        own,
+        knownVoters,
+        replicas,
+        bootstrap: bootstrap.gate,
+        ownerOf: (sessionId) => sessions?.ownerOf(sessionId) ?? null,
+        assertOpen: (what) => lifecycle.assertOpen(what),
+      }),
+    );
+    const departure = this.#own(
+      new Departure({
+        context,
+        membership,
+        messenger,
+        coordination: coordination?.coordination ?? null,
+        events,
+        inFlight,
+        lifecycle,
+        knownVoters,
+        replicas,
+        reports,
+        transactions,
+        sessions,
+        queries,
+        onBug,
+      }),
+    );
+    const { autopilot: expected } = context.config;
+    const autopilot =
+      expected === undefined
+        ? null
+        : this.#own(
+            new Autopilot(
+              {
+                context,
+                membership,
+                messenger,
+                members,
+                replicas,
+                requireRoster,
+                bootstrap,
+                isLeaveBlocked: () => departure.isBlocking,
+                isOpen,
+                onBug,
+              },
+              expected,
+            ),
+          );
+    const monitored = {
       components,
       members,
+      knownVoters,
       replicas,
       reports,
       divergence,
       bootstrap,
-      autopilot,
-      reconfiguration,
-      changes,
-      queries,
       transactions,
       sessions,
-      backups,
       departure,
     };
+    const reconfiguration = new Reconfiguration({
+      context,
+      membership,
+      messenger,
+      quorum,
+      revocations: components.revocations,
+      members,
+      knownVoters,
+      replicas,
+      reports,
+      requireRoster,
+      bootstrap,
+      snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(monitored, {})),
+    });
+    return { ...monitored, changes, backups, queries, autopilot, reconfiguration };
   }
 
   /** Starts the background work, and passes the events of the components to the features. */
   #startFeatures(node: RunningNode): void {
-    const { autopilot, bootstrap, components, members, replicas } = node;
-    const { coordination, membership, messenger } = components;
+    const { autopilot, bootstrap, components, knownVoters, members, replicas } = node;
+    const { balancer, coordination, membership, messenger, paths } = components;
     const { events, lifecycle } = this;
     const context = this.#environment;
-    const { clock, config, nodeId } = context;
+    const { clock, config, logger, nodeId } = context;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
     if (this.#isQuiescenceDisabled) this.disableQuiescence();
     this.#own(this.health).serve(node);
@@ -414,9 +472,12 @@ export class Runtime {
       ...replicas.all.map(({ log }) => log),
       coordination?.log() ?? null,
     ];
-    if (prefer !== undefined) this.#own(new PreferredLeader({ ...components, ...context, prefer, logs }));
+    if (prefer !== undefined)
+      this.#own(
+        new PreferredLeader({ nodeId, clock, logger, membership, messenger, balancer, prefer, logs }),
+      );
 
-    const peers = this.#own(new PeerWatch({ ...components, context, replicas }));
+    const peers = this.#own(new PeerWatch({ context, membership, messenger, balancer, paths, knownVoters }));
     replicas.onChange(() => peers.refresh());
     membership.onEvent((change) => {
       bootstrap.memberChanged(change.member);

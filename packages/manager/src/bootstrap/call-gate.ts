@@ -1,6 +1,7 @@
 /** Delays calls until the node knows which cluster serves them. */
 import type { NodeContext } from '../context.ts';
 import type { Deadline } from '../deadline.ts';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -12,6 +13,7 @@ export interface CallGateOptions {
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
+  readonly knownVoters: KnownVoters;
 }
 
 /** Limits the wait for promotions, which take long with much data and never come if the spares were removed. */
@@ -67,18 +69,18 @@ export class CallGate {
   }
 
   #canReachLog(): boolean {
-    const { context, messenger, replicas } = this.#options;
+    const { context, knownVoters, messenger, replicas } = this.#options;
     const { voters: listed } = context.config;
     // After a failure of the Raft log, calls report it immediately.
     if (replicas.failure !== null) return true;
     // Listed voters may be down for a long time, and queries then fail immediately.
     if (listed !== undefined && (replicas.data !== null || !listed.includes(context.nodeId))) return true;
-    const voters = replicas.voters();
+    const voters = knownVoters.all();
     if (this.#isGrowing(voters)) return false;
     return (
       replicas.data !== null ||
       voters.length === 0 ||
-      replicas.hosts().some((id) => messenger.isConnected(id))
+      knownVoters.hosts().some((id) => messenger.isConnected(id))
     );
   }
 

@@ -54,8 +54,8 @@ export type Bootstrap = Omit<NodeBootstrap, 'health'> & { readonly health: Boots
 
 /** Without `localLogs`, the Raft groups are fixed, and bootstrap does not run. */
 export function openBootstrap(
-  options: Omit<NodeBootstrapOptions, 'localLogs'>,
   localLogs: NodeBootstrapOptions['localLogs'] | null,
+  options: Omit<NodeBootstrapOptions, 'localLogs'>,
 ): Bootstrap {
   if (localLogs !== null) return new NodeBootstrap({ ...options, localLogs });
   const gate = new CallGate(options, null);
@@ -69,8 +69,6 @@ export function openBootstrap(
     memberChanged: ignore,
     connectionsChanged: ignore,
     seedsAsked: ignore,
-    advertisedVoters: [],
-    advertisedLogId: null,
     isFenced: false,
     isForeign: () => false,
     isRunningForeign: async () => false,
@@ -109,6 +107,7 @@ export class NodeBootstrap {
     this.gate = new CallGate(options, engine);
     this.#rejoin = new Rejoin(options, engine);
     this.#census = new CensusPoll({ context, messenger, replicas, engine, isUsed });
+    this.#shareVoters();
   }
 
   start(): void {
@@ -169,18 +168,6 @@ export class NodeBootstrap {
     this.#hasAskedSeeds = true;
     this.#isAlone ||= isAlone;
     this.reconsider();
-  }
-
-  /** The voters of this node's cluster, according to gossip. */
-  get advertisedVoters(): readonly string[] {
-    return votersOf(this.#engine.situation);
-  }
-
-  /** The log ID of those voters; null if they have announced none. */
-  get advertisedLogId(): string | null {
-    const [voter] = this.advertisedVoters;
-    const claim = this.#engine.situation.peers.find(({ id }) => id === voter)?.claim;
-    return claim ? logIdOf(claim) : null;
   }
 
   /** Whether this node has fenced itself after a split brain. */
@@ -348,6 +335,7 @@ export class NodeBootstrap {
     const { admission, situation, state } = this.#engine;
     const { context, localLogs, replicas } = this.#options;
     const { config, logger, nodeId } = context;
+    this.#shareVoters();
     replicas.refresh();
     if (admission !== null) localLogs.admit(admission);
     this.#rejoin.refresh();
@@ -366,6 +354,13 @@ export class NodeBootstrap {
       );
     }
     this.gate.wake();
+  }
+
+  #shareVoters(): void {
+    const { situation } = this.#engine;
+    const voters = votersOf(situation);
+    const claim = situation.peers.find(({ id }) => id === voters[0])?.claim;
+    this.#options.knownVoters.surveyed(voters, claim ? logIdOf(claim) : null);
   }
 
   #setTag(name: string, value: string): void {

@@ -4,9 +4,9 @@
  */
 import { describeError, formatAddress, type TimerHandle } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
-import type { Replicas } from '../replication/replicas.ts';
 import type { BootstrapEngine } from './bootstrap-engine.ts';
 import type { LocalLogsComponent } from './ports.ts';
 import { isAlive } from './survey.ts';
@@ -16,7 +16,7 @@ export interface RejoinOptions {
   readonly membership: MembershipPort;
   readonly members: NodeMembership;
   readonly localLogs: LocalLogsComponent;
-  readonly replicas: Replicas;
+  readonly knownVoters: KnownVoters;
 }
 
 const pauseMinMs = 250;
@@ -74,9 +74,9 @@ export class Rejoin {
 
   /** Whether this node has lost sight of a majority of the voters, or of all other nodes although it has `join` addresses. */
   #lacksVoters(): boolean {
-    const { context, replicas } = this.#options;
+    const { context, knownVoters } = this.#options;
     const { peers } = this.#engine.situation;
-    const voters = replicas.voters();
+    const voters = knownVoters.all();
     const alive = voters.filter((id) => id === context.nodeId || isAlive(peers, id));
     if (voters.length > 0 && 2 * alive.length <= voters.length) return true;
     const hasSeeds = (context.config.join ?? []).length > 0;
@@ -96,9 +96,9 @@ export class Rejoin {
 
   /** The gossip addresses of the other voters, as far as they are known. */
   #voterAddresses(): readonly (readonly [nodeId: string, address: string])[] {
-    const { context, membership, replicas } = this.#options;
+    const { context, knownVoters, membership } = this.#options;
     const addresses = new Map(Object.entries(this.#engine.situation.stored.addresses ?? {}));
-    const voters = replicas.voters().filter((id) => id !== context.nodeId);
+    const voters = knownVoters.all().filter((id) => id !== context.nodeId);
     for (const { id, address } of membership.members())
       if (voters.includes(id)) addresses.set(id, formatAddress(address));
     return [...addresses].filter(([id]) => voters.includes(id));

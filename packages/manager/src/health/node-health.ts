@@ -8,6 +8,7 @@ import type { CoordinationPort } from '../coordination/ports.ts';
 import { corruptParts } from '../events/integrity-watch.ts';
 import type { Departure } from '../leave/departure.ts';
 import type { Lifecycle } from '../lifecycle/lifecycle.ts';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import { unreadyAmong } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
@@ -54,6 +55,7 @@ export interface MonitoredNode {
   };
   readonly members: NodeMembership;
   readonly replicas: Replicas;
+  readonly knownVoters: KnownVoters;
   readonly reports: VoterReports;
   readonly divergence: { readonly unconfirmed: readonly string[] };
   readonly bootstrap: Bootstrap;
@@ -168,7 +170,7 @@ export class HealthReporter {
           : node.replicas.groups.flatMap(({ name, log }) => corruptParts(name, log.status())),
       failedGroups: node?.reports.failures,
       logFailure: started?.replicas.failure ?? null,
-      voters: node?.replicas.voters() ?? [],
+      voters: node?.knownVoters.all() ?? [],
       reports,
       hasHeardVoter: node?.reports.hasHeardVoter,
       unconfirmed: node?.divergence.unconfirmed,
@@ -185,16 +187,16 @@ export class HealthReporter {
         expectedVoters: config.autopilot?.expect,
       },
       searchProblem: this.#searchProblem(node),
-      advertisedVoters: node?.bootstrap.advertisedVoters,
+      advertisedVoters: node?.knownVoters.advertised,
       quorum: components?.quorum?.view ?? null,
     });
   }
 
   async status(node: MonitoredNode, options: CallOptions): Promise<ClusterStatus> {
-    const { replicas, reports } = node;
+    const { knownVoters, replicas, reports } = node;
     // Gossip lags behind the voters' own reports.
     const voters = (): readonly string[] =>
-      replicas.data === null ? reports.voterSets()[0].voters : replicas.voters();
+      replicas.data === null ? reports.voterSets()[0].voters : knownVoters.all();
     const survey = {
       nodeId: this.#options.context.nodeId,
       leaderId: this.#options.leadership().leaderId,

@@ -1,11 +1,11 @@
 /** Keeps the monitored paths and the endpoints of the balancer in step with the members and the connections. */
 import { BurstLimiter } from '../base/burst-limiter.ts';
 import type { NodeContext } from '../context.ts';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import { capacityOf, tagNames, unreadyAmong } from '../membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BalancerPort, Endpoint } from '../queries/ports.ts';
-import type { Replicas } from '../replication/replicas.ts';
 import { Growth } from './growth.ts';
 import { connectDelayMs, nodesToMeasure } from './measured-peers.ts';
 import type { PathsPort } from './ports.ts';
@@ -16,7 +16,7 @@ export interface PeerWatchOptions {
   readonly messenger: MessengerComponent;
   readonly balancer: BalancerPort;
   readonly paths: PathsPort;
-  readonly replicas: Pick<Replicas, 'hosts'>;
+  readonly knownVoters: KnownVoters;
 }
 
 export class PeerWatch {
@@ -63,10 +63,10 @@ export class PeerWatch {
     const {
       balancer,
       context: { nodeId },
+      knownVoters,
       membership,
       messenger,
       paths,
-      replicas,
     } = this.#options;
     const members = membership.members();
     const alive = members.filter(({ state }) => state === 'Alive');
@@ -74,7 +74,7 @@ export class PeerWatch {
     this.#nodes = names.length;
     const measured = nodesToMeasure(
       names,
-      replicas.hosts(),
+      knownVoters.hosts(),
       this.#growth.isUnderWay(names.length, connectDelayMs(nodeId, names)) ? this.#watched : null,
     );
     const isMeasuredToo = measured.delete(nodeId);

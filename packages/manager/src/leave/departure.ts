@@ -1,5 +1,6 @@
 /** Wires graceful leave to a running node: this node's own leave, and the permits that it grants as the leader. */
 import { complete, onAbort, toPromise } from '@cluster/core';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
 import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
@@ -11,6 +12,7 @@ import { leaveSteps, type LeavingNode } from './leave-steps.ts';
 import { leaveTimings } from './leave.machine.ts';
 
 export interface DepartureOptions extends LeavingNode {
+  readonly knownVoters: KnownVoters;
   readonly reports: VoterReports;
   readonly onBug: (error: unknown) => void;
 }
@@ -86,11 +88,11 @@ export class Departure {
   }
 
   #warnOfQuorumLoss(): void {
-    const { context, replicas, reports } = this.#options;
+    const { context, knownVoters, reports } = this.#options;
     const sets = reports.voterSets();
     const set = weakestOf(sets, [context.nodeId]);
     const isCause = marginOf(weakestOf(sets)) >= 0 && marginOf(set, [context.nodeId]) < 0;
-    if (isCause && replicas.voters().length > 1)
+    if (isCause && knownVoters.all().length > 1)
       context.logger.log('warn', 'this leave costs the quorum: writes stop until a voter returns', {
         group: set.group,
         voters: set.voters,

@@ -180,6 +180,7 @@ export class NodeQueries {
       context: { nodeId },
       dispatcher,
       guard,
+      knownVoters,
       messenger,
       replicas,
     } = this.#options;
@@ -199,7 +200,7 @@ export class NodeQueries {
       return replicas.locate(this.#groupOf(identityOf(role, from)) ?? dataGroup).report().leaderId;
     });
     handleControl(messenger, controlMessages.topology, () => {
-      const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? replicas.hosts() : [];
+      const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? knownVoters.hosts() : [];
       const nodes = this.#options.membership
         .members()
         .filter(({ id }) => hosts.includes(id))

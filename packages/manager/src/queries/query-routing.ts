@@ -4,6 +4,7 @@ import type { ManagerMetrics } from '../base/metrics.ts';
 import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, logMissing, managerError } from '../errors.ts';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import type { Dispatcher, SendMessageOptions } from '../messaging/dispatcher.ts';
 import { controlTypeIds } from '../messaging/control-messages.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
@@ -27,6 +28,7 @@ export interface QueryRoutingOptions {
   readonly dispatcher: Dispatcher;
   readonly balancer: BalancerPort;
   readonly replicas: Replicas;
+  readonly knownVoters: KnownVoters;
   readonly metrics: ManagerMetrics;
   /** The writes of this node, including those in earlier roles. */
   readonly own: OwnWritesByGroup;
@@ -46,7 +48,7 @@ export class QueryRouting {
 
   constructor(options: QueryRoutingOptions) {
     this.#options = options;
-    const { balancer, context, dispatcher, messenger, metrics, own, replicas } = options;
+    const { balancer, context, dispatcher, knownVoters, messenger, metrics, own, replicas } = options;
     const { clock, config, database, nodeId } = context;
     const send: QueryServiceOptions['send'] = (to, message, call) => this.#send(to, message, call);
     this.#remote = new RemoteQueries({
@@ -64,7 +66,7 @@ export class QueryRouting {
       own: own.data,
       database,
       send: (to, message, call) => dispatcher.send(to, message, call),
-      holdsData: (id) => replicas.hosts().includes(id),
+      holdsData: (id) => knownVoters.hosts().includes(id),
       withMark: (deadline, work) =>
         (replicas.serving(dataGroup)?.proposer ?? this.#remote).withMark(deadline, work),
     });
@@ -94,7 +96,7 @@ export class QueryRouting {
       noVoters: (what) => this.#noVoters(what),
       isStopped: () => replicas.isStopped,
       onRouted: () => this.heartbeats.routed(),
-      replicas: () => replicas.hosts(),
+      replicas: () => knownVoters.hosts(),
       leader: () => replicas.dataLocator.view().leaderId,
     };
     this.main = new QueryService(this.#serviceOptions);
@@ -103,7 +105,7 @@ export class QueryRouting {
       clock,
       messenger,
       // Without a database, the manager does not know which queries the nodes serve.
-      replicas: () => (database === null ? [] : replicas.hosts()),
+      replicas: () => (database === null ? [] : knownVoters.hosts()),
       read: () => ({
         replica: this.main.replicaReport(),
         demand: balancer.demand(),
@@ -171,7 +173,7 @@ export class QueryRouting {
 
   /** Opens a client session at another node, in the Raft group of the database that the owner uses. */
   openRemoteWriter(owner: string, deadline: Deadline): Promise<number> {
-    if (this.#options.replicas.hosts().length === 0) throw this.#noVoters('openSession');
+    if (this.#options.knownVoters.hosts().length === 0) throw this.#noVoters('openSession');
     return this.#remote.openWriter(owner, deadline);
   }
 

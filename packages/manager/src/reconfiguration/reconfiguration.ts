@@ -6,6 +6,7 @@ import type { NodeContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { controlStoreMissing, managerError } from '../errors.ts';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl, orFailure } from '../messaging/control.ts';
@@ -16,6 +17,7 @@ import { dataGroupName, marginOf, replicaIn, type VoterSet } from '../replicatio
 import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeChange, RosterRequest } from '../messaging/control-schemas.ts';
+import type { RequireRoster } from '../replication/data-roster.ts';
 import { successorOf, withdraw } from '../voters/autopilot.ts';
 import { forwardToVoter, serveGateways } from './gateway-forwarding.ts';
 import { whileProgressing } from './while-progressing.ts';
@@ -27,6 +29,8 @@ export interface ReconfigurationOptions {
   readonly members: NodeMembership;
   readonly membership: MembershipPort;
   readonly replicas: Replicas;
+  readonly knownVoters: KnownVoters;
+  readonly requireRoster: RequireRoster;
   readonly reports: VoterReports;
   readonly quorum: QuorumComponent | null;
   readonly revocations: RevocationsComponent | null;
@@ -123,9 +127,9 @@ export class Reconfiguration {
   }
 
   async #change(change: NodeChange, deadline: Deadline): Promise<void> {
-    const { context, members, messenger, replicas } = this.#options;
+    const { context, knownVoters, members, messenger, replicas } = this.#options;
     const voters = (): readonly string[] =>
-      replicas.voters().filter((id) => id !== context.nodeId && !members.isGone(id));
+      knownVoters.all().filter((id) => id !== context.nodeId && !members.isGone(id));
     const isForwarded =
       replicas.data === null &&
       replicas.failure === null &&
@@ -134,10 +138,10 @@ export class Reconfiguration {
   }
 
   async #apply(change: NodeChange, deadline: Deadline): Promise<void> {
-    const { bootstrap, quorum, replicas, reports } = this.#options;
+    const { bootstrap, quorum, reports, requireRoster } = this.#options;
     if (bootstrap.isFenced) throw splitBrain();
     if (change.call === 'removeNode') return this.#remove(change, deadline);
-    const { roster } = replicas.requireData('addNode');
+    const roster = requireRoster('addNode');
     if (await bootstrap.isRunningForeign(change.nodeId)) throw twoClusters([change.nodeId]);
     const report = reports.all.get(change.nodeId);
     if (typeof report === 'object' && report.replicas.length === 0) throw configuredAsGateway(change.nodeId);
@@ -149,14 +153,14 @@ export class Reconfiguration {
     { nodeId, bar, mustExist }: Extract<NodeChange, { call: 'removeNode' }>,
     deadline: Deadline,
   ): Promise<void> {
-    const { context, members, replicas, revocations } = this.#options;
+    const { context, knownVoters, members, replicas, revocations } = this.#options;
     const known = this.#knownNames();
     if (!known.has(nodeId) && !this.#removed.has(nodeId)) {
       if (mustExist) throw unknownNode(nodeId, known);
       context.logger.log('warn', 'removeNode: unknown node', { node: nodeId });
     }
     const isGone = members.isGone(nodeId);
-    const voters = replicas.voters();
+    const voters = knownVoters.all();
     // A gateway only has to forget the node, unless it is a voter of a Raft group that is still running.
     const votesElsewhere =
       voters.includes(nodeId) && voters.some((id) => id !== nodeId && !members.isGone(id));
@@ -167,13 +171,13 @@ export class Reconfiguration {
   }
 
   async #removeMember(nodeId: string, deadline: Deadline): Promise<void> {
-    const { members, membership, messenger, quorum, replicas } = this.#options;
-    const { roster } = replicas.requireData('removeNode');
+    const { knownVoters, members, membership, messenger, quorum, replicas, requireRoster } = this.#options;
+    const roster = requireRoster('removeNode');
     for (;;) {
       const epoch = await this.#promoteSuccessor(nodeId, deadline);
       this.#checkRemoval(nodeId);
       // A sole voter stays eligible, because Raft refuses its removal.
-      const isSole = replicas.voters().every((id) => id === nodeId);
+      const isSole = knownVoters.all().every((id) => id === nodeId);
       if (!members.isGone(nodeId) && !isSole) await withdraw(messenger, membership, nodeId);
       // The node leaves the quorum roster before it loses its vote in the data group.
       await quorum?.roster.remove(nodeId, deadline);
@@ -193,10 +197,11 @@ export class Reconfiguration {
    * @returns the configuration that the removal applies to, because the leader may remove a surplus voter meanwhile; null for any.
    */
   async #promoteSuccessor(nodeId: string, deadline: Deadline): Promise<number | null> {
-    const { context, replicas } = this.#options;
+    const { context, replicas, requireRoster } = this.#options;
     const expect = context.config.autopilot?.expect;
     for (;;) {
-      const { log, roster } = replicas.requireData('removeNode');
+      const { log } = replicas.requireData('removeNode');
+      const roster = requireRoster('removeNode');
       const status = log.status();
       if (expect === undefined || !status.voters.includes(nodeId)) return null;
       if (status.voters.length > expect) return status.membersIndex;
@@ -218,10 +223,10 @@ export class Reconfiguration {
 
   /** Every name in the member list, the Raft configuration and the quorum roster. */
   #knownNames(): ReadonlySet<string> {
-    const { members, quorum, replicas } = this.#options;
+    const { knownVoters, members, quorum, replicas } = this.#options;
     return new Set([
       ...members.nodes().map(({ id }) => id),
-      ...replicas.voters(),
+      ...knownVoters.all(),
       ...(replicas.data?.log.status().learners ?? []),
       ...(quorum?.view.missing ?? []),
     ]);
@@ -229,8 +234,8 @@ export class Reconfiguration {
 
   /** Makes a change that another node has forwarded to this one as the leader. */
   async #serve({ log, change }: RosterRequest, signal: AbortSignal): Promise<void> {
-    const { context, quorum, replicas } = this.#options;
-    const roster = (log === 'data' ? replicas.data : quorum)?.roster;
+    const { context, quorum, replicas, requireRoster } = this.#options;
+    const roster = log === 'data' ? replicas.data && requireRoster('roster') : quorum?.roster;
     if (!roster)
       throw managerError('MANAGER_NOT_VOTER', `This node is not a member of the ${log} Raft group.`);
     await roster.serve(change, { timeoutMs: context.config.attemptTimeoutMs, signal });

@@ -9,22 +9,18 @@ import type { Database } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import type { NodeContext } from '../context.ts';
 import { logMissing, managerError } from '../errors.ts';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
-import { dataGroup, shardsIn } from './durable-state.ts';
+import { dataGroup } from './durable-state.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
-import type { LogChange, LogPort, LogStatus } from './ports.ts';
+import type { LogChange, LogPort } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
 import { RemoteLog, serveRemoteLogs } from './remote-log.ts';
 import { Replica } from './replica.ts';
-import { forwardRosterChange } from './roster-wire.ts';
-import { RosterChanges } from './roster.ts';
 import type { Shard } from './shard.ts';
-
-/** The replica of the data group, whose configuration the other groups follow. */
-export type DataReplica = Replica & { readonly roster: RosterChanges };
 
 /** An open Raft group of data. Its database is null if another kind of state machine applies it. */
 export interface DataGroup {
@@ -40,12 +36,7 @@ export interface ReplicasOptions {
   /** By group; none on a node that is configured as a gateway. */
   readonly logs: ReadonlyMap<number, LogPort>;
   readonly messenger: MessengerComponent;
-  /** The status of the control store group: null while it opens or cannot follow, undefined if there is none. */
-  readonly controlStoreStatus: () => LogStatus | null | undefined;
-  /** The voters according to other nodes, for a node that knows none from its Raft log or its settings. */
-  readonly advertisedVoters: () => readonly string[];
-  /** The log ID that those voters announce; null if they have none. */
-  readonly advertisedLogId: () => string | null;
+  readonly knownVoters: KnownVoters;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -68,17 +59,11 @@ export class Replicas {
   /** The identity under which this node opens client sessions in Raft. */
   readonly self: string;
   readonly databases: readonly Shard[];
-  /** The replica of the data group; null while this node is a gateway. */
-  data: DataReplica | null = null;
   readonly #options: ReplicasOptions;
   readonly #groups = new Map<number, Group>();
   readonly #data: Group;
   readonly #locators = new Map<number, GroupLocator>();
   readonly #listeners: ((group: number) => void)[] = [];
-  /** On a gateway whose list of voters is outdated: those that it has followed since. */
-  #followedVoters: readonly string[] | null = null;
-  /** On a gateway: the log ID that its voters have announced. */
-  #followedLogId: string | null = null;
   #isStopped = false;
 
   constructor(options: ReplicasOptions) {
@@ -118,6 +103,11 @@ export class Replicas {
     );
     serveRemoteLogs(messenger, context, (group) => this.requireServing(group));
     this.refresh();
+  }
+
+  /** The replica of the data group; null while this node is a gateway. */
+  get data(): Replica | null {
+    return this.#data.replica;
   }
 
   /** The Raft log of the data group; null while this node is a gateway. */
@@ -192,7 +182,7 @@ export class Replicas {
   }
 
   /** @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED` */
-  requireData(what: string): DataReplica {
+  requireData(what: string): Replica {
     if (this.data !== null) return this.data;
     throw logMissing(what, this.failure);
   }
@@ -204,9 +194,15 @@ export class Replicas {
 
   /** Creates the locator of a Raft group whose configuration follows that of the data group. */
   addLocator(parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>): GroupLocator {
-    const { context, messenger } = this.#options;
+    const { context, knownVoters, messenger } = this.#options;
     const { clock, nodeId } = context;
-    const locator = new GroupLocator({ ...parts, nodeId, clock, messenger, dataVoters: () => this.voters() });
+    const locator = new GroupLocator({
+      ...parts,
+      nodeId,
+      clock,
+      messenger,
+      dataVoters: () => knownVoters.all(),
+    });
     this.#locators.set(parts.group, locator);
     return locator;
   }
@@ -222,25 +218,6 @@ export class Replicas {
     const { failure, locator } = this.#group(group);
     if (failure !== null || locator.peers().length === 0) throw logMissing(what, failure);
     return this.remote(group);
-  }
-
-  /** The voters of the data group, as far as this node knows. */
-  voters(): readonly string[] {
-    const { advertisedVoters, context } = this.#options;
-    const { log } = this.#data;
-    const { voters = [] } = log?.position() ?? {};
-    if (voters.length > 0 && (this.data !== null || this.failure !== null)) return voters;
-    const configured = context.config.voters ?? [];
-    if (log === null && configured.length > 0) return this.#votersOfGateway(configured);
-    // A removed replica no longer learns of configuration changes, and the list of a node that joined a grown cluster is outdated.
-    return [advertisedVoters(), voters].find((known) => known.length > 0) ?? configured;
-  }
-
-  /** The nodes that can serve data: the voters, without this node while it is a gateway. */
-  hosts(): readonly string[] {
-    const { nodeId } = this.#options.context;
-    const voters = this.voters();
-    return this.data === null ? voters.filter((id) => id !== nodeId) : voters;
   }
 
   /** Calls the listener when this node enters or leaves the configuration of a group. */
@@ -264,21 +241,6 @@ export class Replicas {
     for (const replica of this.all) replica.stop();
   }
 
-  /**
-   * Follows the configuration changes that gossip shows, but never to a different cluster. Gossip can skip the configurations in which old
-   * and new voters overlap, so the log ID also identifies the cluster.
-   */
-  #votersOfGateway(configured: readonly string[]): readonly string[] {
-    const known = this.#followedVoters ?? configured;
-    const advertised = this.#options.advertisedVoters();
-    const kept = advertised.filter((id) => known.includes(id)).length;
-    const logId = this.#options.advertisedLogId();
-    if (kept > 0) this.#followedLogId = logId;
-    const isSameCluster = kept > 0 || (logId !== null && logId === this.#followedLogId);
-    if (!isSameCluster || (kept === advertised.length && this.#followedVoters === null)) return known;
-    return (this.#followedVoters = advertised);
-  }
-
   #group(id: number): Group {
     const group = this.#groups.get(id);
     if (group !== undefined) return group;
@@ -297,11 +259,11 @@ export class Replicas {
     if (this.#isStopped) return;
     const { id, failure, locator, log, replica: before } = group;
     const isMember = log !== null && failure === null && log.position().standing !== 'none';
+    if (id === dataGroup)
+      this.#options.knownVoters.role = isMember ? 'replica' : failure === null ? 'gateway' : 'failed';
     if (isMember === (before !== null)) return locator.check();
     group.replica = isMember ? this.#replica(group, log) : null;
     group.remote = null;
-    if (id === dataGroup)
-      this.data = group.replica && Object.assign(group.replica, { roster: this.#roster(group.replica.log) });
     locator.check();
     before?.stop();
     before?.interrupt();
@@ -351,24 +313,6 @@ export class Replicas {
           return all.find((peer) => peer === preferred) ?? null;
         },
         failed: (peer) => locator.failed(peer),
-      },
-    });
-  }
-
-  #roster(log: LogPort): RosterChanges {
-    const { context, controlStoreStatus, logs, messenger } = this.#options;
-    return new RosterChanges({
-      nodeId: context.nodeId,
-      clock: context.clock,
-      log,
-      attemptTimeoutMs: context.config.attemptTimeoutMs,
-      isStopped: () => this.#isStopped,
-      contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
-      forward: forwardRosterChange(messenger, 'data'),
-      followers: () => {
-        const shards = shardsIn(logs).map(([, shard]) => shard.status());
-        const controlStore = controlStoreStatus();
-        return controlStore === undefined ? shards : [controlStore, ...shards];
       },
     });
   }

@@ -6,6 +6,7 @@ import type { ClusterError, TimerHandle } from '@cluster/core';
 import { isPause } from '../base/disk-problem.ts';
 import type { NodeContext } from '../context.ts';
 import { isUnknownType } from '../errors.ts';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
@@ -33,6 +34,7 @@ export interface VoterReportsOptions {
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
+  readonly knownVoters: KnownVoters;
   readonly logs: ReadonlyMap<number, LogPort>;
   readonly coordination: {
     log(): LogPort | null;
@@ -110,8 +112,8 @@ export class VoterReports {
   }
 
   #forgetDeparted(): void {
-    const { membership, replicas } = this.#options;
-    const known = new Set([...replicas.voters(), ...membership.members().map(({ id }) => id)]);
+    const { knownVoters, membership } = this.#options;
+    const known = new Set([...knownVoters.all(), ...membership.members().map(({ id }) => id)]);
     for (const id of this.#heard) if (!known.has(id)) this.#heard.delete(id);
   }
 
@@ -137,12 +139,12 @@ export class VoterReports {
 
   /** Whether this process has ever had the report of a voter, although it may have lost the connection since. */
   get hasHeardVoter(): boolean {
-    return this.#options.replicas.voters().some((id) => this.#heard.has(id));
+    return this.#options.knownVoters.all().some((id) => this.#heard.has(id));
   }
 
   /** @param isAssumed whether to count a node as healthy that has sent no report. */
   voterSets(isAssumed: (nodeId: string) => boolean = () => false): readonly [VoterSet, ...VoterSet[]] {
-    const voters = this.#options.replicas.voters();
+    const voters = this.#options.knownVoters.all();
     const assumed = voters.filter(isAssumed).map((id) => [id, 'unknown'] as const);
     return voterSetsOf(voters, new Map<string, PeerReport>([...assumed, ...this.all]));
   }
@@ -176,7 +178,7 @@ export class VoterReports {
   async exchanged(): Promise<void> {
     this.#isDue = true;
     this.#poll();
-    await Promise.all(this.#options.replicas.voters().flatMap((id) => this.#inFlight.get(id) ?? []));
+    await Promise.all(this.#options.knownVoters.all().flatMap((id) => this.#inFlight.get(id) ?? []));
   }
 
   #hasLeader(): boolean {
@@ -257,13 +259,13 @@ export class VoterReports {
   }
 
   #poll(): void {
-    const { members, messenger, replicas } = this.#options;
+    const { knownVoters, members, messenger, replicas } = this.#options;
     if (this.#isStopped) return;
     const { own } = this;
     this.#watchLogs();
     if (this.#isDue) {
       this.#isDue = false;
-      const peers = new Set([...replicas.hosts(), ...(this.#hasBeenMember ? members.othersAlive() : [])]);
+      const peers = new Set([...knownVoters.hosts(), ...(this.#hasBeenMember ? members.othersAlive() : [])]);
       peers.delete(this.#options.context.nodeId);
       for (const peer of peers)
         if (messenger.isConnected(peer) && this.#sent.get(peer) !== own.sequence && !this.#inFlight.has(peer))

@@ -8,6 +8,7 @@ import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import type { RequireRoster } from '../replication/data-roster.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { AutopilotEngine, type LeaderView, type ObservedServer } from './autopilot-engine.ts';
@@ -19,6 +20,7 @@ export interface AutopilotOptions {
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
+  readonly requireRoster: RequireRoster;
   /** Whether the node runs and is not about to leave. */
   readonly isOpen: () => boolean;
   /** Whether a voter is waiting to leave, because too few others would remain. */
@@ -167,10 +169,11 @@ export class Autopilot {
   }
 
   async #change({ action, nodeId, reason }: Change): Promise<void> {
-    const { context, members, replicas } = this.#options;
+    const { context, members, replicas, requireRoster } = this.#options;
     const { clock, config, logger } = context;
     const { signal } = this.#stopping;
-    const { log, roster } = replicas.requireData('autopilot');
+    const { log } = replicas.requireData('autopilot');
+    const roster = requireRoster('autopilot');
     try {
       const { membersIndex, voters } = log.status();
       if (reason === 'failed' && voters.includes(nodeId)) {

@@ -1,0 +1,40 @@
+/** Configuration changes of the data group, which complete when the shards and the control store have followed. */
+import type { NodeContext } from '../context.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { shardsIn } from './durable-state.ts';
+import type { LogPort, LogStatus } from './ports.ts';
+import type { Replicas } from './replicas.ts';
+import { forwardRosterChange } from './roster-wire.ts';
+import { RosterChanges } from './roster.ts';
+import type { VoterReports } from './voter-reports.ts';
+
+export interface DataRosterOptions {
+  readonly context: NodeContext;
+  readonly messenger: MessengerComponent;
+  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly coordination: { logStatus(): LogStatus | null | undefined } | null;
+  readonly replicas: Replicas;
+  readonly reports: VoterReports;
+}
+
+/** @throws ClusterError as `Replicas.requireData`. */
+export type RequireRoster = (what: string) => RosterChanges;
+
+export const dataRoster =
+  ({ context, coordination, logs, messenger, replicas, reports }: DataRosterOptions): RequireRoster =>
+  (what) =>
+    new RosterChanges({
+      nodeId: context.nodeId,
+      clock: context.clock,
+      log: replicas.requireData(what).log,
+      attemptTimeoutMs: context.config.attemptTimeoutMs,
+      isStopped: () => replicas.isStopped,
+      contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
+      forward: forwardRosterChange(messenger, 'data'),
+      followers: () => {
+        const shards = shardsIn(logs).map(([, shard]) => shard.status());
+        const controlStore = coordination?.logStatus();
+        if (controlStore !== undefined) return [controlStore, ...shards];
+        return reports.isControlStoreStranded ? [null, ...shards] : shards;
+      },
+    });
