@@ -73,12 +73,12 @@ export { managerError, type ManagerErrorCode, type ManagerErrorDetails, managerE
 export { eventText } from './events/event-text.ts';
 export type { ManagerConfigInput } from './generated/options.ts';
 export type { HealthSummary } from './health/all-metrics.ts';
-export type { NodeActivity } from './health/node-activity.ts';
-export type { ClusterStatus, NodeHealth, NodeStatus } from './health/cluster-status.ts';
+export type { ClusterStatus, NodeStatus } from './health/cluster-status.ts';
 export type { DatacenterSurvival, Survival } from './health/survival.ts';
 export type { HealthCheck, HealthCheckName, HealthReport } from './health/health-check.ts';
 export type { AllMetrics, MetricValues } from './base/metrics.ts';
 export { ClusterMetadata } from './membership/cluster-metadata.ts';
+export type { NodeActivity, NodeHealth } from './messaging/health-schemas.ts';
 export type { Leadership, LeadershipStatus } from './replication/leadership.ts';
 export type {
   BroadcastOutcome,

@@ -5,8 +5,9 @@ import { isUnknownType, managerError } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { JoinRequest } from '../membership/node-membership.ts';
 import type { MemberView } from '../membership/ports.ts';
-import { handleControl } from '../messaging/control.ts';
-import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { EncodedLogReport } from '../messaging/control-schemas.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import {
   BootstrapEngine,
@@ -19,12 +20,11 @@ import { CensusPoll } from './census-poll.ts';
 import { ClusterUsage, type ClusterUsageOptions } from './cluster-usage.ts';
 import { logTransition, obstacleOf, riskySetting, stillRunning, twoClusters } from './diagnostics.ts';
 import { GossipPeers, type GossipPeersOptions, isUp } from './gossip-peers.ts';
-import { encodeClaim } from './log-claim.ts';
+import { decodeClaim, encodeClaim } from './log-claim.ts';
 import { isForeign, logIdOf, type LogReport } from './precedence.ts';
 import { Rejoin, type RejoinOptions } from './rejoin.ts';
 import type { ReplaceableQuorum } from './replaceable-quorum.ts';
 import { foreignPeers, isForeignNode, knowsLogIds, removalOf, secondCluster, votersOf } from './survey.ts';
-import { decodeBootstrapRequest, decodeBootstrapResponse, encodeBootstrapMessage } from './wire.ts';
 
 export interface NodeBootstrapOptions
   extends CallGateOptions, ClusterUsageOptions, GossipPeersOptions, RejoinOptions {
@@ -49,6 +49,15 @@ export interface BootstrapHealth {
 const requestTimeoutMs = 2000;
 /** Without `expect`, nothing says how many nodes to wait for, and nodes of 0.3 rely on this delay alone. */
 const settleMs = { unknownSize: 5000, expected: 250 };
+
+const encodeReport = (report: LogReport): EncodedLogReport => ({
+  ...report,
+  claim: encodeClaim(report.claim),
+});
+const decodeReport = (report: EncodedLogReport): LogReport => ({
+  ...report,
+  claim: decodeClaim(report.claim) ?? { type: 'opening' },
+});
 
 export type Bootstrap = Omit<NodeBootstrap, 'health'> & { readonly health: BootstrapHealth | null };
 
@@ -121,15 +130,16 @@ export class NodeBootstrap {
       if (up && !peer.startsWith('client/')) engine.peerConnected(peer);
     });
     members.onForgotten((nodeId) => engine.forget(nodeId));
-    handleControl(messenger, controlMessages.bootstrap, async (bytes, { from }) => {
-      const request = decodeBootstrapRequest(bytes);
-      if (request.report.nodeId !== from)
-        throw managerError(
-          'MANAGER_MESSAGE_REFUSED',
-          `${from} sent a bootstrap report of ${request.report.nodeId}.`,
-        );
+    handleControl(messenger, controlMessages.bootstrap, async ({ report, participants }, { from }) => {
+      const request = { report: decodeReport(report), participants };
+      if (report.nodeId !== from)
+        throw managerError('MANAGER_MESSAGE_REFUSED', `${from} sent a bootstrap report of ${report.nodeId}.`);
       const response = await toPromise<BootstrapResponse>((done) => engine.respond(request, done));
-      return encodeBootstrapMessage({ ...response, gossip: formatAddress(membership.address) });
+      return {
+        ...response,
+        report: encodeReport(response.report),
+        gossip: formatAddress(membership.address),
+      };
     });
     engine.start();
   }
@@ -299,15 +309,11 @@ export class NodeBootstrap {
     const { messenger } = this.#options;
     const options = { timeoutMs: requestTimeoutMs, failFast: true, priority: 'High' } as const;
     try {
-      const bytes = await messenger.request(
-        to,
-        controlTypeIds.bootstrap,
-        encodeBootstrapMessage(request),
-        options,
-      );
-      const { gossip, isPromised, report } = decodeBootstrapResponse(bytes);
-      if (report.claim.type === 'kept' || report.missing.length > 0) this.#addresses.set(to, gossip);
-      return { isPromised, report: { ...report, nodeId: to } };
+      const body = { ...request, report: encodeReport(request.report) };
+      const response = await requestControl(messenger, to, controlMessages.bootstrap, body, options);
+      const report = decodeReport(response.report);
+      if (report.claim.type === 'kept' || report.missing.length > 0) this.#addresses.set(to, response.gossip);
+      return { isPromised: response.isPromised, report: { ...report, nodeId: to } };
     } catch (error) {
       if (isUnknownType(error)) return null;
       throw error;

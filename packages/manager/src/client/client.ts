@@ -12,11 +12,9 @@ import { patienceMs } from '../changes/change-source.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { type Deadline, renewableDeadline } from '../deadline.ts';
 import { asClusterError, isUnknownType, managerError, remotePermissionError } from '../errors.ts';
-import { decodeMatrix } from '../health/path-wire.ts';
 import { MessageCodec } from '../messaging/codec.ts';
-import { controlTypeIds } from '../messaging/control-messages.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import { messageTypeIds } from '../messaging/messages.ts';
-import { decodeWriterAnswer } from '../messaging/writer-wire.ts';
 import { joinIdempotencyKey } from '../queries/idempotency-key.ts';
 import { ClientTargets } from './client-targets.ts';
 import { Failover } from '../replication/failover.ts';
@@ -27,6 +25,7 @@ import { endingPromptly } from '../queries/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../queries/row-streams.ts';
 import type { PathMatrix, RoutingStrategy } from '../types.ts';
 import type { MetricValues } from '../base/metrics.ts';
+import { requestControl } from '../messaging/control.ts';
 import { ClientReads, type ClientRouting } from './client-reads.ts';
 import { ClientSender } from './client-sender.ts';
 
@@ -229,7 +228,7 @@ export class PortableClient implements AsyncDisposable {
     let failure: ClusterError | null = null;
     for (const to of nodeId === null ? new Set([...this.#reads.view.inOrder(), ...nodes]) : [nodeId]) {
       try {
-        const response = await messenger.request(to, controlTypeIds.connection, request, {
+        const response = await requestControl(messenger, to, controlMessages.connection, request, {
           timeoutMs,
           failFast: true,
         });
@@ -256,9 +255,7 @@ export class PortableClient implements AsyncDisposable {
       if (timeoutMs <= 0) break;
       try {
         const call = { timeoutMs, failFast: true, signal: deadline.signal };
-        return decodeMatrix(
-          await messenger.request(node, controlTypeIds.pathMatrix, new Uint8Array(0), call),
-        );
+        return await requestControl(messenger, node, controlMessages.pathMatrix, undefined, call);
       } catch (error) {
         deadline.check('MANAGER_QUERY_TIMEOUT');
         failure = asClusterError(error);
@@ -356,12 +353,7 @@ function remotePort(parts: ClusterClientParts): RemotePort {
       }
       return codec.decode('QueryResult', answer, 1);
     },
-    openWriter: async (to, _owner, call) =>
-      decodeWriterAnswer(
-        await messenger.request(to, controlTypeIds.openSession, new Uint8Array(0), {
-          ...call,
-          failFast: true,
-        }),
-      ),
+    openWriter: (to, _owner, call) =>
+      requestControl(messenger, to, controlMessages.openSession, null, { ...call, failFast: true }),
   };
 }

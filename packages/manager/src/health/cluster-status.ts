@@ -1,32 +1,13 @@
 /** Collects the self-reported health of every node for `status()`. */
-import { type CallOptions, decodeJson, encodeJson } from '@cluster/core';
-import * as z from 'zod';
+import type { CallOptions } from '@cluster/core';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { LeadershipStatus } from '../replication/leadership.ts';
 import type { Survival } from './survival.ts';
-import { controlTypeIds } from '../messaging/control-messages.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { type ControlMessage, requestControl } from '../messaging/control.ts';
+import type { NodeActivity, NodeHealth } from '../messaging/health-schemas.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 import type { HealthReport } from './health-check.ts';
-import { activitiesSchema, type NodeActivity } from './node-activity.ts';
-
-const index = z.number().int().min(0);
-
-/** Unknown fields, of a later release, are ignored. */
-const nodeHealthSchema = z.object({
-  ready: z.boolean(),
-  /** Why it is not ready, and what waits for its disk. */
-  reasons: z.array(z.string()).max(64),
-  /** `none` on a node that is not a member of the Raft group. */
-  role: z.enum(['follower', 'preCandidate', 'candidate', 'leader', 'learner', 'none']),
-  term: index,
-  commitIndex: index,
-  appliedIndex: index,
-  /** Seconds until the certificate of the node expires; null where it is not known. */
-  certificateExpiresSeconds: z.number().nullable(),
-});
-
-/** The health that a node reports. */
-export type NodeHealth = z.output<typeof nodeHealthSchema>;
 
 /** A node of the cluster. */
 export interface NodeStatus {
@@ -54,10 +35,6 @@ export interface ClusterStatus {
   /** The failure tolerance of the voters. Absent in a response from an older release. */
   readonly survives?: Survival;
 }
-
-const accepted = { expected: 'node health report', bytesMax: 64 * 1024 };
-
-export const encodeNodeHealth = (health: NodeHealth): Uint8Array => encodeJson(health);
 
 export const nodeHealth = (
   { ready, checks }: HealthReport,
@@ -93,12 +70,12 @@ export async function surveyStatus(
   { nodeId, leaderId, voters: reportedVoters, members, messenger, engineOf, own }: StatusSurvey,
   { timeoutMs = timeoutMsDefault, signal }: CallOptions,
 ): Promise<ClusterStatus> {
-  const ask = async <T>(member: NodeInfo, typeId: number, schema: z.ZodType<T>): Promise<T | null> => {
+  const ask = async <T>(member: NodeInfo, message: ControlMessage<void, T>): Promise<T | null> => {
     const { id, state, transportAddr } = member;
     if (state === 'Dead' || state === 'Left' || transportAddr === null) return null;
     try {
       const call = { timeoutMs, signal, failFast: true };
-      return decodeJson(schema, await messenger.request(id, typeId, new Uint8Array(0), call), accepted);
+      return await requestControl(messenger, id, message, undefined, call);
     } catch {
       return null;
     }
@@ -110,8 +87,8 @@ export async function surveyStatus(
         id === nodeId
           ? [own.health, own.activities]
           : await Promise.all([
-              ask(member, controlTypeIds.nodeHealth, nodeHealthSchema),
-              ask(member, controlTypeIds.nodeActivity, activitiesSchema),
+              ask(member, controlMessages.nodeHealth),
+              ask(member, controlMessages.nodeActivity),
             ]);
       const engine = health && (await engineOf(id, health.role !== 'none'));
       return {

@@ -1,5 +1,5 @@
 /** Health reporting: collects the state of a node's features for `healthCheck()`, and that of all nodes for `status()` and `paths()`. */
-import { askUser, type CallOptions, encodeJson } from '@cluster/core';
+import { askUser, type CallOptions } from '@cluster/core';
 import { coordinationSettings } from '@cluster/leases';
 import { loadOf } from '../base/database-load.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
@@ -14,6 +14,7 @@ import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import type { NodeHealth } from '../messaging/health-schemas.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { BalancerPort } from '../queries/ports.ts';
@@ -25,19 +26,12 @@ import type { Replicas } from '../replication/replicas.ts';
 import type { NodeSessions } from '../sessions/node-sessions.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
 import type { PathMatrix } from '../types.ts';
-import {
-  type ClusterStatus,
-  encodeNodeHealth,
-  type NodeHealth,
-  nodeHealth,
-  surveyStatus,
-} from './cluster-status.ts';
+import { type ClusterStatus, nodeHealth, surveyStatus } from './cluster-status.ts';
 import { EventLoopWatch } from './event-loop-watch.ts';
 import { assessHealth, type HealthReport } from './health-check.ts';
 import { requestEngine } from '../replication/engine-versions.ts';
 import { activitiesOf } from './node-activity.ts';
 import { surveyPaths } from './path-survey.ts';
-import { encodeMatrix } from './path-wire.ts';
 import type { PathsPort } from './ports.ts';
 import { ReadinessAnnouncer } from './readiness-announcer.ts';
 import { recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
@@ -105,20 +99,18 @@ export class HealthReporter {
     context.onReadinessHolds?.(() => this.#announcer?.refresh());
     handleControl(messenger, controlMessages.unreadyNodes, () => unreadyAmong(membership.members()));
     /** A survey queries every node, so concurrent requests share one. */
-    let survey: Promise<Uint8Array> | null = null;
-    handleControl(messenger, controlMessages.pathMatrix, async (_bytes, peer) => {
+    let survey: Promise<PathMatrix> | null = null;
+    handleControl(messenger, controlMessages.pathMatrix, async (_request, peer) => {
       const refusal = guard.refusal(peer, { to: 'metadata' });
       if (refusal !== null) throw refusal;
       lifecycle.assertOpen('paths');
       survey ??= this.paths(node, {})
-        .then(encodeMatrix)
+
         .finally(() => (survey = null));
       return survey;
     });
-    handleControl(messenger, controlMessages.nodeHealth, async () => encodeNodeHealth(this.#summary(node)));
-    handleControl(messenger, controlMessages.nodeActivity, async () =>
-      encodeJson(activitiesOf(node.replicas, context.logger)),
-    );
+    handleControl(messenger, controlMessages.nodeHealth, () => this.#summary(node));
+    handleControl(messenger, controlMessages.nodeActivity, () => activitiesOf(node.replicas, context.logger));
   }
 
   stop(): void {

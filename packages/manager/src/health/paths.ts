@@ -9,9 +9,9 @@ import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { PathsPort } from './ports.ts';
 import { asClusterError } from '../errors.ts';
-import { decodePathReport, encodePathReport, type PathReport } from './path-wire.ts';
-import { handleControl } from '../messaging/control.ts';
-import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { PathReport } from '../messaging/health-schemas.ts';
 import type { MeasuredPath } from '../types.ts';
 
 /** The remaining time of a probe, which has two seconds, is for the connection. */
@@ -94,7 +94,7 @@ export const trainOver = (messenger: Pick<MessengerComponent, 'request'>) => {
   const send = async (peer: string, bytes: number): Promise<Outcome<void>> => {
     const options = { priority: 'Low', timeoutMs: 30_000 } as const;
     try {
-      await messenger.request(peer, controlTypeIds.pathTrain, new Uint8Array(bytes), options);
+      await requestControl(messenger, peer, controlMessages.pathTrain, new Uint8Array(bytes), options);
     } catch (error) {
       const failure = asClusterError(error);
       // An earlier release does not know this message, but answers only after it has read all of it.
@@ -125,9 +125,9 @@ export class MeasuredPaths implements PathsPort {
   constructor(options: MeasuredPathsOptions) {
     this.#options = options;
     const { messenger, monitor } = options;
-    handleControl(messenger, controlMessages.pathReport, async (bytes, { from }) => {
-      this.#handleReport(from, decodePathReport(bytes));
-      return encodePathReport(this.#report(monitor.report().doubted));
+    handleControl(messenger, controlMessages.pathReport, (report, { from }) => {
+      this.#handleReport(from, report);
+      return this.#report(monitor.report().doubted);
     });
     handleControl(messenger, controlMessages.pathTrain, () => undefined);
     messenger.onPeer(({ up, peer, reason }) => {
@@ -194,9 +194,13 @@ export class MeasuredPaths implements PathsPort {
   ): Promise<PathReport> {
     const call = { priority: 'High', timeoutMs, signal } as const;
     try {
-      const { pathReport } = controlTypeIds;
-      const answer = await this.#options.messenger.request(peer, pathReport, encodePathReport(report), call);
-      const theirs = decodePathReport(answer);
+      const theirs = await requestControl(
+        this.#options.messenger,
+        peer,
+        controlMessages.pathReport,
+        report,
+        call,
+      );
       this.#handleReport(peer, theirs);
       return theirs;
     } catch (error) {

@@ -6,22 +6,15 @@
  * A node that has moved therefore introduces itself to every peer, which accepts the new address immediately. A
  * process whose name was taken over learns of it the same way: its introductions are rejected.
  */
-import { type ClusterError, decodeJson, encodeJson } from '@cluster/core';
-import * as z from 'zod';
+import type { ClusterError } from '@cluster/core';
 import type { MembershipPort } from './ports.ts';
-import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
 import { asClusterError } from '../errors.ts';
-import { handleControl } from '../messaging/control.ts';
-import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 
-const addressSchema = z.strictObject({
-  host: z.string().min(1).max(255),
-  port: z.number().int().min(1).max(65_535),
-});
-const accepted = { expected: 'node address', bytesMax: 1024 };
 /** After a failure, the next membership change triggers a retry. */
 const introductionTimeoutMs = 5000;
-const noBytes = new Uint8Array(0);
 /** Connections that end for these reasons do not mean that the peer is down, or that another process has taken the name of this node. */
 export const orderlyEnds: ReadonlySet<string> = new Set([
   'TRANSPORT_CONNECTION_IDLE',
@@ -47,8 +40,8 @@ export class Introductions {
 
   constructor(options: IntroductionsOptions) {
     this.#options = options;
-    handleControl(options.messenger, controlMessages.introduction, (bytes, context) =>
-      this.#receive(bytes, context),
+    handleControl(options.messenger, controlMessages.introduction, (address, { from }) =>
+      options.membership.vouch(from, address),
     );
     options.membership.onKnownElsewhere(() => {
       this.#isKnownElsewhere = true;
@@ -92,10 +85,9 @@ export class Introductions {
 
   async #introduce(peer: string): Promise<void> {
     const { messenger, membership, onNameLost } = this.#options;
-    const bytes = encodeJson(membership.address);
     const call = { timeoutMs: introductionTimeoutMs };
     try {
-      await messenger.request(peer, controlTypeIds.introduction, bytes, call);
+      await requestControl(messenger, peer, controlMessages.introduction, membership.address, call);
     } catch (error) {
       const failure = asClusterError(error);
       // A release without introductions. The peer has still seen this node's certificate.
@@ -103,10 +95,5 @@ export class Introductions {
       if (failure.code === 'TRANSPORT_BOOT_ENDED') onNameLost(failure);
       throw failure;
     }
-  }
-
-  async #receive(bytes: Uint8Array, { from }: PeerContext): Promise<Uint8Array> {
-    this.#options.membership.vouch(from, decodeJson(addressSchema, bytes, accepted));
-    return noBytes;
   }
 }

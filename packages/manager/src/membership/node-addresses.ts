@@ -2,26 +2,20 @@
  * Keeps the address lists of clients current. Nodes can move one by one until none of a client's configured addresses
  * is valid, so a node sends its clients all addresses on request and after each change.
  */
-import { type Address, type Clock, decodeJson, encodeJson, type TimerHandle } from '@cluster/core';
-import * as z from 'zod';
-import { parseAddress, splitAddress } from '../config.ts';
-import { controlTypeIds } from '../messaging/control-messages.ts';
+import type { Address, Clock, TimerHandle } from '@cluster/core';
+import { parseAddress } from '../config.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { addressesMax } from '../messaging/control-schemas.ts';
 
-const nodesMax = 4096;
-const accepted = { expected: 'node address list', bytesMax: 1_048_576 };
-const entry = z.tuple([
-  z.string().regex(/^[A-Za-z0-9._-]{1,128}$/),
-  z.string().refine((text) => (splitAddress(text)?.port ?? 0) > 0),
-]);
-const listSchema = z.strictObject({ nodes: z.array(entry).max(nodesMax) });
+const message = controlMessages.nodeAddresses;
 
 /** @param nodes by id, `host:port`. */
 export const encodeAddresses = (nodes: ReadonlyMap<string, string>): Uint8Array =>
-  encodeJson({ nodes: [...nodes].slice(0, nodesMax) });
+  message.response.encode({ nodes: [...nodes].slice(0, addressesMax) });
 
 /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
 export function decodeAddresses(bytes: Uint8Array): ReadonlyMap<string, Address> {
-  const { nodes } = decodeJson(listSchema, bytes, accepted);
+  const { nodes } = message.response.decode(bytes);
   return new Map(nodes.map(([nodeId, address]) => [nodeId, parseAddress(address)]));
 }
 
@@ -70,7 +64,7 @@ export class AddressAnnouncer {
     for (const [client, sent] of this.#sent) {
       if (sent === list) continue;
       this.#sent.set(client, list);
-      this.#ports.post(client, controlTypeIds.nodeAddresses, list);
+      this.#ports.post(client, message.id, list);
     }
   }
 

@@ -7,10 +7,24 @@
  * handle that (`isUnknownType`). An ID is never reused, and a released body never changes.
  */
 import * as z from 'zod';
-import { type ControlMessage, empty, json, optionalName, raw, result, withPayload } from './control.ts';
+import type { PathMatrix } from '../types.ts';
+import {
+  type Body,
+  type ControlMessage,
+  empty,
+  flag,
+  json,
+  optionalName,
+  raw,
+  result,
+  withPayload,
+} from './control.ts';
 import * as schemas from './control-schemas.ts';
 import { extended } from './extended-types.ts';
+import * as health from './health-schemas.ts';
 import { sessionSchema } from './messages.ts';
+import { rowsPage, rowsRequest, workRequest, workResponse } from './query-wire.ts';
+import { clientId, sessionOwner } from './writer-wire.ts';
 
 const nodes = ['node'] as const;
 const clients = ['client'] as const;
@@ -21,17 +35,22 @@ const index = z.int().min(0);
 const identity = z.string().min(1).max(160);
 const ofGroup = z.object({ group: index });
 const groupCall = ofGroup.extend({ timeoutMs: z.number().min(0) });
+/** For bodies that another package encodes. */
 const binary = { request: raw, response: raw };
 const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
 const heartbeat = json('heartbeat', schemas.heartbeatSchema, 128 * kibi);
 const voterReport = json('voter report', schemas.voterReportSchema, kibi * kibi);
 const progress = json('replica progress report', schemas.progressReportSchema, 4 * kibi);
+/** Far more than the matrix of the largest cluster needs. */
+const pathBytesMax = 16 * kibi * kibi;
+const pathReport = json('path report', health.pathReportSchema, pathBytesMax);
+const pathMatrix: Body<PathMatrix> = json('path report', health.pathMatrixSchema, pathBytesMax);
 
 export const controlMessages = {
   /** One-way messages of all Raft groups. */
   raft: { id: 1, from: nodes, ...binary },
-  /** Opens a Raft client session: `writer-wire.ts`. */
-  openSession: { id: 32, from: all, ...binary },
+  /** Opens a Raft client session. */
+  openSession: { id: 32, from: all, request: sessionOwner, response: clientId },
   /** Forwards a Raft configuration change to the leader. */
   roster: {
     id: 33,
@@ -45,12 +64,22 @@ export const controlMessages = {
   sessionCall: { id: 35, from: all, ...binary },
   /** Replicates sessions to their backup replica. */
   sessionCopy: { id: 36, from: nodes, ...binary },
-  /** One statement of a distributed transaction: `transactions/wire.ts`. */
-  transactionWork: { id: 37, from: nodes, ...binary },
+  /** One statement of a distributed transaction. */
+  transactionWork: { id: 37, from: nodes, request: workRequest, response: workResponse },
   /** A client requests the node addresses. Nodes also push them to clients under this ID. */
-  nodeAddresses: { id: 38, from: clients, ...binary },
+  nodeAddresses: {
+    id: 38,
+    from: clients,
+    request: empty,
+    response: json('node address list', schemas.addressListSchema, kibi * kibi),
+  },
   /** Binds a gossip address to the sender's certificate. */
-  introduction: { id: 39, from: nodes, ...binary },
+  introduction: {
+    id: 39,
+    from: nodes,
+    request: json('node address', schemas.addressSchema),
+    response: empty,
+  },
   /** Polled by the coordinator of a rolling restart. */
   nodeReport: {
     id: 40,
@@ -58,10 +87,10 @@ export const controlMessages = {
     request: empty,
     response: json('node report', schemas.nodeReportSchema, 256 * kibi),
   },
-  /** Exchanges path measurements: `health/path-wire.ts`. */
-  pathReport: { id: 41, from: nodes, ...binary },
+  /** Exchanges path measurements. */
+  pathReport: { id: 41, from: nodes, request: pathReport, response: pathReport },
   /** `ClusterClient.paths()`. */
-  pathMatrix: { id: 42, from: clients, ...binary },
+  pathMatrix: { id: 42, from: clients, request: empty, response: pathMatrix },
   /** Padding that measures bandwidth. */
   pathTrain: { id: 43, from: nodes, request: raw, response: empty },
   /** Exchanges replica progress and query rates. */
@@ -82,8 +111,13 @@ export const controlMessages = {
     request: json('request to forget a node', z.strictObject({ forget: z.string().min(1).max(128) })),
     response: empty,
   },
-  /** For `status()`: `health/cluster-status.ts`. */
-  nodeHealth: { id: 48, from: nodes, ...binary },
+  /** For `status()`, and the readiness check of a rolling restart. */
+  nodeHealth: {
+    id: 48,
+    from: nodes,
+    request: empty,
+    response: json('node health report', health.nodeHealthSchema, 64 * kibi),
+  },
   /** Requests the leader's permit to leave. */
   departure: {
     id: 49,
@@ -94,9 +128,14 @@ export const controlMessages = {
   /** The leader of the sender's database. */
   leader: { id: 50, from: all, request: empty, response: optionalName },
   /** One page of a streamed result: `queries/row-streams.ts`. */
-  rows: { id: 51, from: all, ...binary },
+  rows: { id: 51, from: all, request: rowsRequest, response: rowsPage },
   /** For `status()`: `health/node-activity.ts`. */
-  nodeActivity: { id: 54, from: nodes, ...binary },
+  nodeActivity: {
+    id: 54,
+    from: nodes,
+    request: empty,
+    response: json('node health report', health.activitiesSchema, 64 * kibi),
+  },
   /** Compares checksums in a vote on diverged replicas. */
   checksum: {
     id: 55,
@@ -104,10 +143,15 @@ export const controlMessages = {
     request: json('checksum request', z.object({ group: index, block: index, checksum: z.number() })),
     response: json('checksum response', z.object({ checksum: z.number().nullable() })),
   },
-  /** Surveys peers before bootstrap: `bootstrap/wire.ts`. */
-  bootstrap: { id: 56, from: nodes, ...binary },
-  /** Offers a vote to a spare, or withdraws it as a candidate. One byte each way. */
-  autopilot: { id: 57, from: nodes, ...binary },
+  /** Surveys peers before bootstrap. */
+  bootstrap: {
+    id: 56,
+    from: nodes,
+    request: json('bootstrap message', schemas.bootstrapRequestSchema, kibi * kibi),
+    response: json('bootstrap message', schemas.bootstrapResponseSchema, kibi * kibi),
+  },
+  /** Offers a vote to a spare or, if true, withdraws it as a candidate. The response: whether it may be promoted. */
+  autopilot: { id: 57, from: nodes, request: flag, response: flag },
   /** Forwards `addNode` or `removeNode` to a voter. */
   nodeChange: {
     id: 58,

@@ -4,6 +4,7 @@
  */
 import { failureSchema } from '@cluster/core';
 import * as z from 'zod';
+import { splitAddress } from '../config.ts';
 
 const name = z.string().min(1).max(128);
 const index = z.int().min(0);
@@ -182,3 +183,43 @@ export const foundingReportSchema = z.object({
   isLeader: z.boolean(),
 });
 export type FoundingReport = z.output<typeof foundingReportSchema>;
+
+/** The gossip address in an introduction. */
+export const addressSchema = z.strictObject({
+  host: z.string().min(1).max(255),
+  port: z.number().int().min(1).max(65_535),
+});
+
+export const addressesMax = 4096;
+const transportAddress = z.string().refine((text) => (splitAddress(text)?.port ?? 0) > 0);
+
+/** The ID and the `host:port` of each node. */
+export const addressListSchema = z.strictObject({
+  nodes: z.array(z.tuple([z.string().regex(/^[A-Za-z0-9._-]{1,128}$/), transportAddress])).max(addressesMax),
+});
+
+/** A `LogReport` of `bootstrap/precedence.ts`, with the claim encoded as in gossip. */
+const logReportSchema = z.object({
+  nodeId: name,
+  claim: z.string(),
+  voters: z.array(name).max(128).readonly(),
+  learners: z.array(name).max(128).readonly(),
+  missing: z.array(name).max(1024).readonly(),
+  term: index.max(2 ** 48),
+  hasLeader: z.boolean(),
+  isDiscardable: z.boolean(),
+  hasJoined: z.boolean(),
+});
+export type EncodedLogReport = z.output<typeof logReportSchema>;
+
+export const bootstrapRequestSchema = z.object({
+  report: logReportSchema,
+  participants: z.array(name).readonly().optional(),
+});
+
+export const bootstrapResponseSchema = z.object({
+  report: logReportSchema,
+  isPromised: z.boolean(),
+  /** The responder's gossip address, for a node that knows it only from `peers`. */
+  gossip: z.string().max(300),
+});

@@ -37,6 +37,12 @@ export const json = <Schema extends z.ZodType>(
   decode: (bytes) => decodeJson(schema, bytes, { expected, bytesMax }),
 });
 
+/** One byte. */
+export const flag: Body<boolean> = {
+  encode: (isSet) => Uint8Array.of(Number(isSet)),
+  decode: (bytes) => bytes[0] === 1,
+};
+
 /** A name as UTF-8; null is empty. */
 export const optionalName: Body<string | null> = {
   encode: (name) => new TextEncoder().encode(name ?? ''),

@@ -12,7 +12,7 @@ import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
-import { decodeWriterRequest, encodeWriterAnswer, identityOf } from '../messaging/writer-wire.ts';
+import { identityOf } from '../messaging/writer-wire.ts';
 import { dataGroup } from '../replication/durable-state.ts';
 import type { ClientGuard } from './client-permissions.ts';
 import { LogWrites } from './log-writes.ts';
@@ -195,7 +195,7 @@ export class NodeQueries {
     handleControl(messenger, controlMessages.heartbeat, (heartbeat, { from }) =>
       this.routing.heartbeats.receive(from, heartbeat),
     );
-    handleControl(messenger, controlMessages.openSession, (bytes, peer) => this.#openWriter(bytes, peer));
+    handleControl(messenger, controlMessages.openSession, (owner, peer) => this.#openWriter(owner, peer));
     handleControl(messenger, controlMessages.leader, (_request, { role, from }) => {
       return replicas.locate(this.#groupOf(identityOf(role, from)) ?? dataGroup).report().leaderId;
     });
@@ -222,9 +222,9 @@ export class NodeQueries {
       const database = isOffered ? this.#options.context.database : null;
       return database?.serveConnection?.(bytes, identity.slice('client/'.length)) ?? new Uint8Array(0);
     });
-    handleControl(messenger, controlMessages.rows, async (bytes, peer) => {
+    handleControl(messenger, controlMessages.rows, (request, peer) => {
       const refusal = guard.refusalOfQuery(peer, 'read');
-      return this.#rowStreams.answer(bytes, identityOf(peer.role, peer.from), refusal);
+      return this.#rowStreams.answer(request, identityOf(peer.role, peer.from), refusal);
     });
   }
 
@@ -249,7 +249,7 @@ export class NodeQueries {
     return this.routing.ofShard(replica).serve({ ...message, routed: true }, peer);
   }
 
-  async #openWriter(bytes: Uint8Array, { role, from, signal }: PeerContext): Promise<Uint8Array> {
+  async #openWriter(named: string | null, { role, from, signal }: PeerContext): Promise<number> {
     const {
       context: { clock, config },
       metrics,
@@ -263,7 +263,7 @@ export class NodeQueries {
       );
     }
     // A node may open a client session on behalf of a client that it serves; a client only for itself.
-    const owner = role === 'node' ? (decodeWriterRequest(bytes) ?? sender) : sender;
+    const owner = role === 'node' ? (named ?? sender) : sender;
     const { replicas } = this.#options;
     const group = this.#groupOf(owner);
     const replica = group === undefined ? null : replicas.serving(group);
@@ -274,8 +274,6 @@ export class NodeQueries {
       );
     await replica?.longWrites?.writable(new Deadline(clock, config.attemptTimeoutMs, signal), 0.5);
     const deadline = new Deadline(clock, config.queryTimeoutMs, signal);
-    return encodeWriterAnswer(
-      await (replica?.proposer.openWriter(owner, deadline) ?? this.routing.openRemoteWriter(owner, deadline)),
-    );
+    return replica?.proposer.openWriter(owner, deadline) ?? this.routing.openRemoteWriter(owner, deadline);
   }
 }

@@ -6,10 +6,10 @@ import { Deadline } from '../deadline.ts';
 import { asClusterError, logMissing, managerError } from '../errors.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import type { Dispatcher, SendMessageOptions } from '../messaging/dispatcher.ts';
-import { controlTypeIds } from '../messaging/control-messages.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { requestControl } from '../messaging/control.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
-import { decodeWriterAnswer, encodeWriterRequest } from '../messaging/writer-wire.ts';
 import { dataGroup } from '../replication/durable-state.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { Replica } from '../replication/replica.ts';
@@ -56,10 +56,8 @@ export class QueryRouting {
       failover: replicas.remote(dataGroup).failover,
       port: {
         query: send,
-        openWriter: async (to, owner, call) =>
-          decodeWriterAnswer(
-            await messenger.request(to, controlTypeIds.openSession, encodeWriterRequest(owner), call),
-          ),
+        openWriter: (to, owner, call) =>
+          requestControl(messenger, to, controlMessages.openSession, owner, call),
       },
     });
     this.#sentQueries = new SentQueries({

@@ -1,9 +1,6 @@
 /**
  * Streams results of any size from a replica to a gateway or client. The reader requests one page at a time, which gives
  * backpressure.
- *
- * A request is a `Query`, and a page is a `QueryResult`. The page's `index` field is the stream ID, which the reader
- * returns in `minIndex` to get the next page. The last page has none.
  */
 import {
   type CallOptions,
@@ -16,8 +13,9 @@ import {
 import type { SqlParams, SqlValue } from '@cluster/transactions';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { asClusterError, managerError } from '../errors.ts';
-import { MessageCodec } from '../messaging/codec.ts';
-import { controlTypeIds } from '../messaging/control-messages.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { requestControl } from '../messaging/control.ts';
+import type { RowsPage, RowsRequest } from '../messaging/query-wire.ts';
 
 /** Options of `rows()`. */
 export interface RowsOptions extends Pick<CallOptions, 'signal'> {
@@ -44,7 +42,6 @@ export class RowStreams {
   readonly #waiting = new Map<string, { readonly rows: AsyncIterator<Row>; readonly timer: TimerHandle }>();
   /** All open streams, by their readers. */
   readonly #shares = new Shares(streamsMax);
-  readonly #codec = new MessageCodec();
   readonly #clock: Clock;
   readonly #nodeId: string;
   readonly #read: ReadRows;
@@ -57,9 +54,9 @@ export class RowStreams {
   }
 
   /** Serves one page. @param refusal why the reader may not read. It is sent as the page's failure, which keeps its code. */
-  async answer(bytes: Uint8Array, reader: string, refusal: ClusterError | null = null): Promise<Uint8Array> {
-    const { sql, params, minIndex, routed: isOver } = this.#codec.decode('Query', bytes);
-    const page = { kind: 'QueryResult', nodeId: this.#nodeId } as const;
+  async answer(request: RowsRequest, reader: string, refusal: ClusterError | null = null): Promise<RowsPage> {
+    const { sql, params, minIndex, routed: isOver } = request;
+    const page = { nodeId: this.#nodeId, rows: [], index: null, failure: null };
     try {
       if (refusal !== null) throw refusal;
       const number = minIndex === 0 ? ++this.#last : minIndex;
@@ -68,17 +65,17 @@ export class RowStreams {
       try {
         if (isOver) {
           await rows.return?.();
-          return this.#codec.encode(page);
+          return page;
         }
         const next = await pageOf(rows);
         ({ isLast } = next);
         if (!isLast) this.#keep(number, rows, reader);
-        return this.#codec.encode({ ...page, rows: next.found, index: isLast ? null : number });
+        return { ...page, rows: next.found, index: isLast ? null : number };
       } finally {
         if (isLast) this.#shares.remove(reader);
       }
     } catch (error) {
-      return this.#codec.encode({ ...page, failure: failureOf(asClusterError(error)) });
+      return { ...page, failure: failureOf(asClusterError(error)) };
     }
   }
 
@@ -147,24 +144,22 @@ export async function* rowsOfNodes(
     signal,
   }: { readonly sql: string; readonly params: readonly SqlValue[] } & Pick<CallOptions, 'signal'>,
 ): AsyncGenerator<Row> {
-  const codec = new MessageCodec();
-  const ask = async (to: string, minIndex: number, isOver = false) => {
-    const question = {
-      kind: 'Query',
+  const ask = async (to: string, minIndex: number, isOver = false): Promise<RowsPage> => {
+    const call = { timeoutMs: pageTimeoutMs, failFast: true, signal };
+    const request = {
       sql,
       params: minIndex === 0 ? [...params] : [],
       minIndex,
       routed: isOver,
-    } as const;
-    const bytes = codec.encode({ ...question, timeoutMs: pageTimeoutMs });
-    const call = { timeoutMs: pageTimeoutMs, failFast: true, signal };
-    const page = codec.decode('QueryResult', await messenger.request(to, controlTypeIds.rows, bytes, call));
+      timeoutMs: pageTimeoutMs,
+    };
+    const page = await requestControl(messenger, to, controlMessages.rows, request, call);
     if (page.failure !== null) throw new ClusterError(page.failure);
     return page;
   };
   let failure = managerError('MANAGER_NO_ENDPOINT', 'No replica is known to read from.');
   for (const node of nodes) {
-    let page: Awaited<ReturnType<typeof ask>>;
+    let page: RowsPage;
     try {
       page = await ask(node, 0);
     } catch (error) {

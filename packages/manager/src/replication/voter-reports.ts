@@ -318,13 +318,7 @@ export class VoterReports {
 
   #hasStarted(peer: string): Promise<boolean> {
     const { messenger } = this.#options;
-    return requestControl(
-      messenger,
-      peer,
-      controlMessages.nodeHealth,
-      new Uint8Array(0),
-      requestOptions,
-    ).then(
+    return requestControl(messenger, peer, controlMessages.nodeHealth, undefined, requestOptions).then(
       () => true,
       () => false,
     );

@@ -40,15 +40,14 @@ import type { GroupLocator } from '../replication/group-locator.ts';
 import type { LogChange } from '../replication/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { managerError } from '../errors.ts';
-import { MessageCodec } from '../messaging/codec.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { parsePartName } from '../messaging/query-wire.ts';
 import type { BackupTransactions } from '../replication/backup-cut.ts';
 import { backupLeaseOf, backupTransactions } from './backup-transactions.ts';
 import { TransportParticipants } from './remote-participants.ts';
 import type { Shard, ShardLog } from '../replication/shard.ts';
-import { decodeWork, encodeWorkAnswer, parsePartName } from './wire.ts';
 
 export interface NodeTransactionsOptions {
   readonly nodeId: string;
@@ -98,7 +97,6 @@ export class NodeTransactions {
   #declared: { readonly names: string; readonly need: Cancellable | null } = { names: '', need: null };
   /** When another node was last connected, in ms. */
   #connectedMs = -Infinity;
-  readonly #codec = new MessageCodec();
   /** One for each shard, by the group of the shard. */
   readonly #settling = new Map<number, HolderSettling>();
 
@@ -156,7 +154,6 @@ export class NodeTransactions {
         nodeId,
         messenger,
         dispatcher,
-        codec: this.#codec,
         finishTimeoutMs,
         onHostFailed: (name, host) => {
           const group = this.#groupOf(name);
@@ -321,13 +318,11 @@ export class NodeTransactions {
         else lastLeases.set(node, lease.id);
       }
     });
-    handleControl(messenger, controlMessages.transactionWork, async (bytes) => {
-      const { statement, timeoutMs, ...key } = decodeWork(this.#codec, bytes);
+    handleControl(messenger, controlMessages.transactionWork, async ({ statement, timeoutMs, ...key }) => {
       const outcome = await new Promise<Outcome<StatementResult>>((resolve) => {
         this.#participations.work(key, statement, timeoutMs, resolve);
       });
-      // Outside the participant's callback, because a result that is too large for a message throws here.
-      return encodeWorkAnswer(this.#codec, nodeId, outcome);
+      return { ...outcome, nodeId };
     });
     dispatcher.setBuiltIn('TransactionPrepare', async ({ transactionId }, from) => {
       const { key, isCoordinator } = partOf(transactionId, from);

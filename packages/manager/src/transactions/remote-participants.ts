@@ -11,17 +11,15 @@ import type {
 import { partName } from '@cluster/transactions/database';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { managerError } from '../errors.ts';
-import type { MessageCodec } from '../messaging/codec.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
-import { controlTypeIds } from '../messaging/control-messages.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { requestControl } from '../messaging/control.ts';
 import type { ClusterMessageInput } from '../messaging/messages.ts';
-import { decodeWorkAnswer, encodeWork } from './wire.ts';
 
 export interface TransportParticipantsOptions {
   readonly nodeId: string;
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly dispatcher: Pick<Dispatcher, 'send'>;
-  readonly codec: MessageCodec;
   /** How long another node may take to confirm that it has applied an outcome. */
   readonly finishTimeoutMs: number;
   /** Called when a node is lost, or has no replica. Returns whether another node can act for the participant. */
@@ -44,15 +42,14 @@ export class TransportParticipants implements RemoteParticipants {
   }
 
   work(to: string, key: PartKey, statement: Statement, timeoutMs: number, done: Done<StatementResult>): void {
-    const { messenger, codec, onHostFailed } = this.#options;
+    const { messenger, onHostFailed } = this.#options;
     void complete(async () => {
-      const bytes = encodeWork(codec, { ...key, statement, timeoutMs });
+      const work = { ...key, statement, timeoutMs };
       const options = { timeoutMs, failFast: true };
       try {
-        return decodeWorkAnswer(
-          codec,
-          await messenger.request(to, controlTypeIds.transactionWork, bytes, options),
-        );
+        const outcome = await requestControl(messenger, to, controlMessages.transactionWork, work, options);
+        if (!outcome.ok) throw outcome.error;
+        return outcome.value;
       } catch (cause) {
         if (!isHostFailure(cause) || !onHostFailed(key.participant, to)) throw cause;
         // The host had not voted, so nothing can be committed there.

@@ -5,8 +5,8 @@ import { Deadline } from '../deadline.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort, MemberView } from '../membership/ports.ts';
-import { handleControl } from '../messaging/control.ts';
-import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
+import { handleControl, requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { RequireRoster } from '../replication/data-roster.ts';
 import type { LogStatus } from '../replication/ports.ts';
@@ -33,23 +33,12 @@ export interface AutopilotOptions {
 const silentMsMin = 5000;
 /** How long the other Raft groups get to demote a failed voter. It may still respond to them. */
 const demotionMs = 5000;
-/** The one byte of a request. The response is 1 if the node may be promoted. */
-const requests = { ask: 0, withdraw: 1 } as const;
+const call = { timeoutMs: 2000, failFast: true };
 
 const isManaged = (member?: MemberView): boolean => member?.tags[tagNames.expectedVoters] !== undefined;
 
-const request = (
-  messenger: MessengerComponent,
-  to: string,
-  kind: keyof typeof requests,
-): Promise<Uint8Array> =>
-  messenger.request(to, controlTypeIds.autopilot, Uint8Array.of(requests[kind]), {
-    timeoutMs: 2000,
-    failFast: true,
-  });
-
-const isEligible = async (messenger: MessengerComponent, nodeId: string): Promise<boolean> =>
-  (await request(messenger, nodeId, 'ask'))[0] === 1;
+const isEligible = (messenger: MessengerComponent, nodeId: string): Promise<boolean> =>
+  requestControl(messenger, nodeId, controlMessages.autopilot, false, call);
 
 const placeOf = (member?: MemberView): Pick<Server, 'datacenter' | 'rack'> => ({
   datacenter: member?.tags[tagNames.datacenter] ?? '',
@@ -63,7 +52,7 @@ export async function withdraw(
   nodeId: string,
 ): Promise<void> {
   if (isManaged(membership.members().find(({ id }) => id === nodeId)))
-    await request(messenger, nodeId, 'withdraw').catch(() => undefined);
+    await requestControl(messenger, nodeId, controlMessages.autopilot, true, call).catch(() => undefined);
 }
 
 /**
@@ -117,12 +106,12 @@ export class Autopilot {
       isEligible: (id, done) => void complete(() => isEligible(messenger, id), done),
       change: (change, done) => void complete(() => this.#change(change), done),
     });
-    handleControl(messenger, controlMessages.autopilot, (bytes, { from }) => {
-      if (bootstrap.isForeign(from)) return Uint8Array.of(0);
-      this.#isWithdrawn ||= bytes[0] === requests.withdraw;
+    handleControl(messenger, controlMessages.autopilot, (isWithdrawn, { from }) => {
+      if (bootstrap.isForeign(from)) return false;
+      this.#isWithdrawn ||= isWithdrawn;
       // A node that is a member here, and a spare to the leader, belongs to a different cluster or has yet to learn of its removal.
       const isSpare = replicas.openLog !== null && replicas.data === null;
-      return Uint8Array.of(Number(isOpen() && isSpare && !this.#isWithdrawn));
+      return isOpen() && isSpare && !this.#isWithdrawn;
     });
   }
 

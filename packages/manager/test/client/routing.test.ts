@@ -6,7 +6,7 @@ import { MessageCodec } from '../../src/messaging/codec.ts';
 import { controlMessages, controlTypeIds } from '../../src/messaging/control-messages.ts';
 import { messageTypeIds, type MessageOf } from '../../src/messaging/messages.ts';
 import type { SendOptions } from '../../src/messaging/ports.ts';
-import { encodeWriterAnswer } from '../../src/messaging/writer-wire.ts';
+import { clientId } from '../../src/messaging/writer-wire.ts';
 import type { BalancerSettings } from '../../src/queries/balancer-adapter.ts';
 import { databaseError, rowsToSend } from '../../src/queries/database-error.ts';
 
@@ -57,7 +57,7 @@ async function setUp({
   const request = async (to: string, typeId: number, bytes: Uint8Array, options: SendOptions) => {
     if (typeId === messageTypeIds.Query) return execute(to, codec.decode('Query', bytes), options);
     await wait(to, 0, options);
-    if (typeId === controlTypeIds.openSession) return encodeWriterAnswer(7);
+    if (typeId === controlTypeIds.openSession) return clientId.encode(7);
     if (typeId === controlTypeIds.leader) return new TextEncoder().encode('b');
     if (!hasTopology) throw lost('TRANSPORT_REMOTE_ERROR');
     const replicas = (['a', 'b', 'c'] as const).map((nodeId) => ({

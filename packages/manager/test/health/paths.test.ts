@@ -6,12 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { pathProber } from '../../src/health/paths.ts';
 import { Relays } from '../../src/health/relays.ts';
 import { pathMatrix } from '../../src/health/path-matrix.ts';
-import {
-  decodeMatrix,
-  decodePathReport,
-  encodeMatrix,
-  encodePathReport,
-} from '../../src/health/path-wire.ts';
+import { controlMessages } from '../../src/messaging/control-messages.ts';
 import type { MeasuredPath } from '../../src/types.ts';
 import { FakeMessenger, member } from '../fakes.ts';
 
@@ -104,7 +99,9 @@ describe('the connectivity matrix', () => {
     // `c` hears `b`, which does not hear it.
     expect(matrix.oneWay).toEqual([{ from: 'b', to: 'c' }]);
     expect(matrix.silent).toEqual(['d']);
-    expect(decodeMatrix(encodeMatrix(matrix))).toEqual(matrix);
+    expect(
+      controlMessages.pathMatrix.response.decode(controlMessages.pathMatrix.response.encode(matrix)),
+    ).toEqual(matrix);
   });
 });
 
@@ -113,7 +110,9 @@ describe('a path report', () => {
 
   it('round-trips, ignoring fields that a later release adds', () => {
     const later = { ...report, more: 1, paths: report.paths.map((one) => ({ ...one, colour: 'red' })) };
-    expect(decodePathReport(encodePathReport(later))).toEqual(report);
+    expect(
+      controlMessages.pathReport.request.decode(controlMessages.pathReport.request.encode(later)),
+    ).toEqual(report);
   });
 
   it('is rejected if malformed', () => {
@@ -127,9 +126,11 @@ describe('a path report', () => {
       { ...report, doubted: [7] },
     ]) {
       const bytes = new TextEncoder().encode(JSON.stringify(wrong));
-      expect(() => decodePathReport(bytes)).toThrow(/invalid path report/);
+      expect(() => controlMessages.pathReport.request.decode(bytes)).toThrow(/invalid path report/);
     }
-    expect(() => decodePathReport(Uint8Array.of(255, 0))).toThrow(/invalid path report/);
+    expect(() => controlMessages.pathReport.request.decode(Uint8Array.of(255, 0))).toThrow(
+      /invalid path report/,
+    );
   });
 });
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { isUnknownType } from '../../src/errors.ts';
 import { handleControl, json, requestControl } from '../../src/messaging/control.ts';
-import { controlTypeIds } from '../../src/messaging/control-messages.ts';
+import { controlMessages, controlTypeIds } from '../../src/messaging/control-messages.ts';
 import { envelopeTypeId, extended, withExtendedTypes } from '../../src/messaging/extended-types.ts';
 import { Loopback } from '../../src/messaging/loopback.ts';
 import { messageTypeIds } from '../../src/messaging/messages.ts';
@@ -42,6 +42,36 @@ describe('control message IDs', () => {
       replicaProgress`;
     const from32 = released.split(/\s+/).flatMap((name, at) => (name === '-' ? [] : [[name, 32 + at]]));
     expect(controlTypeIds).toMatchObject({ raft: 1, ...Object.fromEntries(from32) });
+  });
+});
+
+describe('binary control messages', () => {
+  const { autopilot, openSession, rows, transactionWork } = controlMessages;
+  const page = { nodeId: 'n', rows: [], index: null, failure: null };
+
+  it('keep their released bytes', () => {
+    const work = { id: 't', participant: 'p', statement: { sql: 'x', params: [1, 'a'] }, timeoutMs: 5.5 };
+    const encoded = [
+      autopilot.request.encode(true),
+      openSession.request.encode(null),
+      openSession.response.encode(2 ** 40 + 1),
+      transactionWork.request.encode(work),
+      rows.request.encode({ sql: 'x', params: [], minIndex: 3, routed: true, timeoutMs: 9 }),
+      rows.response.encode(page),
+    ];
+    expect(encoded.map((bytes) => Buffer.from(bytes).toString('hex'))).toEqual([
+      '01',
+      '',
+      '0000010000000001',
+      '03742f7040a55175657279a1789201a161a57374616c6500c0c0c0c206',
+      '40a55175657279a17890a57374616c6503c0c0c0c309',
+      '41ab5175657279526573756c74909000c0a16ec0c0c0',
+    ]);
+  });
+
+  it('report a page of rows that is too large as a failure of that page', () => {
+    const bytes = rows.response.encode({ ...page, rows: [['x'.repeat(17 << 20)]] });
+    expect(rows.response.decode(bytes).failure?.code).toBe('MANAGER_MESSAGE_INVALID');
   });
 });
 

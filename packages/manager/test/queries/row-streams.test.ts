@@ -3,7 +3,7 @@ import { ManualClock, settle } from '@cluster/sim/testing';
 import type { SqlValue } from '@cluster/transactions';
 import { beforeEach, expect, it } from 'vitest';
 import { managerError } from '../../src/errors.ts';
-import { MessageCodec } from '../../src/messaging/codec.ts';
+import { rowsPage, rowsRequest } from '../../src/messaging/query-wire.ts';
 import { rowsOfNodes, RowStreams } from '../../src/queries/row-streams.ts';
 
 const clock = new ManualClock();
@@ -26,7 +26,7 @@ const messenger = {
   request: async (to: string, _type: number, bytes: Uint8Array): Promise<Uint8Array> => {
     asked.push(to);
     if (to === 'dead') throw managerError('MANAGER_NO_ENDPOINT', 'It is dead.');
-    return streams.answer(bytes, 'reader');
+    return rowsPage.encode(await streams.answer(rowsRequest.decode(bytes), 'reader'));
   },
 };
 const read = (count: number | null, nodes = ['n']): AsyncGenerator<readonly SqlValue[]> =>
@@ -70,10 +70,9 @@ it('a statement error is reported immediately, and no other node is tried', asyn
 });
 
 it('one reader with many open cursors leaves room for another', async () => {
-  const codec = new MessageCodec();
-  const question = codec.encode({ kind: 'Query', sql: 'SELECT', params: [5000] });
+  const question = { sql: 'SELECT', params: [5000], minIndex: 0, routed: false, timeoutMs: 1000 };
   const open = async (reader: string): Promise<string> => {
-    const { failure } = codec.decode('QueryResult', await streams.answer(question, reader));
+    const { failure } = await streams.answer(question, reader);
     return failure?.code ?? 'open';
   };
   const greedy: string[] = [];

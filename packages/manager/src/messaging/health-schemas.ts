@@ -1,0 +1,83 @@
+/** The JSON bodies of the control messages about health. Unknown fields from a later release are ignored. */
+import * as z from 'zod';
+
+const nodesMax = 4096;
+const name = z.string().min(1).max(128);
+const index = z.int().min(0);
+const count = z.number().min(0);
+const figure = z.number().min(0).nullable();
+
+const measuredPathSchema = z.object({
+  peer: name,
+  state: z.enum(['unknown', 'up', 'degraded', 'down']),
+  averageMs: figure,
+  p99Ms: figure,
+  /** Smoothed round-trip time, by which routes are chosen. */
+  roundTripMs: figure.default(null),
+  packetLoss: z.number().min(0).max(1).nullable(),
+  bandwidthMbps: figure,
+  score: z.number().min(0).max(1).nullable(),
+  work: z.enum(['working', 'doubted', 'failing']),
+  relay: name.nullable(),
+  relaySavesMs: figure.default(null),
+  heardMsAgo: figure,
+});
+
+export const pathReportSchema = z.object({
+  paths: z.array(measuredPathSchema).max(nodesMax),
+  /** Peers whose requests the node sees fail. */
+  doubted: z.array(name).max(nodesMax),
+});
+export type PathReport = z.output<typeof pathReportSchema>;
+
+const direction = z.object({ from: name, to: name });
+export const pathMatrixSchema = z.object({
+  nodes: z.array(name).max(nodesMax),
+  paths: z.array(measuredPathSchema.omit({ roundTripMs: true }).extend({ from: name })),
+  missing: z.array(direction),
+  oneWay: z.array(direction),
+  silent: z.array(name),
+});
+
+export const nodeHealthSchema = z.object({
+  ready: z.boolean(),
+  /** Why it is not ready, and what waits for its disk. */
+  reasons: z.array(z.string()).max(64),
+  /** `none` on a node that is not a member of the Raft group. */
+  role: z.enum(['follower', 'preCandidate', 'candidate', 'leader', 'learner', 'none']),
+  term: index,
+  commitIndex: index,
+  appliedIndex: index,
+  /** Seconds until the certificate of the node expires; null where it is not known. */
+  certificateExpiresSeconds: z.number().nullable(),
+});
+
+/** The health that a node reports. */
+export type NodeHealth = z.output<typeof nodeHealthSchema>;
+
+const activitySchema = z.discriminatedUnion('type', [
+  z.object({
+    /** This node, the leader of the database's Raft group, sends a snapshot. */
+    type: z.literal('snapshot'),
+    database: z.string(),
+    to: z.string(),
+    phase: z.enum(['preparing', 'transferring', 'installing']),
+    bytes: count,
+    totalBytes: count,
+  }),
+  z.object({
+    /** This node has been applying one entry, such as a schema migration, for over a second. */
+    type: z.literal('applying'),
+    database: z.string(),
+    index: count,
+    elapsedMs: count,
+  }),
+]);
+
+/** Long-running work at a node. */
+export type NodeActivity = z.output<typeof activitySchema>;
+
+/** Kinds of activity that a later release adds are dropped. */
+export const activitiesSchema: z.ZodType<readonly NodeActivity[]> = z
+  .array(z.unknown())
+  .transform((all) => all.flatMap((one) => activitySchema.safeParse(one).data ?? []));
