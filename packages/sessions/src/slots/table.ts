@@ -1,5 +1,5 @@
 /** The owner of each slot, as far as this node knows. The table learns from the watched records, and sooner from this node's own commits. */
-import { type Held, nodeOfLease, type RecordsView } from '@cluster/leases';
+import { formatRecord, type Held, nodeOfLease, type RecordsView } from '@cluster/leases';
 import { slotOf } from './slot-of.ts';
 import { slotCount, type SlotRecord, slotRecord } from './slot-record.ts';
 
@@ -17,6 +17,8 @@ export class SlotTable {
   readonly #owners: string[] = [];
   readonly #epochs: number[] = [];
   readonly #listeners: SlotListener[] = [];
+  /** The ID of the control store that the records are from. */
+  #storeId: string | undefined;
 
   /** @param size number of slots. Only small simulated clusters have another number than 1,024. */
   constructor(size = slotCount) {
@@ -60,6 +62,11 @@ export class SlotTable {
 
   /** Stores the changed records of slots among `keys`. */
   learnFrom(records: Pick<RecordsView, 'get'>, keys: ReadonlySet<string>): void {
+    // Revisions restart in a control store that replaces another. The view then reports all its records as changed.
+    const storeId = records.get(formatRecord)?.value.id;
+    if (this.#storeId !== undefined && storeId !== this.#storeId)
+      this.#slots.length = this.#owners.length = this.#epochs.length = 0;
+    this.#storeId = storeId;
     for (const key of keys) {
       const name = slotRecord.nameOf(key);
       const held = name === null ? undefined : records.get(slotRecord, name);
