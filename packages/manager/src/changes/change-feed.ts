@@ -39,6 +39,8 @@ export interface ChangeFeedOptions {
 }
 
 const pauseMs = 100;
+/** Once half of the replicas have compacted an index: how long to wait for the others, which may still have it. */
+const lastReplicaWaitMs = 5000;
 
 /** Ends when the signal aborts or the manager stops. @throws ClusterError `MANAGER_CHANGES_GONE`, `MANAGER_RIGHT_MISSING` */
 export const followChanges = (
@@ -85,6 +87,7 @@ class ChangeReader {
     const { clock, isReplica = () => true, sources } = this.#feed;
     /** Replicas that have compacted this index. */
     const without = new Set<string>();
+    let wait: Deadline | undefined;
     while (this.#isWanted()) {
       const nodes = sources(this.#group);
       const to = nodes[this.#failures % Math.max(1, nodes.length)];
@@ -101,8 +104,11 @@ class ChangeReader {
           const end = await this.#request(to, 0).catch(() => null);
           if (end !== null && areInDifferentHistories(fromIndex, end.nextIndex)) throw gone(fromIndex, error);
         }
-        if (without.size > 0 && nodes.every((node) => without.has(node) || !isReplica(node)))
-          throw gone(fromIndex, error);
+        const others = nodes.filter((node) => isReplica(node) && !without.has(node)).length;
+        if (without.size > 0 && without.size >= others) {
+          wait ??= new Deadline(clock, lastReplicaWaitMs, undefined);
+          if (others === 0 || wait.leftMs <= 0) throw gone(fromIndex, error);
+        }
         await new Deadline(clock, pauseMs, this.#signal).sleep(pauseMs);
       }
     }

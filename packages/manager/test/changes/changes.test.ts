@@ -116,6 +116,23 @@ describe('the change feed', () => {
     expect(await never).toMatchObject({ code: 'MANAGER_CHANGES_GONE', retry: 'useless' });
   });
 
+  it.each([
+    { down: ['c'], downMs: 3000, outcome: '3 c3' },
+    { down: ['c'], downMs: 6000, outcome: 'MANAGER_CHANGES_GONE' },
+    { down: ['b', 'c'], downMs: 60_000, outcome: '3 c3' },
+  ])('with the only copy of an index on c, and $down down for $downMs ms: $outcome', async (row) => {
+    const { clock, dead, next } = setUp(
+      { a: logOf(9, 10), b: logOf(9, 10), c: logOf(2, 10) },
+      { fromIndex: 3 },
+    );
+    for (const id of row.down) dead.add(id);
+    const outcome = next().catch((error: { code: string }) => error.code);
+    await clock.advance(row.downMs);
+    dead.clear();
+    await clock.advance(1000);
+    expect(await outcome).toBe(row.outcome);
+  });
+
   it('requests unreadable changes again, and skips none after them', async () => {
     const clock = new ManualClock();
     const answer = { kind: 'ReplicationLog', group: 0, term: 1, fromIndex: 4 } as const;
