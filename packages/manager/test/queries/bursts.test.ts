@@ -70,7 +70,11 @@ describe('a wait queue', () => {
 });
 
 class SubmittingLog extends FakeLog {
-  override submit(command: Uint8Array, options: { session: SessionMark; timeoutMs: number }, done: Done<Committed>) {
+  override submit(
+    command: Uint8Array,
+    options: { session: SessionMark; timeoutMs: number },
+    done: Done<Committed>,
+  ) {
     void complete(() => this.propose(command, options), done);
   }
 }

@@ -8,12 +8,17 @@ const voters = ['n1', 'n2', 'n3'];
 it('a node that stays up while the control store is reset finds the new owners of the sessions', async () => {
   const cluster = new SimulatedCluster(...voters, 'gateway');
   const call = async (): Promise<string> =>
-    decode(await cluster.world.settle(cluster.at('gateway').sessions.call('cart', new Uint8Array(), { timeoutMs: 30_000 })));
+    decode(
+      await cluster.world.settle(
+        cluster.at('gateway').sessions.call('cart', new Uint8Array(), { timeoutMs: 30_000 }),
+      ),
+    );
   await cluster.startAll([...voters, 'gateway'], { voters });
   for (const id of [...voters, 'gateway']) serveCounters(cluster.at(id));
   await cluster.untilReady(...voters);
   // So that the revisions of the slots are higher than those of the new store.
-  for (let key = 0; key < 100; key++) await cluster.world.settle(cluster.at('n1').leases.once('job', key, () => undefined));
+  for (let key = 0; key < 100; key++)
+    await cluster.world.settle(cluster.at('n1').leases.once('job', key, () => undefined));
   await cluster.start('n1');
   serveCounters(cluster.at('n1'));
   await cluster.world.pass(10_000);
@@ -29,6 +34,8 @@ it('a node that stays up while the control store is reset finds the new owners o
   await cluster.world.pass(20_000);
   const { sessions } = cluster.at('gateway');
   const ids = Array.from({ length: 20 }, (_, at) => `new-${at}`);
-  const responses = await cluster.world.settle(Promise.all(ids.map((id) => sessions.call(id, new Uint8Array()))));
+  const responses = await cluster.world.settle(
+    Promise.all(ids.map((id) => sessions.call(id, new Uint8Array()))),
+  );
   expect(responses.map(decode)).toEqual(ids.map(() => '1'));
 });
