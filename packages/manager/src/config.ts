@@ -3,6 +3,7 @@ import { type Address, clientsSchema, parseConfig, refuseSetting } from '@cluste
 import { coordinationConfigSchema } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import * as z from 'zod';
+import { componentDefaults } from './defaults.ts';
 import { managerError } from './errors.ts';
 import { withStallTolerance } from './base/stall-tolerance.ts';
 
@@ -572,8 +573,6 @@ export function parseAddress(text: string): Address {
   throw managerError('MANAGER_CONFIG_INVALID', `${JSON.stringify(text)} is not a valid host:port address.`);
 }
 
-/** Large enough for a 5 MB blob, also in base64. */
-const commandBytesMax = 8 * 1024 * 1024;
 /** The default message size limit of Raft and of the transport. */
 const messageBytesMax = 16 * 1024 * 1024;
 
@@ -588,6 +587,7 @@ export function dataLogSettings({
   const largest = Math.min(
     ...[raft, messaging].map((settings) => Number(settings['messageBytesMax'] ?? messageBytesMax)),
   );
+  const { commandBytesMax } = componentDefaults.raft;
   const isSmall = largest < 2 * commandBytesMax;
   return isSmall ? raft : { commandBytesMax, ...raft };
 }

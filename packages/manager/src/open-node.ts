@@ -22,6 +22,7 @@ import { type Database, type StateMachine, volatileStateMachine } from '@cluster
 import type { Transport } from '@cluster/transport';
 import type { Components, OnComponentFailed, TakeBackup } from './components.ts';
 import type { MembershipPort } from './membership/ports.ts';
+import { componentDefaults } from './defaults.ts';
 import type { MessengerComponent } from './messaging/ports.ts';
 import { managerError } from './errors.ts';
 import type { Environment } from './environment.ts';
@@ -146,8 +147,9 @@ async function openNode(
     const directory = new MemberDirectory(config.peers);
     const transport = await ports.startTransport(
       {
-        // Acknowledgements are piggybacked on Raft heartbeats, also during quiescence, so they cause no extra wake-ups.
-        ackDelayMs: senderBounds.some((name) => config.messaging[name] !== undefined) ? 100 : 1500,
+        ackDelayMs: senderBounds.some((name) => config.messaging[name] !== undefined)
+          ? 100
+          : componentDefaults.messaging.ackDelayMs,
         ...config.messaging,
         ...(config.relay === undefined ? {} : { relay: config.relay }),
         nodeId,
@@ -322,8 +324,8 @@ function openPaths(
 ): MeasuredPaths {
   const isDirect = (peer: string): boolean =>
     transport.channels().some(({ peer: to, connection }) => to === peer && connection?.isRelayed === false);
-  // With only one, each lost datagram would be a lost probe.
-  const idleDatagrams = config.health?.['datagrams'] === undefined ? 2 : undefined;
+  const idleDatagrams =
+    config.health?.['datagrams'] === undefined ? componentDefaults.health.idleDatagrams : undefined;
   const monitor = new HealthMonitor(
     { nodeId, idleDatagrams, ...config.health },
     {
@@ -364,10 +366,8 @@ function membershipSettings(
   return {
     // The label keeps the members of other clusters out, which may be reached by mistake.
     label: config.clusterName,
-    // The name belongs to the process that the transport admits by its certificate: see introductions.ts.
-    nameConflict: 'report',
     datacenterTag: tagNames.datacenter,
-    lazyCoordinates: true,
+    ...componentDefaults.swim,
     ...config.swim,
     name: nodeId,
     // Gossip only binds to addresses; only seeds may be names.

@@ -7,6 +7,7 @@ const layers: readonly (readonly string[])[] = [
     'config.ts',
     'context.ts',
     'deadline.ts',
+    'defaults.ts',
     'errors.ts',
     'types.ts',
   ],

@@ -1,7 +1,7 @@
 /** Resolves the exports and imports of TypeScript modules, by parsing them. */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type Comment, type Declaration, parseSync, type Program } from 'oxc-parser';
+import { type Comment, type Declaration, parseSync, type Program, type Span } from 'oxc-parser';
 
 export interface Module {
   readonly file: string;
@@ -36,7 +36,7 @@ export class Modules {
   exportsOf(file: string): ReadonlyMap<string, Found> {
     const known = this.#exports.get(file);
     if (known !== undefined) return known;
-    const module = this.#module(file);
+    const module = this.module(file);
     const found = new Map<string, Found>();
     for (const statement of module.program.body) {
       const via = (one: Found, ...starts: readonly number[]): Found => ({
@@ -61,7 +61,8 @@ export class Modules {
           statement.source === null
             ? this.local(module, nameOf(local))
             : this.imported(module, statement.source.value, nameOf(local));
-        if (one !== undefined) found.set(nameOf(exported), via(one, start));
+        if (one === undefined) throw new Error(`${file} exports ${nameOf(local)}, which cannot be resolved.`);
+        found.set(nameOf(exported), via(one, start));
       }
     }
     this.#exports.set(file, found);
@@ -88,7 +89,7 @@ export class Modules {
     return this.exportsOf(join(dirname(module.file), specifier)).get(name);
   }
 
-  #module(file: string): Module {
+  module(file: string): Module {
     const known = this.#modules.get(file);
     if (known !== undefined) return known;
     const text = readFileSync(this.#fileOf(file), 'utf8');
@@ -98,6 +99,9 @@ export class Modules {
     return module;
   }
 }
+
+/** The text of a node. */
+export const sourceOf = ({ text }: Module, { start, end }: Span): string => text.slice(start, end);
 
 const nameOf = (node: { readonly name?: string; readonly value?: unknown }): string =>
   node.name ?? String(node.value);

@@ -1,4 +1,5 @@
 import { apiReport } from './api-report/api-report.ts';
+import { unannouncedMembers } from './api-report/required-members.ts';
 import { chartsFile } from './charts.ts';
 import { diagrams } from './diagrams.ts';
 import { checkErrorCodes } from './error-codes.ts';
@@ -96,6 +97,9 @@ export const checkSteps: readonly CheckStep[] = [
     name: 'api',
     what: `the public API matches the reports in ${apiReport.folder}/`,
     fix: 'pnpm diagrams, then review the changed reports: a removed or changed line can break released programs',
-    run: (root) => compareAll(root, apiReport),
+    async run(root) {
+      const compared = await compareAll(root, apiReport);
+      return compared.ok ? lines(unannouncedMembers(root)) : compared;
+    },
   },
 ];

@@ -2,9 +2,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { compareGenerated, writeGenerated } from '../src/generated.ts';
+import { eventsPage } from '../src/reference/events-page.ts';
 import { mainNames } from '../src/reference/main-names.ts';
 import { reference } from '../src/reference/reference.ts';
-import { workspaceRoot } from '../src/workspace.ts';
+import { workspacePackages, workspaceRoot } from '../src/workspace.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
 
 const configFile = 'packages/swim/src/config.ts';
@@ -35,6 +36,32 @@ it('a page is stale when it differs from the schema', async () => {
   expect(await compareGenerated(root, reference)).toEqual([
     { file: 'docs/reference/swim.md', problem: 'stale' },
   ]);
+});
+
+function eventsOf(types: string): string {
+  const { root, plant } = plantedWorkspace();
+  plant('packages/manager/package.json', '{}');
+  plant('packages/manager/src/index.ts', `export type { ClusterEvent } from './types.ts';`);
+  plant('packages/manager/src/types.ts', types);
+  return eventsPage(workspacePackages(root)).text;
+}
+
+it('lists events whose types are not exported, with inherited fields', () => {
+  const types = `interface About { nodeId: string }
+/** It rang. */
+interface Rang extends About { type: 'Rang'; times: number }
+export type ClusterEvent = Rang & { at: number };`;
+  expect(eventsOf(types)).toContain('| `Rang` (`times`, `nodeId`) | It rang. |');
+});
+
+it.each([
+  ['Unknown', 'export type ClusterEvent = Unknown;'],
+  ['Foreign', `import type { Foreign } from 'zod';\nexport type ClusterEvent = Foreign;`],
+  ['type: Name', 'export type ClusterEvent = { type: Name };'],
+  ['nodeId', 'export type ClusterEvent = { nodeId: string };'],
+  ['ClusterEvent', 'export type Renamed = {};'],
+])('fails if it cannot resolve %s in the events', (name, types) => {
+  expect(() => eventsOf(types)).toThrow(name);
 });
 
 it('a setting whose default the manager overrides shows both defaults', () => {

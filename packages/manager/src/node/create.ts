@@ -124,6 +124,8 @@ export class ClusterNetworkManager extends PortableManager {
    * `MANAGER_AUTHORITY_UNREADABLE`, or of a section's package, e.g. `RAFT_CONFIG_INVALID`. The message lists every problem, and the
    * code is that of the first.
    */
+  static create(options?: CreateOptions): Promise<ClusterNetworkManager>;
+  /** The same, with a logger or a metrics registry as the second argument. It is a separate form, so that `list.map(ClusterNetworkManager.create)` compiles. */
   static create(options?: CreateOptions, ports?: CreatePorts): Promise<ClusterNetworkManager>;
   static async create(
     first: AnyOptions | string = {},

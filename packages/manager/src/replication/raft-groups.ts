@@ -12,6 +12,7 @@ import {
 } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import type { LogPort } from './ports.ts';
+import { componentDefaults } from '../defaults.ts';
 import { dataLogSettings, type ManagerConfig } from '../config.ts';
 import type { DiskProblems } from './disk-problems.ts';
 import { dataGroup, raftGroups } from './durable-state.ts';
@@ -79,7 +80,6 @@ interface InitialVoters {
   readonly derived: readonly string[];
 }
 
-const applyEveryMs = 10;
 /**
  * A quiescence period lasts 21 heartbeats. A group quiesces only if that is short enough for health checks and for
  * `maxStalenessMs`.
@@ -265,8 +265,8 @@ export class Logs {
     const isRestShort =
       (given.heartbeatMs ?? 0) <= quiescence.heartbeatMsMax &&
       (maxStalenessMs === 0 || maxStalenessMs >= quiescence.stalenessMsMin);
-    const rests = isRestShort && given.rests !== false;
-    return { groupId, applyEveryMs: given.applyEveryMs ?? applyEveryMs, rests };
+    const rests = isRestShort && (given.rests ?? componentDefaults.raft.rests);
+    return { groupId, applyEveryMs: given.applyEveryMs ?? componentDefaults.raft.applyEveryMs, rests };
   }
 
   get #wal(): WalConfigInput | undefined {

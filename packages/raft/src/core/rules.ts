@@ -34,18 +34,20 @@ export interface Rules {
   /** Whether a leader of `term` may commit an entry of `entryTerm` that is on the disks of a majority. */
   readonly mayCommit: (entryTerm: number | undefined, term: number) => boolean;
   /** Replacements for machines, e.g. with a broken guard. */
-  readonly steppers?: Partial<Steppers>;
+  readonly steppers?: ReplacedSteppers;
 }
 
 /** The machines that a test can replace. */
-export interface Steppers {
-  readonly identity: Stepper<typeof identityMachine>;
-  readonly indexJump: Stepper<typeof indexJumpMachine>;
-  readonly readmission: Stepper<typeof readmissionMachine>;
-  readonly quiescence: Stepper<typeof quiescenceMachine>;
-  readonly repair: Stepper<typeof repairMachine>;
-  readonly snapshot: Stepper<typeof snapshotMachine>;
+interface ReplacedSteppers {
+  readonly identity?: Stepper<typeof identityMachine>;
+  readonly indexJump?: Stepper<typeof indexJumpMachine>;
+  readonly readmission?: Stepper<typeof readmissionMachine>;
+  readonly quiescence?: Stepper<typeof quiescenceMachine>;
+  readonly repair?: Stepper<typeof repairMachine>;
+  readonly snapshot?: Stepper<typeof snapshotMachine>;
 }
+
+export type Steppers = Required<ReplacedSteppers>;
 
 const steppers: Steppers = {
   identity: new Stepper(identityMachine),

@@ -27,6 +27,7 @@ import {
 } from '@cluster/transactions/database';
 import { calls } from '../arguments.ts';
 import { encodeCommand, newestRules, type Write } from '../commands.ts';
+import { sqliteDefaults } from '../defaults.ts';
 import { accepted, diskFull, waiting } from '../errors.ts';
 import { mayShareEntry, packedRules, packShared, packWrite, readResult, splitResults } from '../packed.ts';
 import type { SqlColumn } from '../results.ts';
@@ -103,9 +104,6 @@ export interface SqliteOptions {
 }
 
 const fileName = 'data.db';
-const resultBytesDefault = 8 * 1024 * 1024;
-const scrubBytesPerSecondDefault = 4 * 1024 * 1024;
-const writeTimeDefaultMs = 5000;
 /** A transaction that executes statements keeps the database lock for so many times the limit of its dry runs. */
 const lockFactor = 10;
 /** A new cluster agrees on its command version within this time. */
@@ -213,11 +211,11 @@ export class SqliteDatabase implements Database {
     calls.check('sqlite', { options }, options);
     const {
       dir,
-      resultBytesMax = resultBytesDefault,
-      writeTimeMaxMs: timeMaxMs = writeTimeDefaultMs,
+      resultBytesMax = sqliteDefaults.resultBytesMax,
+      writeTimeMaxMs: timeMaxMs = sqliteDefaults.writeTimeMaxMs,
       skipEntries = [],
-      lightFirst = false,
-      scrubBytesPerSecond = scrubBytesPerSecondDefault,
+      lightFirst = sqliteDefaults.lightFirst,
+      scrubBytesPerSecond = sqliteDefaults.scrubBytesPerSecond,
       worker = defaultProgram(),
     } = options;
     this.#applying = { skipEntries, currentEntry: new SharedArrayBuffer(8) };

@@ -7,6 +7,7 @@ import { createSecureContext } from 'node:tls';
 import { argumentError, formatAddress } from '@cluster/core';
 import { readTextFile } from '@cluster/core/node';
 import { calls } from '../arguments.ts';
+import { drainDefaults, serverDefaults } from '../defaults.ts';
 import type { SqlCluster } from './clients/cluster.ts';
 import type { ConnectionOptions } from './clients/connection.ts';
 import { HttpRequests } from './clients/http-requests.ts';
@@ -52,7 +53,6 @@ export interface SqlServer {
 }
 
 const reloadMs = 5000;
-const drainDefaultMs = 10_000;
 const drainPollMs = 20;
 
 /** Ignores an offer of any protocol but WebSocket, such as `h2c` (RFC 9110, 7.8). Node would hand every such request to the `upgrade` listener. */
@@ -84,7 +84,7 @@ local.addAddress('::1', 'ipv6');
  */
 export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {}): Promise<SqlServer> {
   calls.check('serveSql', { manager }, options);
-  const { bind = '127.0.0.1:8080', tls } = options;
+  const { bind = serverDefaults.bind, tls } = options;
   const tokens = new Tokens(options);
   const { host, port } = checkedAddress(bind, tokens.areRequired && tls !== undefined);
   const server = tls === undefined ? createServer(httpOptions) : await secureServer(tls);
@@ -123,7 +123,7 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
     url: `${tls === undefined ? 'http' : 'https'}://${formatAddress({ host, port: bound })}`,
     drain: async (given = {}) => {
       calls.check('drain', {}, given);
-      const dueMs = performance.now() + (given.timeoutMs ?? drainDefaultMs);
+      const dueMs = performance.now() + (given.timeoutMs ?? drainDefaults.timeoutMs);
       streams.drain();
       do await sleep(drainPollMs);
       while (isBusy() && performance.now() < dueMs);

@@ -25,9 +25,10 @@ export function declarationsPart(folder: string, entries: readonly EntryPoint[])
   const lists = entries.map(({ specifier, source }) => {
     const names = [...modules.exportsOf(source)].map(([name, found]) => {
       visit(found);
-      if (found.type === 'borrowed') return `${name} from ${found.specifier}`;
+      const mark = found.via?.some((comment) => comment.includes('@deprecated')) ? ' // @deprecated' : '';
+      if (found.type === 'borrowed') return `${name} from ${found.specifier}${mark}`;
       const declared = namesOf(found.node);
-      return declared.includes(name) ? name : `${name} = ${declared.join()}`;
+      return `${declared.includes(name) ? name : `${name} = ${declared.join()}`}${mark}`;
     });
     return `## ${specifier}\n\n${names.toSorted().join('\n')}`;
   });
@@ -38,7 +39,7 @@ export function declarationsPart(folder: string, entries: readonly EntryPoint[])
   return [...lists, `## Declarations\n\n${sorted.map(([, text]) => text).join('\n\n')}`].join('\n\n');
 }
 
-/** With all overloads, and a type of the same name. Of the comments, only defaults and deprecations remain. */
+/** With all overloads, and a type of the same name. Of the comments, only documented defaults and deprecations remain. */
 function textOf({ module, node }: Declared): string {
   const [name] = namesOf(node);
   const parts = module.program.body.flatMap((statement) => {

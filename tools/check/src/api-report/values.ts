@@ -1,8 +1,11 @@
-/** The parts of a package's public API that its types do not show: settings with their defaults, error codes and flags. */
+/** The parts of a package's public API that its types do not show: settings, defaults, error codes, metrics, machines and flags. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describeConfig } from '@cluster/core';
 import type { Command } from 'commander';
+import type { AnyStateMachine } from 'xstate';
+import { metricsOf } from '../reference/metrics-page.ts';
 import { isSchema, objectIn } from '../reference/settings-page.ts';
 import type { EntryPoint, WorkspacePackage } from '../workspace.ts';
 
@@ -10,12 +13,13 @@ type Exports = Readonly<Record<string, unknown>>;
 
 const load = (file: string): Promise<Exports> => import(pathToFileURL(file).href) as Promise<Exports>;
 
-const part = (title: string, lines: readonly string[]): readonly string[] =>
+export const part = (title: string, lines: readonly string[]): readonly string[] =>
   lines.length === 0 ? [] : [`## ${title}\n\n${lines.join('\n')}`];
 
 export async function valueParts(
   member: WorkspacePackage,
   entries: readonly EntryPoint[],
+  machines: readonly AnyStateMachine[],
 ): Promise<readonly string[]> {
   // These two are programs: importing one runs it.
   const modules = entries
@@ -27,15 +31,37 @@ export async function valueParts(
   const codes = values.flatMap(([name, value]) =>
     /^[a-z]\w*Errors$/.test(name) ? Object.keys(value as object) : [],
   );
+  const defaults = join(member.folder, 'src/defaults.ts');
   return [
     ...values.flatMap(([name, value]) => part(`Settings: ${name}`, settingsOf(name, value))),
+    ...part('Defaults', existsSync(defaults) ? leavesOf(await load(defaults), '').toSorted() : []),
     ...part('Error codes', [...new Set(codes)].toSorted()),
+    ...part(
+      'Metrics',
+      metricsOf([member]).map(({ name, before }) => (name === before ? name : `${name} (${before})`)),
+    ),
+    ...part(
+      'Machines and their states',
+      machines.map(({ id, root }) => `${id}: ${statesOf(root).join(' ')}`),
+    ),
     ...part(
       'Commands and flags',
       (await commandsOf(member)).flatMap((one) => flagsOf(one, '')),
     ),
   ];
 }
+
+const leavesOf = (values: object, prefix: string): readonly string[] =>
+  Object.entries(values).flatMap(([key, value]: [string, unknown]) =>
+    typeof value === 'object' && value !== null && !Array.isArray(value)
+      ? leavesOf(value, `${prefix}${key}.`)
+      : `${prefix}${key} = ${typeof value === 'number' ? value : JSON.stringify(value)}`,
+  );
+
+const statesOf = ({ states }: AnyStateMachine['root']): readonly string[] =>
+  Object.values(states)
+    .flatMap((state) => [state.path.join('.'), ...statesOf(state)])
+    .toSorted();
 
 function settingsOf(name: string, value: unknown): readonly string[] {
   if (name.endsWith('Presets'))

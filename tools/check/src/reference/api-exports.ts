@@ -3,7 +3,15 @@
  * type checker has to look at nine packages for a page of the docs.
  */
 import type { Class, ClassElement, MethodDefinition, TSSignature } from 'oxc-parser';
-import { commentBefore, type Declared, type Found, type Module, Modules, namesOf } from '../modules.ts';
+import {
+  commentBefore,
+  type Declared,
+  type Found,
+  type Module,
+  Modules,
+  namesOf,
+  sourceOf,
+} from '../modules.ts';
 import { entryPoints, type WorkspacePackage } from '../workspace.ts';
 
 export interface ApiMember {
@@ -105,12 +113,12 @@ class PackageExports {
     const promised = (node.implements ?? []).flatMap(({ expression }) =>
       expression.type === 'Identifier' ? this.#interfaceMembers(module, expression.name) : [],
     );
-    const overloaded = new Set(node.body.body.filter(isOverload).map(({ key }) => textIn(module, key)));
+    const overloaded = new Set(node.body.body.filter(isOverload).map(({ key }) => sourceOf(module, key)));
     const own = node.body.body
       .filter(isPublic)
       // Callers see the overloads, and not the signature that implements them.
       .filter(
-        (member) => isOverload(member) || !('key' in member && overloaded.has(textIn(module, member.key))),
+        (member) => isOverload(member) || !('key' in member && overloaded.has(sourceOf(module, member.key))),
       )
       .map((member) => classMemberOf(module, member))
       .map((member) => ({ ...member, comment: member.comment || commentOf(promised, member) }))
@@ -155,9 +163,6 @@ const isPublic = (member: ClassElement): boolean =>
 /** One of several signatures of a method. */
 const isOverload = (member: ClassElement): member is MethodDefinition =>
   member.type === 'MethodDefinition' && member.value.type === 'TSEmptyBodyFunctionExpression';
-
-const textIn = ({ text }: Module, { start, end }: { readonly start: number; readonly end: number }): string =>
-  text.slice(start, end);
 
 function classMemberOf(module: Module, member: ClassElement): ApiMember {
   const body =

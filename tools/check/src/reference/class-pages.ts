@@ -67,7 +67,11 @@ function partsOf(program: string): ReadonlyMap<string, readonly Part[]> {
 /** Its own, and those of the interfaces that it extends. */
 function membersOf(type: ApiExport, types: ReadonlyMap<string, ApiExport>): readonly ApiMember[] {
   const [, bases = ''] = type.kind === 'class' ? [] : (/\bextends (.*)$/.exec(type.signature) ?? []);
-  const inherited = bases.split(', ').flatMap((base) => types.get(base)?.members ?? []);
+  const inherited = (bases === '' ? [] : bases.split(', ')).flatMap((name) => {
+    const base = types.get(name);
+    if (base === undefined) throw new Error(`${type.name} extends ${name}, which no package exports.`);
+    return membersOf(base, types);
+  });
   return [...type.members, ...inherited];
 }
 

@@ -1,63 +1,115 @@
-/** Every event of `manager.events()`, from the type of all of them. */
-import type { ApiEntry, ApiExport } from './api-exports.ts';
+/** Every event of `manager.events()`, from the type `ClusterEvent`. */
+import { join } from 'node:path';
+import type { TSSignature, TSType } from 'oxc-parser';
+import { commentBefore, type Found, type Module, Modules, sourceOf } from '../modules.ts';
+import { entryPoints, type WorkspacePackage } from '../workspace.ts';
 import { code, type Page, tableOf, textOf } from './page.ts';
 
-interface Events {
+/** One object type of the union. */
+interface Shape {
+  /** The values of its `type` field. */
   readonly names: readonly string[];
-  /** Each event with its fields. */
-  readonly shapes: readonly string[];
+  readonly fields: readonly string[];
+  /** The comment on the declaration that has the `type` field, or else on the nearest one that uses it. */
   readonly text: string;
 }
 
-export function eventsPage(entries: readonly ApiEntry[]): Page {
-  const types = new Map(
-    entries.flatMap(({ exports }) =>
-      exports.filter(({ kind }) => kind === 'type').map((one) => [one.name, one]),
-    ),
-  );
-  const events = [...eventsIn('ClusterEvent', types, new Set())];
-  const rows = events.map(({ shapes, text }) => [shapes.join(', '), text]);
+/** @throws Error if a part of the type cannot be resolved. */
+export function eventsPage(members: readonly WorkspacePackage[]): Page {
+  const manager = members.find(({ name }) => name === 'manager');
+  const shapes = manager === undefined ? [] : new EventTypes(members).of(manager);
+  const rows = [...new Set(shapes.map(({ text }) => text))].map((text) => [
+    shapes
+      .filter((shape) => shape.text === text)
+      .map(({ names, fields }) => `${listOf(names)}${fields.length === 0 ? '' : ` (${listOf(fields)})`}`)
+      .join(', '),
+    text,
+  ]);
   return {
     file: 'events.md',
     title: 'Events',
     about: 'what `manager.events()` yields',
     text: `\`for await (const event of manager.events())\` yields these events. \`event.type\` is the name, and the other fields are in parentheses. Each
 event also has \`at\`, in milliseconds since the Unix epoch.\n\n${tableOf(['event', 'meaning'], rows)}`,
-    entries: events.flatMap(({ names }) =>
+    entries: shapes.flatMap(({ names }) =>
       names.map((name) => ({ kind: 'event' as const, name, link: 'events.md' })),
     ),
   };
 }
 
-/** The events of a type: its own, and those of the types that it names. */
-function* eventsIn(
-  name: string,
-  types: ReadonlyMap<string, ApiExport>,
-  seen: Set<string>,
-): Generator<Events> {
-  const type = types.get(name);
-  if (type === undefined || seen.has(name)) return;
-  seen.add(name);
-  const own = type.members.map(({ signature }) => signature).join('; ');
-  // The fields of an object within an event are none of the event.
-  const signature = type.signature.replaceAll(/\{(?![^{}]*\btype: ')[^{}]*\}/g, 'object');
-  const choices = own === '' ? [...signature.matchAll(/\{([^{}]*)\}/g)].map(([, one = '']) => one) : [own];
-  const names: string[] = [];
-  const shapes: string[] = [];
-  for (const choice of choices) {
-    const kinds = [...(/\btype: ([^;]+)/.exec(choice)?.[1] ?? '').matchAll(/'(\w+)'/g)].map(
-      ([, kind = '']) => kind,
-    );
-    const fields = [...choice.matchAll(/readonly (\w+)\??:/g)]
-      .map(([, field = '']) => field)
-      .filter((field) => field !== 'type' && field !== 'at');
-    if (kinds.length === 0) continue;
-    names.push(...kinds);
-    shapes.push(
-      `${kinds.map(code).join(', ')}${fields.length === 0 ? '' : ` (${fields.map(code).join(', ')})`}`,
-    );
+const listOf = (names: readonly string[]): string => names.map(code).join(', ');
+
+class EventTypes {
+  readonly #modules = new Modules();
+  readonly #entries: ReadonlyMap<string, string>;
+
+  constructor(members: readonly WorkspacePackage[]) {
+    this.#entries = new Map(members.flatMap(entryPoints).map((entry) => [entry.specifier, entry.source]));
   }
-  if (names.length > 0) yield { names, shapes, text: textOf(type.comment) };
-  if (own === '')
-    for (const [other] of type.signature.matchAll(/\b[A-Z]\w+\b/g)) yield* eventsIn(other, types, seen);
+
+  of(manager: WorkspacePackage): readonly Shape[] {
+    const found = this.#modules.exportsOf(join(manager.folder, 'src/index.ts')).get('ClusterEvent');
+    const shapes = this.#named('ClusterEvent', found, '');
+    const nameless = shapes.find(({ names }) => names.length === 0);
+    if (nameless !== undefined) throw unresolved(`{ ${nameless.fields.join(', ')} }, which has no \`type\``);
+    return shapes;
+  }
+
+  #named(name: string, found: Found | undefined, outerText: string): readonly Shape[] {
+    if (found?.type === 'borrowed') {
+      const entry = this.#entries.get(found.specifier);
+      return this.#named(
+        name,
+        entry === undefined ? undefined : this.#modules.exportsOf(entry).get(name),
+        outerText,
+      );
+    }
+    if (found === undefined) throw unresolved(name);
+    const { module, node, start } = found;
+    const text = textOf(commentBefore(module, start)) || outerText;
+    if (node.type === 'TSTypeAliasDeclaration') return this.#shapes(module, node.typeAnnotation, text);
+    if (node.type !== 'TSInterfaceDeclaration') throw unresolved(name);
+    const bases = node.extends.map((base) => this.#local(module, sourceOf(module, base), text));
+    return intersection([[shapeOf(module, node.body.body, text)], ...bases]);
+  }
+
+  #local(module: Module, name: string, text: string): readonly Shape[] {
+    return this.#named(name, this.#modules.local(module, name), text);
+  }
+
+  #shapes(module: Module, type: TSType, text: string): readonly Shape[] {
+    if (type.type === 'TSTypeLiteral') return [shapeOf(module, type.members, text)];
+    if (type.type === 'TSUnionType') return type.types.flatMap((one) => this.#shapes(module, one, text));
+    if (type.type === 'TSParenthesizedType') return this.#shapes(module, type.typeAnnotation, text);
+    if (type.type === 'TSIntersectionType')
+      return intersection(type.types.map((one) => this.#shapes(module, one, text)));
+    return this.#local(module, sourceOf(module, type), text);
+  }
 }
+
+function shapeOf(module: Module, members: readonly TSSignature[], text: string): Shape {
+  const [names, fields]: [string[], string[]] = [[], []];
+  for (const member of members) {
+    if (member.type !== 'TSPropertySignature' || member.typeAnnotation === null)
+      throw unresolved(sourceOf(module, member));
+    const key = sourceOf(module, member.key);
+    const type = member.typeAnnotation.typeAnnotation;
+    if (key !== 'type' && key !== 'at') fields.push(key);
+    if (key !== 'type') continue;
+    for (const one of type.type === 'TSUnionType' ? type.types : [type]) {
+      if (one.type !== 'TSLiteralType') throw unresolved(sourceOf(module, member));
+      names.push(sourceOf(module, one).slice(1, -1));
+    }
+  }
+  return { names, fields, text };
+}
+
+const intersection = (parts: readonly (readonly Shape[])[]): readonly Shape[] =>
+  parts.reduce((left, right) =>
+    left.flatMap((a) =>
+      right.map((b) => ({ ...(a.names.length > 0 ? a : b), fields: [...a.fields, ...b.fields] })),
+    ),
+  );
+
+const unresolved = (what: string): Error =>
+  new Error(`The reference of the events cannot resolve ${what} in ClusterEvent.`);

@@ -19,7 +19,14 @@ const patterns = [
   String.raw`()^ {2}([a-z]+(?:_[a-z]+)+):\s*${quoted},$`,
 ].map((pattern) => new RegExp(pattern, 'gm'));
 
-export function metricsPage(members: readonly WorkspacePackage[]): Page {
+interface Metric {
+  readonly name: string;
+  readonly text: string;
+  /** Its name in `prometheus()`. */
+  readonly before: string;
+}
+
+export function metricsOf(members: readonly WorkspacePackage[]): readonly Metric[] {
   const registry = new MetricsRegistry();
   for (const { folder } of members)
     for (const file of sourceFiles(join(folder, 'src')).filter((path) =>
@@ -30,9 +37,13 @@ export function metricsPage(members: readonly WorkspacePackage[]): Page {
           register(registry, kindOf(kind, i), name, (text ?? other ?? '').replace(/\.$/, ''));
   const told = [...registry.prometheus({ baseUnits: true }).matchAll(/^# HELP (\w+) (.*)$/gm)];
   const released = [...registry.prometheus().matchAll(/^# HELP (\w+)/gm)].map(([, name = '']) => name);
-  const metrics = told
+  return told
     .map(([, name = '', text = ''], i) => ({ name, text, before: released[i] ?? name }))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+export function metricsPage(members: readonly WorkspacePackage[]): Page {
+  const metrics = metricsOf(members);
   return {
     file: 'metrics.md',
     title: 'Metrics',

@@ -15,9 +15,8 @@ export const reference: GeneratedFolder = {
   folder: 'docs/reference',
   extension: '.md',
   async render(root) {
-    const packages = workspacePackages(root)
-      .filter(({ kind }) => kind === 'packages')
-      .map((member) => ({ member, entries: apiEntries(member) }));
+    const members = workspacePackages(root).filter(({ kind }) => kind === 'packages');
+    const packages = members.map((member) => ({ member, entries: apiEntries(member) }));
     // Of two types with the same name, the last wins: the one that users of a manager see.
     const rank = ({ member }: (typeof packages)[number]): number => ['core', 'manager'].indexOf(member.name);
     const entries = packages.toSorted((a, b) => rank(a) - rank(b)).flatMap((one) => one.entries);
@@ -25,8 +24,8 @@ export const reference: GeneratedFolder = {
       ...classPages(root, entries),
       await settingsPage(root),
       await errorsPage(packages),
-      eventsPage(entries),
-      metricsPage(packages.map(({ member }) => member)),
+      eventsPage(members),
+      metricsPage(members),
     ];
     const shown = new Map(
       main.flatMap((page) =>

@@ -55,7 +55,6 @@ const sections: readonly Section[] = [
     schema: 'swimConfigSchema',
     owned: ['name', 'bind', 'tags', 'gossipKeys', 'advertise', 'dataDir'],
     defaults: { label: 'the `clusterName`' },
-    given: { nameConflict: 'report' },
   },
   {
     title: 'Quorum in partitions',
@@ -98,12 +97,6 @@ const subjects: Overrides = {
   trace: 'Logs, traces and probes',
 };
 
-/** Of the manager: what the logs of its databases get. */
-type GiveLogSettings = (config: {
-  readonly raft: object;
-  readonly messaging: object;
-}) => Readonly<Record<string, unknown>>;
-
 export const isSchema = (value: unknown): value is Schema =>
   typeof value === 'object' && value !== null && '_zod' in value && 'safeParse' in value;
 
@@ -118,14 +111,19 @@ export async function settingsPage(root: string): Promise<Page> {
     const file = join(root, 'packages', module);
     return existsSync(file) ? ((await import(pathToFileURL(file).href)) as Record<string, unknown>) : {};
   };
-  const { dataLogSettings } = (await load('manager/src/config.ts')) as { dataLogSettings?: GiveLogSettings };
-  const ofLogs = dataLogSettings?.({ raft: {}, messaging: {} }) ?? {};
+  const { componentDefaults } = (await load('manager/src/defaults.ts')) as {
+    readonly componentDefaults?: Readonly<Record<string, NonNullable<Section['given']>>>;
+  };
+  // The workspaces of tests have only some of the packages.
+  const isComplete = existsSync(join(root, 'packages/manager'));
   const parts: string[] = [];
   const entries: Page['entries'][number][] = [];
   for (const one of sections) {
-    const { prefix, module, schema: name, owned = [], given = prefix === 'raft.' ? ofLogs : {} } = one;
-    const section = { ...one, given };
+    const { prefix, module, schema: name, owned = [] } = one;
+    const section = { ...one, given: componentDefaults?.[prefix.slice(0, -1)] ?? {} };
     const schema = (await load(module))[name];
+    if (!isSchema(schema) && isComplete)
+      throw new Error(`packages/${module} does not export the schema ${name}.`);
     if (!isSchema(schema)) continue;
     const own = describeConfig(objectIn(schema)).filter(
       ({ key, type }) => !owned.includes(key.split('.', 1)[0] as string) && !isSection(prefix + key, type),
@@ -183,9 +181,9 @@ function rowOf(entry: ConfigEntry, { prefix, defaults = {}, given = {} }: Sectio
   const [sentence, told] = defaultIn(text);
   const alone = entry.default === undefined ? told : code(JSON.stringify(entry.default));
   const usual =
-    key in given
-      ? `${code(JSON.stringify(given[key]))} in a manager, ${alone} alone`
-      : (defaults[key] ?? entry.leftOut ?? alone);
+    defaults[key] ??
+    entry.leftOut ??
+    (key in given ? `${code(JSON.stringify(given[key]))} in a manager, ${alone ?? 'unset'} alone` : alone);
   const what = entry.default === undefined ? text.replace(sentence, '') : text;
   return [
     code(prefix + key),

@@ -7,6 +7,7 @@ import { chosenFrom, type MakeCommand, usageError } from '@cluster/cli/internal'
 interface Options {
   readonly format?: MachineFormat;
   readonly out: string;
+  readonly released?: boolean;
   readonly json?: boolean;
 }
 
@@ -25,11 +26,12 @@ export const diagramsCommand: MakeCommand = ({ out }, done) =>
       ]),
     )
     .option('--out <directory>', 'directory for exported machines', '.cluster/diagrams')
+    .option('--released', 'for a release: record the current interfaces as the released ones')
     .option('--json', 'print what was written as one line of JSON')
-    .action(async (machines: string[], { format, out: folder, json }: Options) => {
+    .action(async (machines: string[], { format, out: folder, released = false, json }: Options) => {
       if (format === undefined) {
         if (machines.length > 0) throw usageError('Naming machines requires --format', 'diagrams');
-        const written = await writeDocs();
+        const written = await writeDocs(released);
         if (json) out(`${JSON.stringify({ written })}\n`);
         else {
           for (const { file, problem } of written) out(`${file} (was ${problem})\n`);
@@ -42,7 +44,7 @@ export const diagramsCommand: MakeCommand = ({ out }, done) =>
       done(0);
     });
 
-async function writeDocs(): Promise<readonly GeneratedDifference[]> {
+async function writeDocs(isRelease: boolean): Promise<readonly GeneratedDifference[]> {
   const {
     apiReport,
     chartsFile,
@@ -50,6 +52,7 @@ async function writeDocs(): Promise<readonly GeneratedDifference[]> {
     errorTypes,
     optionTypes,
     reference,
+    releasedMembers,
     workspaceRoot,
     writeGenerated,
   } = await import('@cluster/check');
@@ -59,7 +62,9 @@ async function writeDocs(): Promise<readonly GeneratedDifference[]> {
   const folders = [diagrams, errorTypes, ...optionTypes(root), reference];
   const written = await Promise.all(folders.map((folder) => writeGenerated(root, folder)));
   // Last, because it compiles the packages with their generated sources.
-  return [charts, ...written, await writeGenerated(root, apiReport)].flat();
+  for (const last of isRelease ? [apiReport, releasedMembers, apiReport] : [apiReport])
+    written.push(await writeGenerated(root, last));
+  return [charts, ...written].flat();
 }
 
 /** @returns the files that were written. */

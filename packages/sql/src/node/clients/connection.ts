@@ -7,6 +7,7 @@
 import { ClusterError, refusalFor } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
+import { connectionDefaults } from '../../defaults.ts';
 import { noRows, type SqlColumn, type SqlSuccess } from '../../results.ts';
 import {
   type Counters,
@@ -75,8 +76,6 @@ interface Open {
   readonly isSavepoint: boolean;
 }
 
-const transactionDefaultMs = 10_000;
-
 export const newConnectionState = (): ConnectionState => ({
   counters: initialCounters,
   flags: { ...defaultFlags },
@@ -102,7 +101,10 @@ export class Connection {
 
   constructor(
     cluster: SqlCluster,
-    { transactionMaxMs = transactionDefaultMs, consistency = 'linearizable' }: ConnectionOptions = {},
+    {
+      transactionMaxMs = connectionDefaults.transactionMaxMs,
+      consistency = connectionDefaults.consistency,
+    }: ConnectionOptions = {},
     client: string | null = null,
     state: ConnectionState = newConnectionState(),
   ) {

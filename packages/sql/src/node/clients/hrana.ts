@@ -3,6 +3,7 @@
  * https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
  */
 import type { SqlValue } from '@cluster/transactions';
+import { serverDefaults } from '../../defaults.ts';
 import { noRows, type SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
 import {
@@ -42,7 +43,11 @@ export class HranaStream {
   #isClosed = false;
 
   /** @param bindsIntegers see `integralFloatsAsIntegers` of `serveSql()`. */
-  constructor(connection: Connection, store: StoredSql, bindsIntegers = false) {
+  constructor(
+    connection: Connection,
+    store: StoredSql,
+    bindsIntegers: boolean = serverDefaults.integralFloatsAsIntegers,
+  ) {
     this.#valueOf = (given) => (bindsIntegers && given.type === 'float' ? given.value : valueOf(given));
     this.connection = connection;
     this.store = store;

@@ -4,6 +4,7 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { Shares } from '@cluster/core';
 import { HttpConnections } from '@cluster/core/node';
+import { serverDefaults } from '../../defaults.ts';
 import { HttpError } from './http-error.ts';
 import { MemoryBudget } from './memory-budget.ts';
 import { ResultSizes } from './result-sizes.ts';
@@ -16,7 +17,6 @@ export const requestOverheadBytes = 2048;
 export const stallMs = 10_000;
 /** A stalled connection is closed after this time, and earlier if others wait for its memory. */
 export const stalledMaxMs = 300_000;
-const connectionsDefault = 4096;
 const anonymousMax = 1024;
 /** File descriptors that are left for the Raft log, the database and the other nodes: a quarter, and at least so many. */
 const reservedDescriptors = 256;
@@ -85,6 +85,6 @@ export class ServerLimits {
       this.#descriptors = { limit: descriptorLimit() ?? this.#descriptors.limit, readMs: nowMs };
     const { limit } = this.#descriptors;
     const usable = Math.min(limit - reservedDescriptors, Math.floor(limit * 0.75));
-    return Math.max(connectionsMin, Math.min(connectionsDefault, usable));
+    return Math.max(connectionsMin, Math.min(serverDefaults.connectionsMax, usable));
   }
 }

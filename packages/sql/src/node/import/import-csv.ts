@@ -1,4 +1,5 @@
 /** Imports a CSV file into a table. Its rows become INSERT statements, which are loaded and resumed like a script. */
+import { importDefaults } from '../../defaults.ts';
 import { calls } from '../../arguments.ts';
 import { legacyConversion } from '../legacy/csv-values.ts';
 import { CsvInserts, type CsvTable, type TableColumn } from './csv-inserts.ts';
@@ -76,7 +77,7 @@ class CsvParts {
     this.#table = table;
     this.#options = options;
     this.isLegacy = isLegacy;
-    this.#parts = new ImportParts(options.foreignKeys ?? false);
+    this.#parts = new ImportParts(options.foreignKeys ?? importDefaults.foreignKeys);
   }
 
   get statements(): number {

@@ -1,4 +1,5 @@
 /** Imports a SQL script into the cluster, such as the dump of a SQLite database. */
+import { importDefaults } from '../../defaults.ts';
 import { calls } from '../../arguments.ts';
 import { LegacyImportParts } from '../legacy/import-parts.ts';
 import { decodeText, type TextInput } from './decode-text.ts';
@@ -22,7 +23,7 @@ export async function importSql(
   options: ImportOptions = {},
 ): Promise<ImportResult> {
   calls.check('importSql', { manager: cluster, script }, options);
-  const { foreignKeys = false } = options;
+  const { foreignKeys = importDefaults.foreignKeys } = options;
   const loader = new PartLoader(cluster, null, options);
   const current = new ScriptParts(new ScriptReader(), foreignKeys);
   // Earlier releases took a CRLF in a string on the first line for a line ending, and never a lone CR.

@@ -1,0 +1,20 @@
+import type {
+  ClusterClient,
+  ClusterNetworkManager,
+  ConnectOptions,
+  CreateOptions,
+} from '@cluster/manager/node';
+import type { verifyBackup } from '@cluster/raft/node';
+import type { ScriptReader } from '@cluster/sql';
+import { expectTypeOf, it } from 'vitest';
+
+/** `map()` passes the index as the second argument. */
+type MapCallback<T> = (value: T, index: number) => unknown;
+
+// The `types` check verifies these.
+it('functions that were released with one parameter can be passed to map()', () => {
+  expectTypeOf<typeof ClusterNetworkManager.create>().toExtend<MapCallback<CreateOptions>>();
+  expectTypeOf<typeof ClusterClient.connect>().toExtend<MapCallback<ConnectOptions>>();
+  expectTypeOf<typeof verifyBackup>().toExtend<MapCallback<string>>();
+  expectTypeOf<typeof ScriptReader.read>().toExtend<MapCallback<string>>();
+});
