@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { LongestFirst } from './tools/check/src/longest-first.ts';
+import { Sequencer } from './tools/check/src/sequencer.ts';
 
 // Tests read the TypeScript sources of every package: nothing has to be built first.
 const resolve = { conditions: ['@cluster/source'] };
@@ -11,8 +11,33 @@ const timeouts = { testTimeout: 240_000, hookTimeout: 240_000 };
 /** Relative to the directory in which vitest runs: the repository, or one package. */
 const files = (suffix: string): string[] => [`test/**/*${suffix}`, `{packages,tools}/*/test/**/*${suffix}`];
 
+const tool = (path: string): string => join(import.meta.dirname, 'tools/check/src', path);
+
+/** Importing the packages takes longer than most fast test files, so these share their processes, one file after the other. */
+const fast = {
+  isolate: false,
+  // Simulations allocate much short-lived garbage, and the other workers keep the other cores busy. These flags save a quarter of the CPU time.
+  execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc'],
+  expect: { poll: { timeout: timeouts.testTimeout / 2, interval: 10 } },
+};
+
 /** The suffix of a test file selects its project: see docs/guides/developing.md. */
-const isolated = ['node', 'system', 'night'];
+const projects = [
+  {
+    ...fast,
+    name: 'unit',
+    include: files('.test.ts'),
+    exclude: ['node', 'system', 'night'].flatMap((name) => files(`.${name}.test.ts`)),
+    setupFiles: [tool('test-setup/fixed-seed.ts')],
+  },
+  {
+    ...fast,
+    name: 'node',
+    include: files('.node.test.ts'),
+    setupFiles: [tool('test-setup/fixed-seed.ts'), tool('test-setup/event-loop-clock.ts')],
+  },
+  ...['system', 'night'].map((name) => ({ name, include: files(`.${name}.test.ts`) })),
+];
 
 export default defineConfig(({ mode }) => ({
   resolve,
@@ -23,26 +48,11 @@ export default defineConfig(({ mode }) => ({
       ? { ...timeouts, include: files('.test.ts') }
       : {
           ...timeouts,
-          reporters: ['default', join(import.meta.dirname, 'tools/check/src/count-reporter.ts')],
+          reporters: ['default', tool('count-reporter.ts')],
           // Tests with processes and sockets often wait: on two cores three files at a time keep both busy.
           maxWorkers: Math.max(3, availableParallelism() - 1),
           experimental: { fsModuleCache: true },
-          sequence: { sequencer: LongestFirst },
-          projects: [
-            {
-              extends: true,
-              // Importing the packages takes longer than most test files: these share a process, one after the other.
-              test: {
-                name: 'unit',
-                include: files('.test.ts'),
-                exclude: isolated.flatMap((name) => files(`.${name}.test.ts`)),
-                isolate: false,
-              },
-            },
-            ...isolated.map((name) => ({
-              extends: true as const,
-              test: { name, include: files(`.${name}.test.ts`) },
-            })),
-          ],
+          sequence: { sequencer: Sequencer },
+          projects: projects.map((test) => ({ extends: true, test })),
         },
 }));

@@ -3,7 +3,7 @@ import { closeSync, constants, mkdtempSync, open, openSync, readFileSync, rmSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { type FileWrite, syncFile, writeFileAt } from '../src/node/file-threads.ts';
 
 const sync = promisify(syncFile);
@@ -14,42 +14,40 @@ const write = (given: FileWrite, next?: FileWrite): Promise<[written: number, ha
     ),
   );
 
-it.skipIf(process.platform === 'win32')(
-  "writes and syncs while libuv's pool is blocked",
-  { timeout: 60_000 },
-  async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'file-threads-'));
-    const [log, pipe] = [join(dir, 'log'), join(dir, 'pipe')];
-    const descriptor = openSync(log, 'w');
-    execFileSync('mkfifo', [pipe]);
-    // Opening a pipe blocks a thread of the pool until it has a writer.
-    const blocked = Array.from({ length: Number(process.env['UV_THREADPOOL_SIZE'] ?? 4) }, () =>
-      promisify(open)(pipe, 'r'),
-    );
-    onTestFinished(async () => {
-      const writer = openSync(pipe, constants.O_RDWR);
-      for (const one of [...(await Promise.all(blocked)), writer]) closeSync(one);
-      rmSync(dir, { recursive: true });
-    });
-    let isOnline = false;
-    await vi.waitUntil(() => {
+it.skipIf(process.platform === 'win32')("writes and syncs while libuv's pool is blocked", async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'file-threads-'));
+  const [log, pipe] = [join(dir, 'log'), join(dir, 'pipe')];
+  const descriptor = openSync(log, 'w');
+  execFileSync('mkfifo', [pipe]);
+  // Opening a pipe blocks a thread of the pool until it has a writer.
+  const blocked = Array.from({ length: Number(process.env['UV_THREADPOOL_SIZE'] ?? 4) }, () =>
+    promisify(open)(pipe, 'r'),
+  );
+  onTestFinished(async () => {
+    const writer = openSync(pipe, constants.O_RDWR);
+    for (const one of [...(await Promise.all(blocked)), writer]) closeSync(one);
+    rmSync(dir, { recursive: true });
+  });
+  let isOnline = false;
+  await expect
+    .poll(() => {
       syncFile(descriptor, () => (isOnline = true));
       return isOnline;
-    }, 50_000);
+    })
+    .toBe(true);
 
-    const bytes = Uint8Array.of(0, 1, 2, 3).subarray(1, 3);
-    expect(await write({ descriptor, position: 1, bytes })).toEqual([2, false]);
-    await sync(descriptor);
-    expect([...readFileSync(log)]).toEqual([0, 1, 2]);
-    const readOnly = openSync(log, 'r');
-    await expect(write({ descriptor: readOnly, position: 0, bytes })).rejects.toMatchObject({
-      code: 'EBADF',
-    });
-    closeSync(readOnly);
-  },
-);
+  const bytes = Uint8Array.of(0, 1, 2, 3).subarray(1, 3);
+  expect(await write({ descriptor, position: 1, bytes })).toEqual([2, false]);
+  await sync(descriptor);
+  expect([...readFileSync(log)]).toEqual([0, 1, 2]);
+  const readOnly = openSync(log, 'r');
+  await expect(write({ descriptor: readOnly, position: 0, bytes })).rejects.toMatchObject({
+    code: 'EBADF',
+  });
+  closeSync(readOnly);
+});
 
-it('attempts the next write only after the whole first one has succeeded', { timeout: 60_000 }, async () => {
+it('attempts the next write only after the whole first one has succeeded', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'file-threads-'));
   const [log, mark] = [join(dir, 'log'), join(dir, 'mark')];
   onTestFinished(() => rmSync(dir, { recursive: true }));
@@ -59,7 +57,7 @@ it('attempts the next write only after the whole first one has succeeded', { tim
     return (...bytes: number[]): FileWrite => ({ descriptor, position: 1, bytes: Uint8Array.from(bytes) });
   };
   const [frame, next, readOnly] = [writesTo(log, 'w'), writesTo(mark, 'w'), writesTo(log, 'r')];
-  await vi.waitUntil(async () => (await write(frame(1, 2), next(7)))[1], 50_000);
+  await expect.poll(async () => (await write(frame(1, 2), next(7)))[1]).toBe(true);
   expect([[...readFileSync(log)], [...readFileSync(mark)]]).toEqual([
     [0, 1, 2],
     [0, 7],

@@ -1,4 +1,5 @@
-import { createSocket } from 'node:dgram';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { MessageChannel } from 'node:worker_threads';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   jsonLogger,
@@ -32,36 +33,6 @@ describe('the system clock', () => {
     expect(systemWallClock.nowMs()).toBeGreaterThan(Date.UTC(2024, 0));
   });
 
-  it('reads pending I/O before it fires timers that are late because the process stalled', async () => {
-    const socket = createSocket('udp4');
-    const seen: string[] = [];
-    socket.on('message', (bytes) => seen.push(String(bytes)));
-    await new Promise<void>((resolve) => void socket.bind(0, '127.0.0.1', resolve));
-    await new Promise<void>((resolve) => {
-      socket.connect(socket.address().port, '127.0.0.1', resolve);
-    });
-    await new Promise<void>((resolve) => {
-      setImmediate(() => {
-        const cancelled = systemClock.setTimer(10, () => seen.push('cancelled'));
-        systemClock.setTimer(20, () => {
-          seen.push('time is up');
-          cancelled.cancel();
-        });
-        // This timer is not late itself, but still fires after the late one.
-        systemClock.setTimer(190, () => {
-          seen.push('next');
-          resolve();
-        });
-        systemClock.setTimer(5, () => cancelled.cancel());
-        const untilMs = performance.now() + 200;
-        socket.send('answer');
-        while (performance.now() < untilMs);
-      });
-    });
-    socket.close();
-    expect(seen).toEqual(['answer', 'time is up', 'next']);
-  });
-
   describe('on a less precise timer service', () => {
     let nowMs = 0;
     const delays: number[] = [];
@@ -84,6 +55,24 @@ describe('the system clock', () => {
       nowMs += measuredMs;
       vi.advanceTimersByTime(ms);
     };
+
+    it('reads pending I/O before it fires timers that are late because the process stalled', async () => {
+      const { port1, port2 } = new MessageChannel();
+      const seen: string[] = [];
+      port2.on('message', (text: string) => seen.push(text));
+      const cancelled = systemClock.setTimer(10, () => seen.push('cancelled'));
+      systemClock.setTimer(5, () => cancelled.cancel());
+      systemClock.setTimer(20, () => seen.push('time is up'));
+      // This timer is not late itself, but still fires after the late ones.
+      const last = new Promise<void>((resolve) => systemClock.setTimer(190, resolve));
+      // Timers fire in this phase of the event loop, just before it reads I/O.
+      await sleep(1);
+      port1.postMessage('response');
+      pass(200);
+      await last;
+      port1.close();
+      expect(seen).toEqual(['response', 'time is up']);
+    });
 
     it('keeps waiting when it is woken early', () => {
       let fired = 0;

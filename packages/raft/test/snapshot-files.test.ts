@@ -259,10 +259,10 @@ describe('a snapshot file', () => {
     await toPromise((done) => files.recover(0, done));
     const order: string[] = [];
     files.save(0, metaAt(5), piecesOf(imageOf(10), 50), ({ ok }) => order.push(`saved: ${ok}`));
-    await vi.waitFor(() => expect(rename).toBeDefined());
+    await expect.poll(() => rename).toBeDefined();
     files.close(() => order.push('closed'));
     expect(order).toEqual([]);
     rename?.();
-    await vi.waitFor(() => expect(order).toEqual(['saved: true', 'closed']));
+    await expect.poll(() => order).toEqual(['saved: true', 'closed']);
   });
 });

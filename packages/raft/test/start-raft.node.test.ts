@@ -122,7 +122,7 @@ describe('a simple state machine', () => {
     const apply = vi.fn(() => new Promise<void>((resolve) => (release = resolve)));
     const raft = await start({ stateMachine: { ...wordList(), apply } });
     const writes = Promise.allSettled(['x', 'y'].map((word) => raft.propose(text(word))));
-    await vi.waitFor(() => expect(apply).toHaveBeenCalled(), 10_000);
+    await expect.poll(() => apply).toHaveBeenCalled();
     await raft.stop();
     release();
     await writes;
@@ -202,7 +202,7 @@ describe('a single voter', () => {
     await a.propose(text('second'), wait);
     await a.changeMembers([{ nodeId: 'bb', becomes: 'removed' }], wait);
     await a.changeMembers([{ nodeId: 'b', becomes: 'staged' }], wait);
-    await vi.waitUntil(() => a.status().voters.length === 2, { timeout: wait.timeoutMs });
+    await expect.poll(() => a.status().voters).toHaveLength(2);
     expect(a.status().configuration).toMatchObject({ voters: ['a', 'b'], learners: [] });
   });
 

@@ -1,16 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { World } from '../src/index.ts';
 
-/** Runs the world, and prints and returns its events per second. */
-function measure(name: string, world: World, virtualMs: number): number {
-  const startMs = performance.now();
+/** Runs the world, and returns its events per second of CPU time, which the load of the machine hardly changes. */
+function eventsPerSecond(world: World, virtualMs: number): number {
+  const before = process.cpuUsage();
   world.runFor(virtualMs);
-  const perSecond = world.steps / ((performance.now() - startMs) / 1000);
-  console.log(`${name}: ${Math.round(perSecond / 1000)} thousand events a second (${world.steps} events)`);
-  return perSecond;
+  const { user, system } = process.cpuUsage(before);
+  return world.steps / ((user + system) / 1e6);
 }
 
-// Informational figures. They depend on the load of a shared machine, so the threshold is far below the usual value.
+// The threshold is far below the usual value.
 describe('speed', () => {
   test('timers', () => {
     const world = new World({ seed: 1 });
@@ -21,7 +20,7 @@ describe('speed', () => {
         return {};
       });
     }
-    expect(measure('timers', world, 30_000)).toBeGreaterThan(50_000);
+    expect(eventsPerSecond(world, 30_000)).toBeGreaterThan(50_000);
   });
 
   test('messages', () => {
@@ -35,6 +34,6 @@ describe('speed', () => {
         return {};
       });
     }
-    expect(measure('messages', world, 30_000)).toBeGreaterThan(50_000);
+    expect(eventsPerSecond(world, 30_000)).toBeGreaterThan(50_000);
   });
 });

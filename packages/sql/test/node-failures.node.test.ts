@@ -137,6 +137,8 @@ it('a write is not applied again when the disk is full after it', () => {
     if (sql.includes('wal_checkpoint')) throw full;
     exec.call(this, sql);
   });
+  // The size of the WAL is checked only once in 50 ms.
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 1000);
   expect(replica.run(makesMuch.replace('2000', '4000'))).toMatchObject({ ok: true, rowsAffected: 5000 });
   expect(shortened).toHaveBeenCalledWith('PRAGMA wal_checkpoint(TRUNCATE)');
   expect(replica.run('SELECT count(*) FROM t')).toMatchObject({ rows: [[5000]] });

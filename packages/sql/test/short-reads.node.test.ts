@@ -91,6 +91,8 @@ it('see earlier writes and changes', async () => {
 
 it('see what was applied in the same event loop turn', async () => {
   replica.run('CREATE TABLE turns (id INTEGER PRIMARY KEY)');
+  // The snapshot of the test before may still be open.
+  reads.endSnapshot();
   expect(await read('SELECT id FROM turns WHERE id = 1')).toMatchObject({ rows: [] });
   replica.run('INSERT INTO turns VALUES (1)');
   reads.endSnapshot();

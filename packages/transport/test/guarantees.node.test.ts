@@ -1,5 +1,6 @@
 /** The delivery guarantees of the README on real sockets: under load, during certificate rotation and across a restart. */
 import type { Address, ClusterError, Logger } from '@cluster/core';
+import { until } from '@cluster/sim/testing';
 import { priorities, type Transport } from '@cluster/transport';
 import { defineMessage } from '@cluster/transport/codec';
 import { type NodeTransport, startTransport } from '@cluster/transport/node';
@@ -39,76 +40,65 @@ async function start(
 const peerCertificate = (node: Transport): string | null | undefined =>
   node.channels()[0]?.connection?.certificate;
 
-it(
-  'keeps order and loses nothing while both sides rotate their certificates under load',
-  { timeout: 120_000 },
-  async () => {
-    const ca = await TestAuthority.create();
-    await using b = await start(ca, 'b');
-    await using a = await start(ca, 'a');
-    const handled = new Map<string, number[]>(priorities.map((priority) => [priority, []]));
-    Numbered.handle(b, ({ n }, { priority }) => (handled.get(priority)?.push(n), n));
-    b.handleStream(70, (stream) => stream.readable.pipeTo(stream.writable));
-    const echo = a.openStream('b', 70);
-    const echoed = new Response(echo.readable as never).arrayBuffer();
-    const chunks = range(6).map((round) => new Uint8Array(300_000).fill(round));
+it('keeps order and loses nothing while both sides rotate their certificates under load', async () => {
+  const ca = await TestAuthority.create();
+  await using b = await start(ca, 'b');
+  await using a = await start(ca, 'a');
+  const handled = new Map<string, number[]>(priorities.map((priority) => [priority, []]));
+  Numbered.handle(b, ({ n }, { priority }) => (handled.get(priority)?.push(n), n));
+  b.handleStream(70, (stream) => stream.readable.pipeTo(stream.writable));
+  const echo = a.openStream('b', 70);
+  const echoed = new Response(echo.readable as never).arrayBuffer();
+  const chunks = range(6).map((round) => new Uint8Array(300_000).fill(round));
 
-    for (const [round, chunk] of chunks.entries()) {
-      const [rotating, other, nodeId] = round % 2 === 0 ? ([a, b, 'a'] as const) : ([b, a, 'b'] as const);
-      const tls = await ca.issue(nodeId);
-      await a.ping('b', { timeoutMs });
-      const before = peerCertificate(other);
-      const numbers = range(200).map((i) => round * 200 + i);
-      const calls = priorities.map((priority) =>
-        Promise.all(numbers.map((n) => Numbered.request(a, 'b', numbered(n), { priority, timeoutMs }))),
-      );
-      const written = echo.write(chunk);
-      rotating.rotate(tls);
-      expect(await Promise.all(calls)).toEqual(priorities.map(() => numbers));
-      await written;
-      await vi.waitUntil(() => ![before, undefined].includes(peerCertificate(other)), timeoutMs);
-    }
-    echo.end();
-    expect(Buffer.from(await echoed).equals(Buffer.concat(chunks))).toBe(true);
-    expect([...handled.values()]).toEqual(priorities.map(() => range(1200)));
-  },
-);
-
-it(
-  'handles nothing twice across a restart, and nothing that failed as safe to retry',
-  { timeout: 120_000 },
-  async () => {
-    const ca = await TestAuthority.create();
-    const handled: number[] = [];
-    const serve = (node: NodeTransport): void => Numbered.handle(node, ({ n }) => (handled.push(n), n));
-    await using first = await start(ca, 'b');
-    await using a = await start(ca, 'a');
-    serve(first);
-    const call = (n: number): Promise<string> =>
-      Numbered.request(a, 'b', numbered(n), { timeoutMs }).then(
-        () => 'answered',
-        ({ retry }: ClusterError) => retry,
-      );
-    const calls = [call(0)];
-    await calls[0];
-    for (let n = 1; n < 2000; n++) calls.push(call(n));
-    await first.stop();
-    await using second = await start(ca, 'b', first.local);
-    serve(second);
-    await Promise.all(calls);
-    await vi.waitUntil(
-      async () => (await (calls[calls.length] = call(calls.length))) === 'answered',
-      timeoutMs,
+  for (const [round, chunk] of chunks.entries()) {
+    const [rotating, other, nodeId] = round % 2 === 0 ? ([a, b, 'a'] as const) : ([b, a, 'b'] as const);
+    const tls = await ca.issue(nodeId);
+    await a.ping('b', { timeoutMs });
+    const before = peerCertificate(other);
+    const numbers = range(200).map((i) => round * 200 + i);
+    const calls = priorities.map((priority) =>
+      Promise.all(numbers.map((n) => Numbered.request(a, 'b', numbered(n), { priority, timeoutMs }))),
     );
+    const written = echo.write(chunk);
+    rotating.rotate(tls);
+    expect(await Promise.all(calls)).toEqual(priorities.map(() => numbers));
+    await written;
+    await until(() => ![before, undefined].includes(peerCertificate(other)));
+  }
+  echo.end();
+  expect(Buffer.from(await echoed).equals(Buffer.concat(chunks))).toBe(true);
+  expect([...handled.values()]).toEqual(priorities.map(() => range(1200)));
+});
 
-    const outcomes = await Promise.all(calls);
-    const seen = new Set(handled);
-    expect(handled).toEqual([...seen].toSorted((x, y) => x - y));
-    expect(
-      outcomes.filter((outcome, n) => outcome !== 'unsafe' && seen.has(n) !== (outcome === 'answered')),
-    ).toEqual([]);
-  },
-);
+it('handles nothing twice across a restart, and nothing that failed as safe to retry', async () => {
+  const ca = await TestAuthority.create();
+  const handled: number[] = [];
+  const serve = (node: NodeTransport): void => Numbered.handle(node, ({ n }) => (handled.push(n), n));
+  await using first = await start(ca, 'b');
+  await using a = await start(ca, 'a');
+  serve(first);
+  const call = (n: number): Promise<string> =>
+    Numbered.request(a, 'b', numbered(n), { timeoutMs }).then(
+      () => 'answered',
+      ({ retry }: ClusterError) => retry,
+    );
+  const calls = [call(0)];
+  await calls[0];
+  for (let n = 1; n < 2000; n++) calls.push(call(n));
+  await first.stop();
+  await using second = await start(ca, 'b', first.local);
+  serve(second);
+  await Promise.all(calls);
+  await until(async () => (await (calls[calls.length] = call(calls.length))) === 'answered');
+
+  const outcomes = await Promise.all(calls);
+  const seen = new Set(handled);
+  expect(handled).toEqual([...seen].toSorted((x, y) => x - y));
+  expect(
+    outcomes.filter((outcome, n) => outcome !== 'unsafe' && seen.has(n) !== (outcome === 'answered')),
+  ).toEqual([]);
+});
 
 it('logs the posts that are lost when a session ends', async () => {
   const service = new Service();

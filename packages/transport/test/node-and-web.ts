@@ -1,4 +1,4 @@
-/** Uses of the transport with functions of Node and the web, which have to compile without a cast. `types.node.test.ts` checks it. */
+/** Uses of the transport with functions of Node and the web, which have to compile without a cast. `types.system.test.ts` checks it. */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { type Address, MetricsRegistry } from '@cluster/core';
+import { until } from '@cluster/sim/testing';
 import type { Transport } from '@cluster/transport';
 import {
   type NodeTransport,
@@ -94,16 +95,6 @@ describe('two nodes over TLS', () => {
   );
 });
 
-/** Polls; real sockets have no virtual time. */
-async function until(holds: () => boolean, what: string): Promise<void> {
-  for (let waited = 0; !holds(); waited += 5) {
-    if (waited > 5000) throw new Error(`not within 5 s: ${what}`);
-    await new Promise((resolve) => {
-      setTimeout(resolve, 5);
-    });
-  }
-}
-
 const codeOf = async (promise: Promise<unknown>): Promise<unknown> => {
   try {
     await promise;
@@ -134,11 +125,12 @@ describe('calls over TLS', () => {
     const a = await nodes.start('a');
     const b = await nodes.start('b');
     b.handle(64, () => Promise.reject(Object.assign(new Error('no such table'), { code: 'SQL_ERROR' })));
-    let aborted = 0;
+    let [started, aborted] = [0, 0];
     b.handle(
       65,
       (_body, { signal }) =>
         new Promise((resolve) => {
+          started++;
           signal.addEventListener('abort', () => {
             aborted++;
             resolve();
@@ -153,7 +145,8 @@ describe('calls over TLS', () => {
     expect(await codeOf(a.request('b', 65, bytes(''), { timeoutMs: 50 }))).toBe('TRANSPORT_TIMEOUT');
     const abort = new AbortController();
     const call = codeOf(a.request('b', 65, bytes(''), { signal: abort.signal }));
-    setTimeout(() => abort.abort(), 30);
+    await until(() => started === 2);
+    abort.abort();
     expect(await call).toBe('TRANSPORT_ABORTED');
     expect(await codeOf(a.request('b', 65, bytes(''), { signal: AbortSignal.abort() }))).toBe(
       'TRANSPORT_ABORTED',
@@ -616,14 +609,16 @@ describe('the port', () => {
 
   it('survives garbage: plain bytes, TLS without a certificate, TLS with garbage inside, silence', async () => {
     const nodes = new Nodes();
-    const b = await nodes.start('b', { handshakeTimeoutMs: 200 });
+    const b = await nodes.start('b');
+    // Node times the TLS handshake in real time, so only silent clients meet the short timeout.
+    const impatient = await nodes.start('impatient', { handshakeTimeoutMs: 200 });
     b.handle(64, (body) => body.slice());
     const { host, port } = b.local;
     const rejected = (reason: string): number => nodes.metrics.value('connections_rejected', { reason });
     const plain = connectTcp(port, host, () => plain.write('GET / HTTP/1.1\r\n\r\n'));
     plain.on('error', () => undefined);
     await until(() => rejected('tls_failed') === 1, 'plain bytes');
-    const silentTcp = connectTcp(port, host);
+    const silentTcp = connectTcp(impatient.local.port, host);
     silentTcp.on('error', () => undefined);
     await until(() => rejected('handshake_timeout') === 1, 'silence before TLS');
     const anonymous = connectTls({ host, port, rejectUnauthorized: false });

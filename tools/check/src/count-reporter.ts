@@ -15,8 +15,9 @@ export default class CountReporter implements Reporter {
     const durationsFile = process.env[durationsFileVariable];
     if (durationsFile !== undefined)
       writeFileSync(durationsFile, `${JSON.stringify(durationsOf(modules), null, 2)}\n`);
-    const counts = countResults(modules, errors.length, reason);
-    process.stdout.write(`${vitestLine(counts)}\n`);
+    const counts = countResults(modules, errors.length);
+    const failed = reason !== 'passed' && counts.failed === 0 ? 1 : counts.failed;
+    process.stdout.write(`${vitestLine({ ...counts, failed })}\n`);
   }
 }
 
@@ -30,7 +31,7 @@ function durationsOf(modules: readonly TestModule[]): readonly object[] {
     .toSorted((a, b) => b.ms - a.ms);
 }
 
-function countResults(modules: readonly TestModule[], errors: number, reason: TestRunEndReason): Counts {
+export function countResults(modules: readonly TestModule[], errors = 0): Counts {
   let passed = 0;
   let failed = errors;
   let skipped = 0;
@@ -44,5 +45,5 @@ function countResults(modules: readonly TestModule[], errors: number, reason: Te
     }
     failed += failedHere === 0 && !testModule.ok() ? 1 : failedHere;
   }
-  return { passed, failed: reason !== 'passed' && failed === 0 ? 1 : failed, skipped };
+  return { passed, failed, skipped };
 }

@@ -10,6 +10,13 @@ export const noCounts: Counts = { passed: 0, failed: 0, skipped: 0 };
 /** The file a test run writes the duration of each test file to. */
 export const durationsFileVariable = 'TEST_DURATIONS_FILE';
 
+/** If it is set, property tests draw random seeds. */
+export const randomSeedsVariable = 'TEST_RANDOM_SEEDS';
+
+/** The directory of a test file's package, as in `packages/raft`. */
+export const packageOf = (file: string): string =>
+  /(?:packages|tools)\/[^/]+(?=\/test\/)/.exec(file)?.[0] ?? '.';
+
 export const addCounts = (a: Counts, b: Counts): Counts => ({
   passed: a.passed + b.passed,
   failed: a.failed + b.failed,
@@ -20,15 +27,12 @@ export const addCounts = (a: Counts, b: Counts): Counts => ({
 export const countLine = ({ passed, failed, skipped }: Counts): string =>
   `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 
-/** The line with which each vitest process ends. Turbo puts the name of its task before it. */
+/** The line with which vitest ends. */
 export const vitestLine = (counts: Counts): string => `vitest total ${countLine(counts)}`;
 
-/** The sum of the {@link vitestLine}s in the output of one or several vitest processes. */
-export const countsIn = (output: string): Counts =>
-  [...output.matchAll(/^(?:\S+:test: )?vitest total (\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/gm)]
-    .map(([, passed, failed, skipped = 0]) => ({
-      passed: Number(passed),
-      failed: Number(failed),
-      skipped: Number(skipped),
-    }))
-    .reduce(addCounts, noCounts);
+/** The counts of the {@link vitestLine} in vitest's output. */
+export function countsIn(output: string): Counts {
+  const [, passed = 0, failed = 0, skipped = 0] =
+    /^vitest total (\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/m.exec(output) ?? [];
+  return { passed: Number(passed), failed: Number(failed), skipped: Number(skipped) };
+}

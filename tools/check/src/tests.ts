@@ -1,7 +1,15 @@
+import { join } from 'node:path';
 import { type CheckOptions, printLine, runCheck } from './check.ts';
-import { addCounts, countLine, type Counts, countsIn, durationsFileVariable, noCounts } from './counts.ts';
+import {
+  addCounts,
+  countLine,
+  type Counts,
+  countsIn,
+  durationsFileVariable,
+  noCounts,
+  randomSeedsVariable,
+} from './counts.ts';
 import { runProgram, type SubprocessResult, toolPath } from './subprocess.ts';
-import { runTurbo } from './turbo.ts';
 import { workspaceRoot } from './workspace.ts';
 
 /** The projects of vitest.config.ts that each suite runs. */
@@ -10,6 +18,19 @@ const projects = {
   system: ['system'],
   all: ['unit', 'node', 'system', 'night'],
 } as const;
+
+/** `minimal` prints only the failures, with the console output of the tests that failed. */
+const briefOptions = [
+  'minimal',
+  ...['package-reporter.ts', 'count-reporter.ts'].map((file) => join(import.meta.dirname, file)),
+].map((reporter) => `--reporter=${reporter}`);
+const packageLine = /^(?:ok {4}|FAILED) {2}\S+: \d+ passed/;
+
+const failuresIn = (output: string): string =>
+  output
+    .split('\n')
+    .filter((line) => !packageLine.test(line) && !/^(?: RUN |vitest total )/.test(line))
+    .join('\n');
 
 export interface TestOptions extends Omit<CheckOptions, 'only'> {
   /** Run only test files whose path contains one of these. Default: all. */
@@ -28,7 +49,8 @@ export interface TestOptions extends Omit<CheckOptions, 'only'> {
 
 /**
  * Runs the checks and then the tests, and ends with the count line: each step of the check and each test counts once.
- * A failing step does not keep the tests from running.
+ * A failing step does not keep the tests from running. All packages share one vitest process, because separate ones would each transform
+ * and import the packages below them again, which takes as long as the tests.
  */
 export async function runTests(options: TestOptions = {}): Promise<Counts> {
   const { root = workspaceRoot(), print = printLine, cache = true } = options;
@@ -39,15 +61,27 @@ export async function runTests(options: TestOptions = {}): Promise<Counts> {
   }
   const { files = [], name, update = false, durations, suite = 'regular' } = options;
   const selection = [...files, ...(name === undefined ? [] : ['-t', name]), ...(update ? ['-u'] : [])];
-  const result =
-    suite === 'regular' && selection.length === 0 && durations === undefined
-      ? await runTurbo(root, ['test'], { cache, onLine: print })
-      : await runProgram(
-          toolPath(root, 'vitest'),
-          ['run', ...selection, ...projects[suite].map((project) => `--project=${project}`)],
-          { cwd: root, env: { [durationsFileVariable]: durations }, onLine: print },
-        );
-  counts = addCounts(counts, countsOf(result));
+  const isBrief = suite === 'regular' && selection.length === 0;
+  const result = await runProgram(
+    toolPath(root, 'vitest'),
+    [
+      'run',
+      ...selection,
+      ...projects[suite].map((one) => `--project=${one}`),
+      ...(isBrief ? briefOptions : []),
+    ],
+    {
+      cwd: root,
+      env: {
+        [durationsFileVariable]: durations,
+        ...(suite === 'all' && files.length === 0 && { [randomSeedsVariable]: '1' }),
+      },
+      onLine: (line) => (!isBrief || packageLine.test(line)) && print(line),
+    },
+  );
+  const tested = countsOf(result);
+  if (isBrief && tested.failed > 0) print(failuresIn(result.output));
+  counts = addCounts(counts, tested);
   print('');
   print(countLine(counts));
   return counts;

@@ -10,7 +10,7 @@ export interface WorkspacePackage {
   readonly folder: string;
 }
 
-const notSources = new Set(['node_modules', 'dist', 'coverage', '.turbo']);
+const notSources = new Set(['node_modules', 'dist', 'coverage']);
 
 /** The root of the checkout this file belongs to. */
 export function workspaceRoot(): string {
@@ -58,12 +58,12 @@ export function entryPoints({ name, folder }: WorkspacePackage): readonly EntryP
   });
 }
 
-/** Every TypeScript file below `folder`, in a stable order; build output and dependencies are left out. */
+/** Every TypeScript file below `folder`, in a stable order; build output, dependencies and hidden directories are left out. */
 export function sourceFiles(folder: string): string[] {
   const files: string[] = [];
   const entries = readdirSync(folder, { withFileTypes: true });
   for (const entry of entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-    if (notSources.has(entry.name)) continue;
+    if (notSources.has(entry.name) || entry.name.startsWith('.')) continue;
     const path = join(folder, entry.name);
     if (entry.isDirectory()) files.push(...sourceFiles(path));
     else if (/\.[cm]?tsx?$/.test(entry.name)) files.push(path);

@@ -108,7 +108,7 @@ it('reports flags, metrics, machines, and the defaults of the database and the m
   expect(report('cli')).toContain('\nnode --bind <address>\n');
   expect(report('lab')).toMatch(/^step --/m);
   expect(report('swim')).toContain('\ncluster_ack_count_total');
-  expect(report('raft')).toMatch(/^role: .*\bleader\b/m);
+  expect(report('raft')).toMatch(/^raft\.role: .*\bleader\b/m);
   expect(report('sql')).toContain('\nconnectionDefaults.consistency = "linearizable"\n');
   expect(report('manager')).toContain('\ncomponentDefaults.raft.applyEveryMs = 10\n');
 });

@@ -192,6 +192,10 @@ describe('check', () => {
     expect(report?.output).toContain('agent.ts');
   });
 
+  it('finds no violation of the import rules in this repository', async () => {
+    expect(await runCheck({ only: ['imports'], print: () => {} })).toMatchObject([{ ok: true, output: '' }]);
+  });
+
   it('rejects an unknown step', async () => {
     await expect(runCheck({ only: ['speling'] })).rejects.toThrow(`unknown step 'speling'`);
   });

@@ -4,7 +4,6 @@ import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { checkImports, type ImportRule, judgeImport } from '../src/import-rules.ts';
 import { scanImports } from '../src/import-scan.ts';
-import { workspaceRoot } from '../src/workspace.ts';
 
 const judge = (file: string, specifier: string | undefined): ImportRule | undefined => {
   const [kind, name = '', ...rest] = file.split('/');
@@ -119,9 +118,5 @@ describe('import rules', () => {
     expect(checkImports(root)).toEqual([
       { file: 'packages/swim/src/core/agent.ts', line: 2, specifier: '@cluster/raft', rule: 'sibling' },
     ]);
-  });
-
-  it('hold in this repository', () => {
-    expect(checkImports(workspaceRoot())).toEqual([]);
   });
 });

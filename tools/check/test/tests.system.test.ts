@@ -18,12 +18,6 @@ async function run(files: Readonly<Record<string, string>>, options: TestOptions
   const { root, plant } = plantedWorkspace();
   plant('vitest.config.ts', `export { default } from '${workspaceRoot()}/vitest.config.ts';\n`);
   for (const [name, text] of Object.entries(files)) plant(`packages/swim/test/${name}.test.ts`, text);
-  // Only swim has tests, and a package without any fails.
-  for (const name of ['core', 'sim']) {
-    const manifest = JSON.parse(readFileSync(join(root, `packages/${name}/package.json`), 'utf8'));
-    delete manifest.scripts.test;
-    plant(`packages/${name}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
-  }
   if (options.check !== false)
     for (const folder of [reference, apiReport]) await writeGenerated(root, folder);
   const printed: string[] = [];
@@ -32,10 +26,22 @@ async function run(files: Readonly<Record<string, string>>, options: TestOptions
 }
 
 describe('test', () => {
-  it('ends with the number of passed tests', async () => {
-    const { last, counts } = await run({ passing });
-    expect(last).toBe('1 passed, 0 failed');
+  it('prints one line per package, and ends with the number of passed tests', async () => {
+    const { printed, counts } = await run({
+      passing,
+      'noisy.node': `${passing}process.stderr.write('noise');\n`,
+    });
+    expect(printed).toBe('ok      packages/swim: 2 passed, 0 failed\n\n2 passed, 0 failed');
     expect(counts.failed).toBe(0);
+  });
+
+  it('expires no timeout of a test with real sockets because the process stalls', async () => {
+    const stalls = `${imports}it('stalls', () => {
+  const startMs = performance.now();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
+  expect(performance.now() - startMs).toBeLessThan(1);
+});\n`;
+    expect((await run({ 'stalls.node': stalls })).last).toBe('1 passed, 0 failed');
   });
 
   it('counts failures, failing files, failing hooks, unhandled rejections and skips, each once', async () => {
@@ -46,7 +52,7 @@ describe('test', () => {
       'hook-fails': `${passing}import { afterAll } from 'vitest';\nafterAll(() => {\n  throw new Error('hook');\n});\n`,
       'rejects-later': `${imports}it('passes', () => {\n  void Promise.reject(new Error('stray'));\n  expect(1).toBe(1);\n});\n`,
     });
-    expect(printed).toContain('nowhere.ts');
+    expect(printed).toMatch(/^FAILED {2}packages\/swim: 3 passed, 3 failed, 1 skipped\n[^]*nowhere\.ts/);
     expect(last).toBe('3 passed, 4 failed, 1 skipped');
   });
 
@@ -78,8 +84,11 @@ describe('test', () => {
 
   it('runs each test file in exactly one suite', async () => {
     const files = { a: passing, 'b.node': passing, 'c.system': passing, 'd.night': passing };
+    // With a name, the files are listed.
     const ran = async (suite: 'regular' | 'system' | 'all') =>
-      (await run(files, { check: false, suite })).printed.match(/(?<=test\/)[a-d](?=\.)/g)?.toSorted();
+      (await run(files, { check: false, suite, name: 'passes' })).printed
+        .match(/(?<=test\/)[a-d](?=\.)/g)
+        ?.toSorted();
     expect(await ran('regular')).toEqual(['a', 'b']);
     expect(await ran('system')).toEqual(['c']);
     expect(await ran('all')).toEqual(['a', 'b', 'c', 'd']);
@@ -92,10 +101,9 @@ describe('test', () => {
 });
 
 describe('the count line', () => {
-  it('adds up the vitest processes of all packages', () => {
-    const output =
-      '@cluster/a:test: vitest total 2 passed, 1 failed\nvitest total 3 passed, 0 failed, 4 skipped';
-    expect(countsIn(`9 passed, 9 failed\n${output}`)).toEqual({ passed: 5, failed: 1, skipped: 4 });
+  it("is read from vitest's last line, and not from the output of a test", () => {
+    const output = '9 passed, 9 failed\nvitest total 3 passed, 1 failed, 4 skipped';
+    expect(countsIn(output)).toEqual({ passed: 3, failed: 1, skipped: 4 });
   });
 
   it('names skipped tests only where there are some', () => {

@@ -7,7 +7,7 @@ afterEach(() => supervisor.killAll());
 
 it('reports an unexpected exit with its code and standard error', async () => {
   const failures: string[] = [];
-  const script = 'console.error("disk full"); setTimeout(() => process.exit(3), 200)';
+  const script = 'console.error("disk full"); process.exitCode = 3';
   const child = supervisor.startNode('n1', ['-e', script], { onFailure: (text) => failures.push(text) });
   await child.exited;
   expect(failures).toEqual(['n1 exited with code 3. disk full']);
@@ -29,7 +29,7 @@ it('exchanges messages and passes on lines of output', async () => {
   });
   child.send(Uint8Array.of(1, 2));
   expect([...(await new Promise<Uint8Array>((resolve) => child.onMessage(resolve)))]).toEqual([1, 2]);
-  await expect.poll(() => lines, { timeout: 30_000 }).toEqual(['received']);
+  await expect.poll(() => lines).toEqual(['received']);
 });
 
 it('kills running and suspended children, and reports neither as a failure', async () => {

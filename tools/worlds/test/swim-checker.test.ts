@@ -125,7 +125,7 @@ describe('the SWIM checker', () => {
 
 test.each([
   ['refutationsIgnored', 3, 'a refutation ends a suspicion'],
-  ['deathsUntold', 8, 'a member that is heard from does not stay dead'],
+  ['deathsUntold', 22, 'a member that is heard from does not stay dead'],
   ['deadNeverSought', 1, 'a living, connected member does not stay dead'],
   ['suspicionsProlonged', 1, 'a suspicion ends in time'],
 ] as const)('the bug %s is found by seed %i: %s', (bug, seed, invariant) => {

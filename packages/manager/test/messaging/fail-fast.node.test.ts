@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { MetricsRegistry, silentLogger, toPromise } from '@cluster/core';
-import { rejection } from '@cluster/sim/testing';
+import { rejection, until } from '@cluster/sim/testing';
 import { startTransport } from '@cluster/transport/node';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { messengerComponent } from '../../src/messaging/transport-adapter.ts';
 import type { SendOptions } from '../../src/messaging/ports.ts';
 import { createAuthority, issueNodeCertificate } from '../../src/node/authority.ts';
@@ -48,7 +48,7 @@ it.each(['promise', 'callback'])(
     const fast = rejection(request('n2', { failFast: true }));
     const patient = request('n2', {});
     const elsewhere = request('n3', { failFast: true });
-    await vi.waitUntil(() => held.length === 3, 10_000);
+    await until(() => held.length === 3);
     for (const socket of sockets) socket.destroy();
     expect(await fast).toMatchObject({ code: 'MANAGER_PEER_LOST', fault: 'environment', retry: 'unsafe' });
     for (const { answer } of held.splice(0)) answer();
@@ -57,10 +57,10 @@ it.each(['promise', 'callback'])(
     const abort = new AbortController();
     const options = { failFast: true, signal: abort.signal };
     const aborted = rejection(request('n3', options));
-    await vi.waitUntil(() => held.length === 1, 10_000);
+    await until(() => held.length === 1);
     abort.abort('enough');
     expect(await aborted).toMatchObject({ code: 'TRANSPORT_ABORTED', cause: 'enough', retry: 'unsafe' });
-    await vi.waitUntil(() => held[0]?.signal.aborted, 10_000);
+    await until(() => held[0]?.signal.aborted === true);
     const late = rejection(request('n3', options));
     expect(await late).toMatchObject({ code: 'TRANSPORT_ABORTED', cause: 'enough', retry: 'safe' });
   },

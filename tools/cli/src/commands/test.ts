@@ -20,7 +20,7 @@ export const testCommand: MakeCommand = ({ out, err }, done) =>
     .option('-t, --name <pattern>', 'run only tests whose name matches this regular expression')
     .option('-u, --update', 'update recorded stories and snapshots')
     .option('--no-check', 'run the tests without the checks')
-    .option('--no-cache', 'check and test unchanged packages too')
+    .option('--no-cache', 'check unchanged packages too')
     .option(
       '--system',
       'run only the system tests: real clusters, browsers, other programs and packed installs',

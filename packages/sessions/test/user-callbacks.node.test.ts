@@ -1,5 +1,5 @@
 import { systemClock as clock, systemWallClock as wallClock } from '@cluster/core/node';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { localSessions, type OpenSession } from '../src/index.ts';
 
 const reject = (): never => Promise.reject(new Error('store is down')) as never;
@@ -31,6 +31,6 @@ test('an async close() that rejects is logged, and the session ends', async () =
   const { sessions, logged } = serve(() => ({ handle, close: reject }));
   await sessions.call('s', new Uint8Array(0), { timeoutMs: 30_000 });
   await sessions.end('s');
-  await vi.waitFor(() => expect(logged).toEqual([expect.stringMatching(/^session close\(\) threw/)]));
+  await expect.poll(() => logged).toEqual([expect.stringMatching(/^session close\(\) threw/)]);
   expect(await sessions.get('s')).toBeNull();
 });

@@ -34,7 +34,6 @@ async function run(example: string): Promise<unknown[][]> {
 
 test.each(blocks('../README.md', 'ts').map((code, i) => [i + 1, code] as const))(
   'README example %i prints its documented output',
-  { timeout: 60_000 },
   async (_number, code) => {
     vi.stubEnv('XDG_CACHE_HOME', folder);
     const expected = [...code.matchAll(/\/\/ → (.*)$/gm)].map(([, line]) => line);

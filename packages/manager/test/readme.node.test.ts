@@ -16,8 +16,9 @@ async function run(): Promise<readonly string[]> {
   process.env['XDG_CACHE_HOME'] = cache;
   const text = await readFile(join(import.meta.dirname, '../README.md'), 'utf8');
   const example = /```ts\n([\s\S]*?)```/.exec(text)?.[1] ?? '';
-  const file = join(import.meta.dirname, `readme-example-${process.pid}.ts`);
-  cleanUp.push(cache, file);
+  const folder = await mkdtemp(join(import.meta.dirname, '.readme-'));
+  const file = join(folder, 'example.ts');
+  cleanUp.push(cache, folder);
   // A module with an export of its own, so that it is awaited to its end.
   await writeFile(file, `${example}\nexport const done = true;\n`);
   const lines: string[] = [];

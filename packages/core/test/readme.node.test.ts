@@ -20,7 +20,7 @@ it('the README example runs unmodified', async () => {
     writeFileSync(file, resolved);
     await import(file);
     // A checkpoint and the step that armed the timer come before it rings.
-    await vi.waitFor(() => expect(said).toHaveBeenCalledWith('rings 3 times after 2 records'));
+    await expect.poll(() => said.mock.calls).toContainEqual(['rings 3 times after 2 records']);
   } finally {
     said.mockRestore();
     rmSync(folder, { recursive: true });
