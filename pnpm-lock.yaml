@@ -45,6 +45,9 @@ catalogs:
     '@types/ws':
       specifier: ^8.18.2
       version: 8.18.2
+    axe-core:
+      specifier: ^4.14.1
+      version: 4.14.1
     commander:
       specifier: 14.0.3
       version: 14.0.3
@@ -602,6 +605,9 @@ importers:
       '@cluster/health':
         specifier: workspace:^
         version: link:../../packages/health
+      '@cluster/lab':
+        specifier: workspace:^
+        version: link:../../packages/lab
       '@cluster/manager':
         specifier: workspace:^
         version: link:../../packages/manager
@@ -806,6 +812,9 @@ importers:
       '@cluster/release':
         specifier: workspace:^
         version: link:../release
+      axe-core:
+        specifier: 'catalog:'
+        version: 4.14.1
       playwright-core:
         specifier: 'catalog:'
         version: 1.66.1
@@ -2787,6 +2796,10 @@ packages:
   atomic-sleep@1.0.0:
     resolution: {integrity: sha512-kNOjDqAh7px0XWNI+4QbzoiR/nTkHAWNud2uvnJquD1/x5a7EQZMJT0AczqK0Qn67oY/TTQ1LbUKajZpp3I9tQ==}
     engines: {node: '>=8.0.0'}
+
+  axe-core@4.14.1:
+    resolution: {integrity: sha512-FHfa+lmNjQZfJz1q8wKqIDwC6DExcHt/pkjNQb09a3NPjCKg2rhu5qb2S4r76ASyFNNtuFooJpZe37OgudVGtQ==}
+    engines: {node: '>=4'}
 
   babel-jest@30.5.2:
     resolution: {integrity: sha512-ES8WeJ2fNWPEDunyAtUfJ12nHyaWUloCHdkfK2oW5uSoQSUmjNKdWiGaXJITJwvFEWoD/evHEg/QoCXAvLaQqQ==}
@@ -5995,6 +6008,8 @@ snapshots:
       tslib: 2.9.1
 
   atomic-sleep@1.0.0: {}
+
+  axe-core@4.14.1: {}
 
   babel-jest@30.5.2(@babel/core@7.29.21(supports-color@10.2.2))(supports-color@10.2.2):
     dependencies:

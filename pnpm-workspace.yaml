@@ -17,6 +17,7 @@ catalog:
   '@types/node': ^20.19.0
   '@types/ws': ^8.18.2
   '@types/pg': ^8.23.1
+  axe-core: ^4.14.1
   commander: 14.0.3
   csv-parse: ^7.0.3
   croner: ^11.2.0

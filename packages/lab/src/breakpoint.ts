@@ -1,7 +1,8 @@
 /** Breakpoints on recorded steps. The browser page and the terminal stepper share this syntax. */
 import { ClusterError, type MachineStep, type TraceStep } from '@cluster/core';
+import { displayNames } from './display/display-names.ts';
 
-/** Matches the steps that meet all of its conditions. */
+/** Matches the steps that meet all of its conditions. Each name may be the released one, or the one that the lab shows. */
 export interface Breakpoint {
   /** Default: any node. */
   readonly node?: string;
@@ -61,24 +62,36 @@ export function hitsBreakpoint(breakpoint: Breakpoint, step: TraceStep): boolean
     const { message } = step.input as { readonly message?: unknown };
     if (event === undefined || isEvent(step.input, event) || isEvent(message, event)) return true;
   }
-  return step.machines.some(
-    (one) =>
-      (machine === undefined || isMachine(one, machine)) &&
-      (state === undefined || (isIn(one.to, state) && !isIn(one.from, state))) &&
-      (transition === undefined || takes(one, transition)) &&
-      (event === undefined || isEvent(one.event, event)) &&
-      (guard === undefined || one.taken.some((name) => name.endsWith(`[${guard}]`))),
-  );
+  return step.machines.some((one) => {
+    const { released } = displayNames(one.machine, step.core);
+    return (
+      (machine === undefined || isMachine(step.core, one, machine)) &&
+      (state === undefined || enters(one, released(state))) &&
+      (transition === undefined || takes(one, released(transition))) &&
+      (event === undefined || isEvent(one.event, released(event))) &&
+      (guard === undefined || one.taken.some((name) => name.endsWith(`[${released(guard)}]`)))
+    );
+  });
 }
 
 /** Whether a machine step belongs to a machine ID, an instance, or `ID/instance`. */
-export const isMachine = ({ machine, instance }: MachineStep, name: string): boolean =>
-  machine === name || instance === name || `${machine}/${instance}` === name;
+export function isMachine(core: string, { machine, instance }: MachineStep, name: string): boolean {
+  const names = displayNames(machine, core);
+  const instances = [instance, names.instance(instance)];
+  return (
+    instances.includes(name) ||
+    [machine, names.shown(machine)].some(
+      (id) => id === name || instances.some((one) => `${id}/${one}` === name),
+    )
+  );
+}
 
 /** @param value a state value of the trace, such as `leader.steady | idle`. */
 const isIn = (value: string, state: string): boolean =>
   value !== '' &&
   (state === '*' || value.split(' | ').some((region) => `.${region}.`.includes(`.${state}.`)));
+
+const enters = ({ from, to }: MachineStep, state: string): boolean => isIn(to, state) && !isIn(from, state);
 
 function takes({ from, to, taken }: MachineStep, transition: string): boolean {
   const [source = '', target = ''] = transition.split('->');

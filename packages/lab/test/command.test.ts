@@ -1,12 +1,14 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { encodeTrace } from '@cluster/core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runLab } from '../src/node/program.ts';
 import { formatValue } from '../src/node/stepper/format-value.ts';
 import type { StepView } from '../src/node/stepper/trace-cursor.ts';
 import { pageDataMarker } from '../src/node/write-page.ts';
-import { toyTrace } from './testing.ts';
+import { toyHeader, toyTrace } from './testing.ts';
 
 interface Said {
   readonly code: number;
@@ -166,7 +168,7 @@ describe('step', () => {
   it('rejects a file that is not a trace, in one line', async () => {
     const damaged = join(folder, 'damaged.cltrace');
     const empty = join(folder, 'empty.cltrace');
-    writeFileSync(damaged, toyTrace().slice(0, -30));
+    writeFileSync(damaged, `${toyTrace().slice(0, -30)}\n`);
     writeFileSync(empty, `${toyTrace().split('\n')[0]}\n`);
     for (const file of [damaged, empty, folder, join(folder, 'absent.cltrace')]) {
       const { code, out, err } = await lab('step', file);
@@ -174,6 +176,58 @@ describe('step', () => {
       expect(err).toContain('TRACE_UNREADABLE');
       expect([code, out]).toEqual([2, '']);
     }
+  });
+
+  const written = (name: string, content: string | Uint8Array): string => {
+    writeFileSync(join(folder, name), content);
+    return join(folder, name);
+  };
+
+  it('opens a gzipped trace', async () => {
+    expect(await lab('step', written('toy.cltrace.gz', gzipSync(toyTrace())))).toEqual(
+      await lab('step', trace),
+    );
+  });
+
+  it('shows the complete steps of a truncated trace, gzipped or not', async () => {
+    const whole = (await lab('step', trace, '--from', '0', '--brief')).out;
+    const stored = gzipSync(toyTrace(), { level: 0 });
+    for (const content of [toyTrace().slice(0, -1500), stored.subarray(0, -1500)]) {
+      const file = written('cut.cltrace', content);
+      expect((await lab('step', file)).out).toContain('The file is truncated.');
+      const { code, out } = await lab('step', file, '--from', '0', '--brief');
+      expect([code, whole.startsWith(out), out.length < whole.length]).toEqual([0, true, true]);
+    }
+  });
+
+  it('merges the traces of real nodes, also if one is gzipped and another truncated', async () => {
+    const traceOfNode = (node: string, at: number): string =>
+      encodeTrace([
+        toyHeader,
+        {
+          kind: 'step',
+          seq: 1,
+          t: 0,
+          at,
+          node,
+          core: 'raft',
+          cause: null,
+          input: { type: 'START' },
+          machines: [],
+          effects: [],
+        },
+      ]);
+    const a = written('a.cltrace.gz', gzipSync(traceOfNode('a', 1.8e12 + 5)));
+    const b = written('b.cltrace', `${traceOfNode('b', 1.8e12)}{"kind":"st`);
+    expect((await lab('step', a, b)).out).toMatch(
+      /^2 steps of a, b\nThe file is truncated[^]*b\/raft[^]*a\/raft/,
+    );
+  });
+
+  it('prints simulated traces, which cannot be merged, one after another', async () => {
+    const other = written('other.cltrace', toyTrace());
+    const { out } = await lab('step', trace);
+    expect((await lab('step', trace, other)).out).toBe(`==> ${trace} <==\n${out}==> ${other} <==\n${out}`);
   });
 
   it('lists what the trace contains when the options match no step', async () => {

@@ -1,4 +1,5 @@
 import { configJsonOf, mermaidOf, scxmlOf, svgOf } from '@cluster/diagrams';
+import { displayNames } from '@cluster/lab';
 import type { AnyStateMachine } from 'xstate';
 import { machineCharts } from './charts.ts';
 import type { GeneratedFolder } from './generated.ts';
@@ -11,9 +12,10 @@ export const diagrams: GeneratedFolder = {
   render: (root) => machineFiles(root, 'svg'),
 };
 
+/** Mermaid is for reading. The other formats can be run, so they keep the released names. */
 const texts = {
   json: { extension: 'json', write: configJsonOf },
-  mermaid: { extension: 'mmd', write: mermaidOf },
+  mermaid: { extension: 'mmd', write: (machine) => mermaidOf(machine, displayNames(machine.id).shown) },
   scxml: { extension: 'scxml', write: scxmlOf },
 } satisfies Record<string, { extension: string; write: (machine: AnyStateMachine) => string }>;
 
@@ -34,7 +36,8 @@ export async function machineFiles(
     files.set(file, content);
   };
   if (format === 'svg')
-    for (const chart of await machineCharts(root)) add(chart.package, chart.id, 'svg', svgOf(chart));
+    for (const chart of await machineCharts(root))
+      add(chart.package, chart.id, 'svg', svgOf(chart, displayNames(chart.id)));
   else {
     const { extension, write } = texts[format];
     for (const { package: name, machine } of await exportedMachines(root))

@@ -6,15 +6,16 @@
 /** A transition, with the name that it has in traces. */
 export interface ChartTransition {
   readonly name: string;
-  /** The text on the arrow: `EVENT [guard]`. */
+  /** The text on the arrow: `EVENT [guard]`. Like the actions and the titles of states, it uses display names. */
   readonly label: string;
   /** The actions are shown only on hover: as a part of the label they would make most charts too wide. */
   readonly actions: readonly string[];
 }
 
 export interface ChartState {
-  /** Its path, e.g. `leader.steady`; empty for the whole machine. */
+  /** Its path in traces, e.g. `leader.steady`; empty for the whole machine. */
   readonly path: string;
+  /** For the whole machine, its displayed ID. */
   readonly title: string;
   readonly description: string;
   readonly entry: readonly string[];
@@ -41,7 +42,11 @@ export interface ChartArrow {
   readonly label: readonly [number, number];
 }
 
+/** Translates the released names in a text to their display names, or back. */
+export type Rename = (text: string) => string;
+
 export interface Chart {
+  /** The machine ID in traces. */
   readonly id: string;
   readonly package: string;
   readonly width: number;
@@ -62,6 +67,8 @@ export const chartMetrics = {
   fontSize: 10.5,
   titleSize: 12.5,
 } as const;
+
+export const titleOfChart = ({ states, id }: Chart): string => states[0]?.title ?? id;
 
 /** `EVENT [guard] / actions`, as in UML. */
 export const transitionInFull = ({ label, actions }: ChartTransition): string =>

@@ -6,40 +6,47 @@
  */
 import { actionNames, eventName, guardName } from '@cluster/core';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import type { Rename } from './chart.ts';
 
 // Mermaid breaks note lines at about this width itself: agree with it.
 const noteColumns = 32;
 const reserved = new Set(['as', 'class', 'default', 'direction', 'end', 'note', 'state', 'style']);
 
-export function mermaidOf(machine: AnyStateMachine): string {
-  const lines = ['---', `title: ${JSON.stringify(machine.id)}`, '---', 'stateDiagram-v2'];
-  return `${[...lines, ...inside(machine.root, '  ')].join('\n')}\n`;
+/** @param shown gives the display names. The IDs of the states keep the released ones. */
+export function mermaidOf(machine: AnyStateMachine, shown: Rename = (text) => text): string {
+  const lines = ['---', `title: ${JSON.stringify(shown(machine.id))}`, '---', 'stateDiagram-v2'];
+  return `${[...lines, ...inside(machine.root, '  ', shown)].join('\n')}\n`;
 }
 
 /** What stands between the braces of a composite state. */
-function inside(node: AnyStateNode, indent: string): string[] {
+function inside(node: AnyStateNode, indent: string, shown: Rename): string[] {
   const states = Object.values<AnyStateNode>(node.states);
   const separator = node.type === 'parallel' ? [`${indent}--`] : [];
-  const lines = node.type === 'parallel' ? [] : [initialArrow(node, indent)];
+  const lines = node.type === 'parallel' ? [] : [initialArrow(node, indent, shown)];
   for (const [index, state] of states.entries()) {
     if (index > 0) lines.push(...separator);
-    lines.push(...box(state, indent));
+    lines.push(...box(state, indent, shown));
   }
-  for (const state of states) lines.push(...arrowsOut(state, indent));
-  const any = anyState(node, indent);
+  for (const state of states) lines.push(...arrowsOut(state, indent, shown));
+  const any = anyState(node, indent, shown);
   return any.length === 0 ? lines : [...lines, ...separator, ...any];
 }
 
-function box(node: AnyStateNode, indent: string): string[] {
-  const title = `${indent}state ${JSON.stringify(node.key)} as ${idOf(node.path)}`;
+function box(node: AnyStateNode, indent: string, shown: Rename): string[] {
+  const title = `${indent}state ${JSON.stringify(shown(node.key))} as ${idOf(node.path)}`;
   if (isComposite(node))
     return [
       `${title} {`,
-      ...inside(node, `${indent}  `),
+      ...inside(node, `${indent}  `, shown),
       `${indent}}`,
-      ...note(node, entryAndExit(node), indent),
+      ...note(node, entryAndExit(node, shown), indent),
     ];
-  const rows = [...entryAndExit(node), ...transitionsOf(node).filter(staysPut).map(describe)];
+  const rows = [
+    ...entryAndExit(node, shown),
+    ...transitionsOf(node)
+      .filter(staysPut)
+      .map((one) => describe(one, shown)),
+  ];
   return [title, ...rows.map((row) => `${indent}${idOf(node.path)}${label(row)}`), ...note(node, [], indent)];
 }
 
@@ -50,49 +57,51 @@ function note(node: AnyStateNode, rows: readonly string[], indent: string): stri
   return [`${indent}note right of ${idOf(node.path)}`, ...body, `${indent}end note`];
 }
 
-function initialArrow(node: AnyStateNode, indent: string): string {
+function initialArrow(node: AnyStateNode, indent: string, shown: Rename): string {
   const { target, actions } = node.initial;
   const [first] = (target ?? []) as readonly AnyStateNode[];
-  const names = actionNames(actions);
+  const names = actionNames(actions).map(shown);
   return `${indent}[*] --> ${idOf(first?.path ?? [])}${label(names.length > 0 ? `/ ${names.join(', ')}` : '')}`;
 }
 
-function arrowsOut(node: AnyStateNode, indent: string): string[] {
+function arrowsOut(node: AnyStateNode, indent: string, shown: Rename): string[] {
   const leaving = transitionsOf(node).filter(
     (transition) => !staysPut(transition) && !goesInside(transition),
   );
-  const lines = leaving.flatMap((transition) => draw(idOf(node.path), transition, indent));
+  const lines = leaving.flatMap((transition) => draw(idOf(node.path), transition, indent, shown));
   return node.type === 'final' ? [...lines, `${indent}${idOf(node.path)} --> [*]`] : lines;
 }
 
 /** What a composite state does with an event whichever of its states is active. */
-function anyState(node: AnyStateNode, indent: string): string[] {
+function anyState(node: AnyStateNode, indent: string, shown: Rename): string[] {
   const own = transitionsOf(node).filter((transition) => staysPut(transition) || goesInside(transition));
   if (own.length === 0) return [];
   const id = idOf([...node.path, 'any state']);
   const rows = own.flatMap((transition) =>
-    staysPut(transition) ? [`${indent}${id}${label(describe(transition))}`] : draw(id, transition, indent),
+    staysPut(transition)
+      ? [`${indent}${id}${label(describe(transition, shown))}`]
+      : draw(id, transition, indent, shown),
   );
   return [`${indent}state "any state" as ${id}`, ...rows];
 }
 
-const draw = (from: string, transition: AnyTransitionDefinition, indent: string): string[] =>
+const draw = (from: string, transition: AnyTransitionDefinition, indent: string, shown: Rename): string[] =>
   (transition.target ?? []).map(
-    (target) => `${indent}${from} --> ${idOf(target.path)}${label(describe(transition))}`,
+    (target) => `${indent}${from} --> ${idOf(target.path)}${label(describe(transition, shown))}`,
   );
 
-function describe(transition: AnyTransitionDefinition): string {
+function describe(transition: AnyTransitionDefinition, shown: Rename): string {
   const actions = actionNames(transition.actions);
   const words = [eventName(transition)];
   if (transition.guard !== undefined) words.push(`[${guardName(transition.guard)}]`);
   if (actions.length > 0) words.push('/', actions.join(', '));
   else if (staysPut(transition)) words.push('/ (ignored)');
-  return words.join(' ').trim();
+  return shown(words.join(' ').trim());
 }
 
-function entryAndExit(node: AnyStateNode): string[] {
-  const entry = actionNames(node.entry);
-  const exit = actionNames(node.exit);
+function entryAndExit(node: AnyStateNode, shown: Rename): string[] {
+  const entry = actionNames(node.entry).map(shown);
+  const exit = actionNames(node.exit).map(shown);
   return [
     ...(entry.length > 0 ? [`entry / ${entry.join(', ')}`] : []),
     ...(exit.length > 0 ? [`exit / ${exit.join(', ')}`] : []),

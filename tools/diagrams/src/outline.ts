@@ -1,7 +1,7 @@
 /** The outline of a machine, without a layout: its states as a tree, and the arrows between them. Runs in a browser. */
 import { definitionOf, type MachineDefinition, type StateDefinition } from '@cluster/core';
 import type { AnyStateMachine } from 'xstate';
-import type { ChartTransition } from './chart.ts';
+import type { ChartTransition, Rename } from './chart.ts';
 
 export interface OutlineState {
   readonly path: string;
@@ -30,13 +30,18 @@ export interface Outline {
 
 const pathIn = (parent: string, key: string): string => (parent === '' ? key : `${parent}.${key}`);
 
-export const outlineOf = (machine: AnyStateMachine): Outline => outlineOfDefinition(definitionOf(machine));
+export const outlineOf = (machine: AnyStateMachine, shown?: Rename): Outline =>
+  outlineOfDefinition(definitionOf(machine), shown);
 
-export function outlineOfDefinition({ id, root }: MachineDefinition): Outline {
+/** @param shown gives the display names. Paths and transition names stay as in traces. */
+export function outlineOfDefinition(
+  { id, root }: MachineDefinition,
+  shown: Rename = (text) => text,
+): Outline {
   const arrows = new Map<string, OutlineArrow>();
   const outlined = {
-    ...stateOf(root, '', undefined, { arrows, start: root.initial ?? root.states[0]?.key ?? '' }),
-    title: id,
+    ...stateOf(root, '', undefined, { arrows, shown, start: root.initial ?? root.states[0]?.key ?? '' }),
+    title: shown(id),
   };
   return { root: outlined, arrows: [...arrows.values()], ranks: ranksOf(root, [...arrows.values()]) };
 }
@@ -45,17 +50,18 @@ function stateOf(
   state: StateDefinition,
   path: string,
   parent: StateDefinition | undefined,
-  machine: { readonly arrows: Map<string, OutlineArrow>; readonly start: string },
+  machine: { readonly arrows: Map<string, OutlineArrow>; readonly start: string; readonly shown: Rename },
 ): OutlineState {
-  const { arrows, start } = machine;
+  const { arrows, start, shown } = machine;
   const inside: ChartTransition[] = [];
   // A placeholder, from which the arrows begin that apply to any state inside a composite one.
   const anyState = pathIn(path, '*');
   let hasAny = false;
-  for (const { name, event, guard, actions, ...transition } of state.transitions) {
+  for (const { name, event, guard, ...transition } of state.transitions) {
+    const actions = transition.actions.map(shown);
     // The machine itself has no box. A transition from a state to it leads to its initial state.
     const targets = transition.targets.map((target) => (target === '' && path !== '' ? start : target));
-    const label = `${event}${guard === undefined ? '' : ` [${guard}]`}`.trim();
+    const label = shown(`${event}${guard === undefined ? '' : ` [${guard}]`}`.trim());
     if (targets.length === 0) inside.push({ name, label, actions });
     // An arrow from a state to itself would cross its own label. So such a transition is listed inside the state.
     else if (targets.length === 1 && targets[0] === path) inside.push({ name, label: `↻ ${label}`, actions });
@@ -75,10 +81,10 @@ function stateOf(
   const { key, description, entry, exit, type } = state;
   return {
     path,
-    title: key,
+    title: shown(key),
     description,
-    entry,
-    exit,
+    entry: entry.map(shown),
+    exit: exit.map(shown),
     isInitial: parent?.initial === key,
     isFinal: type === 'final',
     inside,

@@ -12,7 +12,9 @@ import {
   initialArrow,
   labelLines,
   linePlace,
+  type Rename,
   rowPlace,
+  titleOfChart,
   transitionInFull,
 } from './chart.ts';
 import { textWidth, wrapText } from './text-width.ts';
@@ -79,8 +81,16 @@ const style = [
   `@media(prefers-color-scheme:dark){${rulesOf(dark)}}`,
 ].join('');
 
-export function svgOf(chart: Chart): string {
-  const { key, x: keyX, y: keyY, inner } = placeKey(chart);
+/** The display names of the machine that a chart was made with. */
+interface Names {
+  readonly shown: Rename;
+  readonly released: Rename;
+}
+
+const same: Rename = (words) => words;
+
+export function svgOf(chart: Chart, names: Names = { shown: same, released: same }): string {
+  const { key, x: keyX, y: keyY, inner } = placeKey(chart, names);
   const width = Math.ceil(inner + 2 * margin);
   const height = Math.ceil(
     Math.max(headerHeight + chart.height, keyY + Math.max(...key.map(heightOf))) + margin,
@@ -88,11 +98,11 @@ export function svgOf(chart: Chart): string {
   const left = Math.round(margin + (keyX > margin ? 0 : (inner - chart.width) / 2));
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}">`,
-    `<title>${escapeXml(chart.id)}</title>`,
+    `<title>${escapeXml(titleOfChart(chart))}</title>`,
     `<style>${style}</style>`,
     '<defs><marker id="tip" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="8" markerHeight="8" markerUnits="userSpaceOnUse" orient="auto"><path class="tip" d="M0,.6 7.4,4 0,7.4z"/></marker></defs>',
     `<rect class="back" width="${width}" height="${height}" rx="8"/>`,
-    text(margin, 24, chart.id, 'title name'),
+    text(margin, 24, titleOfChart(chart), 'title name'),
     `<g transform="translate(${left},${headerHeight})">`,
     ...chart.states.flatMap(drawState),
     ...chart.arrows.map(drawLine),
@@ -115,8 +125,11 @@ interface Placed {
 }
 
 /** The text stands beside a narrow drawing, and below a wide one. */
-function placeKey(chart: Chart): Placed {
-  const blocks = chart.states.map((state) => blockOf(chart, state)).filter(({ lines }) => lines.length > 0);
+function placeKey(chart: Chart, { shown, released }: Names): Placed {
+  const blocks = [
+    ...chart.states.map((state) => blockOf(chart, state, shown)),
+    releasedNames(chart, released),
+  ].filter(({ lines }) => lines.length > 0);
   const beside = chart.width + columnGap + columnWidth;
   if (beside <= besideMax)
     return { key: [blocks], x: margin + chart.width + columnGap, y: headerHeight + 6, inner: beside };
@@ -175,7 +188,23 @@ function inColumns(blocks: readonly Block[], count: number): readonly (readonly 
   return columns;
 }
 
-function blockOf({ arrows, id }: Chart, state: ChartState): Block {
+/** The names that a reader has to search for in the code. */
+function releasedNames({ states, arrows }: Chart, released: Rename): Block {
+  const transitions = [
+    ...states.flatMap(({ inside }) => inside),
+    ...arrows.flatMap((arrow) => arrow.transitions),
+  ];
+  const words = [
+    ...states.flatMap(({ title, entry, exit }) => [title, ...entry, ...exit]),
+    ...transitions.flatMap((transition) => transitionInFull(transition).match(/\w+/g) ?? []),
+  ];
+  const lines = [...new Set(words)]
+    .filter((word) => released(word) !== word)
+    .map((word) => `${word}: ${released(word)}`);
+  return { title: 'Names in code and traces', lines };
+}
+
+function blockOf({ arrows, id }: Chart, state: ChartState, shown: Rename): Block {
   const { path, description, entry, exit, inside } = state;
   const isAny = state.title === 'any state';
   const does = [
@@ -192,7 +221,11 @@ function blockOf({ arrows, id }: Chart, state: ChartState): Block {
     ),
   ];
   return {
-    title: isAny ? path.replace(/^(.*)\.\*$/, 'any state of $1').replace('*', 'any state') : path || id,
+    title: isAny
+      ? shown(path)
+          .replace(/^(.*)\.\*$/, 'any state of $1')
+          .replace('*', 'any state')
+      : shown(path || id),
     lines,
   };
 }

@@ -1,4 +1,5 @@
 import { machineCharts, workspaceRoot } from '@cluster/check';
+import { displayNames } from '@cluster/lab';
 import { expect, test } from 'vitest';
 import { machineSources } from '../src/machine-sources.ts';
 import { namesOf } from '../src/page/run/source-names.ts';
@@ -18,7 +19,7 @@ test('every guard and action of every statechart links to code that names it', (
   const unlinked = charts.flatMap((chart) =>
     Object.values(namesOf(chart))
       .flat()
-      .filter((name) => !codeOf(chart.id, name).includes(name))
+      .filter((name) => !codeOf(chart.id, name).includes(displayNames(chart.id).released(name)))
       .map((name) => `${chart.id} ${name}`),
   );
   expect(unlinked).toEqual([]);
@@ -26,5 +27,5 @@ test('every guard and action of every statechart links to code that names it', (
 
 test('a guard links to its definition, and an effect to the core that performs it', () => {
   expect(codeOf('swim.member', 'claimIsNewer')).toMatch(/^ +claimIsNewer: \(\{ event \}\) =>/);
-  expect(codeOf('manager.participation', 'settle')).toMatch(/^ +case 'settle':\n.*out\.emit/);
+  expect(codeOf('manager.participation', 'resolveOutcome')).toMatch(/^ +case 'settle':\n.*out\.emit/);
 });

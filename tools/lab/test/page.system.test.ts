@@ -16,6 +16,7 @@ import {
   traceVersion,
 } from '@cluster/core';
 import { workspaceRoot } from '@cluster/check';
+import { chartMetrics } from '@cluster/diagrams/chart';
 import * as lab from '@cluster/worlds/lab';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -265,7 +266,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     { width: 1280, height: 720, scaleMin: 0.7 },
     { width: 1440, height: 900, scaleMin: 0.9 },
   ])(
-    'a first visit at $width×$height offers a tour, which shows the whole Raft chart',
+    'a first visit at $width×$height offers a tour, and the Raft chart is legible, or whole on request',
     async ({ scaleMin, ...viewport }) => {
       const first = await browser.newPage({ viewport });
       onTestFinished(() => first.close());
@@ -283,13 +284,17 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
         await expect.poll(() => first.innerText('.details')).toMatch(shows);
         await first.getByLabel('Tour', { exact: true }).getByRole('button', { name: button }).click();
       }
-      const { scale, isCropped } = await first.locator('svg.chart').evaluate((chart: SVGSVGElement) => {
-        const { scrollHeight, clientHeight, scrollWidth, clientWidth } = chart.parentElement as HTMLElement;
-        return {
-          scale: chart.getScreenCTM()?.a,
-          isCropped: scrollHeight > clientHeight || scrollWidth > clientWidth,
-        };
-      });
+      const measure = (): Promise<{ scale: number | undefined; isCropped: boolean }> =>
+        first.locator('svg.chart').evaluate((chart: SVGSVGElement) => {
+          const { scrollHeight, clientHeight, scrollWidth, clientWidth } = chart.parentElement as HTMLElement;
+          return {
+            scale: chart.getScreenCTM()?.a,
+            isCropped: scrollHeight > clientHeight || scrollWidth > clientWidth,
+          };
+        });
+      expect((await measure()).scale).toBeGreaterThan(11 / chartMetrics.fontSize);
+      await first.getByRole('button', { name: 'Fit', exact: true }).click();
+      const { scale, isCropped } = await measure();
       expect(isCropped).toBe(false);
       expect(scale).toBeGreaterThan(scaleMin);
       await first.reload();

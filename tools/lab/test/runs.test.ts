@@ -93,7 +93,7 @@ test('a transition that was not taken shows what it lacked, and a guard shows it
     saw: { silentMs: expect.any(Number) as unknown },
   });
   expect(stopped.index).toBe(stands);
-  expect(ask('follower', 'ELECTION_DUE [asksBeforeStanding]').says).toBe('Last taken');
+  expect(ask('follower', 'ELECTION_DUE [preVoteEnabled]').says).toBe('Last taken');
   expect(ask('follower', 'ELECTION_DUE').says).toContain(
     'took another transition: raft.role.follower -> raft.role.pre',
   );

@@ -1,11 +1,11 @@
-import { printable, type TraceStep } from '@cluster/core';
+import { type ClusterError, printable, type TraceStep } from '@cluster/core';
 import { Command, InvalidArgumentError } from 'commander';
 import { type Breakpoint, hitsBreakpoint } from '../breakpoint.ts';
 import { breakOption, type CommandContext, usageError } from './command-context.ts';
 import { jsonOf } from './stepper/json.ts';
 import { makePalette } from './stepper/palette.ts';
 import { readTraces } from './stepper/read-trace.ts';
-import { renderBrief, renderStep, renderStory } from './stepper/render.ts';
+import { renderBrief, renderStep, renderStory, truncatedNotice } from './stepper/render.ts';
 import { StepperScreen } from './stepper/stepper-screen.ts';
 import { clip, runTerminal } from './stepper/terminal.ts';
 import { passes, type StepFilter, type TraceCursor } from './stepper/trace-cursor.ts';
@@ -19,6 +19,12 @@ interface Options extends StepFilter {
   readonly json?: boolean;
 }
 
+/** A trace, and the indexes of its steps that the options ask for. */
+interface Selection {
+  readonly cursor: TraceCursor;
+  readonly chosen: readonly number[];
+}
+
 function seq(text: string): number {
   if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('Expected a non-negative integer.');
   return Number(text);
@@ -28,7 +34,7 @@ function seq(text: string): number {
 export const stepCommand = (context: CommandContext): Command =>
   new Command('step')
     .description('step through a trace in the terminal, forward and back')
-    .argument('<traces...>', 'a .cltrace file, or those of several live nodes')
+    .argument('<traces...>', '.cltrace files, plain or gzipped; those of real nodes are merged')
     .option('--at <seq>', 'print the step with this number, or the next one', seq)
     .option('--from <seq>', 'print the steps from this number on', seq)
     .option('--to <seq>', 'print the steps up to this number', seq)
@@ -46,20 +52,29 @@ export const stepCommand = (context: CommandContext): Command =>
       '\nIn a terminal, without --at, --from, --to, --brief or --json, it is interactive, and opens at\nthe first breakpoint hit; q quits. Otherwise it prints the steps that match, or that hit a breakpoint.',
     )
     .action(async (files: string[], options: Options) => {
-      const cursor = readTraces(files);
+      const cursors = readTraces(files);
       const { at, from, to, brief, json } = options;
       const isPrinting = [at, from, to, brief, json].some((option) => option !== undefined);
-      if (context.terminal !== null && !isPrinting) await walk(cursor, options, context);
-      else print(cursor, options, context);
+      const selections = cursors
+        .map((cursor) => ({ cursor, chosen: select(cursor, options) }))
+        .filter(({ chosen }) => chosen.length > 0);
+      if (selections.length === 0) throw noMatch(cursors[0] as TraceCursor);
+      for (const selection of selections) {
+        if (context.terminal !== null && !isPrinting) await walk(selection, options, context);
+        else {
+          if (cursors.length > 1 && json !== true)
+            context.out(`==> ${printable(files[cursors.indexOf(selection.cursor)] ?? '')} <==\n`);
+          print(selection, options, context);
+        }
+      }
     });
 
 async function walk(
-  cursor: TraceCursor,
+  { cursor, chosen: [first] }: Selection,
   options: Options,
   { terminal, colour }: CommandContext,
 ): Promise<void> {
   if (terminal === null) return;
-  const [first] = select(cursor, options);
   const { broke } = cursor.header;
   // A failed run opens at the violation, unless other steps are requested.
   const isAll = isUnfiltered(options);
@@ -72,8 +87,7 @@ async function walk(
   await runTerminal(screen, terminal.input, terminal.output);
 }
 
-function print(cursor: TraceCursor, options: Options, { out, colour }: CommandContext): void {
-  const chosen = select(cursor, options);
+function print({ cursor, chosen }: Selection, options: Options, { out, colour }: CommandContext): void {
   if (options.json) {
     for (const piece of jsonOf(cursor, chosen)) out(piece);
     out('\n');
@@ -108,7 +122,6 @@ const filterOf = ({ node, core, machine }: Options): StepFilter => ({
   ...(machine === undefined ? {} : { machine }),
 });
 
-/** The steps that the options ask for; there is at least one. */
 function select(cursor: TraceCursor, options: Options): readonly number[] {
   const { at, from = 0, to = Infinity } = options;
   const filter = filterOf(options);
@@ -124,10 +137,13 @@ function select(cursor: TraceCursor, options: Options): readonly number[] {
     chosen.push(i);
     if (at !== undefined) break;
   }
-  if (chosen.length > 0) return chosen;
+  return chosen;
+}
+
+function noMatch(cursor: TraceCursor): ClusterError {
   const [low, high] = [cursor.step(0), cursor.step(cursor.length - 1)];
   const extent = `The trace has seq ${low?.seq ?? 0} to ${high?.seq ?? 0} on the nodes ${cursor.nodes.filter((node) => node !== '').join(', ')}`;
-  throw usageError(`No step matches the options. ${extent}`);
+  return usageError(`No step matches the options. ${extent}`);
 }
 
 /** The summary that is printed before the steps. */
@@ -137,6 +153,7 @@ function about(cursor: TraceCursor): string[] {
   const made = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
   return [
     `${length} steps of ${nodes.filter((node) => node !== '').join(', ')}`,
+    ...(cursor.isTruncated ? [truncatedNotice] : []),
     ...(note === undefined || broke !== undefined ? [] : [note]),
     ...(broke === undefined
       ? []

@@ -36,7 +36,7 @@ const fileError = (path: string, reason: string): ClusterError =>
     advice: 'Pass .cltrace files, as written by dumpTrace() or by a failing simulation.',
   });
 
-const isModule = (path: string): boolean => /\.[cm]?[jt]s$/.test(path);
+export const isModule = (path: string): boolean => /\.[cm]?[jt]s$/.test(path);
 
 /** @returns the page's URL. @throws ClusterError `LAB_TRACE_REFUSED`, `LAB_NODE_REFUSED`, before anything is written. */
 export async function writePage(file: string, source: PageSource, content: PageContent): Promise<string> {

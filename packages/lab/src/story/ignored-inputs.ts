@@ -3,6 +3,7 @@
  * points to that step, so the inputs from or about the subject that changed nothing are listed.
  */
 import type { TraceBreak, TraceStep } from '@cluster/core';
+import { displayStep } from '../display/display-step.ts';
 import { type Concern, type Fields, kindOf, type Relation, type StoryLine } from './lines.ts';
 
 const linesMax = 6;
@@ -64,7 +65,8 @@ export function ignoredInputs(
   };
 }
 
-function lineOf({ step, sender }: Ignored): StoryLine {
+function lineOf({ step: recorded, sender }: Ignored): StoryLine {
+  const step = displayStep(recorded);
   const done = new Set(
     effectsOf(step).map((effect) =>
       effect['type'] === 'send' ? `send ${kindOf({ input: effect as TraceStep['input'] })}` : effect['type'],

@@ -8,6 +8,7 @@ import {
   layoutWith,
   outlineOfDefinition,
 } from '@cluster/diagrams/browser';
+import type { DisplayNames } from '@cluster/lab';
 import { builtInCharts } from './embedded.ts';
 import { parsed } from './simulator.ts';
 
@@ -20,7 +21,11 @@ const known = new WeakMap<MachineDefinition, Signal<Charted>>();
 let elk: Promise<Elk> | null = null;
 
 /** @param recorded the machine's definition in the run. Traces of 0.3 and earlier have none: then the page's own is used. */
-export function chartOf(machine: string, recorded: MachineDefinition | undefined): Charted {
+export function chartOf(
+  machine: string,
+  recorded: MachineDefinition | undefined,
+  names: DisplayNames,
+): Charted {
   const builtIn = builtInCharts.get(machine);
   const definition = recorded ?? builtIn?.definition;
   if (definition === undefined)
@@ -35,18 +40,22 @@ export function chartOf(machine: string, recorded: MachineDefinition | undefined
       isBuiltIn ? { ...builtIn, isBuiltIn } : { chart: null, why: 'Laying out its statechart…' },
     );
     known.set(definition, charted);
-    if (!isBuiltIn) void layOut(definition, charted);
+    if (!isBuiltIn) void layOut(definition, names, charted);
   }
   return charted.value;
 }
 
-async function layOut(definition: MachineDefinition, charted: Signal<Charted>): Promise<void> {
+async function layOut(
+  definition: MachineDefinition,
+  { shown }: DisplayNames,
+  charted: Signal<Charted>,
+): Promise<void> {
   try {
     const chart = await layoutWith(
       await (elk ??= startElk()),
       '',
       definition.id,
-      outlineOfDefinition(definition),
+      outlineOfDefinition(definition, shown),
     );
     charted.value = { chart, definition, isBuiltIn: false };
   } catch (error) {

@@ -12,8 +12,11 @@ export function formatValue(value: unknown, depth = 0): string {
   if (typeof value === 'number') return Object.is(value, -0) ? '-0' : formatNumber(value);
   if (typeof value !== 'object' || value === null) return String(value);
   if (value instanceof Uint8Array) return formatBytes(value);
-  if (value instanceof Error)
-    return `${(value as { code?: string }).code ?? value.name}: ${formatText(value.message)}`;
+  if (value instanceof ArrayBuffer) return formatBytes(new Uint8Array(value));
+  if (ArrayBuffer.isView(value)) return formatValue(Array.from(value as Float64Array), depth);
+  if (value instanceof Date) return value.toJSON() ?? 'Invalid Date';
+  if (value instanceof RegExp || value instanceof URL) return formatText(String(value));
+  if (value instanceof Error) return formatError(value, depth);
   if (value instanceof Map)
     return `Map ${formatList(
       [...value].map(([k, v]) => `${one(k, depth)} => ${one(v, depth)}`),
@@ -45,6 +48,14 @@ export const formatNumber = (value: number): string =>
   Number.isInteger(value) ? String(value) : String(Number(value.toFixed(3)));
 
 const one = (value: unknown, depth: number): string => formatValue(value, depth + 1);
+
+function formatError(
+  { code, name, message, cause }: Error & { readonly code?: unknown },
+  depth: number,
+): string {
+  const text = `${formatValue(code ?? name, depthMax)}: ${formatText(message)}`;
+  return cause === undefined || depth >= depthMax ? text : `${text}, caused by ${one(cause, depth)}`;
+}
 
 function formatFields(value: object, depth: number): string {
   const entries = Object.entries(value);

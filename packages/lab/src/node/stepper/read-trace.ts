@@ -1,34 +1,43 @@
-import { readFileSync } from 'node:fs';
-import { ClusterError, decodeTrace, describeError, encodeTrace } from '@cluster/core';
-import { decodeText } from '@cluster/core/node';
+import { ClusterError, describeError, encodeTraceRecord, type TraceRecord } from '@cluster/core';
 import { mergeTraces } from '../../merge.ts';
+import { isModule } from '../write-page.ts';
 import { TraceCursor } from './trace-cursor.ts';
 import { type Bytes, fileBytes, memoryBytes } from './trace-lines.ts';
 
 /** Opens a trace of any size. @throws ClusterError `TRACE_UNREADABLE` in one line. */
 export function readTrace(path: string): TraceCursor {
+  if (isModule(path))
+    throw unreadable(path, 'it is a source file; run it with `cluster-lab` or `cluster-sim`');
   const cursor = new TraceCursor(open(path));
   if (cursor.length === 0) throw unreadable(path, 'it contains no steps');
   return cursor;
 }
 
-/** Opens one trace, or merges several. @throws ClusterError `TRACE_UNREADABLE`, `TRACE_NOT_LIVE` */
-export function readTraces(paths: readonly string[]): TraceCursor {
-  if (paths.length === 1) return readTrace(paths[0] as string);
-  return traceOf(encodeTrace(mergeTraces(paths.map((path) => decodeTrace(readText(path))))));
+/**
+ * Opens traces as the page does: those of real nodes are merged into one, and any others stay separate.
+ * @throws ClusterError `TRACE_UNREADABLE`
+ */
+export function readTraces(paths: readonly string[]): readonly TraceCursor[] {
+  const cursors = paths.map(readTrace);
+  if (cursors.length === 1) return cursors;
+  let merged: readonly TraceRecord[];
+  try {
+    merged = mergeTraces(
+      cursors.map((cursor) => ({ header: cursor.header, records: [...cursor.records()] })),
+    );
+  } catch (error) {
+    if (ClusterError.is(error) && error.code === 'TRACE_NOT_LIVE') return cursors;
+    throw error;
+  }
+  for (const cursor of cursors) cursor.close();
+  // Line by line, because the whole may exceed the maximum string length.
+  const bytes = memoryBytes(Buffer.concat(merged.map((record) => Buffer.from(encodeTraceRecord(record)))));
+  return [new TraceCursor({ ...bytes, isTruncated: cursors.some(({ isTruncated }) => isTruncated) })];
 }
 
 /** Opens a trace from its text. */
 export const traceOf = (text: string): TraceCursor =>
   new TraceCursor(memoryBytes(new TextEncoder().encode(text)));
-
-function readText(path: string): string {
-  try {
-    return decodeText(readFileSync(path));
-  } catch (error) {
-    throw unreadable(path, describeError(error));
-  }
-}
 
 function open(path: string): Bytes {
   try {

@@ -13,6 +13,8 @@ export interface Palette {
   readonly cyan: (text: string) => string;
 }
 
+export const truncatedNotice = 'The file is truncated. The complete steps are shown.';
+
 const listed = 8;
 const detailMax = 60;
 

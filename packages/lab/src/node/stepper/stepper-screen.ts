@@ -2,7 +2,7 @@
 import { describeError, type TraceStep } from '@cluster/core';
 import { type Breakpoint, formatBreakpoint, hitsBreakpoint, parseBreakpoint } from '../../breakpoint.ts';
 import type { Key } from './keys.ts';
-import { type Palette, renderHappening, renderStep, renderStory } from './render.ts';
+import { type Palette, renderHappening, renderStep, renderStory, truncatedNotice } from './render.ts';
 import { passes, type StepFilter, type TraceCursor } from './trace-cursor.ts';
 import { wrap } from './wrap.ts';
 
@@ -57,6 +57,7 @@ export class StepperScreen {
     this.#filterText = Object.values(start.filter).join(' ');
     this.#index = start.index;
     this.#breakpoints = start.breakpoints ?? [];
+    if (cursor.isTruncated) this.#message = truncatedNotice;
   }
 
   get quit(): boolean {
@@ -252,7 +253,10 @@ export class StepperScreen {
     const shows = (index: number): boolean => {
       const step = this.#cursor.step(index);
       if (step === undefined || !this.#filter(step)) return false;
-      const lines = renderHappening(this.#cursor.view(index), '', plain);
+      // A released name finds the step as well as the name that is shown.
+      const lines = (['displayed', 'recorded'] as const).flatMap((naming) =>
+        renderHappening(this.#cursor.view(index, naming), '', plain),
+      );
       return lines.join('\n').toLowerCase().includes(this.#needle);
     };
     let at = this.#index + this.#direction;

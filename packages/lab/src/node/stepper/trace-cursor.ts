@@ -16,6 +16,7 @@ import {
 import { isMachine } from '../../breakpoint.ts';
 import { explainViolation, type Story } from '../../story/story.ts';
 import { type Change, keyOf, Moment } from './moment.ts';
+import { type Naming, namings } from './naming.ts';
 import { TraceIndex } from './trace-index.ts';
 import { type Bytes, TraceLines } from './trace-lines.ts';
 
@@ -92,6 +93,8 @@ export interface StepView {
 
 export class TraceCursor {
   readonly header: TraceHeader;
+  /** Whether the end of the file is missing. */
+  readonly isTruncated: boolean;
   readonly #lines: TraceLines;
   readonly #index: TraceIndex;
   /** The moment after the first `#records` records. */
@@ -106,6 +109,7 @@ export class TraceCursor {
     this.#lines = new TraceLines(bytes);
     this.#index = new TraceIndex(this.#lines);
     this.header = this.#index.header;
+    this.isTruncated = this.#index.isTruncated || bytes.isTruncated === true;
   }
 
   get length(): number {
@@ -142,33 +146,34 @@ export class TraceCursor {
     return this.#index.effectsOf(index);
   }
 
-  /** Data from other records is read lazily. */
-  view(index: number): StepView {
+  /** Data from other records is read lazily. @param naming `recorded` for other programs, `displayed` for people. */
+  view(index: number, naming: Naming = 'displayed'): StepView {
     const step = this.step(index) as TraceStep;
-    const { seq, t, at, message, node, core, input, machines, effects } = step;
+    const names = namings[naming];
+    const { seq, t, at, message, node, core, input, machines, effects } = names.step(step);
     const cause = (): StepReference | null => {
       const found = this.causeOf(index);
-      return found === -1 ? null : this.#reference(found);
+      return found === -1 ? null : this.#reference(found, naming);
     };
-    const consequences = (): StepReference[] => this.consequencesOf(index).map((one) => this.#reference(one));
+    const consequences = (): StepReference[] =>
+      this.consequencesOf(index).map((one) => this.#reference(one, naming));
     // Includes the checkpoints after the step, up to the next step.
     const moment = (): Moment => this.#momentAfter(this.#index.positionOf(index + 1));
     const timers = (): PendingView[] =>
       [...moment().timersOf(node, core)]
-        .map(([timer, dueMs]) => ({ timer, dueMs, inMs: dueMs - t }))
+        .map(([timer, dueMs]) => ({ timer: names.timer(core, timer), dueMs, inMs: dueMs - t }))
         .toSorted((a, b) => a.dueMs - b.dueMs || (a.timer < b.timer ? -1 : 1));
     const states = (): MachineView[] => {
-      const touched = new Set(machines.map(({ machine, instance }) => keyOf(core, machine, instance)));
+      const touched = new Set(step.machines.map(({ machine, instance }) => keyOf(core, machine, instance)));
       return [...moment().machinesOf(node)]
         .toSorted(([a], [b]) => (a < b ? -1 : 1))
-        .map(([key, machine]) => ({ ...machine, changed: touched.has(key) }));
+        .map(([key, machine]) => ({ ...names.state(machine), changed: touched.has(key) }));
     };
     const known = (): KnownValue[] =>
-      [...moment().viewOf(node, core)].map(([name, value]) => ({
-        name,
-        value,
-        changed: step.view !== undefined && Object.hasOwn(step.view, name),
-      }));
+      [...moment().viewOf(node, core)].map(([key, recorded]) => {
+        const [name, value] = names.viewEntry(core, key, parsePlain(JSON.stringify(recorded)));
+        return { name, value, changed: step.view !== undefined && Object.hasOwn(step.view, key) };
+      });
     const sent = (): SentMessage[] => this.#sentBy(index, seq);
     return {
       seq,
@@ -204,10 +209,10 @@ export class TraceCursor {
   /** The explanation of the trace's violation; null if it has none. Reads the whole trace on the first call. */
   story(): Story | null {
     const { broke } = this.header;
-    return broke === undefined ? null : (this.#story ??= explainViolation(broke, this.#allRecords()));
+    return broke === undefined ? null : (this.#story ??= explainViolation(broke, this.records()));
   }
 
-  *#allRecords(): Generator<TraceEvent> {
+  *records(): Generator<TraceEvent> {
     for (let record = 0; record < this.#index.records; record++)
       yield parsePlain(this.#textOf(record)) as TraceEvent;
   }
@@ -234,8 +239,8 @@ export class TraceCursor {
     return sent;
   }
 
-  #reference(index: number): StepReference {
-    const { seq, t, at, node, core, input } = this.step(index) as TraceStep;
+  #reference(index: number, naming: Naming): StepReference {
+    const { seq, t, at, node, core, input } = namings[naming].step(this.step(index) as TraceStep);
     return { seq, t, ...(at === undefined ? {} : { at }), node, core, input: input.type };
   }
 
@@ -272,5 +277,5 @@ const recordsAfterMax = 64;
 export function passes({ node, core, machine }: StepFilter, step: TraceStep): boolean {
   if (node !== undefined && step.node !== node) return false;
   if (core !== undefined && step.core !== core) return false;
-  return machine === undefined || step.machines.some((one) => isMachine(one, machine));
+  return machine === undefined || step.machines.some((one) => isMachine(step.core, one, machine));
 }

@@ -20,6 +20,8 @@ const [noStep, outside] = [-2, -1];
 export class TraceIndex {
   readonly header: TraceHeader;
   readonly nodes: readonly string[];
+  /** Whether the file ends within a record, e.g. because its writer was killed. That record is left out. */
+  readonly isTruncated: boolean = false;
   readonly #marks: readonly Mark[];
   /** For each record: the offset of its line. */
   readonly #offsets: Float64Array;
@@ -42,7 +44,12 @@ export class TraceIndex {
     for (let number = event === null ? 2 : 1; ; number++) {
       const line = lines.at(offset);
       if (line === null) break;
-      if (line.text.trim() !== '') scan.add(line.text, number, offset);
+      try {
+        if (line.text.trim() !== '') scan.add(line.text, number, offset);
+      } catch (error) {
+        if (line.isWhole || scan.nodes.size === 0) throw error;
+        this.isTruncated = true;
+      }
       offset = line.next;
     }
     const { offsets, seqs, causes } = scan.inOrder();

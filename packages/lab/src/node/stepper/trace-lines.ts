@@ -1,9 +1,12 @@
 /** Reads trace lines on demand, by offset: a file may exceed memory or the maximum string length. */
 import { closeSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs';
+import { constants, gunzipSync } from 'node:zlib';
 import { decodeText } from '@cluster/core/node';
 
 export interface Bytes {
   readonly size: number;
+  /** Whether they were decompressed from a file that ends too early. */
+  readonly isTruncated?: boolean;
   /** Fills the buffer from this offset, as far as there is data. @returns the number of bytes read. */
   read(into: Uint8Array, offset: number): number;
   close(): void;
@@ -19,12 +22,12 @@ export const memoryBytes = (bytes: Uint8Array): Bytes => ({
   close: () => undefined,
 });
 
-/** @throws what node:fs throws, and for a file that is neither UTF-8 nor UTF-16. */
+/** @throws what node:fs throws, and for a file that is neither UTF-8, UTF-16 nor valid gzip. */
 export function fileBytes(path: string): Bytes {
   const file = openSync(path, 'r');
   const stats = fstatSync(file);
   // What comes through a pipe cannot be read twice.
-  if (!stats.isFile()) return memoryBytes(readFileSync(file));
+  if (!stats.isFile()) return decoded(readFileSync(file));
   const { size } = stats;
   const bytes: Bytes = {
     size,
@@ -33,13 +36,29 @@ export function fileBytes(path: string): Bytes {
   };
   const start = new Uint8Array(2);
   bytes.read(start, 0);
-  // `{"` with a zero byte in it, or a UTF-16 byte order mark: PowerShell has written it with `>`. Such a file is small enough to
-  // keep in memory.
-  if (!start.includes(0) && !start.includes(0xff)) return bytes;
-  const whole = new Uint8Array(size);
-  bytes.read(whole, 0);
-  bytes.close();
-  return memoryBytes(new TextEncoder().encode(decodeText(whole)));
+  if (!isGzip(start) && !isUtf16(start)) return bytes;
+  try {
+    return decoded(readFileSync(file));
+  } finally {
+    bytes.close();
+  }
+}
+
+const isGzip = ([first, second]: Uint8Array): boolean => first === 0x1f && second === 0x8b;
+
+/** `{"` with a zero byte in it, or a UTF-16 byte order mark: PowerShell has written it with `>`. */
+const isUtf16 = (bytes: Uint8Array): boolean =>
+  bytes.subarray(0, 2).some((byte) => byte === 0 || byte === 0xff);
+
+/** A compressed or UTF-16 file cannot be read by offset, so it is kept in memory. */
+function decoded(file: Uint8Array): Bytes {
+  if (!isGzip(file)) return memoryBytes(isUtf16(file) ? new TextEncoder().encode(decodeText(file)) : file);
+  try {
+    return memoryBytes(gunzipSync(file));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'Z_BUF_ERROR') throw error;
+    return { ...memoryBytes(gunzipSync(file, { finishFlush: constants.Z_SYNC_FLUSH })), isTruncated: true };
+  }
 }
 
 const windowBytes = 1 << 20;
@@ -56,8 +75,8 @@ export class TraceLines {
     this.#bytes = bytes;
   }
 
-  /** The line that begins there, and where the next one does; null at the end. */
-  at(offset: number): { readonly text: string; readonly next: number } | null {
+  /** The line that begins there, where the next one does, and whether a line feed ends it; null at the end. */
+  at(offset: number): { readonly text: string; readonly next: number; readonly isWhole: boolean } | null {
     if (offset >= this.#bytes.size) return null;
     let end = this.#endOf(offset);
     if (end === -1) {
@@ -71,7 +90,7 @@ export class TraceLines {
     }
     const from = offset - this.#start;
     const to = end === -1 ? this.#length : end;
-    return { text: this.#window.toString('utf8', from, to), next: this.#start + to + 1 };
+    return { text: this.#window.toString('utf8', from, to), next: this.#start + to + 1, isWhole: end !== -1 };
   }
 
   close(): void {

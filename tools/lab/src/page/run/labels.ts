@@ -1,9 +1,13 @@
 /** Short texts about steps and values, for the log, the diagram and the tooltips. */
 import { printable, type TraceStep } from '@cluster/core';
+import { displayStep } from '@cluster/lab';
+import { brief } from './brief.ts';
 import type { NodeNow } from './moments.ts';
 import { type RunLog, unnamed } from './run-log.ts';
 import type { Silence } from './silences.ts';
 import { mainGroup } from './status.ts';
+
+export { brief };
 
 /** `appendEntries` and `HIGHER_TERM` read as `append entries` and `higher term`. */
 export const spaced = (name: string): string =>
@@ -28,7 +32,7 @@ export function timerName(timer: string): string {
 
 /** The input that caused the step. */
 export function titleOf(log: RunLog, index: number): string {
-  const step = log.steps[index] as TraceStep;
+  const step = displayStep(log.steps[index] as TraceStep);
   const { input } = step;
   if (step.core === 'world') return diversionOf(log, input) ?? happeningOf(input);
   const message = log.messageOf(index);
@@ -95,7 +99,8 @@ export const noDataSince = (sinceMs: number | undefined): string =>
   sinceMs === undefined ? 'no data yet' : `no data since ${timeOfDay(sinceMs)}`;
 
 /** The changes of a step: those of states, and the most important ones of the view. */
-export function changesOf({ machines, view = {} }: TraceStep): readonly string[] {
+export function changesOf(step: TraceStep): readonly string[] {
+  const { machines, view = {} } = displayStep(step);
   const moves = machines
     .filter(({ from, to }) => from !== to && from !== '')
     .map(({ from, to }) => `${spaced(from)} → ${to === '' ? 'removed' : spaced(to)}`);
@@ -106,28 +111,6 @@ export function changesOf({ machines, view = {} }: TraceStep): readonly string[]
 }
 
 const shownChanges = new Set(['term', 'vote', 'commit', 'leader', 'incarnation']);
-
-/** A value on one line. */
-export function brief(value: unknown, lettersMax = 80): string {
-  if (value === null || value === undefined) return '–';
-  if (typeof value === 'string') return cut(printable(value), lettersMax);
-  if (value instanceof Uint8Array) return `${value.length} bytes`;
-  if (value instanceof Map) return brief(Object.fromEntries(value), lettersMax);
-  if (value instanceof Set) return brief([...value], lettersMax);
-  if (Array.isArray(value)) {
-    const inner = value.map((item) => brief(item, lettersMax));
-    return cut(inner.length === 0 ? 'none' : inner.join(' '), lettersMax);
-  }
-  if (typeof value === 'object') {
-    const inner = Object.entries(value).map(([key, item]) => `${printable(key)} ${brief(item, lettersMax)}`);
-    return cut(inner.join(', '), lettersMax);
-  }
-  if (typeof value === 'number') return String(Math.round(value * 1000) / 1000);
-  return typeof value === 'boolean' || typeof value === 'bigint' ? String(value) : typeof value;
-}
-
-const cut = (text: string, lettersMax: number): string =>
-  text.length > lettersMax ? `${text.slice(0, lettersMax - 1)}…` : text;
 
 /** The text under the name of a node. */
 export function subtitleOf(node: NodeNow | undefined): string {

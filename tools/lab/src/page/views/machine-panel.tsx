@@ -1,6 +1,7 @@
 /** The statechart of one machine of the shown node, its context, and what the step has changed in it. */
 import { computed, signal } from '@preact/signals';
-import type { ChartTransition } from '@cluster/diagrams/chart';
+import type { ChartState, ChartTransition } from '@cluster/diagrams/chart';
+import { displayNames, displayTimer } from '@cluster/lab';
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { type MachineNow, machineKey } from '../run/moments.ts';
@@ -96,11 +97,11 @@ export function MachinePanel(): JSX.Element {
           </button>
         )}
         <button
-          aria-pressed={!isWhole.value}
-          title="Show the statechart enlarged, around its active state"
+          aria-pressed={isWhole.value}
+          title="Shrink the statechart to show all of it"
           onClick={() => (isWhole.value = !isWhole.value)}
         >
-          Enlarge
+          Fit
         </button>
         <button
           aria-pressed={listsSources.value}
@@ -140,11 +141,12 @@ function MachineChoice(): JSX.Element {
   );
 }
 
-/** True: the whole chart is shown, however small. False: it is large enough to read, and may have to be scrolled. */
-const isWhole = signal(true);
+const isWhole = signal(false);
 const listsSources = signal(false);
 
-const labelOf = ({ machine, instance }: MachineNow): string => {
+const labelOf = (now: MachineNow): string => {
+  const names = displayNames(now.machine, now.core);
+  const [machine, instance] = [names.shown(now.machine), names.instance(now.instance)];
   const name = machine.split('.').at(-1) ?? machine;
   return instance === name || instance === machine ? machine : `${machine} · ${instance}`;
 };
@@ -155,6 +157,23 @@ const asked = signal<{
   readonly transition: ChartTransition;
   readonly source: string;
 } | null>(null);
+
+/** The state that the user has clicked. */
+const described = signal<{ readonly machine: string; readonly state: ChartState } | null>(null);
+
+function StateDescription({ now }: { now: MachineNow }): JSX.Element | null {
+  if (described.value?.machine !== now.machine) return null;
+  const { title, path, description } = described.value.state;
+  const isRenamed = displayNames(now.machine, now.core).shown(path) !== path;
+  return (
+    <section class="why" aria-label="State" aria-live="polite">
+      <button aria-label="Close" onClick={() => (described.value = null)}>
+        ×
+      </button>
+      <b>{title}</b> {description} {isRenamed ? `In code and traces: ${path}.` : ''}
+    </section>
+  );
+}
 
 /** @param sourcesOf the machine whose sources the page has; empty if they are not those of this run. */
 function WhyNot({ now, sourcesOf }: { now: MachineNow; sourcesOf: string }): JSX.Element | null {
@@ -191,12 +210,13 @@ function WhyNot({ now, sourcesOf }: { now: MachineNow; sourcesOf: string }): JSX
 
 function Drawing({ now }: { now: MachineNow }): JSX.Element {
   const recorded = run.value?.log.definitionAt(shownNode.value, now.machine, index.value);
-  const charted = chartOf(now.machine, recorded);
+  const names = displayNames(now.machine, now.core);
+  const charted = chartOf(now.machine, recorded, names);
   const { chart } = charted;
   const sourcesOf = charted.chart !== null && charted.isBuiltIn ? now.machine : '';
   const active = activePaths(now.state, charted.chart === null ? undefined : charted.definition);
   const named = (path: string): string =>
-    charted.chart === null ? path : nameInTrace(path, charted.definition);
+    names.shown(charted.chart === null ? path : nameInTrace(path, charted.definition));
   const silentSince = moment.value.nodes.get(shownNode.value)?.silentSince.get(now.core);
   const place = useRef<HTMLDivElement>(null);
   // In a chart that is larger than its panel, scrolls to the active state.
@@ -207,10 +227,11 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
     const view = box.getBoundingClientRect();
     const left = state.left + state.width / 2 - view.left - view.width / 2;
     const top = state.top + state.height / 2 - view.top - view.height / 2;
-    box.scrollBy({ left, top, behavior: 'smooth' });
+    box.scrollBy({ left, top });
   }, [now.state, chart, now.instance, shownNode.value, isWhole.value]);
   const ask = (key: string, says: string): void =>
     askWhoWrote({ node: shownNode.value, core: now.core, machine: now, key }, says);
+  const askValue = (key: string, value: unknown): void => ask(key, `${spaced(key)} ${brief(value, 40)}`);
   const taken = steps.value.flatMap((one) => one.taken).join('\n');
   // While a run plays, the chart is the same most of the time.
   const drawing = useMemo(
@@ -221,12 +242,22 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
           active={active}
           taken={new Set(taken.split('\n'))}
           isWhole={isWhole.value}
-          onAsk={(transition, source) => (asked.value = { machine: chart.id, transition, source })}
-          onBreakState={(state) => toggleBreakpoint({ machine: chart.id, state: named(state) })}
-          onBreak={(transition, source, target) =>
-            toggleBreakpoint(breakpointOn(chart.id, transition, named(source), named(target)))
-          }
-          onAskState={(path) => ask(`#${path}`, `is ${path}`)}
+          onAsk={(transition, source) => {
+            described.value = null;
+            asked.value = { machine: chart.id, transition, source };
+          }}
+          onBreakState={(state) => toggleBreakpoint({ machine: names.shown(chart.id), state: named(state) })}
+          onBreak={(transition, source, target) => {
+            const shownTransition = { ...transition, name: names.shown(transition.name) };
+            toggleBreakpoint(
+              breakpointOn(names.shown(chart.id), shownTransition, named(source), named(target)),
+            );
+          }}
+          onAskState={(state, isActive) => {
+            asked.value = null;
+            described.value = { machine: chart.id, state };
+            if (isActive) ask(`#${state.path}`, `is ${names.shown(state.path)}`);
+          }}
         />
       ),
     [chart, now.core, now.instance, now.state, taken, isWhole.value, shownNode.value],
@@ -250,7 +281,7 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
           drawing
         ) : (
           <p class="empty">
-            {now.machine} is in state <b>{now.state}</b>. {charted.why}
+            {names.shown(now.machine)} is in state <b>{names.shown(now.state)}</b>. {charted.why}
           </p>
         )}
       </div>
@@ -260,11 +291,12 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
           <SourceLinks title="actions" machine={sourcesOf} names={namesOf(chart).actions} />
         </section>
       )}
+      <StateDescription now={now} />
       <WhyNot now={now} sourcesOf={sourcesOf} />
-      <dl class="context">
+      <dl class="context" tabIndex={0} aria-label="Timers and context">
         {timers.map(({ timer, dueAt }) => (
           <div key={timer} class="timer">
-            <dt>{timerName(timer)}</dt>
+            <dt>{timerName(displayTimer(now.core, timer))}</dt>
             <dd>{dueAt >= textMs.value ? `in ${milliseconds(dueAt - textMs.value)}` : 'due'}</dd>
           </div>
         ))}
@@ -272,7 +304,11 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
           <div
             key={key}
             class={changed.has(key) ? 'changed' : ''}
-            onClick={() => ask(key, `${spaced(key)} ${brief(value, 40)}`)}
+            tabIndex={0}
+            onClick={() => askValue(key, value)}
+            onKeyDown={(event) => {
+              if (event.key === 'Enter') askValue(key, value);
+            }}
           >
             <dt>{spaced(key)}</dt>
             <dd title={`${brief(value, 400)}\nClick to find the step that wrote this`}>{brief(value, 40)}</dd>

@@ -72,7 +72,7 @@ export function NodeTable(): JSX.Element | null {
   const columns = columnsOf(views, hasLogs);
   const changed = new Set(Object.keys(step.value?.view ?? {}));
   return (
-    <div class="table" onScroll={look}>
+    <div class="table" tabIndex={0} onScroll={look}>
       <table class="nodes">
         <thead>
           <tr>
@@ -155,7 +155,7 @@ export function KnownOthers(): JSX.Element | null {
           othersMax,
         );
   return (
-    <dl class="context others" title={`What ${shownNode.value} knows`}>
+    <dl class="context others" tabIndex={0} title={`What ${shownNode.value} knows`}>
       {others.map(([key, value]) => (
         <div
           key={key}

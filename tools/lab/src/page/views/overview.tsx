@@ -45,7 +45,7 @@ function draw(surface: Surface): void {
   for (const index of log.happenings) pen.fillRect(log.timeAt(index) / scale, top, 1, height - top);
   if (log.broke !== undefined) pen.fillRect(Math.min(width - 3, log.broke.t / scale - 1), 0, 3, height);
   drawFutures(surface, scale);
-  pen.font = "10px system-ui, 'DejaVu Sans', sans-serif";
+  pen.font = "11px system-ui, 'DejaVu Sans', sans-serif";
   pen.textBaseline = 'top';
   pen.fillStyle = colour('--soft');
   for (const { atMs, name } of chapters) {

@@ -16,6 +16,7 @@ import {
 } from '../state.ts';
 import { Canvas, colour, type Surface } from './canvas.tsx';
 import { messageColour, messageVariable } from './message-colours.ts';
+import { shortNames } from './short-names.ts';
 
 interface Point {
   readonly x: number;
@@ -130,20 +131,20 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   if (!isDown && nodeRadius > 12) drawTimer(pen, { x, y }, nodeRadius + 4, node, paint);
   pen.textAlign = 'center';
   pen.textBaseline = 'middle';
+  const label = shortNames(log.nodes).get(name) ?? name;
   if (nodeRadius < 9) {
     if (ring.places.size > 12) return;
     // The name has no room inside.
-    pen.font = font(10, 600);
+    pen.font = font(11, 600);
     pen.fillStyle = colour('--text');
-    const half = pen.measureText(name).width / 2;
-    return pen.fillText(name, x + (x < ring.centre.x - 1 ? -1 : 1) * (nodeRadius + 4 + half), y);
+    const half = pen.measureText(label).width / 2;
+    return pen.fillText(label, x + (x < ring.centre.x - 1 ? -1 : 1) * (nodeRadius + 4 + half), y);
   }
-  pen.fillStyle = isFirst ? colour('--panel') : colour(isDown ? '--faint' : '--text');
-  const label = name.length > 8 ? `${name.slice(0, 7)}…` : name;
+  pen.fillStyle = isFirst ? colour('--panel') : colour(isDown ? '--soft' : '--text');
   const subtitle = nodeRadius > 18 && !isSilent ? subtitleOf(node) : '';
-  pen.font = font(nodeRadius > 18 ? 13 : 10, 600);
+  pen.font = font(nodeRadius > 18 && label.length <= 5 ? 13 : 11, label.length <= 5 ? 600 : 400);
   pen.fillText(label, x, subtitle === '' ? y : y - 6);
-  pen.font = font(9.5);
+  pen.font = font(11);
   if (subtitle !== '') pen.fillText(subtitle, x, y + 8);
   if ((nodeRadius <= 12 && !isSilent) || status === 'up') return;
   // The status is written outside of the ring, where there is room.
@@ -151,12 +152,17 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   const above = y < ring.centre.y - 1 ? -1 : 1;
   pen.font = font(11, 600);
   pen.fillStyle = isSilent ? colour('--soft') : paint;
-  const word = isSilent ? noDataSince(since) : status.startsWith('frozen') ? 'frozen' : spaced(status);
+  const word = isSilent ? noDataSince(since) : wordFor(status);
   const half = pen.measureText(word).width / 2;
   const isInside = (at: number): boolean => at > half + 2 && at < width - half - 2;
   const beside = x + Math.sign(across) * (nodeRadius + 10 + half);
   if (Math.abs(across) > 0.2 && isInside(beside)) pen.fillText(word, beside, y + above * 6);
   else pen.fillText(word, Math.max(half, Math.min(width - half, x)), y + above * (nodeRadius + 14));
+}
+
+function wordFor(status: string): string {
+  if (status.startsWith('frozen')) return 'frozen';
+  return status === 'steward' ? 'lease controller' : spaced(status);
 }
 
 /** Draws an arc around a node, for the time until the next timer of its role. */

@@ -1,5 +1,6 @@
 /** Links to the source of guards and actions, and the dialog that shows it. */
 import { signal } from '@preact/signals';
+import { displayNames } from '@cluster/lab';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { sources } from '../embedded.ts';
@@ -21,7 +22,11 @@ export function SourceLink({ machine, name }: { machine: string; name: string })
   const range = sources().machines[machine]?.[name];
   if (range === undefined) return <span>{name}</span>;
   return (
-    <button class="link" title={`${range.file}:${range.from}`} onClick={() => (opened.value = range)}>
+    <button
+      class="link"
+      title={`${displayNames(machine).released(name)} at ${range.file}:${range.from}`}
+      onClick={() => (opened.value = range)}
+    >
       {name}
     </button>
   );
@@ -62,7 +67,7 @@ export function SourceDialog(): JSX.Element | null {
           ×
         </button>
       </header>
-      <pre>
+      <pre tabIndex={0}>
         {lines.slice(0, range.from - 1).join('')}
         <mark>{lines.slice(range.from - 1, range.to).join('')}</mark>
         {lines.slice(range.to).join('')}

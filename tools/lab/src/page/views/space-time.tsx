@@ -20,6 +20,7 @@ import {
 } from '../state.ts';
 import { Canvas, colour, type Surface, themeChanges } from './canvas.tsx';
 import { messageColour } from './message-colours.ts';
+import { shortNames } from './short-names.ts';
 
 /** True: steps are evenly spaced, which helps with bursty runs. False: distances show time. */
 export const isByStep = signal(false);
@@ -265,7 +266,7 @@ function drawLit(pen: CanvasRenderingContext2D, view: View): void {
 }
 
 function drawScale(pen: CanvasRenderingContext2D, view: View, height: number): void {
-  pen.font = font(10);
+  pen.font = font(11);
   pen.textAlign = 'center';
   pen.textBaseline = 'middle';
   pen.fillStyle = colour('--soft');
@@ -399,7 +400,7 @@ function drawNames(pen: CanvasRenderingContext2D, view: View): void {
     const isShown = shownNode.value === node;
     pen.font = font(12, isShown ? 700 : 500);
     pen.fillStyle = colour(isShown ? '--accent' : '--text');
-    pen.fillText(node.length > 9 ? `${node.slice(0, 8)}…` : node, 10, y);
+    pen.fillText(shortNames(view.log.nodes).get(node) ?? node, 10, y);
   }
 }
 

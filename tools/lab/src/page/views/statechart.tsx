@@ -1,6 +1,6 @@
 /**
  * Draws a machine. Active states and the transitions of the current step are highlighted. Pointing at a part shows its
- * description.
+ * description. States and transitions are buttons, which the keyboard reaches too.
  */
 import type { JSX } from 'preact';
 import {
@@ -14,6 +14,7 @@ import {
   labelLines,
   linePlace,
   rowPlace,
+  titleOfChart,
   transitionInFull,
 } from '@cluster/diagrams/chart';
 
@@ -23,15 +24,33 @@ export interface StatechartProps {
   readonly active: ReadonlySet<string>;
   /** Names of the transitions that the step shown has taken. */
   readonly taken: ReadonlySet<string>;
+  /** True: the whole chart is shown, however small. False: it is large enough to read, and may have to be scrolled. */
   readonly isWhole: boolean;
   /** Called when a transition is clicked, with its source state. */
   readonly onAsk: (transition: ChartTransition, source: string) => void;
-  /** Called when an active state is clicked. */
-  readonly onAskState: (path: string) => void;
+  /** Called when a state is clicked. */
+  readonly onAskState: (state: ChartState, isActive: boolean) => void;
   /** Called for a shift-click, which toggles a breakpoint. */
   readonly onBreak: (transition: ChartTransition, source: string, target: string) => void;
   readonly onBreakState: (path: string) => void;
 }
+
+/** At this scale, the smallest text has 11 px. */
+const legibleScale = 1.05;
+
+/** The attributes that make a text of the chart a button. */
+const pressable = (
+  label: string,
+  press: (isShifted: boolean) => void,
+): JSX.SVGAttributes<SVGTextContentElement> => ({
+  role: 'button',
+  tabindex: 0,
+  'aria-label': label,
+  onClick: ({ shiftKey }) => press(shiftKey),
+  onKeyDown: ({ key, shiftKey }) => {
+    if (key === 'Enter') press(shiftKey);
+  },
+});
 
 export function Statechart(props: StatechartProps): JSX.Element {
   const { chart, active, taken, isWhole } = props;
@@ -50,10 +69,12 @@ export function Statechart(props: StatechartProps): JSX.Element {
       viewBox={`0 0 ${chart.width} ${chart.height}`}
       style={{
         maxWidth: `${chart.width * 1.3}px`,
-        ...(isWhole ? {} : { minWidth: `${chart.width * 1.2}px`, minHeight: `${chart.height * 1.2}px` }),
+        ...(isWhole
+          ? {}
+          : { minWidth: `${chart.width * legibleScale}px`, minHeight: `${chart.height * legibleScale}px` }),
       }}
-      role="img"
-      aria-label={`Statechart ${chart.id}`}
+      role="group"
+      aria-label={`Statechart ${titleOfChart(chart)}`}
     >
       <defs>
         {['', 'open', 'taken'].map((kind) => (
@@ -82,8 +103,8 @@ export function Statechart(props: StatechartProps): JSX.Element {
           <title>{arrow.transitions.map(transitionInFull).join('\n')}</title>
         </g>
       ))}
-      {/* Above all lines, so that no line crosses a label. */}
-      {arrows.map((arrow) => (
+      {/* Above all lines, so that no line crosses a label. Their order is fixed, because a moved element loses the focus. */}
+      {chart.arrows.map((arrow) => (
         <g key={`label ${arrow.from} ${arrow.to}`} class={classOf(arrow)}>
           <title>{arrow.transitions.map(transitionInFull).join('\n')}</title>
           <Words {...props} arrow={arrow} />
@@ -102,21 +123,37 @@ const { padding } = chartMetrics;
 /** An arrow from any state inside a composite one belongs to that. */
 const sourceOf = (from: string): string => from.replace(/\.?\*$/, '');
 
-function Words({ arrow, taken, onAsk, onBreak }: StatechartProps & { arrow: ChartArrow }): JSX.Element {
+function Words({
+  chart,
+  arrow,
+  taken,
+  onAsk,
+  onBreak,
+}: StatechartProps & { arrow: ChartArrow }): JSX.Element {
+  const [from, to] = [arrow.from, arrow.to].map(
+    (path) => chart.states.find((state) => state.path === path)?.title,
+  );
+  const lines = labelLines(arrow);
   return (
-    <text class="words">
-      {labelLines(arrow).map(({ transition, text }, row) => (
-        <tspan
-          key={row}
-          onClick={({ shiftKey }) => (shiftKey ? onBreak : onAsk)(transition, sourceOf(arrow.from), arrow.to)}
-          x={linePlace(arrow, row)[0]}
-          y={linePlace(arrow, row)[1]}
-          class={taken.has(transition.name) ? 'taken' : ''}
+    <>
+      {arrow.transitions.map((transition, at) => (
+        <text
+          key={at}
+          class={`words${taken.has(transition.name) ? ' taken' : ''}`}
+          {...pressable(`${transition.label || 'always'}, from ${from} to ${to}`, (isShifted) =>
+            (isShifted ? onBreak : onAsk)(transition, sourceOf(arrow.from), arrow.to),
+          )}
         >
-          {text}
-        </tspan>
+          {lines.map((line, row) =>
+            line.transition === transition ? (
+              <tspan key={row} x={linePlace(arrow, row)[0]} y={linePlace(arrow, row)[1]}>
+                {line.text}
+              </tspan>
+            ) : null,
+          )}
+        </text>
       ))}
-    </text>
+    </>
   );
 }
 
@@ -152,10 +189,10 @@ function State({
           x={x + padding}
           y={y + 16}
           class="title"
-          onClick={({ shiftKey }) => {
-            if (shiftKey && !isAny) onBreakState(state.path);
-            else if (isActive) onAskState(state.path);
-          }}
+          aria-current={isActive}
+          {...pressable(`state ${title}`, (isShifted) =>
+            isShifted && !isAny ? onBreakState(state.path) : onAskState(state, isActive),
+          )}
         >
           {title}
         </text>
@@ -168,7 +205,9 @@ function State({
             x={left}
             y={base}
             class={`words${taken.has(transition.name) ? ' taken' : ''}`}
-            onClick={({ shiftKey }) => (shiftKey ? onBreak : onAsk)(transition, state.path, state.path)}
+            {...pressable(`${transition.label}, in ${title}`, (isShifted) =>
+              (isShifted ? onBreak : onAsk)(transition, state.path, state.path),
+            )}
           >
             {transition.label}
           </text>

@@ -2,6 +2,7 @@
  * The details of the current step: its cause, its changes and its consequences. If a message is selected, its details
  * are shown instead.
  */
+import { displayStep } from '@cluster/lab';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { RunLog, Sent } from '../run/run-log.ts';
@@ -51,13 +52,14 @@ export function StepDetails(): JSX.Element | null {
   if (log === undefined) return null;
   const message = selectedMessage.value === null ? undefined : log.message(selectedMessage.value);
   if (message !== undefined) return <MessageDetails log={log} message={message} />;
-  const step = log.steps[index.value];
-  if (step === undefined)
+  const recorded = log.steps[index.value];
+  if (recorded === undefined)
     return (
       <div class="details">
         <p class="empty">No step yet. Press → for the first step, or space to play.</p>
       </div>
     );
+  const step = displayStep(recorded);
   const cause = log.causeOf(index.value);
   const led = log.ledTo(index.value);
   const sent = log.messageOf(index.value);

@@ -106,6 +106,7 @@ export function StepLog(): JSX.Element {
       class="log"
       ref={place}
       role="listbox"
+      tabIndex={0}
       aria-label="Steps"
       onScroll={(event) => {
         scrollTop.value = event.currentTarget.scrollTop;

@@ -1,0 +1,192 @@
+/** What the page offers at 1280×720 in a real Chromium: legible and standard names, values, keyboard access, and axe-core's rules. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { encodeTrace } from '@cluster/core';
+import { openRun } from '@cluster/worlds/lab';
+import type Axe from 'axe-core';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { buildPage } from '../src/index.ts';
+import { executablePath, launch } from './chromium.ts';
+
+/** A user's machine with the ID and some names of our lock machine, and with values that JSON lacks. */
+const claimFile = `import { assign, createMachine } from 'xstate';
+function tree() {
+  const parent = { name: 'root', children: [] };
+  parent.children.push({ parent });
+  return parent;
+}
+export const claim = createMachine({
+  id: 'claim',
+  context: {},
+  initial: 'leaving',
+  states: {
+    leaving: { on: { FIRST: { target: 'gone', actions: assign(() => ({
+      at: new Date('2001-02-03T04:05:06Z'), error: new Error('card declined'), tree: tree(),
+    })) } } },
+    gone: { on: { AGAIN: { actions: assign(() => ({ tree: tree() })) } } },
+  },
+});`;
+
+const pods = ['x2k4p', '9qzwt', 'b7mmc'];
+
+/** A Raft election among three pods. */
+function podTrace(): Buffer {
+  const run = openRun({ world: 'raft', seed: 1, nodes: 3 });
+  run.advance({ untilMs: 1000 });
+  const text = encodeTrace([run.header, ...run.records]);
+  return Buffer.from(
+    text.replaceAll(/\bn([123])\b/g, (_, n: string) => `orders-7d9f8b6c5d-${pods[Number(n) - 1]}`),
+  );
+}
+
+/** Runs in the page: records each text that a canvas draws, and its font size. */
+function recordCanvasTexts(): void {
+  const texts = new Map<string, number>();
+  Object.assign(globalThis, { canvasTexts: texts });
+  const { prototype } = CanvasRenderingContext2D;
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with its context
+  const { fillText } = prototype;
+  prototype.fillText = function (this: CanvasRenderingContext2D, text: string, x: number, y: number): void {
+    texts.set(text, Math.min(texts.get(text) ?? Infinity, Number(/([\d.]+)px/.exec(this.font)?.[1])));
+    fillText.call(this, text, x, y);
+  };
+}
+
+describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped without Chromium)', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'cluster-lab-'));
+  const errors: string[] = [];
+  let browser: Browser;
+  let page: Page;
+
+  beforeAll(async () => {
+    const [file, claim] = [join(folder, 'lab.html'), join(folder, 'claim.ts')];
+    writeFileSync(claim, claimFile);
+    writeFileSync(file, await buildPage([claim]));
+    browser = await launch();
+    page = await browser.newPage({ viewport: { width: 1280, height: 720 } });
+    page.on('pageerror', (error) => errors.push(String(error)));
+    await page.addInitScript(recordCanvasTexts);
+    await page.goto(pathToFileURL(file).href);
+    await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'));
+  });
+
+  afterAll(async () => {
+    await browser.close();
+    rmSync(folder, { recursive: true });
+  });
+
+  /** The serious and critical violations, in the light and the dark theme. */
+  async function violations(name: string): Promise<string[]> {
+    const found: string[] = [];
+    for (const colorScheme of ['dark', 'light'] as const) {
+      await page.emulateMedia({ colorScheme });
+      const results = await page.evaluate(() =>
+        (globalThis as unknown as { axe: typeof Axe }).axe.run({ resultTypes: ['violations'] }),
+      );
+      expect(results.passes.length).toBeGreaterThan(10);
+      for (const { id, impact, nodes } of results.violations)
+        if (impact === 'serious' || impact === 'critical')
+          found.push(
+            ...nodes.map(
+              ({ html, any }) => `${colorScheme} ${id}: ${html.slice(0, 120)} ${any[0]?.message ?? ''}`,
+            ),
+          );
+    }
+    const screenshots = process.env['LAB_SCREENSHOTS'];
+    if (screenshots !== undefined) await page.screenshot({ path: join(screenshots, `${name}.png`) });
+    return found;
+  }
+
+  const stateTitles = (): Promise<string[]> => page.locator('.state > .title').allTextContents();
+
+  test("a user's machine keeps its names, and shows a Date, an Error and a cycle", async () => {
+    await page.getByRole('button', { name: 'FIRST', exact: true }).click();
+    await page.getByRole('button', { name: 'AGAIN', exact: true }).click();
+    await expect.poll(stateTitles, { timeout: 30_000 }).toEqual(['leaving', 'gone']);
+    expect(await page.locator('.machine .context dd').allTextContents()).toEqual([
+      '2001-02-03T04:05:06.000Z',
+      'Error: card declined',
+      'name root, children parent [Circular]',
+    ]);
+    await page.fill('#search', 'again');
+    await page.getByRole('listbox', { name: 'Steps' }).getByRole('option').first().click();
+    await page.fill('#search', '');
+    expect(await violations('own-machine')).toEqual([]);
+    expect(errors).toEqual([]);
+  });
+
+  test('pods have distinct labels, and no text is smaller than 11 px', async () => {
+    await page.setInputFiles('#files', { name: 'pods.cltrace', mimeType: 'text/plain', buffer: podTrace() });
+    await page.locator('.nodes', { hasText: 'x2k4p' }).waitFor();
+    await page.press('body', 'End');
+    await page.selectOption('[aria-label=Machine]', { label: 'raft.role' });
+    expect(await violations('pods')).toEqual([]);
+    const drawn = await page.evaluate(() => [
+      ...(globalThis as unknown as { canvasTexts: Map<string, number> }).canvasTexts,
+    ]);
+    expect(drawn.map(([text]) => text)).toEqual(expect.arrayContaining(pods.map((pod) => `…${pod}`)));
+    expect(drawn.filter(([, size]) => size < 11)).toEqual([]);
+    const small = await page.evaluate(() =>
+      [...document.querySelectorAll('#page *:not(title)')]
+        .filter(({ childNodes }) =>
+          [...childNodes].some((child) => child instanceof Text && child.data.trim() !== ''),
+        )
+        .filter((element) => {
+          const scale = element instanceof SVGGraphicsElement ? (element.getScreenCTM()?.a ?? 0) : 1;
+          return scale * Number.parseFloat(getComputedStyle(element).fontSize) < 11;
+        })
+        .map(({ textContent }) => textContent),
+    );
+    expect(small).toEqual([]);
+  });
+
+  test('the keyboard reaches every state, shows its description and sets a breakpoint on it', async () => {
+    const titles = await stateTitles();
+    await page.getByRole('button', { name: 'Source', exact: true }).focus();
+    const reached: string[] = [];
+    for (let count = await page.locator('.chart [role=button]').count(); count > 0; count--) {
+      await page.keyboard.press('Tab');
+      const label = await page.evaluate(() => document.activeElement?.getAttribute('aria-label') ?? '');
+      if (label.startsWith('state ')) reached.push(label.slice('state '.length));
+      if (label === 'state quiescent')
+        for (const key of ['Enter', 'Shift+Enter']) await page.keyboard.press(key);
+    }
+    expect(reached).toEqual(titles);
+    expect(await page.getByLabel('State', { exact: true }).innerText()).toMatch(
+      /The group has quiesced.*In code and traces: leader\.resting/,
+    );
+    expect(await page.innerText('.breakpoints')).toContain('machine=raft.role state=leader.quiescent');
+  });
+
+  test('a guard with a display name explains itself, links to its source and is a breakpoint', async () => {
+    const transition = page.getByRole('button', { name: 'ELECTION_DUE [preVoteEnabled], from follower' });
+    await transition.press('Shift+Enter');
+    for (const key of ['Home', '>']) await page.press('body', key);
+    expect(await page.innerText('.breakpoints .hit')).toContain('guard=preVoteEnabled');
+    await transition.press('Enter');
+    expect(await page.getByLabel('Why not').innerText()).toContain('Last taken');
+    expect(await violations('why-not')).toEqual([]);
+    await page.getByRole('button', { name: 'preVoteEnabled', exact: true }).click();
+    expect(await page.innerText('dialog.source mark')).toContain('asksBeforeStanding:');
+    expect(await violations('source')).toEqual([]);
+    await page.keyboard.press('Escape');
+  });
+
+  test('a cluster with transactions, and the help, have no serious violation', async () => {
+    await page.selectOption('[aria-label=Scenario]', 'A coordinator dies');
+    await page.getByRole('button', { name: 'Pause' }).click();
+    await page.press('body', 'End');
+    await page.selectOption('[aria-label=Machine]', { label: 'leases.nodeLease' });
+    expect(await stateTitles()).toContain('acquiring');
+    await page.press('body', '?');
+    await page.getByRole('dialog', { name: 'Keys' }).waitFor();
+    expect(await violations('help')).toEqual([]);
+    await page.press('body', 'Escape');
+    expect(await violations('transactions')).toEqual([]);
+    expect(errors).toEqual([]);
+  });
+});
