@@ -156,7 +156,7 @@ describe('a cursor over a trace', () => {
 
   it('ends where the file does, also when that has become shorter since it was opened', () => {
     const lines = new TraceLines({ size: 100, read: () => 0, close: () => undefined });
-    expect(lines.at(40)).toEqual({ text: '', next: 41 });
+    expect(lines.at(40)).toEqual({ text: '', next: 41, isWhole: false });
   });
 
   it('finds a step number, or the next one that exists', () => {

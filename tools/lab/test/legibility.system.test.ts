@@ -105,16 +105,17 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
 
   test("a user's machine keeps its names, and shows a Date, an Error and a cycle", async () => {
     await page.getByRole('button', { name: 'FIRST', exact: true }).click();
-    await page.getByRole('button', { name: 'AGAIN', exact: true }).click();
     await expect.poll(stateTitles, { timeout: 30_000 }).toEqual(['leaving', 'gone']);
     expect(await page.locator('.machine .context dd').allTextContents()).toEqual([
       '2001-02-03T04:05:06.000Z',
       'Error: card declined',
       'name root, children parent [Circular]',
     ]);
-    await page.fill('#search', 'again');
+    await page.fill('#search', 'first');
     await page.getByRole('listbox', { name: 'Steps' }).getByRole('option').first().click();
     await page.fill('#search', '');
+    await page.locator('#search').blur();
+    expect(await page.locator('.banner.bad').allInnerTexts()).toEqual([]);
     expect(await violations('own-machine')).toEqual([]);
     expect(errors).toEqual([]);
   });

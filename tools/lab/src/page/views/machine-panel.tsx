@@ -293,7 +293,7 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
       )}
       <StateDescription now={now} />
       <WhyNot now={now} sourcesOf={sourcesOf} />
-      <dl class="context" tabIndex={0} aria-label="Timers and context">
+      <dl class="context">
         {timers.map(({ timer, dueAt }) => (
           <div key={timer} class="timer">
             <dt>{timerName(displayTimer(now.core, timer))}</dt>
