@@ -149,7 +149,7 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     const titles = await stateTitles();
     await page.getByRole('button', { name: 'Source', exact: true }).focus();
     const reached: string[] = [];
-    for (let count = await page.locator('.chart [role=button]').count(); count > 0; count--) {
+    for (let count = await page.locator('.chart [role=link]').count(); count > 0; count--) {
       await page.keyboard.press('Tab');
       const label = await page.evaluate(() => document.activeElement?.getAttribute('aria-label') ?? '');
       if (label.startsWith('state ')) reached.push(label.slice('state '.length));
@@ -164,7 +164,7 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
   });
 
   test('a guard with a display name explains itself, links to its source and is a breakpoint', async () => {
-    const transition = page.getByRole('button', { name: 'ELECTION_DUE [preVoteEnabled], from follower' });
+    const transition = page.getByRole('link', { name: 'ELECTION_DUE [preVoteEnabled], from follower' });
     await transition.press('Shift+Enter');
     for (const key of ['Home', '>']) await page.press('body', key);
     expect(await page.innerText('.breakpoints .hit')).toContain('guard=preVoteEnabled');

@@ -26,8 +26,8 @@ test.each([
   ['raft', 'voteNotPersisted', 'term', /^n\d votes for (n\d|itself) in term \d/],
   ['raft', 'oldTermsCounted', 'log index', /^n\d commits entry \d+ of term (\d+) as leader of term (?!\1,)/],
   ['swim', 'refutationsIgnored', 'member', /^n\d leaves its record of n\d unchanged on .*vetoed/],
-  ['manager', 'votedTooEarly', 'transaction', /^n\d moves participation \S+ from working to prepared/],
-  ['manager', 'lapseIgnored', 'lock', /^n\d moves claim \d+ from waiting to held/],
+  ['manager', 'votedTooEarly', 'transaction', /^n\d moves participant \S+ from working to prepared/],
+  ['manager', 'lapseIgnored', 'lock', /^n\d moves lock \d+ from waiting to held/],
 ])(
   'in the story of %s with the bug %s, about a %s, the faulty step is among the first three',
   (world, mutant, kind, faulty) => {

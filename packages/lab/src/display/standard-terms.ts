@@ -145,7 +145,7 @@ export const standardTerms: Readonly<Record<string, MachineTerms>> = {
       resting: 'quiescent',
       REST_BEGAN: 'QUIESCED',
       REST_ENDED: 'UNQUIESCED',
-      TRANSFER_ASKED: 'TRANSFER_REQUESTED',
+      TRANSFER_ASKED: 'TRANSFER_LEADER',
       asksBeforeStanding: 'preVoteEnabled',
       quorumIsInContact: 'quorumIsActive',
       follow: 'becomeFollower',

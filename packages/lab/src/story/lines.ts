@@ -59,7 +59,7 @@ function lineOf(step: TraceStep, machine: MachineStep | undefined): StoryLine {
     return { seq, text: `${node} handles ${triggerOf(step)}, and no machine changes state.` };
   const { from, to, instance } = machine;
   const name = machine.machine.split('.').at(-1) ?? '';
-  const what = instance === name ? name : `${name} ${instance}`;
+  const what = instance === name || instance === machine.machine ? name : `${name} ${instance}`;
   const { type } = (machine.event ?? {}) as Fields;
   const isOwnEvent = typeof type === 'string' && !type.startsWith('xstate.') && type !== kindOf(step);
   const trigger = isOwnEvent ? `${type} (${triggerOf(step)})` : triggerOf(step);

@@ -1,6 +1,6 @@
 /**
  * Draws a machine. Active states and the transitions of the current step are highlighted. Pointing at a part shows its
- * description. States and transitions are buttons, which the keyboard reaches too.
+ * description. States and transitions are links, which the keyboard reaches too.
  */
 import type { JSX } from 'preact';
 import {
@@ -38,12 +38,12 @@ export interface StatechartProps {
 /** At this scale, the smallest text has 11 px. */
 const legibleScale = 1.05;
 
-/** The attributes that make a text of the chart a button. */
+/** The attributes that make a text of the chart a link. Unlike a button, a link leaves the space bar to playback. */
 const pressable = (
   label: string,
   press: (isShifted: boolean) => void,
 ): JSX.SVGAttributes<SVGTextContentElement> => ({
-  role: 'button',
+  role: 'link',
   tabindex: 0,
   'aria-label': label,
   onClick: ({ shiftKey }) => press(shiftKey),
