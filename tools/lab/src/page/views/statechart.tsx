@@ -39,10 +39,7 @@ export interface StatechartProps {
 const legibleScale = 1.05;
 
 /** The attributes that make a text of the chart a link. Unlike a button, a link leaves the space bar to playback. */
-const pressable = (
-  label: string,
-  press: (isShifted: boolean) => void,
-): JSX.SVGAttributes<SVGTextContentElement> => ({
+const pressable = (label: string, press: (isShifted: boolean) => void): JSX.IntrinsicElements['text'] => ({
   role: 'link',
   tabindex: 0,
   'aria-label': label,
