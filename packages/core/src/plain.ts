@@ -1,68 +1,115 @@
 /**
  * Plain data, of which inputs, effects, contexts and checkpoints consist: the values of JSON, and bytes, bigints,
- * undefined, Map, Set and ClusterError. Traces, checkpoints and comparisons all use this module, so that they treat
+ * undefined, Map, Set, errors, dates and other built-in objects, also in cycles. Traces, checkpoints and comparisons all use this module, so that they treat
  * values alike. Encoding loses nothing, because a replay compares its effects with the recorded ones.
  */
 import { fromBase64, toBase64 } from './base64.ts';
+import { type BuiltIn, createBuiltIn, describeBuiltIn } from './built-in-values.ts';
 import { ClusterError, type ClusterErrorOptions } from './errors.ts';
 
-/** Writes what JSON lacks as `{ "$tag": … }`. A user's object that looks like one is escaped with `$plain`. */
-const tags: Readonly<Record<string, (inner: unknown) => unknown>> = {
+/**
+ * Writes what JSON lacks as `{ "$tag": … }`. A user's object that looks like one is escaped with `$plain`. Earlier versions did not escape
+ * the tags with a dot, so these are names that no stored value has.
+ */
+const tags: Readonly<Record<string, (inner: unknown, from: Decoder) => unknown>> = {
   $bytes: (inner) => fromBase64(inner as string),
   $bigint: (inner) => BigInt(inner as string),
   $number: Number,
   $undefined: () => undefined,
-  $map: (inner) =>
-    new Map((inner as [unknown, unknown][]).map(([key, value]) => [decode(key), decode(value)])),
-  $set: (inner) => new Set((inner as unknown[]).map(decode)),
-  $error: (inner) => new ClusterError(decodeFields(inner as object) as ClusterErrorOptions),
-  $plain: (inner) => decodeFields(inner as object),
+  $map: (inner, from) =>
+    from.fill(new Map(), (map) => {
+      for (const [key, value] of inner as [unknown, unknown][]) map.set(from.decode(key), from.decode(value));
+    }),
+  $set: (inner, from) =>
+    from.fill(new Set(), (set) => {
+      for (const item of inner as unknown[]) set.add(from.decode(item));
+    }),
+  $error: (inner, from) => new ClusterError(from.fields(inner as object) as ClusterErrorOptions),
+  $plain: (inner, from) => from.fields(inner as object),
+  '$js.object': (inner, from) => from.builtIn(inner as BuiltIn),
+  '$js.cycle': (inner, from) => from.ancestor(inner as number),
 };
 
-/** The JSON form of the value; the same value if it needs no tag. A live node encodes checkpoints, so nothing is copied needlessly. */
-function encode(value: unknown): unknown {
-  if (typeof value === 'string') return value;
-  if (typeof value === 'bigint') return { $bigint: value.toString() };
-  if (typeof value === 'undefined') return { $undefined: 0 };
-  if (Object.is(value, -0)) return { $number: '-0' };
-  if (typeof value === 'number' && !Number.isFinite(value)) return { $number: String(value) };
-  return typeof value === 'object' && value !== null ? encodeObject(value) : value;
-}
+/** What a cycle becomes where a value is shown, and not restored. */
+const circular = '[Circular]';
+/** Objects that all refer to each other have too many paths. After this many cycles, each of them is written only once. */
+const cyclesMax = 10_000;
 
-function encodeObject(value: object): unknown {
-  if (Array.isArray(value)) return encodeItems(value);
-  if (value instanceof Uint8Array) return { $bytes: toBase64(value) };
-  if (value instanceof Map) return { $map: [...value].map(([key, inner]) => [encode(key), encode(inner)]) };
-  if (value instanceof Set) return { $set: [...value].map(encode) };
-  if (ClusterError.is(value)) return { $error: encodeFields(errorFields(value)) };
-  const encoded = encodeFields(value);
-  const keys = Object.keys(encoded);
-  return keys.length === 1 && Object.hasOwn(tags, keys[0] as string) ? { $plain: encoded } : encoded;
-}
+/** Gives the JSON form of a value; the same value if it needs no tag. A live node encodes checkpoints, so nothing is copied needlessly. */
+class Encoder {
+  /** The objects that contain the current value, the outermost first. */
+  readonly #ancestors: object[] = [];
+  #cycles = 0;
+  /** The written objects that contain a cycle. */
+  #cyclic: Set<object> | null = null;
 
-function encodeItems(items: readonly unknown[]): readonly unknown[] {
-  let copy: unknown[] | null = null;
-  for (let i = 0; i < items.length; i++) {
-    const encoded = encode(items[i]);
-    if (copy === null && encoded !== items[i]) copy = items.slice(0, i);
-    copy?.push(encoded);
+  encode(value: unknown): unknown {
+    if (typeof value === 'string') return value;
+    if (typeof value === 'bigint') return { $bigint: value.toString() };
+    if (typeof value === 'undefined') return { $undefined: 0 };
+    if (Object.is(value, -0)) return { $number: '-0' };
+    if (typeof value === 'number' && !Number.isFinite(value)) return { $number: String(value) };
+    if (typeof value !== 'object' || value === null) return value;
+    if (value instanceof Uint8Array) return { $bytes: toBase64(value) };
+    const ancestors = this.#ancestors;
+    const cycles = this.#cycles;
+    const at = ancestors.indexOf(value);
+    if (at !== -1 || (cycles > cyclesMax && this.#cyclic?.has(value) === true)) {
+      this.#cycles++;
+      return at === -1 ? circular : { '$js.cycle': ancestors.length - at };
+    }
+    ancestors.push(value);
+    const encoded = this.#object(value);
+    ancestors.pop();
+    if (this.#cycles > cycles) (this.#cyclic ??= new Set()).add(value);
+    return encoded;
   }
-  return copy ?? items;
+
+  #object(value: object): unknown {
+    if (Array.isArray(value)) return this.#items(value);
+    if (value instanceof Map)
+      return { $map: [...value].map(([key, inner]) => [this.encode(key), this.encode(inner)]) };
+    if (value instanceof Set) return { $set: [...value].map((item) => this.encode(item)) };
+    if (ClusterError.is(value)) return { $error: this.#fields(errorFields(value)) };
+    const builtIn = builtInOf(value);
+    if (builtIn !== null) {
+      const [kind, inner] = builtIn;
+      return { '$js.object': [kind, kind === 'Error' ? this.#fields(inner as object) : inner] };
+    }
+    const encoded = this.#fields(value);
+    const keys = Object.keys(encoded);
+    return keys.length === 1 && Object.hasOwn(tags, keys[0] as string) ? { $plain: encoded } : encoded;
+  }
+
+  #items(items: readonly unknown[]): readonly unknown[] {
+    let copy: unknown[] | null = null;
+    for (let i = 0; i < items.length; i++) {
+      const encoded = this.encode(items[i]);
+      if (copy === null && encoded !== items[i]) copy = items.slice(0, i);
+      copy?.push(encoded);
+    }
+    return copy ?? items;
+  }
+
+  #fields(value: object): object {
+    // JSON would call `toJSON` on a class instance.
+    let copy: Record<string, unknown> | null = isPlainObject(value) ? null : { ...value };
+    for (const key of Object.keys(value)) {
+      const field = (value as Record<string, unknown>)[key];
+      const encoded = this.encode(field);
+      // The copy has the key already, so that any key is an ordinary one, `__proto__` too.
+      if (encoded !== field) (copy ??= { ...value })[key] = encoded;
+    }
+    return copy ?? value;
+  }
 }
 
-function encodeFields(value: object): object {
+function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
-  // JSON would call `toJSON` on a class instance.
-  const isPlain = prototype === Object.prototype || prototype === null;
-  let copy: Record<string, unknown> | null = isPlain ? null : { ...value };
-  for (const key of Object.keys(value)) {
-    const field = (value as Record<string, unknown>)[key];
-    const encoded = encode(field);
-    // The copy has the key already, so that any key is an ordinary one, `__proto__` too.
-    if (encoded !== field) (copy ??= { ...value })[key] = encoded;
-  }
-  return copy ?? value;
+  return prototype === Object.prototype || prototype === null;
 }
+
+const builtInOf = (value: object): BuiltIn | null => (isPlainObject(value) ? null : describeBuiltIn(value));
 
 // Without the cause: it may hold anything, and a decision never depends on it.
 const errorFields = ({
@@ -82,37 +129,71 @@ const errorFields = ({
 });
 
 /** Replaces the tags with their values, in place: a trace has hundreds of thousands of lines. */
-function decode(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return decodeFields(value);
-  const keys = Object.keys(value);
-  const [tag = ''] = keys;
-  if (keys.length === 1 && Object.hasOwn(tags, tag))
-    return tags[tag]?.((value as Record<string, unknown>)[tag]);
-  return decodeFields(value);
+class Decoder {
+  /** The objects that contain the current value; null if cycles are not restored. */
+  readonly #ancestors: object[] | null;
+
+  constructor(restoresCycles: boolean) {
+    this.#ancestors = restoresCycles ? [] : null;
+  }
+
+  decode(value: unknown): unknown {
+    if (typeof value !== 'object' || value === null) return value;
+    if (Array.isArray(value)) return this.fields(value);
+    const keys = Object.keys(value);
+    const [tag = ''] = keys;
+    if (keys.length === 1 && Object.hasOwn(tags, tag))
+      return tags[tag]?.((value as Record<string, unknown>)[tag], this);
+    return this.fields(value);
+  }
+
+  /** @param owner the object that the fields belong to in the end. */
+  fields(value: object, owner = value): object {
+    const fields = value as Record<string, unknown>;
+    this.#ancestors?.push(owner);
+    for (const key of Object.keys(value)) {
+      const field = fields[key];
+      if (typeof field !== 'object' || field === null) continue;
+      const decoded = this.decode(field);
+      if (decoded !== field) fields[key] = decoded;
+    }
+    this.#ancestors?.pop();
+    return value;
+  }
+
+  fill<T extends object>(container: T, add: (container: T) => void): T {
+    this.#ancestors?.push(container);
+    add(container);
+    this.#ancestors?.pop();
+    return container;
+  }
+
+  builtIn(described: BuiltIn): unknown {
+    const value = createBuiltIn(described);
+    if (!(value instanceof Error)) return value;
+    const fields = this.fields(described[1] as object, value);
+    return Object.defineProperties(value, Object.getOwnPropertyDescriptors(fields));
+  }
+
+  ancestor(levels: number): unknown {
+    return this.#ancestors?.at(-levels) ?? circular;
+  }
 }
 
-function decodeFields(value: object): object {
-  const fields = value as Record<string, unknown>;
-  for (const key of Object.keys(value)) {
-    const field = fields[key];
-    if (typeof field !== 'object' || field === null) continue;
-    const decoded = decode(field);
-    if (decoded !== field) fields[key] = decoded;
-  }
-  return value;
+function parse(text: string, restoresCycles: boolean): unknown {
+  const value: unknown = JSON.parse(text);
+  // Most lines of a trace have no tag.
+  return text.includes('$') ? new Decoder(restoresCycles).decode(value) : value;
 }
 
 /** One line of JSON; the inverse of {@link parsePlain}. */
 export function stringifyPlain(value: unknown): string {
-  return JSON.stringify(encode(value));
+  return JSON.stringify(new Encoder().encode(value));
 }
 
-/** Reads what `stringifyPlain` has written. */
+/** Reads what `stringifyPlain` has written. A cycle becomes the string `[Circular]`, so that the value can be shown safely. */
 export function parsePlain(text: string): unknown {
-  const value: unknown = JSON.parse(text);
-  // Most lines of a trace have no tag.
-  return text.includes('$') ? decode(value) : value;
+  return parse(text, false);
 }
 
 const encoder = new TextEncoder();
@@ -123,31 +204,56 @@ export function packPlain(value: unknown): Uint8Array {
   return encoder.encode(stringifyPlain(value));
 }
 
-/** Reads what `packPlain` has written. */
+/** Reads what `packPlain` has written, with its cycles. */
 export function unpackPlain(bytes: Uint8Array): unknown {
-  return parsePlain(decoder.decode(bytes));
+  return parse(decoder.decode(bytes), true);
 }
+
+/** Values that are nested this deeply may be cyclic. */
+const acyclicDepthMax = 64;
+/** The pairs that the current comparison has reached since it became that deep. */
+let compared: Map<object, Set<object>> | null = null;
 
 /** Deep equality of plain data; maps and sets compare in their order, which a replay reproduces. */
 export function plainEqual(a: unknown, b: unknown): boolean {
+  try {
+    return isEqual(a, b, 0);
+  } finally {
+    compared = null;
+  }
+}
+
+function isEqual(a: unknown, b: unknown, depth: number): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
+  if (depth === acyclicDepthMax) compared ??= new Map();
+  if (compared !== null) {
+    const others = compared.get(a) ?? new Set();
+    // If this pair differs, its first comparison tells.
+    if (others.has(b)) return true;
+    compared.set(a, others.add(b));
+  }
+  return areEqualObjects(a, b, depth + 1);
+}
+
+function areEqualObjects(a: object, b: object, depth: number): boolean {
   if (Array.isArray(a) && Array.isArray(b))
-    return a.length === b.length && a.findIndex((one, at) => !plainEqual(one, b[at])) === -1;
+    return a.length === b.length && a.findIndex((one, at) => !isEqual(one, b[at], depth)) === -1;
   if (a instanceof Uint8Array || b instanceof Uint8Array) {
     if (!(a instanceof Uint8Array && b instanceof Uint8Array) || a.length !== b.length) return false;
     return a.every((byte, i) => byte === b[i]);
   }
   if (a instanceof Map || b instanceof Map)
-    return a instanceof Map && b instanceof Map && plainEqual([...a], [...b]);
+    return a instanceof Map && b instanceof Map && isEqual([...a], [...b], depth);
   if (a instanceof Set || b instanceof Set)
-    return a instanceof Set && b instanceof Set && plainEqual([...a], [...b]);
-  if (ClusterError.is(a) || ClusterError.is(b)) {
-    return ClusterError.is(a) && ClusterError.is(b) && plainEqual(errorFields(a), errorFields(b));
-  }
+    return a instanceof Set && b instanceof Set && isEqual([...a], [...b], depth);
+  if (ClusterError.is(a) || ClusterError.is(b))
+    return ClusterError.is(a) && ClusterError.is(b) && isEqual(errorFields(a), errorFields(b), depth);
+  const [builtInA, builtInB] = [builtInOf(a), builtInOf(b)];
+  if (builtInA !== null || builtInB !== null) return isEqual(builtInA, builtInB, depth);
   const [keysA, keysB] = [Object.keys(a), Object.keys(b)];
   if (Array.isArray(a) !== Array.isArray(b) || keysA.length !== keysB.length) return false;
-  return keysA.every((key) => Object.hasOwn(b, key) && plainEqual((a as never)[key], (b as never)[key]));
+  return keysA.every((key) => Object.hasOwn(b, key) && isEqual((a as never)[key], (b as never)[key], depth));
 }
 
 /** The top-level keys whose value differs, with the new value (`undefined` for a key that went away). */

@@ -21,6 +21,8 @@ const tagLike = fc.constantFrom(
   '$set',
   '$error',
   '$plain',
+  '$js.object',
+  '$js.cycle',
   '__proto__',
 );
 const leaf = fc.oneof(
@@ -93,6 +95,58 @@ describe('plain data', () => {
     expect(plainEqual(error, new ClusterError({ code: 'X', fault: 'bug', message: '', advice: '' }))).toBe(
       false,
     );
+  });
+
+  it.each([
+    [new Date(5), new Date(6)],
+    [new Date(NaN), new Date(0)],
+    [new Error('declined', { cause: new Date(1) }), new Error('declined', { cause: new Date(2) })],
+    [/a+/giu, /a+/u],
+    [new URL('https://example.com/a'), new URL('https://example.com/b')],
+    [Float64Array.of(0, 1.5).subarray(1), Float64Array.of(2)],
+    [Uint8Array.of(1).buffer, Uint8Array.of(2).buffer],
+  ])('preserves %o, and tells it from another', (value, other) => {
+    const back = parsePlain(stringifyPlain(value));
+    expect(back).toBeInstanceOf(value.constructor);
+    expect([plainEqual(back, value), plainEqual(back, other), plainEqual(value, {})]).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+
+  it('preserves the name and the fields of an error, and names what cannot be read', () => {
+    const error = Object.assign(new TypeError('bad'), { code: 'E_BAD' });
+    expect(parsePlain(stringifyPlain({ error, promise: Promise.resolve() }))).toMatchObject({
+      error: { name: 'TypeError', message: 'bad', code: 'E_BAD' },
+      promise: '[Promise]',
+    });
+  });
+
+  it('restores cycles in a checkpoint, and marks them in a trace', () => {
+    const orderOf = (id: number): object => {
+      const order = { id, items: new Map<string, object>(), error: new Error('x') };
+      order.items.set('a', { order, siblings: new Set([order.items]) });
+      order.error.cause = order;
+      return order;
+    };
+    const restored = unpackPlain(packPlain(orderOf(1))) as { error: Error };
+    expect(restored.error.cause).toBe(restored);
+    expect([plainEqual(restored, orderOf(1)), plainEqual(restored, orderOf(2))]).toEqual([true, false]);
+    expect(parsePlain(stringifyPlain(orderOf(1)))).toMatchObject({
+      items: new Map([['a', { order: '[Circular]', siblings: new Set(['[Circular]']) }]]),
+      error: { cause: '[Circular]' },
+    });
+  });
+
+  it('writes and compares objects that all refer to each other', () => {
+    const mesh = (): object => {
+      const nodes = Array.from({ length: 30 }, () => ({ peers: [] as object[] }));
+      for (const node of nodes) node.peers.push(...nodes);
+      return nodes;
+    };
+    expect(stringifyPlain(mesh()).length).toBeLessThan(1_000_000);
+    expect(plainEqual(mesh(), mesh())).toBe(true);
   });
 
   it('reports changed, added and removed keys', () => {
