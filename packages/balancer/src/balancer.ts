@@ -42,7 +42,7 @@ import { HotKeys } from './hot-keys.ts';
 import { type HotKeyRelief, type HotspotEvent, Hotspots } from './hotspots.ts';
 import { BalancerMetrics, type TotalName, totalNames } from './metrics.ts';
 import type { BalancerPorts } from './ports.ts';
-import { type BeginStream, type Close, type Outcome, Route } from './route.ts';
+import { type BeginStream, type Close, Route } from './route.ts';
 import { type Attempt, Runner, type RunOptions } from './run.ts';
 
 /** A change of an endpoint, a hot spot, a hot key or a session. */
@@ -216,6 +216,7 @@ export class Balancer {
     this.#driver = new Driver({
       node: this.config.nodeId ?? 'local',
       name: 'balancer',
+      completions: { OUTCOME: ['routed', 'route'], STREAMING: ['routed', 'route'] },
       core: this.#core,
       clock: this.#publishingClock(ports.clock),
       execute: (effect) => this.#execute(effect),
@@ -517,10 +518,10 @@ export class Balancer {
       this.#metrics?.notRouted();
       return null;
     }
-    return this.#opened(route, core.usesOf(route), core.reason, this.#close);
+    return this.#opened(route, core.usesOf(route), core.reason);
   }
 
-  #opened(route: number, uses: number, reason: RouteReason, close: Close): Route {
+  #opened(route: number, uses: number, reason: RouteReason): Route {
     const core = this.#core;
     const place = core.placeOf(route, uses);
     const nodeId = core.nameAt(place);
@@ -528,7 +529,7 @@ export class Balancer {
     const isFar = core.tierAt(place) === 2;
     if (isFar) this.#add('cross_dc_queries');
     if (this.#holders === undefined ? !isFar : this.#holders.includes(nodeId)) this.#add('locality_hits');
-    return new Route(nodeId, reason, close, route, uses, this.#beginStream);
+    return new Route(nodeId, reason, this.#close, route, uses, this.#beginStream);
   }
 
   #add(name: TotalName): void {
@@ -584,15 +585,7 @@ export class Balancer {
   #execute(effect: BalancerEffect): void {
     if (effect.type === 'routed') {
       const { route, reason } = effect;
-      const tracer = this.#tracer;
-      const cause = tracer?.cause ?? null;
-      // In the trace, the outcome is a consequence of the pick, however much later it comes.
-      const close =
-        tracer === undefined
-          ? this.#close
-          : (outcome: Outcome, at: number, uses: number) =>
-              tracer.within(cause, () => this.#close(outcome, at, uses));
-      this.#routed = this.#opened(placeIn(route), usesIn(route), reason, close);
+      this.#routed = this.#opened(placeIn(route), usesIn(route), reason);
       return;
     }
     if (effect.type === 'explained') {

@@ -1,6 +1,7 @@
 /** @packageDocumentation The balancer on Node, with the system's clock and a random seed. */
 import {
   nodeIdIn,
+  recordedPorts,
   splitTelemetry,
   startWithSignal,
   type TelemetryOptions,
@@ -39,7 +40,7 @@ export async function startBalancer(
     { signal, abortedCode: 'BALANCER_ABORTED', invalidCode: 'BALANCER_ARGUMENT_INVALID', logger },
     () =>
       withRecording({ trace, inspect }, source, (recording) => {
-        const balancer = new Balancer(config, { ...all, clock, seed, tracer: recording.tracer, recording });
+        const balancer = new Balancer(config, { ...all, clock, seed, ...recordedPorts(recording) });
         balancer.setEndpoints(endpoints);
         return balancer;
       }),

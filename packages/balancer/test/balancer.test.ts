@@ -383,6 +383,29 @@ describe('a recorded balancer', () => {
     );
   });
 
+  it('records the reason of each pick', () => {
+    const recorder = new ListRecorder();
+    const tracer = new Tracer({ sink: recorder });
+    const config = { strategy: 'round-robin', ejection: { consecutiveErrors: 1 } } as const;
+    const balancer = new Balancer(config, { clock: new VirtualClock(), seed: 3, tracer });
+    balancer.setEndpoints(['a', 'b', 'c'].map((nodeId) => ({ nodeId })));
+    const home = balancer.pick({ sessionId: 'ann' })?.nodeId;
+    balancer.pick({ sessionId: 'ann', exclude: [home as string] });
+    balancer.pick({ sessionId: 'ann' })?.done({ ok: false });
+    const moved = balancer.pick({ sessionId: 'ann' })?.nodeId;
+    balancer.pick();
+    balancer.pick({ candidates: [moved as string] });
+    const effects = recorder.records.flatMap((record) => (record.kind === 'step' ? record.effects : []));
+    expect(effects.flatMap((effect) => ('because' in effect ? [effect.because] : []))).toEqual([
+      'new session, hashed to this endpoint',
+      `session is pinned to ${home}, which this request may not use`,
+      'session is pinned to this endpoint',
+      `session moved from ${home}, which is ejected`,
+      `chosen by round-robin among 2 endpoints; ${home} is ejected`,
+      `the only eligible endpoint; the request names its candidates; ${home} is ejected`,
+    ]);
+  });
+
   it('names the pick as the cause of its outcome', () => {
     const recorder = new ListRecorder();
     const tracer = new Tracer({ sink: recorder });

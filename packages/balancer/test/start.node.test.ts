@@ -1,7 +1,9 @@
-import { decodeTrace, type Logger } from '@cluster/core';
+import { decodeTrace, type Logger, redactedId, replay } from '@cluster/core';
 import { settle } from '@cluster/sim/testing';
 import { VirtualClock } from '@cluster/sim';
 import { describe, expect, it } from 'vitest';
+import { parseBalancerConfig } from '../src/config.ts';
+import { BalancerCore } from '../src/core/balancer-core.ts';
 import { startBalancer } from '../src/node.ts';
 
 const endpoints = ['a', 'b'];
@@ -12,6 +14,18 @@ function recordingLogger(): Logger & { readonly lines: string[] } {
 }
 
 describe('startBalancer', () => {
+  it('redacts session IDs, so that they can be found and their picks replayed', async () => {
+    await using balancer = await startBalancer({ endpoints, trace: true }, { seed: 1 });
+    for (let i = 0; i < 20; i++) balancer.pick({ sessionId: `cookie-${i}` });
+    const text = await balancer.dumpTrace();
+    expect(text).not.toContain('cookie');
+    expect(text).toContain(redactedId('cookie-7'));
+    const make = (): BalancerCore => new BalancerCore(parseBalancerConfig({}), 1);
+    const replayed = replay(decodeTrace(text).records, 'local', 'balancer', make);
+    expect(replayed).toMatchObject({ steps: 21, divergence: null });
+    expect(await balancer.dumpTrace(undefined, { values: true })).toContain('cookie-7');
+  });
+
   it('stops at the end of its scope, and when its signal fires', async () => {
     const controller = new AbortController();
     const { signal } = controller;

@@ -46,6 +46,7 @@ function errorFields(error: Error): object {
 
 /** The inverse of {@link describeBuiltIn}. An error is returned without its fields. */
 export function createBuiltIn([kind, value]: BuiltIn): unknown {
+  // oxlint-disable-next-line no-restricted-globals -- a given time, not the clock
   if (kind === 'Date') return new Date((value as string | null) ?? NaN);
   if (kind === 'Error') return new Error((value as Error).message);
   if (kind === 'RegExp') return new RegExp(...(value as [string, string]));

@@ -9,6 +9,7 @@ import type { Clock, TimerHandle } from './ports.ts';
 import type { MachineStep } from './stepper.ts';
 import type { CoreState, PackStep, TraceCheckpoint, TraceTimer, TraceView } from './trace.ts';
 import type { Tracer } from './tracer.ts';
+import { type Completions, PendingOperations } from './tracing/completions.ts';
 import { ViewDifference } from './view-difference.ts';
 
 /** The core that a driver runs, and its ports. */
@@ -31,6 +32,8 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
    * be derived from them. Null asks for all values.
    */
   readonly view?: ((changed: readonly MachineStep[] | null) => TraceView) | undefined;
+  /** The inputs that complete an effect's operation. The trace names the step of that effect as their cause, whatever port did the work. */
+  readonly completions?: Completions<I, E>;
   /** Packs steps that have many objects, for the ring of a live node. */
   readonly pack?: PackStep<I | TimerInput, E | TimerEffect>;
   /** The state from which a simulator can continue. Called only while the node is inspected. */
@@ -55,7 +58,9 @@ export class Driver<I extends Typed, E extends Typed> {
   readonly #queued: QueuedInput<I>[] = [];
   readonly #sink: Sink<E>;
   readonly #view: ViewDifference | null;
+  readonly #operations: PendingOperations<I, E> | null;
   // Used only while a step is being recorded.
+  #seq = 0;
   #effects: (E | TimerEffect)[] = [];
   #machines: MachineStep[] = [];
   /** The machines that the tracer knows of. */
@@ -68,13 +73,15 @@ export class Driver<I extends Typed, E extends Typed> {
 
   constructor(options: DriverOptions<I, E>) {
     this.#options = options;
-    const { tracer, view, saved, node, name } = options;
+    const { tracer, view, saved, node, name, completions } = options;
+    this.#operations = tracer && completions ? new PendingOperations(completions) : null;
     this.#view = tracer && view ? new ViewDifference() : null;
     this.#sink = {
       observer: tracer ? { onMachineStep: (step, machine) => this.#observe(step, machine) } : null,
       emit: (effect) => {
         if (tracer === undefined) return this.#execute(effect);
         this.#effects.push(effect);
+        this.#operations?.begin(effect, this.#seq);
         const outer = tracer.effect;
         tracer.effect = effect;
         this.#execute(effect);
@@ -117,7 +124,7 @@ export class Driver<I extends Typed, E extends Typed> {
   dispatch(input: I | TimerInput): void {
     if (this.#stopped) return;
     const { tracer } = this.#options;
-    const cause = tracer?.cause ?? null;
+    const cause = tracer?.cause ?? this.#operations?.causeOf(input) ?? null;
     const message = tracer?.message ?? null;
     if (this.#busy) {
       this.#queued.push({ input, cause, message });
@@ -179,7 +186,8 @@ export class Driver<I extends Typed, E extends Typed> {
     const nowMs = this.#now();
     try {
       if (!tracer) return core.handle(input, nowMs, this.#sink);
-      const seq = tracer.begin();
+      const seq = (this.#seq = tracer.begin());
+      const at = tracer.beganMs;
       let view: TraceView | null = null;
       try {
         tracer.within(seq, () => core.handle(input, nowMs, this.#sink));
@@ -189,7 +197,7 @@ export class Driver<I extends Typed, E extends Typed> {
         const effects = this.#effects;
         tracer.step(
           { kind: 'step', seq, t: nowMs, node, core: name, input, cause, machines, effects },
-          { message, view },
+          { message, view, at },
           pack,
         );
         this.#machines = [];

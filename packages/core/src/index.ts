@@ -113,6 +113,9 @@ export {
   type TraceView,
 } from './trace.ts';
 export { Tracer, type TracerOptions, type WatchedCore } from './tracer.ts';
+export type { Completions } from './tracing/completions.ts';
+export { type Notable, notableOf } from './tracing/notable.ts';
+export { redactedId } from './tracing/redacted-id.ts';
 export {
   type DumpTraceOptions,
   noRecording,

@@ -57,6 +57,7 @@ export { closestName } from './suggestion.ts';
 export { TokenBuckets } from './token-buckets.ts';
 export { askUser, callUser } from './user-callback.ts';
 export { emptyView, OwnValues } from './view-difference.ts';
-export { isSharedTrace, nodeIdIn } from './tracing/recording.ts';
+export { isSharedTrace, nodeIdIn, recordedPorts } from './tracing/recording.ts';
+export { hashText } from './tracing/redacted-id.ts';
 export { liveState } from './tracing/live-state.ts';
 export { detached } from './async-context.ts';

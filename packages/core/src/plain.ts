@@ -17,11 +17,11 @@ const tags: Readonly<Record<string, (inner: unknown, from: Decoder) => unknown>>
   $number: Number,
   $undefined: () => undefined,
   $map: (inner, from) =>
-    from.fill(new Map(), (map) => {
+    from.collect(new Map(), (map) => {
       for (const [key, value] of inner as [unknown, unknown][]) map.set(from.decode(key), from.decode(value));
     }),
   $set: (inner, from) =>
-    from.fill(new Set(), (set) => {
+    from.collect(new Set(), (set) => {
       for (const item of inner as unknown[]) set.add(from.decode(item));
     }),
   $error: (inner, from) => new ClusterError(from.fields(inner as object) as ClusterErrorOptions),
@@ -161,7 +161,7 @@ class Decoder {
     return value;
   }
 
-  fill<T extends object>(container: T, add: (container: T) => void): T {
+  collect<T extends object>(container: T, add: (container: T) => void): T {
     this.#ancestors?.push(container);
     add(container);
     this.#ancestors?.pop();

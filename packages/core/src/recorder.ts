@@ -10,6 +10,7 @@ import type {
   TraceSink,
   TraceStep,
 } from './trace.ts';
+import { History } from './tracing/history.ts';
 
 const packedInput = { type: 'PACKED' };
 
@@ -19,6 +20,8 @@ const packedInput = { type: 'PACKED' };
  * When a checkpoint leaves the ring, it is kept beside it until a later step of its core leaves the ring, too. So each
  * checkpoint in a dump is followed by all later steps of its core, and the dump can be replayed. At most `capacity`
  * such checkpoints are kept: cores that come and go without a step would otherwise add up.
+ *
+ * With `rareStepsMax`, rare transitions and their causes outlive the ring, and a dump has the state of each core wherever steps are missing.
  */
 export class RingRecorder implements TraceSink {
   readonly #capacity: number;
@@ -27,8 +30,11 @@ export class RingRecorder implements TraceSink {
   readonly #ring: (TraceEvent | undefined)[] = [];
   readonly #bytesOf: number[] = [];
   readonly #packed: (PackedStep | null)[] = [];
-  /** By core: the checkpoint that has left the ring, and which later steps in the ring still need. */
-  readonly #evictedCheckpoints = new Map<string, TraceCheckpoint>();
+  /** By core name, one for each node: the checkpoint that has left the ring, and which later steps in the ring still need. */
+  readonly #evictedCheckpoints = new Map<string, readonly TraceCheckpoint[]>();
+  readonly #history: History | null;
+  /** For the history: where in the ring a step is, at its `seq` modulo the capacity. */
+  readonly #placeOf: Uint32Array;
   /** The machine definitions of all steps so far, each with the number of its record. They outlive the ring. */
   readonly #definitions: (readonly [number: number, MachineDefinition])[] = [];
   readonly #pages = new Pages();
@@ -41,10 +47,14 @@ export class RingRecorder implements TraceSink {
    * @param capacity records kept; default 4,096.
    * @param bytesMax bytes that the steps in the ring may carry, such as commands and snapshot chunks: without a limit, they would fill the
    * memory. Default 16 MiB.
+   * @param rareStepsMax how many rare transitions and causes outlive the ring. The ring gives up a record for each, up to a quarter of its
+   * capacity. Default: none.
    */
-  constructor(capacity = 4096, bytesMax = 16 * 1024 * 1024) {
+  constructor(capacity = 4096, bytesMax = 16 * 1024 * 1024, rareStepsMax = 0) {
     this.#capacity = Math.max(1, capacity);
     this.#bytesMax = bytesMax;
+    this.#history = rareStepsMax === 0 ? null : new History(rareStepsMax, (seq) => this.#find(seq));
+    this.#placeOf = new Uint32Array(rareStepsMax === 0 ? 0 : this.#capacity);
   }
 
   /** How many records have left the ring. */
@@ -76,6 +86,7 @@ export class RingRecorder implements TraceSink {
 
   record(record: TraceEvent): void {
     if (record.kind !== 'step') return this.#add(record, null, 0);
+    this.#history?.observe(record);
     const { input, effects } = record;
     // An effect mostly carries the same bytes as the input, so they count once.
     let bytes = bytesIn(input);
@@ -86,6 +97,7 @@ export class RingRecorder implements TraceSink {
   recordPacked(step: TraceStep, pack: PackStep): void {
     const packed = pack(step.input as never, step.effects as never, this.#keep);
     if (packed === null) return this.record(step);
+    this.#history?.observe(step);
     // Emptied, not replaced: V8 allocates steps in the old generation, as most stay in the ring. Even a dead one would keep all its
     // objects alive.
     (step.effects as unknown[]).length = 0;
@@ -93,7 +105,8 @@ export class RingRecorder implements TraceSink {
   }
 
   #add(record: TraceEvent, packed: PackedStep | null, bytes: number): void {
-    if (this.#count - this.#dropped === this.#capacity) this.#dropOldest();
+    const capacity = this.#capacity - Math.min(this.#history?.size ?? 0, this.#capacity >> 2);
+    while (this.#count - this.#dropped >= capacity) this.#dropOldest();
     while (this.#dropped < this.#count && this.#bytes + bytes > this.#bytesMax) this.#dropOldest();
     if (record.kind === 'step' && record.definitions !== undefined)
       for (const definition of record.definitions) this.#definitions.push([this.#count, definition]);
@@ -102,40 +115,56 @@ export class RingRecorder implements TraceSink {
     this.#packed[at] = packed;
     this.#bytesOf[at] = bytes;
     this.#bytes += bytes;
+    if (this.#history !== null && record.kind === 'step') this.#placeOf[record.seq % this.#capacity] = at;
+  }
+
+  #find(seq: number): TraceStep | undefined {
+    const record = this.#ring[this.#placeOf[seq % this.#capacity] as number];
+    return record?.kind === 'step' && record.seq === seq ? record : undefined;
   }
 
   #dropOldest(): void {
     const at = this.#dropped++ % this.#capacity;
     const old = this.#ring[at] as TraceEvent;
+    if (this.#history?.wants(old) === true) this.#history.keep(unpacked(old, this.#packed[at]) as TraceStep);
+    else this.#history?.skip(old);
     this.#ring[at] = undefined;
     this.#packed[at] = null;
     this.#bytes -= this.#bytesOf[at] ?? 0;
     this.#pages.dropBefore(this.#dropped);
     const checkpoints = this.#evictedCheckpoints;
-    if (checkpoints.size === 0 && old.kind !== 'checkpoint') return;
-    const core = `${old.node}/${old.core}`;
-    checkpoints.delete(core);
-    if (old.kind !== 'checkpoint') return;
-    checkpoints.set(core, old);
+    const before = checkpoints.get(old.core);
+    if (before === undefined && old.kind !== 'checkpoint') return;
+    const needed = before?.filter(({ node }) => node !== old.node) ?? [];
+    if (old.kind === 'checkpoint') needed.push(old);
+    checkpoints.delete(old.core);
+    if (needed.length > 0) checkpoints.set(old.core, needed.slice(-this.#capacity));
     const [oldest] = checkpoints.keys();
     if (checkpoints.size > this.#capacity && oldest !== undefined) checkpoints.delete(oldest);
   }
 
   /** The records as they are now, in order behind a header. They are unpacked as they are read, while the ring may move on. */
   dump(header: TraceHeader): Generator<TraceRecord> {
-    const checkpoints = [...this.#evictedCheckpoints.values()];
+    const checkpoints = [...this.#evictedCheckpoints.values()].flat();
+    const history = this.#history;
+    const older = history?.steps() ?? [];
     const [ring, packed, from, to] = [this.#ring.slice(), this.#packed.slice(), this.#dropped, this.#count];
     const capacity = this.#capacity;
     const define = (step: TraceStep): TraceStep => this.withDefinitions(step, 0, from);
     this.#pages.pin();
     return (function* (): Generator<TraceRecord> {
       yield header;
-      yield* checkpoints;
       let hasDefined = false;
+      const defined = (step: TraceStep): TraceStep => {
+        if (hasDefined) return step;
+        hasDefined = true;
+        return define(step);
+      };
+      for (const step of older) yield defined(step);
+      yield* checkpoints;
       for (let at = from; at < to; at++) {
         const record = unpacked(ring[at % capacity] as TraceEvent, packed[at % capacity]);
-        yield record.kind === 'step' && !hasDefined ? define(record) : record;
-        hasDefined ||= record.kind === 'step';
+        yield record.kind === 'step' ? defined(history?.withRepeats(record) ?? record) : record;
       }
     })();
   }

@@ -69,13 +69,15 @@ export function replay<C extends ProtocolCore<never, never>>(
   return { core, steps: count, divergence: null };
 }
 
-/** Removes the prose next to each stable error code, so that rewording a message does not make older traces diverge. */
+/** Removes the prose next to each stable error code, and the explanation of a balancer's pick, so that rewording a message does not make older traces diverge. */
 function withoutWording(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutWording);
   if (ClusterError.is(value)) return [value.code, value.fault, value.retry, value.stateChanged];
   if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype)
     return value;
   const hasCode = 'code' in value && typeof value.code === 'string';
-  const fields = Object.entries(value).filter(([name]) => !hasCode || name !== 'reason');
+  const fields = Object.entries(value).filter(
+    ([name]) => name !== 'because' && (!hasCode || name !== 'reason'),
+  );
   return Object.fromEntries(fields.map(([name, field]) => [name, withoutWording(field)]));
 }

@@ -5,6 +5,9 @@
  * So any point is reached by replaying the inputs after the nearest checkpoint. `cause` is the `seq` of the step whose
  * effect led to this input, which makes the whole file a causal graph. A simulated network adds each message that it
  * was given, and what became of it.
+ *
+ * A live node adds steps that no core has taken. Those of the core `world` are `PAUSED` and `RESUMED` around a stall, `LOGGED` for a
+ * warning or an error, and `MISSED` where steps were not kept. `STATE` has what such steps changed in a core.
  */
 import * as z from 'zod';
 import { ClusterError, describeError } from './errors.ts';
@@ -69,7 +72,7 @@ export interface TraceStep {
   /** Monotonic milliseconds by the node's own clock (virtual in a simulation). */
   readonly t: number;
   /**
-   * The time that all nodes share: simulated milliseconds, or a live node's wall clock. Absent where it equals `t`.
+   * The time that all nodes share: simulated milliseconds, or a live node's wall clock when the step began. Absent where it equals `t`.
    */
   readonly at?: number;
   readonly node: string;
@@ -88,6 +91,8 @@ export interface TraceStep {
    * on. The first one with an ID also applies to nodes that have none of their own. Traces of 0.3 and earlier have no definitions.
    */
   readonly definitions?: readonly MachineDefinition[];
+  /** In a dump: how many earlier rare steps of the same kind and subject were not kept. */
+  readonly repeats?: number;
 }
 
 /**
@@ -304,6 +309,7 @@ const record = z.discriminatedUnion('kind', [
     effects: z.array(typed),
     view,
     definitions: z.array(z.object({ id: z.string(), root: stateDefinition })).optional(),
+    repeats: id.optional(),
   }),
   z.object({
     kind: z.literal('checkpoint'),
@@ -375,6 +381,7 @@ function isValidRecord(value: unknown): boolean {
         value['definitions'] === undefined &&
         (value['at'] === undefined || Number.isFinite(value['at'])) &&
         (value['message'] === undefined || isCount(value['message'])) &&
+        (value['repeats'] === undefined || isCount(value['repeats'])) &&
         isTyped(value['input']) &&
         isAll(value['machines'], isMachineStep) &&
         isAll(value['effects'], isTyped) &&

@@ -57,6 +57,9 @@ export class Tracer {
   /** The definitions that wait for the next step of their node. */
   readonly #unrecorded = new Map<string, readonly MachineDefinition[]>();
   #seq = 0;
+  #beganMs: number | undefined;
+  /** The node of the latest step. */
+  #node = 'local';
   #cause: number | null = null;
   #message: number | null = null;
   /** The effect of the current step that is being executed, or null. */
@@ -74,6 +77,11 @@ export class Tracer {
   /** The latest step that has begun; 0 before the first. */
   get latest(): number {
     return this.#seq;
+  }
+
+  /** When the latest step began, by the time that all nodes share; undefined if there is no such time. */
+  get beganMs(): number | undefined {
+    return this.#beganMs;
   }
 
   /** The step whose effects are being executed; null between steps. */
@@ -106,7 +114,32 @@ export class Tracer {
 
   /** The number of the step that begins now. */
   begin(): number {
+    this.#beganMs = this.#sharedMs?.();
     return ++this.#seq;
+  }
+
+  /**
+   * Records something that happened to a live process outside of its cores, as a step of the core `world`.
+   *
+   * @param place `t` is the present, and `agoMs` dates the step back. `node` defaults to that of the latest step.
+   * @returns the number of the step.
+   */
+  happened(
+    input: Typed,
+    place: {
+      readonly t: number;
+      readonly cause: number | null;
+      readonly agoMs?: number;
+      readonly node?: string | undefined;
+    },
+  ): number {
+    const { t, cause, agoMs = 0, node = this.#node } = place;
+    const seq = this.begin();
+    this.step(
+      { kind: 'step', seq, t: t - agoMs, node, core: 'world', input, cause, machines: [], effects: [] },
+      { message: null, view: null, at: (this.#beganMs ?? t) - agoMs },
+    );
+    return seq;
   }
 
   /** Has the node's next step carry the definition of a machine, unless the trace already implies it: see `TraceStep.definitions`. */
@@ -124,11 +157,17 @@ export class Tracer {
   /** Records a step. `at`, `message` and `view` are added only where they carry information. */
   step(
     record: Omit<TraceStep, 'at' | 'message' | 'view'>,
-    { message, view }: { readonly message: number | null; readonly view: TraceView | null },
+    more: {
+      readonly message: number | null;
+      readonly view: TraceView | null;
+      /** Default: now. */
+      readonly at?: number | undefined;
+    },
     pack?: PackStep,
   ): void {
     const whole: Writable<TraceStep> = record;
-    const at = this.#sharedMs?.() ?? record.t;
+    const { message, view, at = this.#sharedMs?.() ?? record.t } = more;
+    this.#node = record.node;
     if (at !== record.t) whole.at = at;
     if (message !== null) whole.message = message;
     if (view !== null) whole.view = view;
@@ -173,6 +212,7 @@ export class Tracer {
   ): number {
     if ((core.checkpointBytes ?? 0) > this.#bytesMax) return this.#every;
     const state = core.checkpoint();
+    this.#node = node;
     const record = {
       kind: 'checkpoint',
       seq: this.#seq,

@@ -57,6 +57,24 @@ const set = (timer: string, delayMs: number): Effect => ({ type: 'setTimer', tim
 const cancel = (timer: string): Effect => ({ type: 'cancelTimer', timer });
 const ask = (name: string): Effect => ({ type: 'ask', name });
 
+it('names the step that began an operation as the cause of its completion, in any order', () => {
+  const recorder = new ListRecorder();
+  const driver = new Driver<Input, Exclude<Effect, TimerEffect>>({
+    node: 'n1',
+    name: 'obedient',
+    core: new ObedientCore(),
+    clock: new VirtualClock(),
+    execute: () => undefined,
+    onBug: () => undefined,
+    tracer: new Tracer({ sink: recorder }),
+    completions: { DONE: ['ask', 'name'] },
+  });
+  for (const name of ['a', 'b']) driver.dispatch({ type: 'DO', what: [ask(name)] });
+  for (const name of ['b', 'a', 'unknown']) driver.dispatch({ type: 'DONE', name });
+  const steps = recorder.records.filter((record) => record.kind === 'step');
+  expect(steps.map(({ cause }) => cause)).toEqual([null, null, 2, 1, null]);
+});
+
 describe('the driver', () => {
   it('gives a core one input at a time: synchronous completions wait for the end of the step', () => {
     const { core, does } = obedient();

@@ -6,6 +6,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import {
   decodeTrace,
+  notableOf,
+  type TraceStep,
   ListRecorder,
   type PackStep,
   type Recording,
@@ -125,4 +127,42 @@ it('keeps a shared trace open when one of its packages stops', async () => {
   expect(() => createRecording({ trace, inspect: true }, source)).toThrow('option of startTrace()');
   await trace.stop();
   expect(second.inspectUrl).toBeNull();
+});
+
+const stepsIn = (text: string): TraceStep[] => decodeTrace(text).records.filter((one) => one.kind === 'step');
+
+it('records a stall before the first step after it, dated from when it began', async () => {
+  const recording = createRecording({ trace: true }, source);
+  await recording.open();
+  onTestFinished(() => recording.close());
+  propose(recording);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
+  propose(recording);
+  const steps = stepsIn(await recording.dump());
+  const [paused, resumed] = steps.slice(1) as [TraceStep, TraceStep];
+  expect(steps.slice(0, 4).map(({ input }) => input.type)).toEqual([
+    'PROPOSE',
+    'PAUSED',
+    'RESUMED',
+    'PROPOSE',
+  ]);
+  expect(resumed).toMatchObject({ node: 'a', core: 'world', cause: paused.seq });
+  expect((resumed.at as number) - (paused.at as number)).toBeGreaterThanOrEqual(195);
+  expect(notableOf(resumed)?.kind).toBe('stall');
+});
+
+it('records warnings with their code, and redacts what may be application data', async () => {
+  const lines: string[] = [];
+  const logger = { log: (_level: string, message: string) => void lines.push(message) };
+  const recording = createRecording({ trace: { steps: 2 } }, { ...source, logger });
+  recording.logger?.log('info', 'started');
+  recording.logger?.log('warn', 'cannot write', { error: 'DISK_FULL: No space.', peer: 'b', session: 'ann' });
+  recording.logger?.log('error', 'handler threw', { error: new Error('card 4111') });
+  for (let count = 0; count < 10; count++) propose(recording);
+  expect(lines).toEqual(['started', 'cannot write', 'handler threw']);
+  const [full, threw] = stepsIn(await recording.dump()) as [TraceStep, TraceStep];
+  expect(notableOf(full)).toMatchObject({ kind: 'failure', code: 'DISK_FULL', subject: 'b' });
+  expect(full.input).toMatchObject({ fields: { error: 'DISK_FULL: No space.', session: '(3 characters)' } });
+  expect(threw.input).toMatchObject({ fields: { error: '(9 characters)' } });
+  expect(await recording.dump(undefined, { values: true })).toContain('card 4111');
 });

@@ -5,7 +5,7 @@ import {
   type CallOptions,
   callUser,
   type Clock,
-  type ClusterError,
+  ClusterError,
   describeError,
   Driver,
   type DumpTraceOptions,
@@ -19,7 +19,6 @@ import {
   rateLimitedLogger,
   type Recording,
   type TimerHandle,
-  type Tracer,
 } from '@cluster/core';
 import { calls, peerOf } from './arguments.ts';
 import { type HealthConfig, parseHealthConfig } from './config.ts';
@@ -60,7 +59,6 @@ export class HealthMonitor {
   readonly #recording: Recording;
   /** Why the latest probe of a peer failed, if the prober gave a reason. */
   readonly #probeErrors = new Map<string, unknown>();
-  readonly #tracer: Tracer | undefined;
   readonly #events: EventHub<HealthEvent, EventsOverflow>;
   readonly #awaitingSettled = new Set<() => void>();
   readonly #totals = { checks: 0, failedChecks: 0, routeOptimizations: 0 };
@@ -95,10 +93,10 @@ export class HealthMonitor {
       logger: this.#logger,
       onOverflow: (dropped) => ({ type: 'Overflow', dropped }),
     });
-    this.#tracer = ports.tracer;
     this.#driver = new Driver({
       node: this.config.nodeId ?? 'local',
       name: 'health',
+      completions: { PROBE_DONE: ['sendProbe', 'probe'] },
       core: this.#core,
       clock: this.#publishingClock(ports.clock),
       execute: (effect) => this.#execute(effect),
@@ -356,8 +354,6 @@ export class HealthMonitor {
   }
 
   #probe(peer: string, probe: number, count: number): void {
-    const tracer = this.#tracer;
-    const cause = tracer?.cause ?? null;
     const end = this.#measure(peer);
     this.#probeErrors.delete(peer);
     const complete = (outcome: Outcome<number | ProbeAnswer> | null): void => {
@@ -366,11 +362,11 @@ export class HealthMonitor {
       const answer = outcome?.ok === true ? asAnswer(outcome.value) : null;
       const roundTripMs = answer === null ? null : withoutStall(answer.roundTripMs);
       const datagrams = answer?.datagrams ?? undefined;
-      const input = { type: 'PROBE_DONE', peer, probe, roundTripMs } as const;
+      const error = outcome?.ok === false ? outcome.error : null;
+      const failure = ClusterError.is(error) && { code: error.code, reason: error.message };
+      const input = { type: 'PROBE_DONE', peer, probe, roundTripMs, ...failure } as const;
       const isCounted = datagrams !== undefined && isCount(datagrams.sent, datagrams.answered);
-      const step = (): void => this.#driver.dispatch(isCounted ? { ...input, datagrams } : input);
-      // In the trace, the probe is the cause of its response, however late that arrives.
-      this.#run(tracer ? () => tracer.within(cause, step) : step);
+      this.#run(() => this.#driver.dispatch(isCounted ? { ...input, datagrams } : input));
     };
     const threw = (error: unknown): void => {
       this.#limitedLogger.log('error', 'prober threw', { peer, error: describeError(error) });

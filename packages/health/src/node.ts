@@ -2,6 +2,7 @@
 import {
   argumentError,
   nodeIdIn,
+  recordedPorts,
   splitTelemetry,
   startWithSignal,
   type TelemetryOptions,
@@ -59,7 +60,7 @@ export async function startHealth(
       withRecording(
         { trace, inspect },
         { nodeId, code: 'HEALTH_CONFIG_INVALID', logger, tracer },
-        (recording) => watchHosts(hosts, config, { ...all, tracer: recording.tracer, recording }),
+        (recording) => watchHosts(hosts, config, { ...all, ...recordedPorts(recording) }),
       ),
   );
 }

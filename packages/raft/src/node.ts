@@ -3,6 +3,7 @@ import {
   type AnyLogger,
   type Disk,
   type Metrics,
+  recordedPorts,
   type Recording,
   runTask,
   splitTelemetry,
@@ -183,7 +184,7 @@ function startReplica(
   const source = { nodeId: config.nodeId, code: 'RAFT_CONFIG_INVALID', logger, tracer };
   const start = async (recording: Recording): Promise<Raft> => {
     const storage = await open();
-    const all = { ...ports, ...storage.ports, seed: systemRandom.u32(), tracer: recording.tracer, recording };
+    const all = { ...ports, ...storage.ports, seed: systemRandom.u32(), ...recordedPorts(recording) };
     try {
       return await Raft.start(config, all as RaftPorts, storage.close);
     } catch (error) {

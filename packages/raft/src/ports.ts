@@ -272,6 +272,8 @@ export interface RaftPorts {
   readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;
+  /** The name of the group in a trace, for a process that runs several. */
+  readonly groupName?: string | undefined;
   /** Backs `dumpTrace()` and `inspectUrl`. `startRaft` creates it from the options `trace` and `inspect`. */
   readonly recording?: Recording | undefined;
 }

@@ -44,7 +44,12 @@ import type { MemberChange } from './core/configuration-changes.ts';
 import { RaftCore } from './core/raft-core.ts';
 import type { Rules } from './core/rules.ts';
 import { ownerBytesMax } from './core/sessions.ts';
-import type { PersistEffect, RaftEffect, RaftInput } from './core/inputs-and-effects.ts';
+import {
+  type PersistEffect,
+  raftCompletions,
+  type RaftEffect,
+  type RaftInput,
+} from './core/inputs-and-effects.ts';
 import type { Annotations, StorageRecord } from './core/storages.ts';
 import { heldLog, type HeldState } from './backup/backup.ts';
 import type { Draft, FailureCause, SessionKey, SessionRecord, SnapshotMeta } from './core/types.ts';
@@ -68,7 +73,7 @@ import { recoverSessions } from './session-recovery.ts';
 import { type AppliedState, noSnapshots, SnapshotExecutor } from './snapshots/executor.ts';
 import { StateMachineCaller } from './state-machine-caller.ts';
 import { recoverState } from './state-recovery.ts';
-import { raftView } from './view.ts';
+import { namedRaftView } from './view.ts';
 import { decodeMessage, encodeMessage, groupOf } from './wire.ts';
 
 type Phase = 'idle' | 'starting' | 'running' | 'stopped';
@@ -178,7 +183,8 @@ export class RaftReplica {
       execute: (effect) => this.#execute(effect),
       onBug: (error) => this.#stopWith(errors.bugFound(this.config.groupId, error)),
       tracer: ports.tracer,
-      view: raftView(this.core),
+      view: namedRaftView(this.core, ports.groupName),
+      completions: raftCompletions,
       pack: packStep,
       // Live observers of a node do not see its commands.
       saved: () => ({ settings: coreConfig, state: this.core.saved(false) }),
@@ -752,7 +758,7 @@ export class RaftReplica {
         this.#dispatch({ type: 'PERSISTED', sequence });
         if (this.#isLogIncomplete && own !== undefined && own.loss === undefined) this.#logRepaired();
         this.#calls.pump();
-      } else this.#fail('storage', outcome.error);
+      } else this.#fail('storage', outcome.error, { sequence });
     };
     this.#storage.write(
       this.config.groupId,
@@ -801,9 +807,9 @@ export class RaftReplica {
     this.logger.log(level, message, fields);
   }
 
-  #fail(what: FailureCause, error: ClusterError): void {
+  #fail(what: FailureCause, error: ClusterError, write?: Pick<PersistEffect, 'sequence'>): void {
     this.#cause = error;
-    this.#dispatch({ type: 'FAILED', what, reason: error.message });
+    this.#dispatch({ type: 'FAILED', what, reason: error.message, code: error.code, ...write });
   }
 
   #stopWith(error: ClusterError): void {

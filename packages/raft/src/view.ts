@@ -32,6 +32,12 @@ export function raftView(core: RaftCore): () => TraceView {
   };
 }
 
+/** The same with the name of the group, if it has one. The name never changes, so only the whole view has it. */
+export function namedRaftView(core: RaftCore, group: string | undefined): (changed: unknown) => TraceView {
+  const view = raftView(core);
+  return (changed) => (changed === null && group !== undefined ? { group, ...view() } : view());
+}
+
 /** The last entries of the log, each like `33@6 command`. */
 function latestEntries({ log }: RaftCore): readonly string[] {
   const shown: string[] = [];

@@ -150,6 +150,14 @@ export class SwimEngine {
       execute: (effect) => this.#executor.execute(effect),
       onBug: (error) => this.#failOnBug(error),
       tracer: ports.tracer,
+      completions: {
+        EXCHANGE_ANSWERED: ['startExchange', 'exchange'],
+        EXCHANGE_FAILED: ['startExchange', 'exchange'],
+        INCARNATION_STORED: ['storeIncarnation'],
+        SEEDS_RESOLVED: ['resolveSeeds'],
+        SEED_NAMES_RESOLVED: ['resolveSeedNames'],
+        STREAM_PING_ANSWERED: ['streamPing'],
+      },
       view: (changed) => this.#core.view(changed),
       saved: () => ({ settings: config, state: unpackPlain(this.#core.checkpoint()) }),
     });

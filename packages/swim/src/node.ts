@@ -1,11 +1,12 @@
 /** @packageDocumentation Membership on Node, with UDP and TCP sockets, AES-GCM encryption and a data directory. */
 import {
+  type Address,
   type AnyLogger,
+  argumentError,
   type Metrics,
+  recordedPorts,
   splitTelemetry,
   startWithSignal,
-  type Address,
-  argumentError,
   type TelemetryOptions,
   toAddress,
   type TraceOptions,
@@ -122,8 +123,7 @@ export async function startSwim(options: SwimOptions, ports: SwimExtras = {}): P
     withRecording(
       { trace, inspect },
       { nodeId: config.name, code: 'SWIM_CONFIG_INVALID', logger, tracer },
-      (recording) =>
-        Swim.start(config, { ...swimPorts(config, extras), tracer: recording.tracer, recording }),
+      (recording) => Swim.start(config, { ...swimPorts(config, extras), ...recordedPorts(recording) }),
     ),
   );
   if (seeds.length > 0) joinInBackground(swim, seeds);

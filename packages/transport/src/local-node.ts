@@ -104,6 +104,13 @@ export class LocalNode {
       tracer: ports.tracer,
       execute,
       onBug,
+      completions: {
+        DIALLED: ['dial', 'connection'],
+        DIAL_FAILED: ['dial', 'connection'],
+        HELLO_ACK: ['sendHello', 'connection'],
+        REFUSED: [['sendHello', 'sendHelloAck'], 'connection'],
+        DRAINED: ['drain', 'connection'],
+      },
       view: (changed) => {
         const touched = [...this.touched];
         this.touched.clear();

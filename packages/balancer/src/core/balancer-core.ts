@@ -4,6 +4,7 @@
  */
 import {
   type ActionOf,
+  hashText,
   type MachineStep,
   MachineTable,
   packPlain,
@@ -28,6 +29,7 @@ import type { BalancerEffect, BalancerInput, Restrictions } from './messages.ts'
 import { hangingShare, isLatency, observeLateness, observeLatency, observeLoad } from './observations.ts';
 import { takeOutliers } from './outliers.ts';
 import { OpenRoutes, placeIn, routeId, usesIn } from './open-routes.ts';
+import { pickReason, unavailableEndpoints } from './pick-reason.ts';
 import { homeOf } from './rendezvous.ts';
 import { StatementCosts } from './statement-costs.ts';
 import { takeSubset } from './subset.ts';
@@ -35,6 +37,7 @@ import { choose, lowest, PlaceList, type PickView, rate } from './strategy.ts';
 import { adaptive, derive } from './strategies/adaptive.ts';
 import { strategies } from './strategies/index.ts';
 
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
 type Out = Sink<BalancerEffect>;
 type Input<T extends BalancerInput['type']> = Extract<BalancerInput, { type: T }>;
 
@@ -63,7 +66,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #routes = new OpenRoutes();
   readonly #costs = new StatementCosts();
   readonly #learning = new Learning();
-  readonly #view: { -readonly [K in keyof PickView]: PickView[K] };
+  readonly #view: Writable<PickView>;
   #strategy: StrategyName;
   #picks = 0;
   #turns = 0;
@@ -90,6 +93,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #changed: Set<number> | null = null;
   /** The last pick that was chosen by costs, as the view shows it. */
   #picked: string | null = null;
+  /** The endpoints that are out of service, for the reason of a pick; null if they have changed since the last one. */
+  #unavailable: string | null = null;
 
   constructor(config: BalancerConfig, seed: number) {
     this.#config = config;
@@ -290,13 +295,27 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (!this.#comparisonArmed) this.#armComparison(out);
     const uses = this.#routes.usesOf(route);
     const place = this.#routes.endpointOf(route, uses);
-    out.emit({
+    const routed: Writable<Extract<BalancerEffect, { type: 'routed' }>> = {
       type: 'routed',
       route: routeId(route, uses),
       nodeId: this.#table.nameOf(place),
       strategy: this.#strategy,
       reason: this.#reason,
       inFlight: this.inFlightAt(place),
+    };
+    if (out.observer !== null) routed.because = this.#pickReason(input, routed.nodeId);
+    out.emit(routed);
+  }
+
+  #pickReason(restrictions: Restrictions, nodeId: string): string {
+    const modeOf = (name: string): string | undefined => this.#machines.state(name);
+    return pickReason(restrictions, {
+      nodeId,
+      reason: this.#reason,
+      strategy: this.#arm === learnedArm ? 'learned costs' : this.#strategy,
+      among: this.#among.count,
+      unavailable: (this.#unavailable ??= unavailableEndpoints(this.#table, modeOf)),
+      modeOf,
     });
   }
 
@@ -365,10 +384,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       this.#subsetSize *= 2;
       this.#refreshModes();
     }
+    const session = newSession === undefined ? undefined : (restrictions.sessionHash ?? hashText(newSession));
     let among = this.#healthy;
     if (!isFree || this.#probing > 0 || this.#allFail(among)) {
       const probe = this.#sortCandidates(restrictions);
-      if (probe !== -1 && (newSession === undefined || this.#isHome(probe, newSession))) {
+      if (probe !== -1 && (session === undefined || this.#isHome(probe, session))) {
         this.#reason = 'probe';
         return probe;
       }
@@ -382,7 +402,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       if (this.#strategy !== 'adaptive' || newSession !== undefined) this.#keepPreferred(among);
     }
     if (among.count === 0) return -1;
-    if (newSession !== undefined) return homeOf(newSession, this.#table, among);
+    if (session !== undefined) return homeOf(session, this.#table, among);
     this.#view.nowMs = nowMs;
     this.#view.inFlight = this.#routes.size;
     this.#among = among;
@@ -390,7 +410,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   }
 
   /** Whether a session would hash to the probing endpoint if that were healthy. No other session may be pinned to it by a probe. */
-  #isHome(probe: number, session: string): boolean {
+  #isHome(probe: number, session: number): boolean {
     const candidates = new PlaceList();
     for (let i = 0; i < this.#usable.count; i++) candidates.add(this.#usable.list[i] as number);
     if (this.#allFail(candidates)) return true;
@@ -655,6 +675,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #refreshModes(): void {
     const healthy = this.#healthy;
     healthy.clear();
+    this.#unavailable = null;
     this.#probing = 0;
     for (const place of this.#table.places()) {
       const mode = this.#machines.state(this.#table.nameOf(place)) as EndpointMode;

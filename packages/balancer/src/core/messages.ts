@@ -18,6 +18,8 @@ export interface Restrictions {
   readonly isStrict?: boolean | undefined;
   /** The query's session. It is hashed to an endpoint unless `pinned` can take the query. */
   readonly newSession?: string | undefined;
+  /** In a redacted trace: the hash of the session's real ID. */
+  readonly sessionHash?: number | undefined;
   /** Its SQL statement: adaptive learns what it costs at each node. */
   readonly statement?: string | undefined;
 }
@@ -79,6 +81,8 @@ export type BalancerEffect =
       readonly nodeId: string;
       readonly strategy: StrategyName;
       readonly reason: RouteReason;
+      /** The reason in full, for the trace. Absent while none is recorded. */
+      readonly because?: string;
       /** Own requests in flight there, this one included. */
       readonly inFlight: number;
     }

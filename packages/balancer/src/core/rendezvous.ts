@@ -2,16 +2,16 @@
  * Weighted rendezvous hashing (Thaler and Ravishankar, 1996; Schindelhauer and Schomaker, 2005). Balancers that see the same endpoints in
  * service map a session to the same one without coordination, and each endpoint gets sessions in proportion to its weight.
  */
+import { hashText } from '@cluster/core';
 import type { EndpointTable } from './endpoint-table.ts';
 import type { PlaceList } from './strategy.ts';
 
-/** The endpoint with the highest score for the session. The list is never empty. */
-export function homeOf(session: string, table: EndpointTable, { list, count }: PlaceList): number {
-  const seed = hash(session, 0x811c9dc5);
+/** The endpoint with the highest score for the session. The list is never empty. @param seed the hash of the session's ID. */
+export function homeOf(seed: number, table: EndpointTable, { list, count }: PlaceList): number {
   let [home, highest] = [-1, -1];
   for (let i = 0; i < count; i++) {
     const place = list[i] as number;
-    const uniform = (mixed(hash(table.nameOf(place), seed)) + 0.5) / 2 ** 32;
+    const uniform = (mixed(hashText(table.nameOf(place), seed)) + 0.5) / 2 ** 32;
     // The score rises with the hash, so equal weights give the same mapping as unweighted hashing.
     const rank = (table.columns.weight[place] as number) / -Math.log(uniform);
     if (rank <= highest) continue;
@@ -19,13 +19,6 @@ export function homeOf(session: string, table: EndpointTable, { list, count }: P
     highest = rank;
   }
   return home;
-}
-
-/** FNV-1a. */
-function hash(text: string, seed: number): number {
-  let value = seed;
-  for (let i = 0; i < text.length; i++) value = Math.imul(value ^ text.charCodeAt(i), 0x01000193);
-  return value;
 }
 
 /** Names that differ in one character must not rank alike for every session. */

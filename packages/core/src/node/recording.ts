@@ -14,10 +14,12 @@ import {
   type TraceOptions,
   type TraceSettings,
 } from '../tracing/recording.ts';
+import { recordingLogger } from '../tracing/logged-steps.ts';
 import { redactValues } from '../tracing/redact-values.ts';
 import { callUser } from '../user-callback.ts';
 import { systemClock, systemWallClock } from './clock.ts';
 import type { InspectServer } from './inspect-server.ts';
+import { StallWatch } from './stall-watch.ts';
 import { dumpRecords } from './trace-dump.ts';
 
 /** The node that is recorded. */
@@ -43,6 +45,11 @@ export const recordingChannel = 'cluster:recording';
 const defaultSteps = 4096;
 // A larger checkpoint takes more than a few milliseconds, and would delay heartbeats.
 const checkpointBytesMax = 256 * 1024;
+
+const ringBytesMax = 16 * 1024 * 1024;
+
+/** A quarter of the steps may be rare transitions and their causes. Even a small trace has room for those of a few incidents. */
+const rareStepsMaxOf = (steps: number): number => Math.min(Math.max(256, steps >> 2), 4096);
 
 const checkArgument = argumentCheck('CORE_ARGUMENT_INVALID');
 const wallMs = (): number => systemWallClock.nowMs();
@@ -73,7 +80,8 @@ function stepsOf({ trace, inspect }: TraceOptions, { code, tracer }: RecordingSo
 }
 
 /** One package's view of a shared trace, which stays open when that package stops. */
-function borrow(shared: Recording, { inspect }: TraceOptions, { code, tracer }: RecordingSource): Recording {
+function borrow(shared: Recording, { inspect }: TraceOptions, source: RecordingSource): Recording {
+  const { code, tracer, logger, nodeId } = source;
   if (inspect === true || tracer !== undefined)
     throw argumentError(
       code,
@@ -82,6 +90,7 @@ function borrow(shared: Recording, { inspect }: TraceOptions, { code, tracer }: 
   let isClosed = false;
   return {
     tracer: shared.tracer,
+    logger: shared.tracer && recordingLogger(guardedLogger(logger), shared.tracer, systemClock, nodeId),
     get isClosed() {
       return isClosed;
     },
@@ -96,6 +105,18 @@ function borrow(shared: Recording, { inspect }: TraceOptions, { code, tracer }: 
   };
 }
 
+/** The same steps as for a paused process in the simulator, so that the steps of other nodes are merged in between. */
+function recordStall(tracer: Tracer, ms: number): void {
+  // Before the first step, no protocol was running.
+  if (tracer.latest === 0) return;
+  const t = systemClock.nowMs();
+  const [paused, resumed] = [
+    { type: 'PAUSED', ms },
+    { type: 'RESUMED', ms },
+  ];
+  tracer.happened(resumed, { t, cause: tracer.happened(paused, { t, cause: null, agoMs: ms }) });
+}
+
 /** Creates the recording that the options ask for. The caller calls `open()` on start and `close()` on stop. */
 export function createRecording(options: TraceOptions, source: RecordingSource): Recording {
   if (isSharedTrace(options.trace)) return borrow(options.trace.recording, options, source);
@@ -104,7 +125,7 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
   const { nodeId = 'local', config = {} } = source;
   const logger = guardedLogger(source.logger);
   const versions = { node: process.version, ...source.versions };
-  const ring = new RingRecorder(steps);
+  const ring = new RingRecorder(steps, ringBytesMax, rareStepsMaxOf(steps));
   const { onStep } = typeof options.trace === 'object' ? options.trace : {};
   // Without `recordPacked`, which empties a step that the listener may still hold.
   const observed: TraceSink = {
@@ -113,15 +134,17 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
       if (record.kind === 'step') callUser(logger, 'trace.onStep', onStep, record);
     },
   };
+  const stalls: StallWatch = new StallWatch((ms) => recordStall(tracer, ms));
   const tracer = new Tracer({
     sink: onStep === undefined ? ring : observed,
     checkpointBytesMax,
-    sharedMs: wallMs,
+    sharedMs: stalls.wallMs,
   });
   let server: InspectServer | undefined;
   let isClosed = false;
   const recording: Recording = {
     tracer,
+    logger: recordingLogger(logger, tracer, systemClock, source.nodeId),
     get isClosed() {
       return isClosed;
     },
@@ -132,11 +155,14 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
       checkArgument(z.string().min(1).optional(), path, 'dumpTrace(path)');
       const schema = z.strictObject({ values: z.boolean().optional() }).optional();
       const { values = false } = checkArgument(schema, dumpOptions, 'dumpTrace(options)') ?? {};
+      // A stall may have ended just now.
+      stalls.wallMs();
       const note = `live node ${nodeId}; ${ring.dropped} older records were dropped`;
       const records = ring.dump(traceHeader({ versions, config, note }));
       return dumpRecords(values ? records : redactValues(records), path);
     },
     async open() {
+      stalls.start();
       if (options.inspect !== true) return;
       // Loaded on demand, so that programs without `inspect` do not pay for node:http.
       const { InspectServer } = await import('./inspect-server.ts');
@@ -145,6 +171,7 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
     },
     async close() {
       isClosed = true;
+      stalls.stop();
       await server?.close();
     },
   };
@@ -162,8 +189,8 @@ export async function withRecording<T>(
   start: (recording: Recording) => T | Promise<T>,
 ): Promise<T> {
   const recording = createRecording(options, source);
-  await recording.open();
   try {
+    await recording.open();
     return await start(recording);
   } catch (error) {
     await recording.close();

@@ -4,13 +4,14 @@
  */
 import { ClusterError } from '../errors.ts';
 import type { TraceStep } from '../trace.ts';
+import { redactedId } from './redacted-id.ts';
 
 /** Fields whose text names a node, a machine, a state or the like. */
 const namingFields: ReadonlySet<string> = new Set(
   [
     'type kind machine instance timer id from to taken state role status line',
     'node nodeId peer name owner target host datacenter rack clusterName capabilities',
-    'vote leader leaderId voters learners notice outcome decision code fault lease participant participants',
+    'vote leader leaderId voters learners notice outcome decision code fault lease participant participants because level',
   ].flatMap((names) => names.split(' ')),
 );
 
@@ -31,6 +32,7 @@ export function liveStep(step: TraceStep): TraceStep {
 }
 
 function shown(value: unknown, field: string, depth: number): unknown {
+  if (typeof value === 'string' && field === 'newSession') return redactedId(value);
   if (typeof value === 'string')
     return value === '' || (namingFields.has(field) && value.length <= charactersMax)
       ? value
@@ -39,6 +41,9 @@ function shown(value: unknown, field: string, depth: number): unknown {
   if (value instanceof Uint8Array) return `(${value.length} bytes)`;
   if (value instanceof Map || value instanceof Set) return `(${value.size} items)`;
   if (ClusterError.is(value)) return { code: value.code, fault: value.fault };
+  // oxlint-disable-next-line no-restricted-globals -- a given time, not the clock
+  if (value instanceof Date) return value;
+  if (value instanceof Error) return { name: value.name, message: shown(value.message, 'message', depth) };
   if (depth === depthMax) return '(more)';
   if (!Array.isArray(value)) return shownFields(value, depth + 1);
   const items = value.slice(0, itemsMax).map((item) => shown(item, field, depth + 1));

@@ -1,12 +1,13 @@
 /** The portable half of `trace`, `inspect` and `dumpTrace()`, which are the same in every package. */
 import { ClusterError } from '../errors.ts';
+import type { Logger } from '../ports.ts';
 import type { TraceStep } from '../trace.ts';
 import type { Tracer } from '../tracer.ts';
 
 /** How a running node records its steps for `cluster-lab`. */
 export interface TraceOptions {
   /**
-   * Keeps the most recent steps in memory for `dumpTrace()`. `true` keeps 4,096, which takes about 12 MB. `{ steps: 0 }` is the same as
+   * Keeps the most recent steps, and older rare transitions, in memory for `dumpTrace()`. `true` keeps 4,096, which takes about 12 MB. `{ steps: 0 }` is the same as
    * `false`. The result of `startTrace()` makes several packages share one trace. Default: off, unless `inspect` is set or `@cluster/lab/vitest` is loaded.
    */
   readonly trace?: boolean | TraceSettings | SharedTrace | undefined;
@@ -48,7 +49,7 @@ export const nodeIdIn = (trace: TraceOptions['trace']): string | undefined =>
 
 /** What `dumpTrace()` includes. */
 export interface DumpTraceOptions {
-  /** Includes application data: Raft commands, results, snapshot chunks, SQL statements and gossip payloads (which may hold gossip keys). Default: they are redacted. */
+  /** Includes application data: Raft commands, results, snapshot chunks, SQL statements, session IDs, the fields of log lines, and gossip payloads (which may hold gossip keys). Default: they are redacted. */
   readonly values?: boolean | undefined;
 }
 
@@ -56,6 +57,8 @@ export interface DumpTraceOptions {
 export interface Recording {
   /** The tracer for the node's drivers; undefined if nothing is recorded. */
   readonly tracer: Tracer | undefined;
+  /** The node's logger, wrapped so that its warnings and errors are also recorded; absent if nothing is recorded. */
+  readonly logger?: Logger | undefined;
   /** The URL for `cluster-lab --live`; null unless `inspect` is set and the node is running. */
   readonly inspectUrl: string | null;
   /** Whether `close()` was called. */
@@ -65,10 +68,20 @@ export interface Recording {
    * @throws ClusterError `TRACE_DISABLED`, `CORE_ARGUMENT_INVALID` or a `DISK_*` code.
    */
   dump(path?: string, options?: DumpTraceOptions): Promise<string>;
-  /** Starts the inspection server, if `inspect` is set. */
+  /** Starts to watch for stalls, and starts the inspection server if `inspect` is set. */
   open(): Promise<void>;
-  /** Stops the inspection server. Idempotent. */
+  /** Stops what `open` has started. Idempotent. */
   close(): Promise<void>;
+}
+
+/** The ports through which a package records. */
+export function recordedPorts(recording: Recording): {
+  readonly recording: Recording;
+  readonly tracer: Tracer | undefined;
+  readonly logger?: Logger;
+} {
+  const { tracer, logger } = recording;
+  return logger === undefined ? { recording, tracer } : { recording, tracer, logger };
 }
 
 /** The recording of a node that was started without `trace`. */

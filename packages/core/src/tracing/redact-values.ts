@@ -4,6 +4,8 @@
  */
 import { packPlain, unpackPlain } from '../plain.ts';
 import type { TraceRecord } from '../trace.ts';
+import { redactLogFields } from './logged-steps.ts';
+import { hashText, redactedId } from './redacted-id.ts';
 
 /** @returns the replacement, or undefined to descend into the value. */
 type Replace = (value: unknown, field: string) => unknown;
@@ -14,15 +16,25 @@ export function* redactValues(records: Iterable<TraceRecord>): Generator<TraceRe
     swim: inGossip,
     serf: inGossip,
     metadata: inGossip,
+    world: (value, field) => (field === 'fields' ? redactLogFields(value as object) : undefined),
   };
   const redact = (record: TraceRecord): TraceRecord => {
     if (record.kind === 'header') return record;
     const replace = record.core.startsWith('raft:') ? inLog : byCore[record.core];
     if (replace === undefined) return record;
-    if (record.kind !== 'checkpoint') return replaced(record, replace) as TraceRecord;
+    if (record.kind !== 'checkpoint') return replaced(withoutSessionId(record), replace) as TraceRecord;
     return { ...record, state: packPlain(replaced(unpackPlain(record.state), replace)) };
   };
   for (const record of records) yield redact(record);
+}
+
+/** The balancer uses only the hash of a session ID, so a redacted pick still replays. */
+function withoutSessionId(record: TraceRecord): TraceRecord {
+  if (record.kind !== 'step' || !('newSession' in record.input)) return record;
+  const { newSession: id } = record.input;
+  if (typeof id !== 'string') return record;
+  const input = { ...record.input, newSession: redactedId(id), sessionHash: hashText(id) };
+  return { ...record, input };
 }
 
 /** Blanks all bytes, whatever their field is called, so that a new field leaks nothing. */

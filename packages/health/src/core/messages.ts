@@ -16,6 +16,9 @@ export type HealthInput =
       readonly roundTripMs: number | null;
       /** Absent if the prober does not count datagrams. */
       readonly datagrams?: LossRound;
+      /** The error of a failed probe, for the trace. */
+      readonly code?: string;
+      readonly reason?: string;
     }
   /** Total of the bytes that the peer has acknowledged. */
   | { readonly type: 'ACKNOWLEDGED'; readonly peer: string; readonly bytes: number }

@@ -106,6 +106,12 @@ export class LeaseController {
     this.#driver = new Driver({
       node: nodeId,
       name: 'steward',
+      completions: {
+        CLAIMED: ['claim'],
+        LEARNED: ['learn'],
+        END_COMMITTED: ['endLife', 'life'],
+        END_REFUSED: ['endLife', 'life'],
+      },
       core: this.#core,
       clock,
       tracer,

@@ -114,6 +114,7 @@ export class Claims {
     this.#driver = new Driver({
       node: nodeId,
       name: 'claims',
+      completions: { WRITTEN: ['write', 'claim'], FIRST: ['look', 'claim'], REMOVED: ['remove', 'claim'] },
       core: claimsCore,
       clock,
       tracer,

@@ -56,6 +56,12 @@ export class FencingFloor {
     this.#driver = new Driver({
       node: nodeId,
       name: 'fencing',
+      completions: {
+        ERA_READ: ['readEra'],
+        PEERS_ANSWERED: ['askPeers'],
+        WRITTEN: ['writeEra'],
+        FAILED: [['readEra', 'askPeers', 'writeEra']],
+      },
       core,
       clock,
       tracer,

@@ -98,6 +98,7 @@ export class LeaseKeeper implements NodeLease {
     this.#driver = new Driver({
       node: nodeId,
       name: 'life',
+      completions: { TAKEN: ['takeLife'] },
       core: this.#core,
       clock,
       tracer,

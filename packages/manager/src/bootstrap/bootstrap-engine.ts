@@ -147,6 +147,12 @@ export class BootstrapEngine {
     this.#driver = new Driver({
       node: ports.nodeId,
       name: 'bootstrap',
+      completions: {
+        PROMISES_GRANTED: ['requestPromises'],
+        PROMISE_REFUSED: ['requestPromises'],
+        LOG_REPLACED: [['createLog', 'discardLog', 'resetLog']],
+        PEER_REPORTED: ['askRivals'],
+      },
       core: this.#core,
       clock: ports.clock,
       tracer: ports.tracer,

@@ -69,6 +69,16 @@ export class GracefulLeave {
     this.#driver = new Driver({
       node: nodeId,
       name: 'leave',
+      completions: {
+        PERMITTED: ['requestPermit'],
+        DENIED: ['requestPermit'],
+        SESSIONS_DRAINED: ['drainSessions'],
+        LEADERSHIP_TRANSFERRED: ['transferLeadership'],
+        CALLS_FINISHED: ['finishCalls'],
+        LEASE_RELEASED: ['releaseLease'],
+        ANNOUNCED: ['announce'],
+        STEP_FAILED: [['drainSessions', 'transferLeadership', 'finishCalls', 'releaseLease', 'announce']],
+      },
       core: this.#core,
       clock,
       tracer,

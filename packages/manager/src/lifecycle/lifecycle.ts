@@ -64,6 +64,14 @@ export class Lifecycle {
     this.#driver = new Driver({
       node: options.nodeId,
       name: 'manager',
+      completions: {
+        OPENED: ['openComponents'],
+        OPEN_FAILED: ['openComponents'],
+        JOINED: ['contactSeeds'],
+        JOIN_FAILED: ['contactSeeds'],
+        LEFT: ['announceLeave'],
+        CLOSED: ['closeComponents'],
+      },
       core: this.#core,
       clock: options.clock,
       tracer: options.tracer,

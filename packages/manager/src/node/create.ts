@@ -214,7 +214,7 @@ export class ClusterNetworkManager extends PortableManager {
       versions: { 'manager messages': codecHashes.manager, 'raft messages': codecHashes.raft },
       config: { manager: withoutSecrets(config) },
     });
-    const { tracer } = recording;
+    const { tracer, logger: recordedLogger = logger } = recording;
     const admin = new AdminServer({
       manager: () => manager,
       metrics,
@@ -223,12 +223,21 @@ export class ClusterNetworkManager extends PortableManager {
       version: config.version,
       utilization: eventLoopUtilization(),
     });
-    const ports = nodePorts({ nodeId, config, tls, renewal, gossipKeys, logger, metrics, admin });
+    const ports = nodePorts({
+      nodeId,
+      config,
+      tls,
+      renewal,
+      gossipKeys,
+      logger: recordedLogger,
+      metrics,
+      admin,
+    });
     const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
     const manager: ClusterNetworkManager = new ClusterNetworkManager({
       readinessHolds: () => [...manager.#holds].map(({ reason }) => reason),
       onReadinessHolds: (listener) => void (manager.#onHolds = listener),
-      ...composeNode({ ...parts, logger, metrics, tracer }, ports),
+      ...composeNode({ ...parts, logger: recordedLogger, metrics, tracer }, ports),
       recording,
       admin,
       utilization: eventLoopUtilization(),

@@ -39,6 +39,7 @@ export class CommandVersionUpgrade {
     this.#driver = new Driver({
       node: nodeId,
       name: `commandVersion:${group}`,
+      completions: { VERSION_REPORTED: ['queryMembers'] },
       core,
       clock,
       tracer,

@@ -33,6 +33,11 @@ export class Comparison {
     this.#driver = new Driver({
       node: context.nodeId,
       name: `comparison:${shard.group}`,
+      completions: {
+        MEMBERS_REPORTED: ['surveyMembers'],
+        STEP_APPLIED: ['proposeStep'],
+        STEP_FAILED: ['proposeStep'],
+      },
       core,
       clock: context.clock,
       tracer: context.tracer,

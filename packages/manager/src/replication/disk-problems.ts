@@ -106,7 +106,7 @@ export class DiskProblems {
     for (const [code, gauge] of this.#gauges)
       gauge.set(Number(this.current.some((problem) => problem.error.code === code)));
     if (error === null) this.#logger.log('info', `the ${nameOf[task]} no longer waits for the disk`);
-    else this.#logger.log('warn', describeDiskProblem({ task, error }));
+    else this.#logger.log('warn', describeDiskProblem({ task, error }), { code: error.code });
     for (const listener of this.#listeners) listener();
   }
 }

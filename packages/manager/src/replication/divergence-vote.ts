@@ -44,6 +44,7 @@ export class DivergenceVote {
     this.#driver = new Driver({
       node: nodeId,
       name: `divergence:${group}`,
+      completions: { CHECKSUM_REPORTED: ['requestChecksums'] },
       core,
       clock,
       tracer,

@@ -23,6 +23,15 @@ export const dataGroup: number = raftGroups.data.groupId;
 export const shardsIn = <T>(groups: ReadonlyMap<number, T>): readonly (readonly [number, T])[] =>
   [...groups].filter(([group]) => group !== dataGroup);
 
+const groupNames: ReadonlyMap<number, string> = new Map([
+  [raftGroups.data.groupId, 'data'],
+  [raftGroups.quorum.groupId, 'quorum'],
+  [raftGroups.controlStore.groupId, 'control store'],
+]);
+
+/** The name of a Raft group in a trace. */
+export const groupNameOf = (groupId: number): string => groupNames.get(groupId) ?? `shard ${groupId}`;
+
 interface RecordKindPolicy {
   /** A key, or a prefix that ends with a slash. */
   readonly span: string;

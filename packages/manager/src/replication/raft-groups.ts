@@ -15,7 +15,7 @@ import type { LogPort } from './ports.ts';
 import { componentDefaults } from '../defaults.ts';
 import { dataLogSettings, type ManagerConfig } from '../config.ts';
 import type { DiskProblems } from './disk-problems.ts';
-import { dataGroup, raftGroups } from './durable-state.ts';
+import { dataGroup, groupNameOf, raftGroups } from './durable-state.ts';
 import { followMembers } from './follow-members.ts';
 import { awaitFounding, decideFoundings } from './founding/founding-adapter.ts';
 import type { GroupFoundings } from './founding/group-foundings.ts';
@@ -316,7 +316,16 @@ export class Logs {
     if (isData) this.#cofounders = isEmpty ? ofEmptyLog : [];
     const raft = await Raft.start(
       { ...Object.fromEntries(given), ...settings, nodeId, voters: [...(isEmpty ? ofEmptyLog : derived)] },
-      { ...folder.ports, storage, ...group, seed: ports.seed(), logger, metrics, tracer },
+      {
+        ...folder.ports,
+        storage,
+        ...group,
+        seed: ports.seed(),
+        logger,
+        metrics,
+        tracer,
+        groupName: groupNameOf(groupId),
+      },
       () => {
         if (isData) foundings.setDataLog(null);
         else foundings.setReplica(groupId, null);

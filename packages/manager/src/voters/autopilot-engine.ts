@@ -84,6 +84,7 @@ export class AutopilotEngine {
     this.#driver = new Driver({
       node: ports.nodeId,
       name: 'autopilot',
+      completions: { CHANGE_COMMITTED: [['promote', 'remove']], CHANGE_FAILED: [['promote', 'remove']] },
       core: this.#core,
       clock: ports.clock,
       tracer: ports.tracer,

@@ -1,5 +1,5 @@
 /** The inputs of the core and the effects it asks for. All of them are plain data. */
-import type { TimerEffect } from '@cluster/core';
+import type { Completions, TimerEffect } from '@cluster/core';
 import type { Configuration } from './configuration.ts';
 import type { MemberChange } from './configuration-changes.ts';
 import type { Label } from './label.ts';
@@ -118,7 +118,7 @@ export type RaftInput =
   | { readonly type: 'IMAGE_TAKEN' }
   | { readonly type: 'SNAPSHOT_SAVED'; readonly id: SnapshotId }
   /** A step of a snapshot or of a compaction has failed. */
-  | { readonly type: 'SNAPSHOT_FAILED'; readonly reason: string }
+  | { readonly type: 'SNAPSHOT_FAILED'; readonly reason: string; readonly code?: string }
   /** A snapshot chunk has been read from the disk. `bytes` is null if it could not be read. */
   | {
       readonly type: 'SNAPSHOT_READ';
@@ -131,7 +131,14 @@ export type RaftInput =
   /** A received snapshot was verified. It is durable and equals the sender's; `meta` is null if it is corrupt. */
   | { readonly type: 'SNAPSHOT_CHECKED'; readonly id: SnapshotId; readonly meta: SnapshotMeta | null }
   | { readonly type: 'SNAPSHOT_INSTALLED' }
-  | { readonly type: 'FAILED'; readonly what: FailureCause; readonly reason: string };
+  /** `code` and the `sequence` of a failed write are only for the trace. */
+  | {
+      readonly type: 'FAILED';
+      readonly what: FailureCause;
+      readonly reason: string;
+      readonly code?: string;
+      readonly sequence?: number;
+    };
 
 export interface PersistEffect {
   readonly type: 'persist';
@@ -211,5 +218,23 @@ export type RaftEffect =
   | { readonly type: 'rejected'; readonly from: string; readonly reason: string }
   /** The replica has stopped permanently. It must not acknowledge anything any more. */
   | { readonly type: 'stopped'; readonly what: FailureCause; readonly reason: string };
+
+/** Which input completes which effect. */
+export const raftCompletions: Completions<RaftInput, RaftEffect> = {
+  PERSISTED: ['persist', 'sequence'],
+  APPLIED: ['apply'],
+  // A failure of the state machine has no sequence, like its effects.
+  FAILED: [['persist', 'apply', 'installSnapshot'], 'sequence'],
+  IMAGE_TAKEN: ['takeSnapshot'],
+  SNAPSHOT_SAVED: ['takeSnapshot'],
+  SNAPSHOT_FAILED: [['takeSnapshot', 'writePiece', 'flushState', 'saveMeta']],
+  SNAPSHOT_READ: ['readSnapshot', 'to'],
+  PIECE_WRITTEN: ['writePiece'],
+  SNAPSHOT_CHECKED: ['checkSnapshot'],
+  SNAPSHOT_INSTALLED: ['installSnapshot'],
+  SNAPSHOTS_REMOVED: ['removeSnapshots'],
+  STATE_FLUSHED: ['flushState'],
+  META_SAVED: ['saveMeta'],
+};
 
 export type RaftOut = { emit(effect: RaftEffect | TimerEffect): void };

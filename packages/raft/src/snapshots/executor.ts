@@ -96,9 +96,7 @@ export class SnapshotExecutor {
         return runTask(this.#take(effect.meta), (outcome) => {
           if (outcome.ok) this.#latest = outcome.value;
           dispatch(
-            outcome.ok
-              ? { type: 'SNAPSHOT_SAVED', id: outcome.value.id }
-              : { type: 'SNAPSHOT_FAILED', reason: outcome.error.message },
+            outcome.ok ? { type: 'SNAPSHOT_SAVED', id: outcome.value.id } : snapshotFailed(outcome.error),
           );
         });
       case 'readSnapshot': {
@@ -114,7 +112,7 @@ export class SnapshotExecutor {
           dispatch(
             outcome.ok
               ? { type: 'PIECE_WRITTEN', id, end: offset + bytes.length }
-              : { type: 'SNAPSHOT_FAILED', reason: outcome.error.message },
+              : snapshotFailed(outcome.error),
           ),
         );
       }
@@ -126,7 +124,7 @@ export class SnapshotExecutor {
             dispatch({ type: 'SNAPSHOT_CHECKED', id, meta: outcome.value.meta });
           } else if (errors.isSnapshotDamaged(outcome.error))
             dispatch({ type: 'SNAPSHOT_CHECKED', id, meta: null });
-          else dispatch({ type: 'SNAPSHOT_FAILED', reason: outcome.error.message });
+          else dispatch(snapshotFailed(outcome.error));
         });
       }
       case 'installSnapshot':
@@ -164,10 +162,7 @@ export class SnapshotExecutor {
   }
 
   #step(success: RaftInput): Done<void> {
-    return (outcome) =>
-      this.#options.dispatch(
-        outcome.ok ? success : { type: 'SNAPSHOT_FAILED', reason: outcome.error.message },
-      );
+    return (outcome) => this.#options.dispatch(outcome.ok ? success : snapshotFailed(outcome.error));
   }
 
   #fileCall<T>(done: Done<T>): Done<T> {
@@ -247,3 +242,9 @@ export class SnapshotExecutor {
     }
   }
 }
+
+const snapshotFailed = ({ code, message }: ClusterError): RaftInput => ({
+  type: 'SNAPSHOT_FAILED',
+  reason: message,
+  code,
+});

@@ -53,6 +53,7 @@ export class QuorumEngine {
     this.#driver = new Driver({
       node: config.name,
       name: 'quorum',
+      completions: { PROPOSAL_SETTLED: ['proposeRoster'], LEASE_ANSWERED: ['takeLease'] },
       core: this.#core,
       clock: ports.clock,
       execute: (effect) => this.#execute(effect),

@@ -99,6 +99,11 @@ export class TransactionEngine {
     this.#driver = new Driver({
       node: options.nodeId,
       name: 'transactions',
+      completions: {
+        VOTE: ['askForVotes', 'id'],
+        DECISION: ['writeDecision', 'id'],
+        ACKNOWLEDGED: ['tellParticipants', 'id'],
+      },
       core: this.#core,
       clock: options.clock,
       tracer: options.tracer,

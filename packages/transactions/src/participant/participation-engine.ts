@@ -74,6 +74,7 @@ export class ParticipationEngine {
     this.#driver = new Driver({
       node: options.nodeId,
       name: 'participations',
+      completions: { FINISHED: ['finish', 'id'] },
       core: this.#core,
       clock: options.clock,
       tracer: options.tracer,

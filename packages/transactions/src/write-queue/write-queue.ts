@@ -94,6 +94,7 @@ export class WriteQueue<Lock> {
     this.#driver = new Driver({
       node: nodeId,
       name: 'writeQueue',
+      completions: { LOCK_ACQUIRED: ['acquireLock'], LOCK_FAILED: ['acquireLock'] },
       core,
       clock: {
         nowMs: () => clock.nowMs(),

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import {
   type AnyLogger,
-  ClusterError,
   type Clock,
+  ClusterError,
   type Metrics,
+  recordedPorts,
   type Recording,
   splitTelemetry,
   startWithSignal,
@@ -108,8 +109,7 @@ async function open(
     compressor: nodeDeflate(config.compressionLevel),
     logger: ports.logger,
     metrics: ports.metrics,
-    tracer: ports.recording.tracer,
-    recording: ports.recording,
+    ...recordedPorts(ports.recording),
     tracesFrames: ports.tracesFrames ?? false,
     onFailure: ports.onFailure,
   };

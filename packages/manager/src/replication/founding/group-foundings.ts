@@ -59,6 +59,7 @@ export class GroupFoundings {
     this.#driver = new Driver({
       node: nodeId,
       name: 'founding',
+      completions: { SURVEYED: ['askMembers'], CONFIRMED: ['awaitBarrier'] },
       core,
       clock,
       tracer,

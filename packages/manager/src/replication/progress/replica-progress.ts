@@ -78,6 +78,11 @@ export class ReplicaProgress {
     this.#driver = new Driver({
       node: nodeId,
       name: `replicaProgress:${shard.group}`,
+      completions: {
+        BARRIER_PASSED: ['requestBarrier'],
+        BARRIER_FAILED: ['requestBarrier'],
+        REPORTED: ['queryMembers'],
+      },
       core,
       clock,
       tracer,
