@@ -90,7 +90,9 @@ export class RingRecorder implements TraceSink {
     const { input, effects } = record;
     // An effect mostly carries the same bytes as the input, so they count once.
     let bytes = bytesIn(input);
-    for (const effect of effects) bytes = Math.max(bytes, bytesIn(effect));
+    for (const effect of effects)
+      if (effect.type !== 'setTimer' && effect.type !== 'cancelTimer')
+        bytes = Math.max(bytes, bytesIn(effect));
     this.#add(record, null, bytes);
   }
 

@@ -4,6 +4,7 @@
  */
 import {
   type ActionOf,
+  emptyView,
   hashText,
   type MachineStep,
   MachineTable,
@@ -29,7 +30,7 @@ import type { BalancerEffect, BalancerInput, Restrictions } from './messages.ts'
 import { hangingShare, isLatency, observeLateness, observeLatency, observeLoad } from './observations.ts';
 import { takeOutliers } from './outliers.ts';
 import { OpenRoutes, placeIn, routeId, usesIn } from './open-routes.ts';
-import { pickReason, unavailableEndpoints } from './pick-reason.ts';
+import { PickReasons } from './pick-reason.ts';
 import { homeOf } from './rendezvous.ts';
 import { StatementCosts } from './statement-costs.ts';
 import { takeSubset } from './subset.ts';
@@ -37,7 +38,6 @@ import { choose, lowest, PlaceList, type PickView, rate } from './strategy.ts';
 import { adaptive, derive } from './strategies/adaptive.ts';
 import { strategies } from './strategies/index.ts';
 
-type Writable<T> = { -readonly [K in keyof T]: T[K] };
 type Out = Sink<BalancerEffect>;
 type Input<T extends BalancerInput['type']> = Extract<BalancerInput, { type: T }>;
 
@@ -66,7 +66,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #routes = new OpenRoutes();
   readonly #costs = new StatementCosts();
   readonly #learning = new Learning();
-  readonly #view: Writable<PickView>;
+  readonly #view: { -readonly [K in keyof PickView]: PickView[K] };
   #strategy: StrategyName;
   #picks = 0;
   #turns = 0;
@@ -93,8 +93,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #changed: Set<number> | null = null;
   /** The last pick that was chosen by costs, as the view shows it. */
   #picked: string | null = null;
-  /** The endpoints that are out of service, for the reason of a pick; null if they have changed since the last one. */
-  #unavailable: string | null = null;
+  readonly #reasons = new PickReasons(this.#table, (nodeId) => this.#machines.state(nodeId));
 
   constructor(config: BalancerConfig, seed: number) {
     this.#config = config;
@@ -134,13 +133,17 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   /** For the trace: the strategy, the last pick by its costs, and each endpoint like `endpoint n2: healthy, 3 open, 12.5 ms`. */
   view(changed: readonly MachineStep[] | null): TraceView {
-    const view = this.#machines.view(changed);
-    for (const place of this.#changed ?? []) view[`endpoint ${this.#table.nameOf(place)}`] = null;
-    this.#changed = new Set();
-    for (const key in view) view[key] = this.#describe(key.slice('endpoint '.length));
+    const view = emptyView();
+    view['strategy'] = this.#strategy;
+    view['pick'] = this.#picked;
     // `adaptive` has nothing to learn until a pick names a statement.
-    const learning = this.#picked === null ? {} : { learning: this.#learning.mode };
-    return { strategy: this.#strategy, pick: this.#picked, ...learning, ...view };
+    if (this.#picked !== null) view['learning'] = this.#learning.mode;
+    const show = (nodeId: string): void => void (view[`endpoint ${nodeId}`] = this.#describe(nodeId));
+    if (changed?.length !== 0)
+      for (const key in this.#machines.view(changed)) show(key.slice('endpoint '.length));
+    for (const place of this.#changed ?? []) show(this.#table.nameOf(place));
+    this.#changed = new Set();
+    return view;
   }
 
   #describe(nodeId: string): string | null {
@@ -295,27 +298,20 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (!this.#comparisonArmed) this.#armComparison(out);
     const uses = this.#routes.usesOf(route);
     const place = this.#routes.endpointOf(route, uses);
-    const routed: Writable<Extract<BalancerEffect, { type: 'routed' }>> = {
+    const nodeId = this.#table.nameOf(place);
+    const reason = this.#reason;
+    const strategy = this.#arm === learnedArm ? 'learned costs' : this.#strategy;
+    out.emit({
       type: 'routed',
       route: routeId(route, uses),
-      nodeId: this.#table.nameOf(place),
-      strategy: this.#strategy,
-      reason: this.#reason,
-      inFlight: this.inFlightAt(place),
-    };
-    if (out.observer !== null) routed.because = this.#pickReason(input, routed.nodeId);
-    out.emit(routed);
-  }
-
-  #pickReason(restrictions: Restrictions, nodeId: string): string {
-    const modeOf = (name: string): string | undefined => this.#machines.state(name);
-    return pickReason(restrictions, {
       nodeId,
-      reason: this.#reason,
-      strategy: this.#arm === learnedArm ? 'learned costs' : this.#strategy,
-      among: this.#among.count,
-      unavailable: (this.#unavailable ??= unavailableEndpoints(this.#table, modeOf)),
-      modeOf,
+      strategy: this.#strategy,
+      reason,
+      inFlight: this.inFlightAt(place),
+      because:
+        out.observer === null
+          ? undefined
+          : this.#reasons.of(input, { nodeId, reason, strategy, among: this.#among.count }),
     });
   }
 
@@ -675,7 +671,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #refreshModes(): void {
     const healthy = this.#healthy;
     healthy.clear();
-    this.#unavailable = null;
+    this.#reasons.modesChanged();
     this.#probing = 0;
     for (const place of this.#table.places()) {
       const mode = this.#machines.state(this.#table.nameOf(place)) as EndpointMode;

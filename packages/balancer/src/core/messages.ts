@@ -82,7 +82,7 @@ export type BalancerEffect =
       readonly strategy: StrategyName;
       readonly reason: RouteReason;
       /** The reason in full, for the trace. Absent while none is recorded. */
-      readonly because?: string;
+      readonly because?: string | undefined;
       /** Own requests in flight there, this one included. */
       readonly inFlight: number;
     }

@@ -12,32 +12,37 @@ export type Completions<I extends Typed, E extends Typed> = {
   readonly [T in I['type']]?: readonly [effect: E['type'] | readonly E['type'][], field?: string];
 };
 
-/** Between one and two times as many operations of a kind are remembered. */
-const generationSize = 2048;
+/** How many operations of a kind are remembered. */
+const operationsMax = 2048;
 
 /** The steps that emitted the latest effects of one type, by the value of a field. */
 class Operations {
   readonly field: string | undefined;
-  #recent = new Map<unknown, number>();
-  #older = new Map<unknown, number>();
+  /** A ring, which is searched from its latest entry: that is faster than a Map, because few operations are in flight. */
+  readonly #keys: unknown[] = [];
+  readonly #seqs: number[] = [];
+  #latest = -1;
 
   constructor(field: string | undefined) {
     this.field = field;
   }
 
   add(effect: Typed, seq: number): void {
-    if (this.#recent.size === generationSize) [this.#older, this.#recent] = [this.#recent, new Map()];
-    this.#recent.set(this.#keyOf(effect), seq);
+    const at = (this.#latest = this.field === undefined ? 0 : (this.#latest + 1) % operationsMax);
+    this.#keys[at] = this.#keyOf(effect);
+    this.#seqs[at] = seq;
   }
 
   /** @returns 0 if the operation is unknown. */
   find(input: Typed): number {
     const key = this.#keyOf(input);
-    return this.#recent.get(key) ?? this.#older.get(key) ?? 0;
+    const at = this.#keys.lastIndexOf(key, this.#latest);
+    const found = at === -1 ? this.#keys.lastIndexOf(key) : at;
+    return found === -1 ? 0 : (this.#seqs[found] as number);
   }
 
   #keyOf(value: Typed): unknown {
-    return this.field === undefined ? undefined : Reflect.get(value, this.field);
+    return this.field === undefined ? undefined : (value as Typed & Record<string, unknown>)[this.field];
   }
 }
 

@@ -43,6 +43,9 @@ const instancesMax = 1024;
 /** A program may create cores with ever new names. The steps of further ones are only counted. */
 const coresMax = 1024;
 
+/** Checkpoints usually come more often. */
+const pendingViewsMax = 512;
+
 const noContext: TraceView = {};
 
 function isEmpty(values: TraceView): boolean {
@@ -60,6 +63,8 @@ class CoreState {
   readonly #view = new Map<string, Entry>();
   readonly #machines = new Map<string, Map<string, Entry>>();
   #removed: Entry[] = [];
+  /** Changes that are not in `#view` yet. Most never need to be applied, because a checkpoint brings the whole view. */
+  readonly #pendingViews: TraceView[] = [];
 
   constructor(node: string, core: string) {
     this.node = node;
@@ -75,20 +80,25 @@ class CoreState {
   }
 
   applyStep({ view, machines }: TraceStep): void {
-    if (view !== undefined) for (const name in view) this.#set(this.#view, null, name, view[name] ?? null);
+    if (view !== undefined && this.#pendingViews.push(view) === pendingViewsMax) this.#applyViews();
     for (const machine of machines) this.#applyMachine(machine);
   }
 
-  applyCheckpoint({ begins, view = {} }: TraceCheckpoint): void {
+  applyCheckpoint({ begins, view }: TraceCheckpoint): void {
     if (begins)
-      for (const entries of [this.#view, ...this.#machines.values()])
+      for (const entries of this.#machines.values())
         for (const entry of entries.values()) this.#remove(entries, entry);
+    if (view === undefined) return;
+    this.#pendingViews.length = 0;
+    for (const entry of this.#view.values())
+      if (!Object.hasOwn(view, entry.name)) this.#remove(this.#view, entry);
     for (const [name, value] of Object.entries(view))
       if (!plainEqual(this.#view.get(name)?.value, value)) this.#set(this.#view, null, name, value ?? null);
   }
 
   /** Ends the current run of steps. */
   summarise(): CoreSummary {
+    this.#applyViews();
     const changed = [this.#removed];
     for (const entries of [this.#view, ...this.#machines.values()]) {
       const copies: Entry[] = [];
@@ -103,6 +113,11 @@ class CoreState {
     this.#removed = [];
     this.steps = 0;
     return { node, core, steps, first: { ...this.#first }, last: { ...this.#last }, changes };
+  }
+
+  #applyViews(): void {
+    for (const view of this.#pendingViews.splice(0))
+      for (const name in view) this.#set(this.#view, null, name, view[name] ?? null);
   }
 
   #applyMachine({ machine, instance, from, to, context }: MachineStep): void {
