@@ -8,6 +8,7 @@ import {
   hashText,
   type MachineStep,
   MachineTable,
+  OwnValues,
   packPlain,
   Prng,
   type ProtocolCore,
@@ -93,6 +94,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #changed: Set<number> | null = null;
   /** The last pick that was chosen by costs, as the view shows it. */
   #picked: string | null = null;
+  readonly #shown = new OwnValues();
   readonly #reasons = new PickReasons(this.#table, (nodeId) => this.#machines.state(nodeId));
 
   constructor(config: BalancerConfig, seed: number) {
@@ -134,10 +136,10 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   /** For the trace: the strategy, the last pick by its costs, and each endpoint like `endpoint n2: healthy, 3 open, 12.5 ms`. */
   view(changed: readonly MachineStep[] | null): TraceView {
     const view = emptyView();
-    view['strategy'] = this.#strategy;
-    view['pick'] = this.#picked;
+    const [strategy, pick] = [this.#strategy, this.#picked];
     // `adaptive` has nothing to learn until a pick names a statement.
-    if (this.#picked !== null) view['learning'] = this.#learning.mode;
+    const own = pick === null ? { strategy, pick } : { strategy, pick, learning: this.#learning.mode };
+    this.#shown.addTo(view, own, changed === null);
     const show = (nodeId: string): void => void (view[`endpoint ${nodeId}`] = this.#describe(nodeId));
     if (changed?.length !== 0)
       for (const key in this.#machines.view(changed)) show(key.slice('endpoint '.length));

@@ -228,7 +228,8 @@ function inBalancer(input: Fields, effects: readonly Fields[]): Notable | null {
 
 function ofPick({ pinned }: Fields, { nodeId, reason, because }: Fields): Notable | null {
   if (reason === 'panic') return failure('panic mode', { reason: because }, nodeId);
-  if (pinned === undefined || pinned === nodeId) return null;
+  // A single request that may not use its session's endpoint, such as a retry, does not move the session.
+  if (pinned === undefined || textOf(because)?.startsWith('session moved') !== true) return null;
   return { kind: 'ejection', what: 'session moved', subject: textOf(pinned), reason: textOf(because) };
 }
 
@@ -252,7 +253,7 @@ function inHealth({ code, reason }: Fields, effects: readonly Fields[]): Notable
  * The other cores, by machine ID and the top-level state that is entered; `*` stands for any other change of state. Machines that change
  * state with every request are not listed.
  */
-export const notableStates: Readonly<Record<string, Labels>> = {
+const notableStates: Readonly<Record<string, Labels>> = {
   'manager.lifecycle': { failed: ['failure', 'node failed'], '*': ['change', 'node state changed'] },
   'manager.bootstrap': { fenced: ['failure', 'node fenced'], '*': ['change', 'bootstrap state changed'] },
   'manager.autopilot': { '*': ['membership', 'autopilot state changed'] },
@@ -272,7 +273,7 @@ export const notableStates: Readonly<Record<string, Labels>> = {
     '*': ['change', 'quorum state changed'],
   },
   'swim.conflict': { '*': ['failure', 'member name conflict'] },
-  life: { lapsed: ['suspicion', 'node lease lapsed'], '*': ['change', 'node lease changed'] },
+  life: { lapsed: ['change', 'node lease lapsed'], '*': ['change', 'node lease changed'] },
   suspicion: { ending: ['suspicion', 'node lease revoked'] },
   office: { '*': ['change', 'lease controller changed'] },
   failover: { '*': ['change', 'failover'] },
