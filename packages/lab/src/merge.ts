@@ -23,6 +23,9 @@ const clockResolutionMs = 2;
 /** Equal messages that are sent within this time may be in flight together. */
 const burstMs = 20;
 
+/** After this time, a message may as well be a repetition that was sent in a step which its trace lacks. */
+const flightOverGapMsMax = 100;
+
 /** The next records of one trace. */
 export interface TracePart {
   /** Identifies the trace: pass the same object with each of its parts. */
@@ -42,6 +45,7 @@ interface Entry {
 interface Sender {
   readonly seq: number;
   readonly atMs: number;
+  readonly source: object;
   readonly receivers: string[];
 }
 
@@ -51,6 +55,8 @@ export class TraceMerger {
   readonly #seqs = new Map<object, Map<number, number>>();
   /** By message key: the steps of the latest burst that sent it. */
   readonly #sent = new Map<string, readonly Sender[]>();
+  /** By source: the merged `seq` of its latest gap. */
+  readonly #gaps = new Map<object, number>();
   #seq = 0;
 
   /** @param parts records that are no earlier than those of previous calls. @returns them in merged order, renumbered. */
@@ -66,7 +72,7 @@ export class TraceMerger {
     for (const list of senders.values()) list.sort((a, b) => b.atMs - a.atMs);
     const isRepeated = new Set([...senders].filter(([, list]) => list.length > 1).map(([key]) => key));
     const awaitsSender = ({ record, receives, atMs, source }: Entry): boolean => {
-      if (receives === null || this.#inFlight(receives, record.node) !== undefined) return false;
+      if (receives === null || this.#inFlight(receives, record.node, atMs) !== undefined) return false;
       const pending = senders.get(receives) ?? [];
       while (pending.at(-1)?.isMerged === true) pending.pop();
       const next = pending.at(-1);
@@ -85,8 +91,10 @@ export class TraceMerger {
     }
   }
 
-  #inFlight(key: string, receiver: string): Sender | undefined {
-    return this.#sent.get(key)?.find(({ receivers }) => !receivers.includes(receiver));
+  #inFlight(key: string, receiver: string, nowMs: number): Sender | undefined {
+    const isCertain = ({ source, seq, atMs }: Sender): boolean =>
+      (this.#gaps.get(source) ?? 0) < seq || nowMs - atMs <= flightOverGapMsMax;
+    return this.#sent.get(key)?.find((sender) => !sender.receivers.includes(receiver) && isCertain(sender));
   }
 
   #renumber(entry: Entry): TraceEvent {
@@ -96,11 +104,12 @@ export class TraceMerger {
     const seq = ++this.#seq;
     const seqs = this.#seqs.get(source) ?? new Map<number, number>();
     this.#seqs.set(source, seqs.set(record.seq, seq));
-    const sender = receives === null ? undefined : this.#inFlight(receives, record.node);
+    const sender = receives === null ? undefined : this.#inFlight(receives, record.node, atMs);
+    if (record.core === 'world' && record.input.type === 'MISSED') this.#gaps.set(source, seq);
     sender?.receivers.push(record.node);
     for (const key of sends) {
       const burst = this.#sent.get(key)?.filter((earlier) => earlier.atMs > atMs - burstMs) ?? [];
-      this.#sent.set(key, [...burst, { seq, atMs, receivers: [] }]);
+      this.#sent.set(key, [...burst, { seq, atMs, source, receivers: [] }]);
     }
     const local = record.cause === null ? undefined : seqs.get(record.cause);
     return { ...record, seq, cause: local ?? sender?.seq ?? null };

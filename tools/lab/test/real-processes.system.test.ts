@@ -1,10 +1,9 @@
 /** The packed lab in Chromium, on three real processes of which the leader is killed. */
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import type { Page } from 'playwright-core';
 import { afterAll, describe, expect, test } from 'vitest';
 import { executablePath } from './chromium.ts';
 import { patiently, usePackedLab } from './packed-lab.ts';
+import { answerCalls, Processes } from './processes.ts';
 
 /** A node with two packages, and so with two live URLs and two traces. The parent relays its Raft messages. */
 const node = `
@@ -19,14 +18,12 @@ const channel = {
 const stateMachine = { apply: () => undefined, snapshot: () => new Uint8Array(), restore: () => undefined };
 const swim = await startSwim({ name: nodeId, bind: '127.0.0.1:0', inspect: true });
 const raft = await startRaft({ nodeId, voters: ['a', 'b', 'c'], dataDir: nodeId, inspect: true }, { channel, stateMachine });
-const answers = {
+const calls = {
   urls: () => [raft.inspectUrl, swim.inspectUrl],
   leader: () => raft.status().leaderId,
   dump: () => Promise.all([raft.dumpTrace(nodeId + '-raft.cltrace'), swim.dumpTrace(nodeId + '-swim.cltrace')]),
 };
-process.on('message', async ({ ask }) => ask && process.send({ answer: await answers[ask]() }));
-process.on('disconnect', () => process.exit());
-process.send({ answer: 'started' });`;
+${answerCalls}`;
 
 /** What the page shows at its current step. The ring and the timeline are canvases, so their texts are intercepted while they are redrawn. */
 const shown = (page: Page): Promise<Record<'table' | 'ring' | 'timeline', readonly string[]>> =>
@@ -52,41 +49,17 @@ const shown = (page: Page): Promise<Record<'table' | 'ring' | 'timeline', readon
 
 describe.skipIf(executablePath === undefined)('three processes and a kill (skipped without Chromium)', () => {
   const lab = usePackedLab(['raft', 'swim']);
-  const children = new Map<string, ChildProcess>();
+  const processes = new Processes();
+  const names = ['a', 'b', 'c'];
   const traces: string[] = [];
   let killed = '';
-  afterAll(() => {
-    for (const child of children.values()) child.kill('SIGKILL');
-  });
-
-  async function ask<T>(name: string, question: string): Promise<T> {
-    const child = children.get(name) as ChildProcess;
-    const answer = once(child, 'answer');
-    child.send({ ask: question });
-    return (await answer)[0] as T;
-  }
-
-  async function start(name: string): Promise<void> {
-    const child = fork('node.mjs', [name], {
-      cwd: lab.directory(),
-      execArgv: [],
-      env: {},
-      serialization: 'advanced',
-    });
-    children.set(name, child);
-    child.on('message', ({ to, bytes, answer }: { to?: string; bytes?: Uint8Array; answer?: unknown }) => {
-      if (to === undefined) child.emit('answer', answer);
-      // The callback takes the error of a receiver that was killed.
-      else children.get(to)?.send({ from: name, bytes }, () => undefined);
-    });
-    await once(child, 'answer');
-  }
+  afterAll(() => processes.kill());
 
   async function leaderOtherThan(old: string): Promise<string> {
     let leader = '';
     const asked = old === 'a' ? 'b' : 'a';
     await expect
-      .poll(async () => (leader = (await ask<string | null>(asked, 'leader')) ?? old), patiently)
+      .poll(async () => (leader = (await processes.call<string | null>(asked, 'leader')) ?? old), patiently)
       .not.toBe(old);
     return leader;
   }
@@ -112,16 +85,15 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
 
   test('live, with two URLs for each node, the killed leader is shown without data', async () => {
     lab.write({ 'node.mjs': node });
-    const names = ['a', 'b', 'c'];
-    await Promise.all(names.map(start));
-    const urls = await Promise.all(names.map((name) => ask<readonly string[]>(name, 'urls')));
+    await Promise.all(names.map((name) => processes.start(name, { cwd: lab.directory() })));
+    const urls = await Promise.all(names.map((name) => processes.call<readonly string[]>(name, 'urls')));
     const page = await lab.open('--live', ...urls.flat());
     await page.getByText(/^Live: [abc, ]{7}; receiving from 6 of 6 URLs/).waitFor();
     await expectNoSimulatorControls(page);
 
     killed = await leaderOtherThan('');
-    traces.push(...(await ask<readonly string[]>(killed, 'dump')));
-    children.get(killed)?.kill('SIGKILL');
+    traces.push(...(await processes.call<readonly string[]>(killed, 'dump')));
+    processes.kill([killed]);
     await leaderOtherThan(killed);
     await expectOneLeader(page);
     await page.getByText('receiving from 4 of 6 URLs').waitFor();
@@ -134,12 +106,16 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
   });
 
   test('the same holds in the merged traces, which still show it as the leader before the kill', async () => {
-    for (const name of children.keys())
-      if (name !== killed) traces.push(...(await ask<readonly string[]>(name, 'dump')));
-    for (const child of children.values()) child.kill('SIGKILL');
+    for (const name of names)
+      if (name !== killed) traces.push(...(await processes.call<readonly string[]>(name, 'dump')));
+    processes.kill();
     const page = await lab.open(...traces);
     await page.getByText(/^Trace of [abc, ]{7}, recorded from \d\d:/).waitFor();
     await expectNoSimulatorControls(page);
+    await page
+      .getByRole('button', { name: new RegExp(`cause: the trace of ${killed} ends at`) })
+      .first()
+      .waitFor();
     // The election of the successor.
     await page.fill('#breakpoint', 'state=leader');
     await page.press('#breakpoint', 'Enter');

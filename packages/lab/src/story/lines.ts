@@ -34,7 +34,10 @@ export function kindOf({ input }: Pick<TraceStep, 'input'>): string {
     return `a packet with a rejected message (${rejected.join(', ')})`;
   const types = [event, message, messages]
     .flat()
-    .map((one) => (one as Fields | undefined)?.['type'])
+    .map((one) => {
+      const { type, pre } = (one ?? {}) as Fields;
+      return pre === true && typeof type === 'string' ? type.replace(/^vote/, 'preVote') : type;
+    })
     .filter((type) => typeof type === 'string');
   return [...new Set(types)].join(', ') || input.type;
 }

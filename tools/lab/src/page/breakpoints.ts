@@ -3,6 +3,7 @@ import { signal } from '@preact/signals';
 import type { TraceStep } from '@cluster/core';
 import { type Breakpoint, formatBreakpoint, hitsBreakpoint } from '@cluster/lab';
 import { options } from './embedded.ts';
+import { isSummary } from './run/gaps.ts';
 import { machineKey } from './run/moments.ts';
 import { growth, index, isPlaying, notice, run, seek, selectedMachine, selectedNode } from './state.ts';
 
@@ -18,8 +19,12 @@ export function toggleBreakpoint(breakpoint: Breakpoint): void {
   breakpoints.value = others.length < breakpoints.value.length ? others : [...others, breakpoint];
 }
 
-export const breakpointHitBy = (step: TraceStep | undefined): Breakpoint | undefined =>
-  step && breakpoints.value.find((breakpoint) => hitsBreakpoint(breakpoint, step));
+/** Steps of a Raft group that is not selected hit no breakpoint. */
+export function breakpointHitBy(step: TraceStep | undefined): Breakpoint | undefined {
+  if (step === undefined || isSummary(step)) return undefined;
+  const hit = breakpoints.value.find((breakpoint) => hitsBreakpoint(breakpoint, step));
+  return hit && run.value?.log.groups.hides(step.core) === true ? undefined : hit;
+}
 
 /** Pauses at the nearest hit after `from` (exclusive) in the direction of `to` (inclusive). @returns whether there is one. */
 export function stopAtBreakpoint(from: number, to: number): boolean {
@@ -58,8 +63,9 @@ export function runToBreakpoint(direction: 1 | -1): void {
     searched = log.length - 1;
   }
   const scope = direction === 1 && !open.isOver ? ` in the first ${Math.floor(untilMs / 1000)} s` : '';
+  const group = log.groups.labelOf(log.groups.selected);
   notice.value = {
-    text: `No ${direction === 1 ? 'later' : 'earlier'} step hits a breakpoint${scope}.`,
+    text: `No ${direction === 1 ? 'later' : 'earlier'} step hits a breakpoint${scope}${group === undefined ? '' : ` (Raft group: ${group})`}.`,
     isBad: false,
   };
 }

@@ -1,7 +1,8 @@
 /** The settings for the next run, as chosen in the toolbar. */
 import { signal } from '@preact/signals';
 import type { LabSpec } from '@cluster/worlds/lab';
-import { grouped, spaced, timeOfDay } from './run/labels.ts';
+import { grouped, spaced } from './run/labels.ts';
+import { dayAndTime } from './run/times.ts';
 import type { OpenRun } from './run/open-run.ts';
 import { ownRuns, simulator } from './simulator.ts';
 
@@ -42,13 +43,17 @@ export const meaningOfForm = (): string => {
 
 /** What a run is that the toolbar's settings do not describe; null for a run that was started from them. */
 export function meaningOfRun({ live, log, spec, connections }: OpenRun): string | null {
-  const { nodes: names, originMs, endMs, header } = log;
+  const { nodes: names, endMs, gaps, header } = log;
   const who = names.length > 6 ? `${grouped(names.length)} nodes` : names.join(', ');
   if (live !== null)
     return spec?.from === undefined ? null : `Simulation of ${who}, continued from their checkpoints.`;
   if (connections.value !== null) return `Live: ${who}; ${connections.value}.`;
-  if (log.isReal)
-    return `Trace of ${who}, recorded from ${timeOfDay(originMs)} to ${timeOfDay(originMs + endMs)}.`;
+  if (log.isReal) {
+    const period = `Trace of ${who}, recorded from ${dayAndTime(log, 0)} to ${dayAndTime(log, endMs)}.`;
+    if (gaps.length === 0) return period;
+    const completeMs = gaps.reduce((latest, { toMs }) => Math.max(latest, toMs), 0);
+    return `${period} Hatched periods before ${dayAndTime(log, completeMs)} cannot be stepped through.`;
+  }
   if (spec !== null) return `Trace of a simulation: ${titleOfSpec(spec)}.`;
   return header.seed === undefined ? `Trace of ${who}.` : `Trace of a simulation with seed ${header.seed}.`;
 }

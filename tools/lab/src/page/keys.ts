@@ -9,6 +9,7 @@ import {
   index,
   isFocused,
   isHelpOpen,
+  reveal,
   run,
   seek,
   seekBreak,
@@ -38,7 +39,8 @@ function changeSpeed(by: 1 | -1): void {
 function seekOnNode(direction: 1 | -1): void {
   const steps = log()?.steps ?? [];
   for (let at = index.value + direction; at >= 0 && at < steps.length; at += direction)
-    if (steps[at]?.node === shownNode.value) return seek(at);
+    if (steps[at]?.node === shownNode.value && log()?.groups.hides(steps[at]?.core ?? '') === false)
+      return seek(at);
 }
 
 /** Selects the next message in flight; after the last one, none. */
@@ -67,7 +69,7 @@ export const keys: readonly Key[] = [
     does: 'go to the cause',
     act: () => {
       const cause = log()?.causeOf(index.value) ?? -1;
-      if (cause !== -1) seek(cause);
+      if (cause !== -1) reveal(cause);
     },
   },
   {
@@ -76,7 +78,7 @@ export const keys: readonly Key[] = [
     does: 'go to the first effect',
     act: () => {
       const [effect] = log()?.ledTo(index.value) ?? [];
-      if (effect !== undefined) seek(effect);
+      if (effect !== undefined) reveal(effect);
     },
   },
   { keys: ['b'], shown: 'b', does: 'go to the invariant violation', act: seekBreak },

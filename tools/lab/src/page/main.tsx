@@ -4,15 +4,17 @@ import { options } from './embedded.ts';
 import { keys, listenToKeys } from './keys.ts';
 import { openAsked, openFiles } from './opening.ts';
 import { scenarios } from './scenarios.ts';
-import { beside, growth, isHelpOpen, run, search, startScenario } from './state.ts';
+import { beside, growth, isHelpOpen, run, startScenario } from './state.ts';
 import { simulatorLoaded } from './simulator.ts';
 import './style.css';
+import './real-traces.css';
 import { Banner } from './views/banner.tsx';
 import { Beside } from './views/beside.tsx';
 import { BreakpointBar } from './views/breakpoint-bar.tsx';
 import { SourceDialog } from './views/source.tsx';
 import { Controls } from './views/controls.tsx';
 import { HandEvents, isByHand } from './views/hand-events.tsx';
+import { Incidents } from './views/incidents.tsx';
 import { LiveActions } from './views/live-actions.tsx';
 import { MachinePanel } from './views/machine-panel.tsx';
 import { NodeActions } from './views/node-actions.tsx';
@@ -21,7 +23,7 @@ import { Legend, Ring } from './views/ring.tsx';
 import { Overview } from './views/overview.tsx';
 import { SpaceTime } from './views/space-time.tsx';
 import { StepDetails, WhoWrote } from './views/step-details.tsx';
-import { seekListed, StepLog } from './views/step-log.tsx';
+import { SearchField, StepLog } from './views/step-log.tsx';
 import { isStoryShown, StoryView } from './views/story.tsx';
 import { Forks, Toolbar } from './views/toolbar.tsx';
 import { Tour, touredPanel, TourOffer } from './views/tour.tsx';
@@ -46,6 +48,7 @@ function Workbench(): JSX.Element {
         <div class="run">
           <Banner />
           <Tour />
+          <Incidents />
           <div class="now">
             <section class="panel cluster">
               {isStoryShown.value ? (
@@ -66,17 +69,7 @@ function Workbench(): JSX.Element {
             <section class="panel steps">
               <WhoWrote />
               <StepDetails />
-              <input
-                id="search"
-                type="search"
-                placeholder="Search the steps ( / )"
-                aria-label="Search the steps"
-                value={search.value}
-                onInput={(event) => (search.value = event.currentTarget.value)}
-                onKeyDown={(event) => {
-                  if (event.key === 'Enter') seekListed(event.shiftKey ? -1 : 1);
-                }}
-              />
+              <SearchField />
               <StepLog />
             </section>
           </div>

@@ -12,6 +12,7 @@ import {
   notice,
   open,
   refuse,
+  reveal,
   run,
   runs,
   search,
@@ -22,6 +23,7 @@ import {
   timeMs,
 } from './state.ts';
 import { ownRuns, simulatorLoaded } from './simulator.ts';
+import { worstIncident } from './views/incidents.tsx';
 import { isByStep } from './views/space-time.tsx';
 import { mergeLogs } from './run/merge-logs.ts';
 import { OpenRun } from './run/open-run.ts';
@@ -50,7 +52,7 @@ export function showTraces(given: readonly OpenRun[]): void {
   // When messages take much less time than passes between them, their arrows would all be vertical.
   isByStep.value = log.flightMs < 4;
   speed.value = isByStep.value ? 0.01 : 0.1;
-  if (log.broke === undefined) seek(0);
+  if (log.broke === undefined) reveal(worstIncident() ?? 0);
   else seekBreak();
 }
 

@@ -17,6 +17,9 @@ export function play(): void {
  */
 const stepEveryMs = (nodes: number): number => (nodes > 12 ? 250 : 50);
 
+/** A longer time without any step is skipped. */
+const idleMsMax = 50;
+
 effect(() => {
   if (!isPlaying.value) return undefined;
   let [lastFrameMs, lastStepMs] = [performance.now(), 0];
@@ -31,7 +34,9 @@ effect(() => {
       value.isOver ? log.endMs : Infinity,
       timeMs.peek() < playsUntilMs ? playsUntilMs : Infinity,
     );
-    const toMs = Math.min(endMs, timeMs.peek() + passedMs * speed.peek());
+    // Hours may lie between the rare transitions that a real node has kept.
+    const nextMs = log.gaps.length === 0 ? 0 : log.timeAt(index.peek() + 1) - idleMsMax;
+    const toMs = Math.min(endMs, Math.max(nextMs, timeMs.peek() + passedMs * speed.peek()));
     if (toMs < endMs && nowMs - lastStepMs < stepEveryMs(log.nodes.length)) {
       timeMs.value = toMs;
       return grow();

@@ -4,7 +4,8 @@ import type { Fault } from '@cluster/sim';
 import type { HandChoice, LabSpec } from '@cluster/worlds/lab';
 import { openRun, openWhole, ownRuns, simulatorLoaded } from './simulator.ts';
 import { ClusterError, describeError } from '@cluster/core';
-import type { Moment } from './run/moments.ts';
+import { groupOf } from './run/groups.ts';
+import { inSelectedGroup, type Moment } from './run/moments.ts';
 import { whyNotForkable } from './forking.ts';
 import { fillForm, titleOfSpec } from './form.ts';
 import { OpenRun } from './run/open-run.ts';
@@ -52,7 +53,12 @@ export const forkObstacle = computed(() =>
   run.value === null ? 'No run is open.' : whyNotForkable(run.value),
 );
 
-export const moment = computed<Moment>(() => run.value?.moments.after(index.value) ?? beforeAll);
+/** The state after the current step, in the selected Raft group. */
+export const moment = computed<Moment>(() =>
+  run.value === null
+    ? beforeAll
+    : inSelectedGroup(run.value.moments.after(index.value), run.value.log.groups),
+);
 export const step = computed(() => run.value?.log.steps[index.value]);
 const nothing: ReadonlySet<number> = new Set();
 export const related = computed(() => {
@@ -82,6 +88,7 @@ export function show(next: OpenRun): void {
   const at = timeMs.peek();
   const seq = step.peek()?.seq ?? 0;
   batch(() => {
+    if (next.forked !== null) next.log.groups.chosen.value ??= next.forked.from.log.groups.chosen.value;
     run.value = next;
     selectedMessage.value = null;
     askedValue.value = null;
@@ -199,13 +206,34 @@ export function seek(to: number): void {
   grow();
 }
 
+/** Makes all panels and breakpoints follow a Raft group. @param group its Raft core. */
+export function selectGroup(group: string): void {
+  const groups = run.value?.log.groups;
+  if (groups === undefined) return;
+  batch(() => {
+    groups.chosen.value = group;
+    askedValue.value = null;
+    if (groups.hides(selectedMachine.value?.split('\n')[0] ?? '')) selectedMachine.value = null;
+  });
+}
+
+/** Goes to a step, and selects its Raft group if another one is shown. */
+export function reveal(to: number): void {
+  const log = run.value?.log;
+  const core = log?.steps[to]?.core ?? '';
+  batch(() => {
+    if (log?.groups.hides(core) === true) selectGroup(groupOf(core) ?? core);
+    seek(to);
+  });
+}
+
 /** Goes to the step with this number, and simulates the run until there if necessary. */
 export function seekSeq(seq: number): void {
   const { value } = run;
   if (value === null) return;
   value.advanceToSeq(seq);
   growth.value++;
-  seek(value.log.indexOf(seq));
+  reveal(value.log.indexOf(seq));
 }
 
 /** Goes to a time, and to the last step before it. */
@@ -226,7 +254,7 @@ export function seekBreak(): void {
   const { value } = run;
   const broke = value?.log.broke;
   if (broke === undefined) return;
-  seek(value?.log.indexOf(broke.seq) ?? 0);
+  reveal(value?.log.indexOf(broke.seq) ?? 0);
   isOnSubject.value = broke.subject !== undefined;
   selectedNode.value = broke.subject === undefined ? (broke.nodes[0] ?? null) : null;
 }

@@ -1,7 +1,8 @@
 /** Compares two runs that begin alike, step by step from the first one in which they differ. */
 import type { TraceStep } from '@cluster/core';
 import type { RunLog } from './run-log.ts';
-import { changesOf, titleOf } from './labels.ts';
+import { changesOf } from './labels.ts';
+import { titleOf } from './titles.ts';
 
 /** Steps of both runs that are the same, or a step that only one of them has; the other is -1. */
 export type Pair = readonly [left: number, right: number];

@@ -7,7 +7,7 @@ import type { Fault } from '@cluster/sim';
 import type { WatchedRun, LabSpec } from '@cluster/worlds/lab';
 import { openRun } from '../simulator.ts';
 import { OpenRun } from './open-run.ts';
-import { happeningOf } from './labels.ts';
+import { happeningOf } from './titles.ts';
 
 export class Director {
   readonly run: OpenRun;

@@ -1,10 +1,17 @@
-import type { TraceEvent } from '@cluster/core';
+import type { TraceEvent, TraceStep } from '@cluster/core';
 import { TraceMerger } from '@cluster/lab';
+import { type Missed, missedBy } from './gaps.ts';
 import { RunLog } from './run-log.ts';
 import { Silences } from './silences.ts';
 
-const recordsOf = ({ steps, begins, states }: RunLog): readonly TraceEvent[] =>
-  [...steps, ...[...begins.values()].flat(), ...states].toSorted((a, b) => a.seq - b.seq);
+function recordsOf({ steps, begins, states }: RunLog): readonly TraceEvent[] {
+  const cores = [...new Set(steps.map(({ core }) => core))].filter((core) => core !== 'world');
+  const withCores = (step: TraceStep): TraceStep =>
+    missedBy(step) === undefined ? step : { ...step, input: { ...step.input, cores } as Missed };
+  return [...steps.map(withCores), ...[...begins.values()].flat(), ...states].toSorted(
+    (a, b) => a.seq - b.seq,
+  );
+}
 
 /**
  * Merges the logs of real nodes into one, which also shows where the data of each ends.

@@ -3,6 +3,8 @@
  * again from the nearest earlier snapshot. So a step looks the same however the reader got there.
  */
 import type { MachineStep, TraceStep } from '@cluster/core';
+import { type Missed, missedBy } from './gaps.ts';
+import type { Groups } from './groups.ts';
 import type { RunLog } from './run-log.ts';
 import type { Silence } from './silences.ts';
 
@@ -27,6 +29,8 @@ export interface NodeNow {
   readonly isPaused: boolean;
   /** By core: the wall-clock time since which the run has no data of it. Its state is as old. */
   readonly silentSince: ReadonlyMap<string, number>;
+  /** By core: the wall-clock time until which its steps are missing. Only what rare transitions change is up to date. */
+  readonly missingUntil: ReadonlyMap<string, number>;
   /** The views of its cores, by core. */
   readonly views: ReadonlyMap<string, Readonly<Record<string, unknown>>>;
   readonly machines: ReadonlyMap<string, MachineNow>;
@@ -44,6 +48,7 @@ const unknownNode: NodeNow = {
   isUp: true,
   isPaused: false,
   silentSince: new Map(),
+  missingUntil: new Map(),
   views: new Map(),
   machines: new Map(),
   timers: new Map(),
@@ -127,15 +132,17 @@ function afterStep(node: NodeNow, step: TraceStep, nowMs: number): NodeNow {
   const { core, machines, effects, input, view } = step;
   return {
     ...node,
-    silentSince: node.silentSince.has(core)
-      ? new Map([...node.silentSince].filter(([one]) => one !== core))
-      : node.silentSince,
+    silentSince: without(node.silentSince, core),
+    missingUntil: without(node.missingUntil, core),
     views:
       view === undefined ? node.views : new Map(node.views).set(core, merged(node.views.get(core), view)),
     machines: machines.length === 0 ? node.machines : afterMachines(node.machines, core, machines),
     timers: afterTimers(node.timers, core, input, effects, nowMs),
   };
 }
+
+const without = <V>(map: ReadonlyMap<string, V>, key: string): ReadonlyMap<string, V> =>
+  map.has(key) ? new Map([...map].filter(([one]) => one !== key)) : map;
 
 /** Null stands for a value that is gone. */
 function merged(
@@ -192,7 +199,10 @@ function afterTimers(
 }
 
 /** The state after something has happened to the whole node, e.g. a crash. */
-function afterHappening(node: NodeNow, { input }: TraceStep): NodeNow {
+function afterHappening(node: NodeNow, step: TraceStep): NodeNow {
+  const { input } = step;
+  const missed = missedBy(step);
+  if (missed !== undefined) return afterGap(node, missed);
   switch (input.type) {
     case 'STARTED':
       return { ...unknownNode, isUp: true };
@@ -215,6 +225,28 @@ function afterHappening(node: NodeNow, { input }: TraceStep): NodeNow {
     default:
       return node;
   }
+}
+
+/** The missing steps may have fired or cancelled any timer. */
+function afterGap(node: NodeNow, { until = 0, cores = [...node.views.keys()] }: Missed): NodeNow {
+  return {
+    ...node,
+    missingUntil: new Map([...node.missingUntil, ...cores.map((core) => [core, until] as const)]),
+    timers: new Map([...node.timers].filter(([, { core }]) => !cores.includes(core))),
+  };
+}
+
+/** A moment without the cores of the Raft groups that are not selected. */
+export function inSelectedGroup(moment: Moment, groups: Groups): Moment {
+  if (!groups.areSeveral) return moment;
+  const ofCores = <V extends { readonly core: string }>(map: ReadonlyMap<string, V>): Map<string, V> =>
+    new Map([...map].filter(([, { core }]) => !groups.hides(core)));
+  const nodes = new Map(moment.nodes);
+  for (const [name, node] of nodes) {
+    const views = new Map([...node.views].filter(([core]) => !groups.hides(core)));
+    nodes.set(name, { ...node, views, machines: ofCores(node.machines), timers: ofCores(node.timers) });
+  }
+  return { ...moment, nodes };
 }
 
 /** The state after a fault of the network. */

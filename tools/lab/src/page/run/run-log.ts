@@ -12,6 +12,10 @@ import {
   type TraceMessage,
   type TraceStep,
 } from '@cluster/core';
+import { type Gap, missedBy } from './gaps.ts';
+import { Groups } from './groups.ts';
+import { MemberNames } from './member-names.ts';
+import { messageKindOf } from './message-kind.ts';
 import { type Status, StatusHistory } from './status.ts';
 
 /** A message and what became of it. */
@@ -62,6 +66,10 @@ export class RunLog {
   readonly states: TraceCheckpoint[] = [];
   /** By node: the last step of its cores. */
   readonly lastOf = new Map<string, number>();
+  /** The periods that cannot be stepped through, in order. */
+  readonly gaps: Gap[] = [];
+  readonly groups = new Groups();
+  readonly members = new MemberNames();
   readonly #bySeq = new ByNumber<number>();
   readonly #byId = new ByNumber<Sent>();
   readonly #ledTo = new ByNumber<number[]>();
@@ -74,7 +82,8 @@ export class RunLog {
   /** By node: whether it has a core. */
   readonly #known = new Map<string, boolean>();
   readonly #checkpointed = new Set<string>();
-  readonly #statuses = new Map<string, StatusHistory>();
+  /** By Raft group: the statuses of each node, and how many steps they include. */
+  readonly #statuses = new Map<string, { steps: number; readonly byNode: Map<string, StatusHistory> }>();
   /** By machine ID: its definitions, each with the step that carries it. */
   readonly #definitions = new Map<string, (readonly [index: number, MachineDefinition])[]>();
   #longestFlightMs = 1;
@@ -198,9 +207,20 @@ export class RunLog {
     }
   }
 
-  /** The statuses of a node, each with the step at which it begins. */
+  /** The statuses of a node in the selected Raft group, each with the step at which it begins. */
   statusesOf(node: string): readonly Status[] {
-    return this.#statuses.get(node)?.changes ?? [];
+    const group = this.groups.selected;
+    // What is hidden changes when a second group appears.
+    const key = `${group} ${this.groups.areSeveral}`;
+    const known = this.#statuses.get(key) ?? { steps: 0, byNode: new Map<string, StatusHistory>() };
+    this.#statuses.set(key, known);
+    for (; known.steps < this.length; known.steps++) {
+      const step = this.steps[known.steps] as TraceStep;
+      if (this.groups.hides(step.core, group)) continue;
+      if (!known.byNode.has(step.node)) known.byNode.set(step.node, new StatusHistory(group));
+      known.byNode.get(step.node)?.add(step, known.steps);
+    }
+    return known.byNode.get(node)?.changes ?? [];
   }
 
   /** The status of a node after a step. Before its first step, a simulated node is down, and nothing is known of a real one. */
@@ -225,8 +245,12 @@ export class RunLog {
     for (const definition of step.definitions ?? [])
       put(this.#definitions, definition.id, [index, definition]);
     if (step.node !== '') this.#addNode(step.node, step.core !== 'world');
-    this.#noteStatus(step, index);
-    if (step.core === 'world') this.happenings.push(index);
+    this.groups.add(step.core, step.view);
+    if (step.at !== undefined) this.members.add(step);
+    const until = missedBy(step)?.until;
+    if (until !== undefined)
+      this.gaps.push({ node: step.node, index, fromMs: this.endMs, toMs: until - this.originMs });
+    else if (step.core === 'world') this.happenings.push(index);
     else this.lastOf.set(step.node, index);
     if (step.message !== undefined) put(this.#causedBy, step.message, index);
     if (step.cause === null) return;
@@ -241,16 +265,11 @@ export class RunLog {
     this.nodes = (withCores.length < 2 ? [...this.#known] : withCores).map(([name]) => name);
   }
 
-  #noteStatus(step: TraceStep, index: number): void {
-    let history = this.#statuses.get(step.node);
-    if (history === undefined) this.#statuses.set(step.node, (history = new StatusHistory()));
-    history.add(step, index);
-  }
-
   #begin(checkpoint: TraceCheckpoint): void {
     const key = `${checkpoint.node}\n${checkpoint.core}`;
     if (!checkpoint.begins && this.#checkpointed.has(key)) return;
     this.#checkpointed.add(key);
+    this.groups.add(checkpoint.core, checkpoint.view);
     put(this.begins, this.indexOf(checkpoint.seq), checkpoint);
   }
 
@@ -295,7 +314,7 @@ export class RunLog {
       id: -1 - this.messages.length,
       from: cause.node,
       to: step.node,
-      about: aboutOf(step),
+      about: messageKindOf(step.input) ?? step.input.type.toLowerCase().replaceAll('_', ' '),
       via: 'message',
       bytes: 0,
       sentAt: this.timeAt(by),
@@ -309,12 +328,6 @@ export class RunLog {
     this.#flights.add(this.timeAt(index) - sent.sentAt);
     this.#longestFlightMs = Math.max(this.#longestFlightMs, this.timeAt(index) - sent.sentAt);
   }
-}
-
-/** The kind of a message, taken from the input that it became. */
-function aboutOf({ input }: TraceStep): string {
-  const { message } = input as { readonly message?: { readonly type?: unknown } };
-  return typeof message?.type === 'string' ? message.type : input.type.toLowerCase().replaceAll('_', ' ');
 }
 
 /** A map for the numbers of steps and of messages. They follow one another, so a list takes a fraction of the time. */

@@ -79,9 +79,12 @@ export class Silences {
 
   #follow(step: TraceStep): void {
     const { node, core, input, effects, at = 0 } = step;
-    // The cancellation of a timer may be among the steps that a live node has skipped.
-    if (input.type === 'MISSED') for (const track of this.#tracksOf(node)) track.timers.clear();
-    if (core === 'world') return;
+    if (core === 'world') {
+      // The cancellation of a timer may be among missing steps. A recorded stall explains why timers are overdue.
+      if (input.type === 'MISSED' || input.type === 'PAUSED')
+        for (const track of this.#tracksOf(node)) track.timers.clear();
+      return;
+    }
     const track = this.#tracks.get(trackKey(step)) ?? {
       node,
       core,

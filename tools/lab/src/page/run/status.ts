@@ -1,5 +1,6 @@
 /** The status of a node in one word, which decides its colour. */
 import type { TraceStep } from '@cluster/core';
+import { missedBy } from './gaps.ts';
 import type { Silence } from './silences.ts';
 
 export interface Status {
@@ -9,25 +10,32 @@ export interface Status {
   readonly status: string;
   /** The wall-clock time of the last data of a silent node; absent before its first data. */
   readonly since?: number;
+  /** How long a real node stalls from here on. */
+  readonly stallMs?: number;
 }
-
-/** A node may lead some Raft groups and follow others. Its role in this one is shown, so that there is one leader. */
-export const mainGroup = 'raft:0';
 
 /** The statuses of one node over a run. */
 export class StatusHistory {
   readonly changes: Status[] = [];
+  /** The Raft core whose role has precedence over that of any other core. */
+  readonly #group: string;
   #status = 'up';
   /** The core that decides the status; null while none has. */
   #deciding: string | null = null;
   /** By core: since when it is silent; null while it is not. */
   readonly #cores = new Map<string, number | null>();
 
+  constructor(group: string) {
+    this.#group = group;
+  }
+
   add(step: TraceStep, index: number): void {
     const { core, input } = step;
+    // Nothing is known yet of a node whose first steps are missing.
+    if (this.#cores.size === 0 && missedBy(step) !== undefined) return;
     if (core !== 'world') {
       this.#cores.set(core, null);
-      const role = this.#deciding === mainGroup && core !== mainGroup ? undefined : roleAfter(step);
+      const role = this.#deciding === this.#group && core !== this.#group ? undefined : roleAfter(step);
       if (role !== undefined) [this.#status, this.#deciding] = [role, core];
     } else if (input.type === 'SILENT') {
       const { cores = [], since = 0 } = input as Partial<Silence>;
@@ -35,8 +43,12 @@ export class StatusHistory {
     } else this.#status = statusAfter(input.type, this.#status);
     const since = this.#silentSince();
     const status = since === null ? this.#status : 'silent';
-    if (status !== this.changes.at(-1)?.status)
-      this.changes.push({ index, status, ...(since === null ? {} : { since }) });
+    if (status === this.changes.at(-1)?.status) return;
+    const { ms } = input as { readonly ms?: unknown };
+    if (since !== null) this.changes.push({ index, status, since });
+    else if (input.type === 'PAUSED' && typeof ms === 'number')
+      this.changes.push({ index, status, stallMs: ms });
+    else this.changes.push({ index, status });
   }
 
   /** A node is silent if the core that decides its status is. Without such a core, all of its cores must be. */
@@ -62,6 +74,8 @@ function statusAfter(happening: string, before: string): string {
 
 /** The role that a step shows; undefined if it shows none. */
 function roleAfter({ view, machines }: TraceStep): string | undefined {
+  // The view of a failed replica keeps its last role.
+  if (machines.some(({ machine, to }) => machine === 'raft.role' && to === 'failed')) return 'failed';
   if (typeof view?.['role'] === 'string') return view['role'];
   const election = machines.findLast(({ machine }) => machine === 'office');
   // The lease controller confirms the other nodes' leases, and cleans up after them.

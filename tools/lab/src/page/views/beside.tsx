@@ -3,7 +3,8 @@ import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
 import { differencesOf } from '../run/difference.ts';
 import type { OpenRun } from '../run/open-run.ts';
-import { changesOf, milliseconds, titleOf } from '../run/labels.ts';
+import { changesOf, milliseconds } from '../run/labels.ts';
+import { titleOf } from '../run/titles.ts';
 import { beside, index, run, seek, show } from '../state.ts';
 
 const pairs = computed(() => {

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { lookAhead, looked, stopLooking } from '../futures.ts';
 import { play } from '../playback.ts';
-import { milliseconds } from '../run/labels.ts';
+import { timeIn } from '../run/times.ts';
 import {
   forkObstacle,
   growth,
@@ -84,7 +84,7 @@ export function Controls(): JSX.Element {
         )}
       </div>
       <output>
-        <b>{milliseconds(textMs.value)}</b> step {index.value + 1} of {log?.length ?? 0}
+        <b>{log && timeIn(log, textMs.value)}</b> step {index.value + 1} of {log?.length ?? 0}
       </output>
       <span class="gap" />
       {log?.isReal !== false || isByHand() ? null : (

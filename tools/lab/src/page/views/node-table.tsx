@@ -3,7 +3,8 @@ import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { NodeNow } from '../run/moments.ts';
 import { brief, colourOf, noDataSince, spaced } from '../run/labels.ts';
-import { mainGroup } from '../run/status.ts';
+import { mainGroup } from '../run/groups.ts';
+import { duration } from '../run/times.ts';
 import { askWhoWrote, growth, index, moment, run, selectedNode, shownNode, step } from '../state.ts';
 
 const columnsMax = 5;
@@ -12,19 +13,22 @@ const columnsBesideLogMax = 4;
 /** The most informative values, which come first where a core has them. */
 const preferred = ['term', 'vote', 'commit', 'last', 'incarnation', 'leader', 'applied', 'waiting'];
 
+/** Only rare transitions change these, so they stay up to date while routine steps are missing. */
+const rarelyChanged = new Set(['term', 'vote', 'leader', 'incarnation']);
+
 type Values = Readonly<Record<string, unknown>>;
 
 /** The view of a node with the most informative values: the table has room for only one view. */
-function mainView(node: NodeNow | undefined): Values {
-  let [best, most]: [Values, number] = [{}, 0];
+function mainView(node: NodeNow | undefined): { readonly core?: string; readonly view: Values } {
+  let [best, most] = [{ core: '', view: {} as Values }, 0];
   for (const [core, view] of node?.views ?? []) {
     if (node?.silentSince.has(core) === true) continue;
     const figures = Object.keys(view).filter(isFigure);
     const known = figures.filter((key) => preferred.includes(key));
     const worth = core === mainGroup ? Infinity : 100 * known.length + figures.length;
-    if (worth > most) [best, most] = [view, worth];
+    if (worth > most) [best, most] = [{ core, view }, worth];
   }
-  return most === 0 ? statesOf(node) : best;
+  return most === 0 ? { view: statesOf(node) } : best;
 }
 
 /** Other keys name a single member, peer or slot. */
@@ -44,6 +48,7 @@ const isPlain = (value: unknown): boolean =>
 function columnsOf(views: readonly Values[], hasLogs: boolean): readonly string[] {
   const keys = new Set(views.flatMap((view) => Object.keys(view).filter((key) => isPlain(view[key]))));
   keys.delete('role');
+  keys.delete('group');
   const known = preferred.filter((key) => keys.has(key));
   const others = [...keys].filter((key) => !preferred.includes(key) && isFigure(key));
   return [...known, ...others].slice(0, hasLogs ? columnsBesideLogMax : columnsMax);
@@ -67,7 +72,8 @@ export function NodeTable(): JSX.Element | null {
   const first = Math.max(0, Math.floor(top / rowHeight) - rowsAround);
   const shown = log.nodes.slice(first, Math.ceil((top + height) / rowHeight) + rowsAround);
   const left = log.nodes.length - first - shown.length;
-  const views = shown.map((name) => mainView(nodes.get(name)));
+  const mains = shown.map((name) => mainView(nodes.get(name)));
+  const views = mains.map(({ view }) => view);
   const hasLogs = views.some((view) => Array.isArray(view['latest']));
   const columns = columnsOf(views, hasLogs);
   const changed = new Set(Object.keys(step.value?.view ?? {}));
@@ -86,10 +92,13 @@ export function NodeTable(): JSX.Element | null {
         <tbody>
           {first === 0 ? null : <tr key="above" style={{ height: `${first * rowHeight}px` }} />}
           {shown.map((name, row) => {
-            const { status, since } = log.statusAt(name, index.value);
+            const { status, since, stallMs } = log.statusAt(name, index.value);
             const view = views[row] as Values;
-            const isStep = step.value?.node === name;
-            const isSilent = status === 'silent';
+            const core = mains[row]?.core;
+            const isStep = step.value?.node === name && step.value.core === (core ?? step.value.core);
+            const isSilent = status === 'silent' || stallMs !== undefined;
+            const isStale =
+              (nodes.get(name)?.missingUntil.get(core ?? '') ?? 0) > log.originMs + log.timeAt(index.value);
             return (
               <tr
                 key={name}
@@ -102,7 +111,7 @@ export function NodeTable(): JSX.Element | null {
                 </td>
                 {isSilent ? (
                   <td class="silent" colSpan={columns.length + (hasLogs ? 1 : 0)}>
-                    {noDataSince(since)}
+                    {stallMs === undefined ? noDataSince(since) : `stalled for ${duration(stallMs)}`}
                   </td>
                 ) : null}
                 {(isSilent ? [] : columns).map((key) => (
@@ -113,15 +122,21 @@ export function NodeTable(): JSX.Element | null {
                     onClick={(event) => {
                       event.stopPropagation();
                       selectedNode.value = name;
-                      askWhoWrote({ node: name, key }, `${spaced(key)} ${brief(view[key])}`);
+                      askWhoWrote({ node: name, core, key }, `${spaced(key)} ${brief(view[key])}`);
                     }}
                   >
-                    {brief(view[key], columns.length > 3 ? 14 : 24)}
+                    {isStale && key in view && !rarelyChanged.has(key)
+                      ? '?'
+                      : brief(view[key], columns.length > 3 ? 14 : 24)}
                   </td>
                 ))}
                 {hasLogs && !isSilent ? (
                   <td class="entries">
-                    <Entries latest={view['latest']} commit={view['commit']} />
+                    {isStale && 'latest' in view ? (
+                      'not kept'
+                    ) : (
+                      <Entries latest={view['latest']} commit={view['commit']} />
+                    )}
                   </td>
                 ) : null}
               </tr>

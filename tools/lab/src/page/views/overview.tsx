@@ -1,9 +1,12 @@
 /** The whole run in one strip: leaders, failures, chapters, and the current position. */
 import type { JSX } from 'preact';
-import { colourOf, milliseconds, titleOf } from '../run/labels.ts';
+import { colourOf } from '../run/labels.ts';
+import { timeIn } from '../run/times.ts';
+import { titleOf } from '../run/titles.ts';
 import { futures } from '../futures.ts';
 import { growth, run, seek, seekTime, timeMs } from '../state.ts';
 import { Canvas, colour, type Surface } from './canvas.tsx';
+import { hatch } from './hatch.ts';
 import { isByStep, zoom } from './space-time.tsx';
 
 const chaptersHeight = 13;
@@ -23,14 +26,14 @@ function draw(surface: Surface): void {
   const rowHeight = (height - top) / Math.max(1, log.nodes.length);
   for (const [row, node] of log.nodes.entries()) {
     const statuses = log.statusesOf(node);
-    for (const [at, { index, status }] of statuses.entries()) {
+    for (const [at, { index, status, stallMs }] of statuses.entries()) {
       const next = statuses[at + 1];
       const [left, right] = [
         log.timeAt(index) / scale,
         next === undefined ? width : log.timeAt(next.index) / scale,
       ];
       pen.fillStyle = colour(colourOf(status));
-      pen.globalAlpha = status === 'leader' || status === 'steward' ? 0.7 : 0.2;
+      pen.globalAlpha = stallMs !== undefined || status === 'leader' || status === 'steward' ? 0.7 : 0.2;
       if (status !== 'down' && status !== 'silent')
         pen.fillRect(
           left,
@@ -41,8 +44,14 @@ function draw(surface: Surface): void {
     }
   }
   pen.globalAlpha = 1;
+  for (const { node, fromMs, toMs } of log.gaps)
+    hatch(pen, fromMs / scale, top + log.nodes.indexOf(node) * rowHeight, (toMs - fromMs) / scale, rowHeight);
   pen.fillStyle = colour('--bad');
-  for (const index of log.happenings) pen.fillRect(log.timeAt(index) / scale, top, 1, height - top);
+  // The stalls of a real node are drawn in its row.
+  const isStall = (index: number): boolean =>
+    log.isReal && /^(PAUSED|RESUMED)$/.test(log.steps[index]?.input.type ?? '');
+  for (const index of log.happenings)
+    if (!isStall(index)) pen.fillRect(log.timeAt(index) / scale, top, 1, height - top);
   if (log.broke !== undefined) pen.fillRect(Math.min(width - 3, log.broke.t / scale - 1), 0, 3, height);
   drawFutures(surface, scale);
   pen.font = "11px system-ui, 'DejaVu Sans', sans-serif";
@@ -86,8 +95,14 @@ export function Overview(): JSX.Element {
       onPoint={(x, _, surface) => {
         const { log } = run.value ?? {};
         const near = nearestHappening(x, surface);
-        if (log === undefined || near === -1) return milliseconds(x * scaleOf(surface));
-        return `${log.steps[near]?.node} ${titleOf(log, near)} at ${milliseconds(log.timeAt(near))}`;
+        if (log === undefined) return '';
+        const ms = x * scaleOf(surface);
+        const missing = new Set(
+          log.gaps.filter(({ fromMs, toMs }) => fromMs <= ms && ms < toMs).map(({ node }) => node),
+        );
+        if (near === -1)
+          return `${timeIn(log, ms)}${missing.size === 0 ? '' : `: steps of ${[...missing].join(', ')} were not kept`}`;
+        return `${log.steps[near]?.node} ${titleOf(log, near)} at ${timeIn(log, log.timeAt(near))}`;
       }}
       onPick={(x, _, surface) => {
         const near = nearestHappening(x, surface);

@@ -5,7 +5,9 @@
 import { computed, signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { RunLog, Sent } from '../run/run-log.ts';
-import { changesOf, colourOf, grouped, milliseconds, noDataSince, spaced, titleOf } from '../run/labels.ts';
+import { changesOf, colourOf, grouped, noDataSince, spaced } from '../run/labels.ts';
+import { duration, timeIn } from '../run/times.ts';
+import { titleOf } from '../run/titles.ts';
 import {
   growth,
   index,
@@ -19,6 +21,7 @@ import {
   timeMs,
 } from '../state.ts';
 import { Canvas, colour, type Surface, themeChanges } from './canvas.tsx';
+import { hatch } from './hatch.ts';
 import { messageColour } from './message-colours.ts';
 import { shortNames } from './short-names.ts';
 
@@ -110,7 +113,7 @@ function drawStatuses(pen: CanvasRenderingContext2D, view: View): void {
   const band = Math.min(16, rowHeight * 0.5);
   for (const [node, y] of rows) {
     const statuses = log.statusesOf(node);
-    for (const [at, { index: from, status }] of statuses.entries()) {
+    for (const [at, { index: from, status, stallMs }] of statuses.entries()) {
       const next = statuses[at + 1];
       const left = Math.max(view.left, view.xOfStep(from));
       if (left > width) break;
@@ -118,7 +121,8 @@ function drawStatuses(pen: CanvasRenderingContext2D, view: View): void {
       if (right <= left) continue;
       const isGap = status === 'down' || status === 'silent';
       pen.fillStyle = colour(colourOf(status));
-      pen.globalAlpha = status === 'leader' || status === 'steward' ? 0.28 : 0.12;
+      pen.globalAlpha =
+        stallMs !== undefined ? 0.5 : status === 'leader' || status === 'steward' ? 0.28 : 0.12;
       if (!isGap) pen.fillRect(left, y - band / 2, right - left, band);
       pen.globalAlpha = isGap ? 0.5 : 0.8;
       if (isGap) {
@@ -128,6 +132,17 @@ function drawStatuses(pen: CanvasRenderingContext2D, view: View): void {
     pen.globalAlpha = 1;
   }
 }
+
+/** Hatches the periods that cannot be stepped through. */
+function drawGaps(pen: CanvasRenderingContext2D, view: View): void {
+  const band = Math.min(16, view.rowHeight * 0.5);
+  for (const { node, index: from, toMs } of view.log.gaps) {
+    const [left, right] = [Math.max(0, view.xOfStep(from)), Math.min(view.width, view.xOfTime(toMs))];
+    if (left < right) hatch(pen, left, (view.rows.get(node) ?? -band) - band / 2, right - left, band);
+  }
+}
+
+const isHidden = ({ groups, steps }: RunLog, at: number): boolean => groups.hides(steps[at]?.core ?? '');
 
 interface Arrow {
   readonly sent: Sent;
@@ -147,7 +162,7 @@ function* arrowsOf(view: View, sent: Sent): Generator<Arrow> {
   const isSentByStep = sent.by !== -1 && Math.abs(log.timeAt(sent.by) - sent.sentAt) < 0.01;
   const x1 = isSentByStep ? view.xOfStep(sent.by) : view.xOfTime(sent.sentAt);
   for (const { fate, at, step } of sent.fates) {
-    if (fate === 'duplicated') continue;
+    if (fate === 'duplicated' || isHidden(log, step === -1 ? sent.by : step)) continue;
     const isDelivered = fate === 'delivered';
     const arrivesAt = isDelivered ? at : sent.sentAt + log.flightMs;
     const x = step === -1 ? view.xOfTime(arrivesAt) : view.xOfStep(step);
@@ -203,6 +218,7 @@ function drawDot(pen: CanvasRenderingContext2D, view: View, at: number, paint: s
 /** Draws everything that does not depend on the current step. */
 function drawCourse(pen: CanvasRenderingContext2D, view: View): void {
   drawStatuses(pen, view);
+  drawGaps(pen, view);
   if (isFocused.value) return;
   pen.globalAlpha = 0.32;
   pen.lineWidth = 1;
@@ -212,15 +228,15 @@ function drawCourse(pen: CanvasRenderingContext2D, view: View): void {
   /** The position of the last dot in each row. Another dot at the same position is not drawn, because it would not be seen. */
   const drawn = new Map<string, number>();
   for (let at = view.first; at <= view.last; at++) {
-    const { node, core } = view.log.steps[at] as (typeof view.log.steps)[number];
+    const { node, core, input } = view.log.steps[at] as (typeof view.log.steps)[number];
     const x = view.xOfStep(at);
-    if (x - (drawn.get(node) ?? -Infinity) < 1) continue;
+    if (x - (drawn.get(node) ?? -Infinity) < 1 || isHidden(view.log, at) || input.type === 'MISSED') continue;
     drawn.set(node, x);
     drawDot(pen, view, at, core === 'world' ? world : other);
   }
 }
 
-/** Labels each visible gap in the data of a node, also one that began far to the left. */
+/** Labels each visible stall or gap in the data of a node, also one that began far to the left. */
 function drawSilences(pen: CanvasRenderingContext2D, view: View): void {
   pen.font = font(11);
   pen.textAlign = 'left';
@@ -228,11 +244,11 @@ function drawSilences(pen: CanvasRenderingContext2D, view: View): void {
   pen.fillStyle = colour('--soft');
   for (const [node, y] of view.rows) {
     const statuses = view.log.statusesOf(node);
-    for (const [at, { index: from, since }] of statuses.entries()) {
-      if (since === undefined) continue;
+    for (const [at, { index: from, since, stallMs }] of statuses.entries()) {
+      if (since === undefined && stallMs === undefined) continue;
       const left = Math.max(view.left, view.xOfStep(from)) + 8;
       const right = view.xOfStep(statuses[at + 1]?.index ?? from);
-      const text = noDataSince(since);
+      const text = stallMs === undefined ? noDataSince(since) : `stalled for ${duration(stallMs)}`;
       const hasRoom = at === statuses.length - 1 || left + pen.measureText(text).width < right;
       if (hasRoom && left < view.width) pen.fillText(text, left, y - 2);
     }
@@ -281,13 +297,14 @@ function drawScale(pen: CanvasRenderingContext2D, view: View, height: number): v
     pen.stroke();
     pen.globalAlpha = 1;
     pen.fillText(label, x, 8);
-    free = x + 70;
+    free = x + (view.log.isReal ? 90 : 70);
   };
   if (isByStep.value) {
     for (let at = view.first; at <= view.last; at++) {
       const x = view.xOfStep(at);
       if (x < free || x > view.width - 30) continue;
-      mark(x, view.log.timeAt(at).toFixed(1));
+      const ms = view.log.timeAt(at);
+      mark(x, view.log.isReal ? timeIn(view.log, ms) : ms.toFixed(1));
     }
     return;
   }
@@ -297,7 +314,7 @@ function drawScale(pen: CanvasRenderingContext2D, view: View, height: number): v
   for (let ms = Math.ceil(leftMs / every) * every; ms <= toMs; ms += every) {
     const x = view.xOfTime(ms);
     if (x > view.width - 20) break;
-    if (x >= gutter + 16) mark(x, `${grouped(ms)} ms`);
+    if (x >= gutter + 16) mark(x, view.log.isReal ? timeIn(view.log, ms) : `${grouped(ms)} ms`);
   }
 }
 
@@ -336,7 +353,14 @@ const tiles = { of: '', drawn: new Map<string, HTMLCanvasElement>() };
 
 function drawTiles({ pen, height, width }: Surface, view: View): void {
   const { log, origin } = view;
-  const look = [run.value?.id, log.nodes.length, height, devicePixelRatio, themeChanges.value];
+  const look = [
+    run.value?.id,
+    log.groups.selected,
+    log.nodes.length,
+    height,
+    devicePixelRatio,
+    themeChanges.value,
+  ];
   const of = [...look, zoom.value.time, zoom.value.step, isByStep.value, isFocused.value].join(' ');
   if (tiles.of !== of) {
     tiles.of = of;
@@ -411,7 +435,7 @@ function find(x: number, y: number, surface: Surface): number {
   for (let at = view.first; at <= view.last; at++) {
     const row = view.rows.get(view.log.steps[at]?.node ?? '');
     const distance = Math.hypot(view.xOfStep(at) - x, (row ?? -100) - y);
-    if (distance < nearest) [found, nearest] = [at, distance];
+    if (distance < nearest && !isHidden(view.log, at)) [found, nearest] = [at, distance];
   }
   return found;
 }
@@ -443,7 +467,7 @@ export function SpaceTime(): JSX.Element {
         const message = step === undefined ? findMessage(x, y, surface)?.sent : undefined;
         if (message !== undefined) return `${spaced(message.about)}, ${message.from} → ${message.to}`;
         if (log === undefined || step === undefined) return '';
-        return [`${step.node}: ${titleOf(log, at)}`, milliseconds(log.timeAt(at)), ...changesOf(step)].join(
+        return [`${step.node}: ${titleOf(log, at)}`, timeIn(log, log.timeAt(at)), ...changesOf(step)].join(
           '\n',
         );
       }}

@@ -2,11 +2,15 @@
  * The details of the current step: its cause, its changes and its consequences. If a message is selected, its details
  * are shown instead.
  */
+import { notableOf, type TraceStep } from '@cluster/core';
 import { displayStep } from '@cluster/lab';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { RunLog, Sent } from '../run/run-log.ts';
-import { brief, milliseconds, spaced, titleOf } from '../run/labels.ts';
+import { isSummary } from '../run/gaps.ts';
+import { brief, milliseconds, spaced } from '../run/labels.ts';
+import { timeIn, utcTime } from '../run/times.ts';
+import { titleOf } from '../run/titles.ts';
 import { originsOf, writerOf } from '../run/written.ts';
 import {
   askedValue,
@@ -15,8 +19,8 @@ import {
   growth,
   index,
   isPlaying,
+  reveal,
   run,
-  seek,
   selectedMessage,
   textMs,
 } from '../state.ts';
@@ -39,7 +43,7 @@ export function WhoWrote(): JSX.Element | null {
       <b>
         {node} {says}
       </b>
-      {by === -1 ? ' was written before this trace begins.' : ` since ${milliseconds(log.timeAt(by))}.`}
+      {by === -1 ? ' was written before this trace begins.' : ` since ${timeIn(log, log.timeAt(by))}.`}
       {by === -1 ? null : <Links title="written by" log={log} steps={[by]} arrow="✎" />}
       {origins.length === 0 ? null : <Links title="caused by" log={log} steps={origins} arrow="←" />}
     </section>
@@ -63,6 +67,8 @@ export function StepDetails(): JSX.Element | null {
   const cause = log.causeOf(index.value);
   const led = log.ledTo(index.value);
   const sent = log.messageOf(index.value);
+  const group = log.groups.labelOf(step.core);
+  const isOld = log.gaps.some(({ node, index: at }) => node === step.node && at > index.value);
   const input = Object.fromEntries(Object.entries(step.input).filter(([key]) => key !== 'type'));
   return (
     <div class="details">
@@ -71,10 +77,16 @@ export function StepDetails(): JSX.Element | null {
         {titleOf(log, index.value)}
       </h3>
       <p class="place">
-        step {step.seq} · {milliseconds(log.timeAt(index.value))}
+        step {step.seq} · {timeIn(log, log.timeAt(index.value))}
+        {log.isReal ? ` (${utcTime(step.at ?? 0)})` : ''}
         {step.core === 'world' ? '' : ` · ${step.core}`}
+        {group === undefined ? '' : ` (${group})`}
         {sent === undefined ? '' : ` · in flight for ${milliseconds(log.timeAt(index.value) - sent.sentAt)}`}
       </p>
+      <Failure step={recorded} />
+      {isOld ? (
+        <p class="place">From before the buffer: only rare transitions and their nearest causes were kept.</p>
+      ) : null}
       {cause === -1 ? null : <Links title="caused by" log={log} steps={[cause]} arrow="←" />}
       {led.length === 0 ? null : <Links title="caused" log={log} steps={led} arrow="→" />}
       <Changes values={step.view ?? {}} />
@@ -82,13 +94,28 @@ export function StepDetails(): JSX.Element | null {
         .filter(({ from }) => from !== '')
         .map(({ machine, from, to, taken }, at) => (
           <p key={at} class="move">
-            <span>{machine}</span> {from === to ? `stays ${spaced(to)}` : `${spaced(from)} → ${spaced(to)}`}
-            {taken.length === 0 ? ' (ignored)' : ''}
+            <span>{machine}</span>{' '}
+            {from === to
+              ? `${isSummary(step) ? 'is' : 'stays'} ${spaced(to)}`
+              : `${spaced(from)} → ${spaced(to)}`}
+            {taken.length === 0 && !isSummary(step) ? ' (ignored)' : ''}
           </p>
         ))}
       <Fields title="input" value={input} />
       {step.effects.length === 0 ? null : <Effects effects={step.effects} />}
     </div>
+  );
+}
+
+/** The code and the reason, if the step records that something went wrong. */
+function Failure({ step }: { step: TraceStep }): JSX.Element | null {
+  const { code, reason } = notableOf(step) ?? {};
+  if (code === undefined && reason === undefined) return null;
+  return (
+    <p class="failure">
+      {code === undefined ? null : <b>{brief(code)} </b>}
+      {reason === undefined ? null : brief(reason, 600)}
+    </p>
   );
 }
 
@@ -105,7 +132,7 @@ function Links({ title, arrow, log, steps }: LinksProps): JSX.Element {
       <span>{title}</span>
       <div>
         {steps.slice(0, listedMax).map((at) => (
-          <button key={at} class="link" onClick={() => seek(at)}>
+          <button key={at} class="link" onClick={() => reveal(at)}>
             {arrow} {log.steps[at]?.node} {titleOf(log, at)}
           </button>
         ))}
@@ -185,7 +212,7 @@ function MessageDetails({ log, message }: { log: RunLog; message: Sent }): JSX.E
         {spaced(about)} <b>{from}</b> → <b>{to}</b>
       </h3>
       <p class="place">
-        message {id} · sent at {milliseconds(sentAt)}
+        message {id} · sent at {timeIn(log, sentAt)}
         {bytes > 0 ? ` · ${bytes} bytes` : ''}
       </p>
       {isOnItsWay && forkObstacle.value === null ? (
@@ -202,7 +229,7 @@ function MessageDetails({ log, message }: { log: RunLog; message: Sent }): JSX.E
         .map(({ fate, at, why, step }, row) => (
           <div key={row}>
             <p class="place">
-              {fates[fate] ?? fate} at {milliseconds(at)}
+              {fates[fate] ?? fate} at {timeIn(log, at)}
               {why === '' ? '' : `: ${why}`}
             </p>
             {step === -1 ? null : <Links title="caused" log={log} steps={[step]} arrow="→" />}

@@ -1,10 +1,26 @@
 /** The list of all steps. Only the visible rows are rendered. */
 import { computed, signal } from '@preact/signals';
+import { notableOf, type TraceStep } from '@cluster/core';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { RunLog } from '../run/run-log.ts';
-import { brief, changesOf, titleOf } from '../run/labels.ts';
-import { growth, index, isFocused, isOnSubject, isPlaying, related, run, search, seek } from '../state.ts';
+import { isListed } from '../run/gaps.ts';
+import { changesOf, grouped } from '../run/labels.ts';
+import { matcherOf } from '../run/search.ts';
+import { timeIn } from '../run/times.ts';
+import { titleOf } from '../run/titles.ts';
+import {
+  growth,
+  index,
+  isFocused,
+  isOnSubject,
+  isPlaying,
+  related,
+  reveal,
+  run,
+  search,
+  seek,
+} from '../state.ts';
 import { story } from '../story.ts';
 
 const rowHeight = 21;
@@ -14,48 +30,38 @@ const rowsKept = 200;
 const scrollTop = signal(0);
 const viewHeight = signal(300);
 
-/** By run: the searchable text of each step, which contains everything that the page shows of it. */
-const texts = new WeakMap<RunLog, string[]>();
-
-function textOf(log: RunLog, at: number): string {
-  let known = texts.get(log);
-  if (known === undefined) texts.set(log, (known = []));
-  return (known[at] ??= describe(log, at).toLowerCase());
-}
-
-function describe(log: RunLog, at: number): string {
-  const step = log.steps[at] as RunLog['steps'][number];
-  const { seq, node, core, machines, view = {} } = step;
-  const names = machines.map(({ machine, instance }) => `${machine} ${instance}`);
-  const words = [seq, node, core, titleOf(log, at), ...changesOf(step), ...names];
-  return `${words.join(' ')} ${brief(view, lettersSearched)}`;
-}
-
-const lettersSearched = 400;
+/** The steps that the user has asked for, of all Raft groups; null without a search or filter. */
+const found = computed<readonly number[] | null>(() => {
+  const log = run.value?.log;
+  if (log === undefined) return null;
+  const matches = matcherOf(log, search.value);
+  const ofSubject = isOnSubject.value ? new Set(story.value?.related) : null;
+  if (matches === null && !isFocused.value && ofSubject === null) return null;
+  void growth.value;
+  const chain = isFocused.value
+    ? new Set([...related.value.past, index.value, ...related.value.future])
+    : null;
+  return indexesOf(
+    log,
+    (step, at) => chain?.has(at) !== false && ofSubject?.has(step.seq) !== false && matches?.(at) !== false,
+  );
+});
 
 /** Which steps are in the list; null: all. */
 const chosen = computed<readonly number[] | null>(() => {
   const log = run.value?.log;
-  const words = search.value
-    .toLowerCase()
-    .split(/\s+/)
-    .filter((word) => word !== '');
-  const ofSubject = isOnSubject.value ? new Set(story.value?.related) : null;
-  if (log === undefined || (words.length === 0 && !isFocused.value && ofSubject === null)) return null;
   void growth.value;
-  const { past, future } = related.value;
-  const found: number[] = [];
-  for (let at = 0; at < log.length; at++) {
-    if (isFocused.value && at !== index.value && !past.has(at) && !future.has(at)) continue;
-    if (ofSubject?.has(log.steps[at]?.seq ?? 0) === false) continue;
-    if (words.length > 0) {
-      const text = textOf(log, at);
-      if (!words.every((word) => text.includes(word))) continue;
-    }
-    found.push(at);
-  }
-  return found;
+  if (found.value !== null || log === undefined) return found.value;
+  const { groups, gaps } = log;
+  if (!groups.areSeveral && gaps.length === 0) return null;
+  return indexesOf(log, (step) => isListed(step) && !groups.hides(step.core));
 });
+
+function indexesOf(log: RunLog, isWanted: (step: TraceStep, at: number) => boolean): readonly number[] {
+  const indexes: number[] = [];
+  for (const [at, step] of log.steps.entries()) if (isWanted(step, at)) indexes.push(at);
+  return indexes;
+}
 
 /** Goes to the next or previous step of the list, which has only the matches while a search is active. */
 export function seekListed(direction: 1 | -1): void {
@@ -63,10 +69,29 @@ export function seekListed(direction: 1 | -1): void {
   if (list === null) return seek(index.value + direction);
   const next =
     direction === 1 ? list.find((at) => at > index.value) : list.findLast((at) => at < index.value);
+  if (found.value === null) return seek(next ?? index.value + direction);
   // After the last match comes the first one, and the other way round.
-  const found = next ?? (direction === 1 ? list[0] : list.at(-1));
-  if (found !== undefined) seek(found);
+  const match = next ?? (direction === 1 ? list[0] : list.at(-1));
+  if (match !== undefined) reveal(match);
 }
+
+export const SearchField = (): JSX.Element => (
+  <div class="search">
+    <input
+      id="search"
+      type="search"
+      placeholder="Search the steps ( / )"
+      aria-label="Search the steps"
+      title={'A code, name, time of day or session ID; key=value; "a phrase"; !word to exclude'}
+      value={search.value}
+      onInput={(event) => (search.value = event.currentTarget.value)}
+      onKeyDown={(event) => {
+        if (event.key === 'Enter') seekListed(event.shiftKey ? -1 : 1);
+      }}
+    />
+    {search.value === '' || found.value === null ? null : <span>{grouped(found.value.length)} found</span>}
+  </div>
+);
 
 export function StepLog(): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
@@ -84,7 +109,7 @@ export function StepLog(): JSX.Element {
     // Scrolls only when the row is not visible: a list that jumps at every step cannot be read.
     if (y < box.scrollTop + rowHeight) box.scrollTop = y - box.clientHeight / 2;
     else if (y > box.scrollTop + box.clientHeight - 3 * rowHeight) box.scrollTop = y - box.clientHeight / 2;
-  }, [row, log, list === null]);
+  }, [row, log, found.value === null, search.value]);
   const from = Math.max(0, Math.floor(scrollTop.value / rowHeight) - rowsAround);
   const to = Math.min(count, Math.ceil((scrollTop.value + viewHeight.value) / rowHeight) + rowsAround);
   const rows: JSX.Element[] = [];
@@ -103,7 +128,7 @@ export function StepLog(): JSX.Element {
   }
   return (
     <div
-      class="log"
+      class={log?.isReal === true ? 'log real' : 'log'}
       ref={place}
       role="listbox"
       tabIndex={0}
@@ -114,7 +139,11 @@ export function StepLog(): JSX.Element {
       }}
     >
       <div style={{ height: `${count * rowHeight}px` }}>{rows}</div>
-      {count === 0 && search.value !== '' ? <p class="empty">No step matches.</p> : null}
+      {count === 0 && search.value !== '' ? (
+        <p class="empty">
+          No step matches.{(log?.gaps.length ?? 0) > 0 ? ' Older routine steps were not kept.' : ''}
+        </p>
+      ) : null}
     </div>
   );
 }
@@ -130,22 +159,24 @@ function Row({ log, at, top, isCurrent }: RowProps): JSX.Element {
   const step = log.steps[at] as RunLog['steps'][number];
   const { past, future } = related.value;
   const relation = past.has(at) ? ' past' : future.has(at) ? ' future' : '';
+  const title = titleOf(log, at);
   const changes = changesOf(step).join(', ');
   const isBreak = log.broke !== undefined && log.indexOf(log.broke.seq) === at;
   return (
     <div
       role="option"
       aria-selected={isCurrent}
-      class={`row${isCurrent ? ' current' : ''}${relation}${isBreak ? ' broke' : ''}${step.core === 'world' ? ' world' : ''}`}
+      class={`row${isCurrent ? ' current' : ''}${relation}${isBreak ? ' broke' : ''}${step.core !== 'world' ? '' : step.input.type === 'MISSED' ? ' missed' : ' world'}`}
       style={{ top: `${top}px` }}
-      title={changes}
-      onClick={() => seek(at)}
+      title={`${title}\n${changes}`}
+      onClick={() => reveal(at)}
     >
-      <span class="time">{log.timeAt(at).toFixed(1)}</span>
+      <span class="time">{log.isReal ? timeIn(log, log.timeAt(at)) : log.timeAt(at).toFixed(1)}</span>
       <b>{step.node === '' ? '·' : step.node}</b>
       <span class="what">
-        {titleOf(log, at)}
-        <em>{changes}</em>
+        {log.groups.hides(step.core) ? `[${log.groups.labelOf(step.core)}] ` : ''}
+        {title}
+        <em class={notableOf(step)?.kind === 'failure' ? 'failed' : ''}>{changes}</em>
       </span>
     </div>
   );

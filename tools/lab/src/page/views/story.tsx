@@ -3,7 +3,7 @@ import { computed, signal } from '@preact/signals';
 import type { StoryLine } from '@cluster/lab';
 import type { JSX } from 'preact';
 import { milliseconds } from '../run/labels.ts';
-import { run, seek, step } from '../state.ts';
+import { reveal, run, step } from '../state.ts';
 import { story } from '../story.ts';
 
 export const isRingAsked = signal(false);
@@ -37,7 +37,7 @@ function Lines({
             <button
               class="link"
               aria-current={step.value?.seq === seq}
-              onClick={() => seek(log.indexOf(seq))}
+              onClick={() => reveal(log.indexOf(seq))}
             >
               <time>{milliseconds(log.timeAt(log.indexOf(seq)))}</time> {text}
             </button>

@@ -32,6 +32,7 @@ import {
 } from '../state.ts';
 import { watchNodes } from '../watching.ts';
 import { forgetColours } from './canvas.tsx';
+import { GroupChoice } from './group-choice.tsx';
 import { startTour } from './tour.tsx';
 
 export function Toolbar(): JSX.Element {
@@ -228,6 +229,7 @@ export function Forks(): JSX.Element {
           ) : null}
         </span>
       ))}
+      <GroupChoice />
       <p>{meaning ?? meaningOfForm()}</p>
     </nav>
   );

@@ -1,0 +1,258 @@
+/** What the page makes of the traces of real nodes: incidents, gaps, Raft groups, titles and the search. */
+import { redactedId, traceHeader, type TraceStep } from '@cluster/core';
+import { describe, expect, test } from 'vitest';
+import { incidentsOf } from '../src/page/run/incidents/incidents.ts';
+import { routesOf } from '../src/page/run/incidents/routing.ts';
+import { mergeLogs } from '../src/page/run/merge-logs.ts';
+import { inSelectedGroup, Moments } from '../src/page/run/moments.ts';
+import { RunLog } from '../src/page/run/run-log.ts';
+import { matcherOf } from '../src/page/run/search.ts';
+import { titleOf } from '../src/page/run/titles.ts';
+
+type Fields = Readonly<Record<string, unknown>> & { readonly type: string };
+type Parts = Partial<Pick<TraceStep, 'machines' | 'view' | 'repeats'>> & {
+  readonly effects?: readonly Fields[];
+};
+type Draft = readonly [ms: number, node: string, core: string, input: Fields, parts?: Parts];
+
+const originMs = Date.UTC(2027, 0, 2, 3, 4, 5);
+
+/** Merges one trace for each node. */
+function logOf(...drafts: readonly Draft[]): RunLog {
+  const logs = [...new Set(drafts.map(([, node]) => node))].map((name) => {
+    const log = new RunLog(traceHeader());
+    const own = drafts.filter(([, node]) => node === name).toSorted(([a], [b]) => a - b);
+    log.append(
+      own.map(([t, node, core, input, parts], at) => {
+        const place = { seq: at + 1, t, at: originMs + t, node, core, cause: null };
+        return { kind: 'step', ...place, input, machines: [], effects: [], ...parts };
+      }),
+    );
+    return log;
+  });
+  return mergeLogs(logs) ?? (logs[0] as RunLog);
+}
+
+const role = (from: string, to: string, type = 'ELECTION_DUE'): TraceStep['machines'] => [
+  { machine: 'raft.role', instance: 'role', event: { type }, from, to, taken: [], context: {}, actions: [] },
+];
+const raft = (ms: number, node: string, view: NonNullable<Parts['view']>, core = 'raft:0'): Draft => [
+  ms,
+  node,
+  core,
+  { type: 'READ' },
+  { view },
+];
+const electionTimer = { type: 'TIMER', timer: 'role/xstate.after.electionTimeout.raft.role.follower' };
+const stall = (ms: number, node: string, forMs: number): Draft[] => [
+  [ms, node, 'world', { type: 'PAUSED', ms: forMs }],
+  [ms + forMs, node, 'world', { type: 'RESUMED', ms: forMs }],
+];
+const texts = (log: RunLog): readonly (readonly (string | undefined)[])[] =>
+  incidentsOf(log).map(({ text, cause }) => [text, cause?.text]);
+
+describe('the incidents of a trace', () => {
+  const following = raft(0, 'b', { role: 'follower', term: 1, leader: 'a' });
+  const campaign: Draft = [
+    5300,
+    'b',
+    'raft:0',
+    electionTimer,
+    { machines: role('follower', 'preCandidate'), view: { leader: null } },
+  ];
+  const takeover = [following, campaign, raft(5310, 'b', { role: 'leader', term: 2, leader: 'b' })];
+  const leading = raft(0, 'a', { role: 'leader', term: 1, leader: 'a' });
+  const resumed = raft(6000, 'a', { role: 'follower', term: 2, leader: 'b' });
+
+  test('the first election is none', () => expect(texts(logOf(leading, following))).toEqual([]));
+
+  test.each<readonly [string, readonly Draft[], RegExp]>([
+    ['stalls', [leading, ...stall(5000, 'a', 800), resumed], /^a stalled for 0\.8 s/],
+    ['is killed', [leading], /^the trace of a ends at/],
+    ['is killed and leaves no trace', [], /^b did not hear from a, of which there is no trace/],
+    [
+      'stalled long before, and is cut off',
+      [leading, ...stall(1000, 'a', 800), resumed],
+      /^a kept running, but b did not hear/,
+    ],
+    [
+      'loses its majority',
+      [
+        leading,
+        [
+          5400,
+          'a',
+          'raft:0',
+          { type: 'TIMER' },
+          { machines: role('leader.steady', 'follower', 'QUORUM_COUNTED') },
+        ],
+        resumed,
+      ],
+      /^a kept running but lost contact with a majority/,
+    ],
+    [
+      'has a full disk',
+      [
+        leading,
+        [
+          5000,
+          'a',
+          'raft:0',
+          { type: 'FAILED', what: 'storage', code: 'DISK_FULL' },
+          { machines: role('leader.steady', 'failed') },
+        ],
+      ],
+      /^a failed: DISK_FULL/,
+    ],
+  ])('an election names its cause when the leader %s', (_, drafts, cause) => {
+    expect(texts(logOf(...takeover, ...drafts))[0]).toEqual([
+      'b became leader in term 2, replacing a',
+      expect.stringMatching(cause),
+    ]);
+  });
+
+  test('a follower that is cut off is listed, although no election follows', () => {
+    const log = logOf(leading, following, campaign, raft(9300, 'b', { leader: 'a' }), raft(9300, 'a', {}));
+    expect(texts(log)).toEqual([['b had no leader for 4.0 s', expect.stringContaining('network partition')]]);
+  });
+
+  test('a repeated failure is one entry, with the repetitions that were not kept', () => {
+    const failed = { type: 'EXCHANGE_FAILED', code: 'SWIM_KEY_MISMATCH', reason: 'wrong key' };
+    const log = logOf([0, 'd', 'swim', failed], [3_600_000, 'd', 'swim', failed, { repeats: 98 }]);
+    expect(texts(log)).toEqual([
+      [expect.stringMatching(/SWIM_KEY_MISMATCH, wrong key \[100 times on d/), undefined],
+    ]);
+  });
+
+  test('what several failure detectors say about one node is one entry', () => {
+    const notify = (notice: string): Parts => ({
+      effects: [{ type: 'notify', notice, member: { name: 'a' } }],
+    });
+    const log = logOf(
+      leading,
+      [3000, 'b', 'swim', { type: 'TIMER' }, notify('Suspect')],
+      [
+        4000,
+        'c',
+        'health',
+        { type: 'PROBE_DONE' },
+        { effects: [{ type: 'notify', event: { type: 'Down', peer: 'a' } }] },
+      ],
+      [8000, 'b', 'swim', { type: 'TIMER' }, notify('Dead')],
+    );
+    expect(texts(log)).toEqual([
+      [
+        'a: path down, member declared dead, member suspected (on b, c)',
+        expect.stringMatching(/^the trace of a ends/),
+      ],
+    ]);
+  });
+});
+
+test('in a gap, the values of a node are marked as old and its timers are unknown', () => {
+  const log = logOf(
+    [
+      0,
+      'a',
+      'raft:0',
+      { type: 'READ' },
+      { view: { commit: 1 }, effects: [{ type: 'setTimer', timer: 'beat', delayMs: 50 }] },
+    ],
+    [1, 'a', 'world', { type: 'MISSED', steps: 9000, until: originMs + 9000 }],
+    [9000, 'a', 'raft:0', { type: 'STATE' }, { view: { commit: 700 } }],
+    raft(9001, 'b', {}),
+  );
+  const moments = new Moments(log);
+  expect(log.gaps).toEqual([{ node: 'a', index: 1, fromMs: 1, toMs: 9000 }]);
+  expect(moments.after(1).nodes.get('a')).toMatchObject({
+    missingUntil: new Map([['raft:0', originMs + 9000]]),
+    timers: new Map(),
+  });
+  expect(moments.after(2).nodes.get('a')?.missingUntil.size).toBe(0);
+  expect(log.happenings).toEqual([]);
+});
+
+test('a message is not linked to an equal one from before a gap of its sender', () => {
+  const message = { type: 'append', term: 1, entries: [] };
+  const log = logOf(
+    [0, 'a', 'raft:0', { type: 'TIMER' }, { effects: [{ type: 'send', to: 'b', message }] }],
+    [1, 'a', 'world', { type: 'MISSED', steps: 9000, until: originMs + 9000 }],
+    [8000, 'b', 'raft:0', { type: 'MESSAGE', from: 'a', message }],
+  );
+  expect(log.causeOf(log.lastOf.get('b') ?? 0)).toBe(-1);
+});
+
+test('statuses and values follow the selected Raft group', () => {
+  const log = logOf(
+    raft(0, 'a', { group: 'data', role: 'follower' }),
+    raft(1, 'a', { group: 'control store', role: 'leader' }, 'raft:2'),
+    raft(2, 'a', { state: 'idle' }, 'comparison:0'),
+    raft(3, 'a', { incarnation: 1 }, 'swim'),
+  );
+  const shown = (): readonly unknown[] => [
+    log.groups.nameOf(log.groups.selected),
+    log.statusAt('a', 3).status,
+    ...(inSelectedGroup(new Moments(log).after(3), log.groups).nodes.get('a')?.views.keys() ?? []),
+  ];
+  expect(shown()).toEqual(['data', 'follower', 'raft:0', 'comparison:0', 'swim']);
+  log.groups.chosen.value = 'raft:2';
+  expect(shown()).toEqual(['control store', 'leader', 'raft:2', 'swim']);
+});
+
+describe('titles and the search', () => {
+  const address = { host: '10.0.0.2', port: 7946 };
+  const packet = (message: Fields): Fields => ({
+    type: 'PACKET',
+    from: address,
+    messages: [message],
+    rejected: [],
+  });
+  const message = (fields: Fields): Fields => ({ type: 'MESSAGE', from: 'bob', message: fields });
+  const routed = { type: 'routed', nodeId: 'y', because: 'session is pinned to this endpoint' };
+  const log = logOf(
+    [0, 'ann', 'swim', packet({ type: 'ping', node: 'ann', source: { node: 'bob', address } })],
+    [1, 'ann', 'swim', packet({ type: 'ack', seqNo: 77 })],
+    [2, 'ann', 'raft:0', message({ type: 'voteRequest', pre: true })],
+    [3, 'ann', 'raft:0', message({ type: 'append', entries: [] })],
+    [4, 'ann', 'raft:0', electionTimer, { machines: role('follower', 'follower') }],
+    [5, 'ann', 'raft:0', electionTimer, { machines: role('follower', 'preCandidate') }],
+    [1006, 'ann', 'balancer', { type: 'PICK', newSession: redactedId('-Cookie7') }, { effects: [routed] }],
+    [
+      1007,
+      'ann',
+      'swim',
+      { type: 'JOIN' },
+      { effects: [{ type: 'joinFinished', failures: [{ code: 'NET_REFUSED' }] }] },
+    ],
+  );
+
+  test('each step is named after what it was', () => {
+    expect(log.steps.map((_, at) => titleOf(log, at))).toEqual([
+      'ping from bob',
+      'ack from bob',
+      'pre-vote request from bob',
+      'heartbeat from bob',
+      'timer: leader contact check',
+      'election timeout',
+      'pick y: session is pinned to this endpoint',
+      'join',
+    ]);
+    expect(routesOf(log)).toEqual([
+      { index: 6, text: 'ann → y: session is pinned to this endpoint [1 request]' },
+    ]);
+  });
+
+  test.each([
+    ['net_refused', [7]],
+    ['seqNo=77', [1]],
+    ['ping from bob', [0]],
+    ['10.0.0.2:7946', [0, 1]],
+    ['"election timeout"', [5]],
+    ['from bob !swim', [2, 3]],
+    ['2027-01-02T03:04:06', [6, 7]],
+    ['-Cookie7', [6]],
+    ['-Cookie8', []],
+  ])('%s finds the steps %j', (query, indexes) => {
+    expect([...log.steps.keys()].filter(matcherOf(log, query) ?? Boolean)).toEqual(indexes);
+  });
+});
