@@ -124,6 +124,21 @@ test.for([
     expect([acquired, resent].filter((one) => hitsBreakpoint(parseBreakpoint(text), one))).toEqual([step]);
 });
 
+test('the terminal shows a Date and an Error in a context and in a view', () => {
+  const values = {
+    at: new Date('2001-02-03T04:05:06Z'),
+    error: new TypeError('declined', { cause: 'limit' }),
+  };
+  const machines = ofUser.machines.map((machine) => ({ ...machine, context: values }));
+  const cursor = traceOf(encodeTrace([toyHeader, { ...ofUser, machines, view: values }]));
+  const screen = renderStep(cursor.view(0), '1 of 1', makePalette(false)).join('\n');
+  expect(screen).toContain('at = 2001-02-03T04:05:06.000Z');
+  expect(screen).toContain('at 2001-02-03T04:05:06.000Z  error TypeError: declined, caused by limit');
+  expect([...jsonOf(cursor, [0])].join('')).toContain(
+    '{"at":"2001-02-03T04:05:06.000Z","error":{"name":"TypeError","message":"declined","cause":"limit"}}',
+  );
+});
+
 test('the terminal shows display names, and its JSON has the released ones', () => {
   const cursor = traceOf(encodeTrace([toyHeader, acquired]));
   const screen = renderStep(cursor.view(0), '1 of 1', makePalette(false)).join('\n');

@@ -68,6 +68,8 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     writeFileSync(file, await buildPage([claim]));
     browser = await launch();
     page = await browser.newPage({ viewport: { width: 1280, height: 720 } });
+    // Only the timeout of the test applies, so that a busy machine does not fail it.
+    page.setDefaultTimeout(0);
     page.on('pageerror', (error) => errors.push(String(error)));
     await page.addInitScript(recordCanvasTexts);
     await page.goto(pathToFileURL(file).href);
@@ -105,13 +107,14 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
 
   test("a user's machine keeps its names, and shows a Date, an Error and a cycle", async () => {
     await page.getByRole('button', { name: 'FIRST', exact: true }).click();
-    await expect.poll(stateTitles, { timeout: 30_000 }).toEqual(['leaving', 'gone']);
+    await page.getByRole('button', { name: 'AGAIN', exact: true }).click();
+    await expect.poll(stateTitles).toEqual(['leaving', 'gone']);
     expect(await page.locator('.machine .context dd').allTextContents()).toEqual([
       '2001-02-03T04:05:06.000Z',
       'Error: card declined',
       'name root, children parent [Circular]',
     ]);
-    await page.fill('#search', 'first');
+    await page.fill('#search', 'again');
     await page.getByRole('listbox', { name: 'Steps' }).getByRole('option').first().click();
     await page.fill('#search', '');
     await page.locator('#search').blur();
@@ -126,6 +129,7 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     await page.press('body', 'End');
     await page.selectOption('[aria-label=Machine]', { label: 'raft.role' });
     expect(await violations('pods')).toEqual([]);
+    expect(await page.innerText('.nodes')).not.toContain('orders-');
     const drawn = await page.evaluate(() => [
       ...(globalThis as unknown as { canvasTexts: Map<string, number> }).canvasTexts,
     ]);
@@ -183,6 +187,8 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     await page.press('body', 'End');
     await page.selectOption('[aria-label=Machine]', { label: 'leases.nodeLease' });
     expect(await stateTitles()).toContain('acquiring');
+    await page.selectOption('[aria-label=Node]', 'n1');
+    expect(await page.innerText('.context.others')).not.toContain('standing');
     await page.press('body', '?');
     await page.getByRole('dialog', { name: 'Keys' }).waitFor();
     expect(await violations('help')).toEqual([]);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { shortNames } from '../src/page/views/short-names.ts';
+import { shortNames, withShortNames } from '../src/page/views/short-names.ts';
 
 const labelsOf = (names: string): string => [...shortNames(names.split(' ')).values()].join(' ');
 
@@ -13,4 +13,9 @@ test.for([
   ['orders-eu-west-1a-db-0 orders-us-east-1a-db-0 orders-us-east-1a-db-1', 'order…#1 order…#2 order…#3'],
 ] as const)('%s are shortened to %s', ([names, labels]) => {
   expect(labelsOf(names)).toBe(labels);
+});
+
+test('names in a text are shortened, also one that begins with another', () => {
+  const names = ['orders-db-1', 'orders-db-10'];
+  expect(withShortNames('orders-db-10 votes for orders-db-1', names)).toBe('…db-10 votes for …db-1');
 });

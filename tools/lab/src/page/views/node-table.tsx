@@ -1,11 +1,13 @@
 /** A table of all nodes with the most important values of their cores. Changes of the current step are highlighted. */
 import { signal } from '@preact/signals';
+import { displayNames, displayViewEntry } from '@cluster/lab';
 import type { JSX } from 'preact';
 import type { NodeNow } from '../run/moments.ts';
 import { brief, colourOf, noDataSince, spaced } from '../run/labels.ts';
 import { mainGroup } from '../run/groups.ts';
 import { duration } from '../run/times.ts';
 import { askWhoWrote, growth, index, moment, run, selectedNode, shownNode, step } from '../state.ts';
+import { withShortNames } from './short-names.ts';
 
 const columnsMax = 5;
 /** With a column for the end of the log there is room for fewer others. */
@@ -37,9 +39,21 @@ const isFigure = (key: string): boolean => !/[: ]/.test(key);
 /** For nodes without a view: the states of those machines of which a node has only one. */
 function statesOf(node: NodeNow | undefined): Values {
   const states: Record<string, string> = {};
-  for (const { machine, instance, state } of node?.machines.values() ?? [])
-    if (machine.endsWith(instance)) states[instance] = state;
+  for (const { core, machine, instance, state } of node?.machines.values() ?? [])
+    if (machine.endsWith(instance)) states[instance] = displayNames(machine, core).shown(state);
   return states;
+}
+
+/** The key and the value of a view's entry as they are shown. */
+function textsOf(
+  core: string,
+  key: string,
+  value: unknown,
+  lettersMax: number,
+): readonly [key: string, value: string] {
+  const nodes = run.value?.log.nodes ?? [];
+  const [name, shown] = displayViewEntry(core, key, value);
+  return [withShortNames(name, nodes), brief(withShortNames(brief(shown, 400), nodes), lettersMax)];
 }
 
 const isPlain = (value: unknown): boolean =>
@@ -84,7 +98,7 @@ export function NodeTable(): JSX.Element | null {
           <tr>
             <th>node</th>
             {columns.map((key) => (
-              <th key={key}>{spaced(key)}</th>
+              <th key={key}>{spaced(displayViewEntry(mains[0]?.core ?? '', key, null)[0])}</th>
             ))}
             {hasLogs ? <th class="entries">log tail</th> : null}
           </tr>
@@ -105,9 +119,9 @@ export function NodeTable(): JSX.Element | null {
                 class={`${shownNode.value === name ? 'shown' : ''}${status === 'down' || isSilent ? ' down' : ''}`}
                 onClick={() => (selectedNode.value = selectedNode.value === name ? null : name)}
               >
-                <td>
+                <td title={name}>
                   <i class="dot" style={{ background: `var(${colourOf(status)})` }} />
-                  {name}
+                  {withShortNames(name, log.nodes)}
                 </td>
                 {isSilent ? (
                   <td class="silent" colSpan={columns.length + (hasLogs ? 1 : 0)}>
@@ -127,7 +141,7 @@ export function NodeTable(): JSX.Element | null {
                   >
                     {isStale && key in view && !rarelyChanged.has(key)
                       ? '?'
-                      : brief(view[key], columns.length > 3 ? 14 : 24)}
+                      : textsOf(core ?? '', key, view[key], columns.length > 3 ? 14 : 24)[1]}
                   </td>
                 ))}
                 {hasLogs && !isSilent ? (
@@ -155,12 +169,13 @@ const othersMax = 30;
 export function KnownOthers(): JSX.Element | null {
   const views = moment.value.nodes.get(shownNode.value)?.views;
   const { node, core = '', view: changed = {} } = step.value ?? {};
-  const othersIn = (view: Values = {}): [string, unknown][] =>
-    Object.entries(view).filter(([key]) => !isFigure(key));
+  const othersOf = (name: string): [string, unknown][] =>
+    Object.entries(views?.get(name) ?? {}).filter(([key]) => !isFigure(key));
   // Several cores may have such entries. Prefer the core of the current step.
-  const all = [node === shownNode.value ? views?.get(core) : undefined, ...(views?.values() ?? [])];
-  const known = all.map(othersIn).find((found) => found.length > 0);
-  if (known === undefined) return null;
+  const cores = [...(node === shownNode.value ? [core] : []), ...(views?.keys() ?? [])];
+  const owner = cores.find((name) => othersOf(name).length > 0);
+  if (owner === undefined) return null;
+  const known = othersOf(owner);
   const isChanged = (key: string): boolean => node === shownNode.value && Object.hasOwn(changed, key);
   const others =
     known.length <= othersMax
@@ -171,16 +186,21 @@ export function KnownOthers(): JSX.Element | null {
         );
   return (
     <dl class="context others" tabIndex={0} title={`What ${shownNode.value} knows`}>
-      {others.map(([key, value]) => (
-        <div
-          key={key}
-          class={isChanged(key) ? 'changed' : ''}
-          onClick={() => askWhoWrote({ node: shownNode.value, key }, `${key} ${brief(value, 60)}`)}
-        >
-          <dt>{key}</dt>
-          <dd title={`${brief(value, 400)}\nClick to find the step that wrote this`}>{brief(value, 60)}</dd>
-        </div>
-      ))}
+      {others.map(([key, value]) => {
+        const [name, text] = textsOf(owner, key, value, 60);
+        return (
+          <div
+            key={key}
+            class={isChanged(key) ? 'changed' : ''}
+            onClick={() => askWhoWrote({ node: shownNode.value, key }, `${name} ${text}`)}
+          >
+            <dt>{name}</dt>
+            <dd title={`${textsOf(owner, key, value, 400)[1]}\nClick to find the step that wrote this`}>
+              {text}
+            </dd>
+          </div>
+        );
+      })}
       {known.length > others.length ? <div>and {known.length - others.length} more</div> : null}
     </dl>
   );

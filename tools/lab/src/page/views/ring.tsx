@@ -143,7 +143,8 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   pen.fillStyle = isFirst ? colour('--panel') : colour(isDown ? '--soft' : '--text');
   const subtitle = nodeRadius > 18 && !isSilent ? subtitleOf(node) : '';
   pen.font = font(nodeRadius > 18 && label.length <= 5 ? 13 : 11, label.length <= 5 ? 600 : 400);
-  pen.fillText(label, x, subtitle === '' ? y : y - 6);
+  // A circle has no room for a leading ellipsis.
+  pen.fillText(label.replace(/^…/, ''), x, subtitle === '' ? y : y - 6);
   pen.font = font(11);
   if (subtitle !== '') pen.fillText(subtitle, x, y + 8);
   if ((nodeRadius <= 12 && !isSilent) || status === 'up') return;

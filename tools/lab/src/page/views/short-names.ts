@@ -15,6 +15,15 @@ export function shortNames(names: readonly string[]): ReadonlyMap<string, string
   return labels;
 }
 
+/** Shortens the node names in a text, so that they stay distinct when the end of the text is cut off. */
+export function withShortNames(text: string, names: readonly string[]): string {
+  const labels = shortNames(names);
+  return names
+    .filter((name) => isLong(name) && text.includes(name))
+    .toSorted((a, b) => b.length - a.length)
+    .reduce((short, name) => short.replaceAll(name, () => labels.get(name) ?? name), text);
+}
+
 const isLong = (name: string): boolean => name.length > lettersMax;
 
 function shorten(names: readonly string[]): ReadonlyMap<string, string> {

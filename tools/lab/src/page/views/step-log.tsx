@@ -21,6 +21,7 @@ import {
   search,
   seek,
 } from '../state.ts';
+import { withShortNames } from './short-names.ts';
 import { story } from '../story.ts';
 
 const rowHeight = 21;
@@ -172,11 +173,13 @@ function Row({ log, at, top, isCurrent }: RowProps): JSX.Element {
       onClick={() => reveal(at)}
     >
       <span class="time">{log.isReal ? timeIn(log, log.timeAt(at)) : log.timeAt(at).toFixed(1)}</span>
-      <b>{step.node === '' ? '·' : step.node}</b>
+      <b title={step.node}>{step.node === '' ? '·' : withShortNames(step.node, log.nodes)}</b>
       <span class="what">
         {log.groups.hides(step.core) ? `[${log.groups.labelOf(step.core)}] ` : ''}
-        {title}
-        <em class={notableOf(step)?.kind === 'failure' ? 'failed' : ''}>{changes}</em>
+        {withShortNames(title, log.nodes)}
+        <em class={notableOf(step)?.kind === 'failure' ? 'failed' : ''}>
+          {withShortNames(changes, log.nodes)}
+        </em>
       </span>
     </div>
   );
