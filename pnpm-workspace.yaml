@@ -8,6 +8,7 @@ catalog:
   '@jest/globals': ^30.5.2
   '@libsql/client': ^0.18.0
   '@libsql/kysely-libsql': ^0.4.1
+  '@nestjs/common': ^11.1.0
   '@peculiar/x509': ^2.2.0
   '@photostructure/sqlite': 2.6.0
   '@preact/signals': ^2.11.4
@@ -19,6 +20,7 @@ catalog:
   '@types/pg': ^8.23.1
   axe-core: ^4.14.1
   commander: 14.0.3
+  consola: ^3.4.2
   csv-parse: ^7.0.3
   croner: ^11.2.0
   drizzle-orm: ^0.45.4

@@ -20,6 +20,8 @@ import {
   type EventsOverflow,
   guardedLogger,
   type Logger,
+  loggerWithoutCredentials,
+  metricsWithoutCredentials,
   noRecording,
   rateLimitedLogger,
   type Recording,
@@ -195,8 +197,10 @@ export class Balancer {
         else if (this.#bug === null) this.#dispatch({ type: 'LATENESS', nodeId, tookMs, isLate });
       },
     });
-    this.#metrics = ports.metrics ? new BalancerMetrics(ports.metrics, this.config.endpointsMax) : null;
-    const logger = guardedLogger(ports.logger);
+    this.#metrics = ports.metrics
+      ? new BalancerMetrics(metricsWithoutCredentials(ports.metrics), this.config.endpointsMax)
+      : null;
+    const logger = loggerWithoutCredentials(guardedLogger(ports.logger));
     this.#logger = rateLimitedLogger(logger, ports.clock);
     this.#logEvent = (event) => logEvent(event.type === 'EjectionRefused' ? this.#logger : logger, event);
     this.#recording = ports.recording ?? noRecording;

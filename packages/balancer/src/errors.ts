@@ -1,10 +1,10 @@
-import { ClusterError } from '@cluster/core';
+import { ClusterError, withoutCredentials } from '@cluster/core';
 
 export const endpointInvalid = (nodeId: string, problem: string): ClusterError =>
   new ClusterError({
     code: 'BALANCER_ENDPOINT_INVALID',
     fault: 'caller',
-    message: `Endpoint ${JSON.stringify(nodeId)} is invalid: ${problem}.`,
+    message: `Endpoint ${JSON.stringify(withoutCredentials(nodeId))} is invalid: ${problem}.`,
     advice: 'Correct it and call setEndpoints() again. The previous endpoints are still in use.',
   });
 
@@ -54,7 +54,7 @@ export const attemptTimedOut = (nodeId: string, timeoutMs: number): ClusterError
   new ClusterError({
     code: 'BALANCER_ATTEMPT_TIMEOUT',
     fault: 'environment',
-    message: `Endpoint ${JSON.stringify(nodeId)} did not respond within ${timeoutMs} ms.`,
+    message: `Endpoint ${JSON.stringify(withoutCredentials(nodeId))} did not respond within ${timeoutMs} ms.`,
     advice: 'It may still execute the request. Check the endpoint, or raise attemptTimeoutMs.',
   });
 

@@ -14,6 +14,7 @@ export {
 } from './call-rules.ts';
 export { CallbackList } from './callback-list.ts';
 export type { CheckpointOf } from './checkpoint.ts';
+export { loggerWithoutCredentials, metricsWithoutCredentials, withoutCredentials } from './credentials.ts';
 export {
   clientRulesSchema,
   clientsSchema,

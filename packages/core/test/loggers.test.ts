@@ -1,5 +1,7 @@
 import { Console } from 'node:console';
 import { PassThrough } from 'node:stream';
+import { Logger as NestLogger } from '@nestjs/common';
+import { createConsola, type LogObject } from 'consola';
 import { expect, it } from 'vitest';
 import { guardedLogger, rateLimitedLogger } from '../src/index.ts';
 
@@ -58,4 +60,41 @@ it('passes the fields first to a logger without log(), and prefers log() otherwi
     ['warn', { ms: 5 }, 'slow'],
     ['log', 'warn', 'slow', { ms: 5 }],
   ]);
+});
+
+it("keeps the level with NestJS's logger", () => {
+  const lines: unknown[][] = [];
+  const record =
+    (level: string) =>
+    (...values: unknown[]): void =>
+      void lines.push([level, ...values]);
+  const service = { log: record('log'), warn: record('warn'), error: record('error') };
+  NestLogger.overrideLogger(service);
+  for (const logger of [new NestLogger('db'), service].map(guardedLogger)) {
+    logger.log('info', 'joined');
+    logger.log('error', 'lock lost', { node: 'a' });
+  }
+  expect(lines).toEqual([
+    ['log', 'joined', 'db'],
+    ['error', 'lock lost {"node":"a"}', undefined, 'db'],
+    ['log', 'joined'],
+    ['error', 'lock lost {"node":"a"}'],
+  ]);
+});
+
+it("keeps the level with consola's logger", () => {
+  const lines: unknown[][] = [];
+  const reporters = [{ log: ({ type, args }: LogObject) => void lines.push([type, args]) }];
+  const logger = guardedLogger(createConsola({ level: 3, reporters }).withTag('db'));
+  logger.log('debug', 'hidden');
+  logger.log('warn', 'lock lost', { node: 'a' });
+  expect(lines).toEqual([['warn', ['lock lost', { node: 'a' }]]]);
+});
+
+it('passes the level to a port that also has level methods', () => {
+  const lines: unknown[][] = [];
+  const port = { log: (level: string, message: string) => void lines.push([level, message]) };
+  const others = { warn: () => undefined, error: () => undefined };
+  guardedLogger({ ...port, ...others }).log('warn', 'lock lost');
+  expect(lines).toEqual([['warn', 'lock lost']]);
 });

@@ -1,4 +1,4 @@
-import { ClusterError } from '@cluster/core';
+import { ClusterError, withoutCredentials } from '@cluster/core';
 
 export const healthBroken = (cause: unknown): ClusterError =>
   new ClusterError({
@@ -13,7 +13,7 @@ export const trainImpossible = (peer: string, reason: string): ClusterError =>
   new ClusterError({
     code: 'HEALTH_TRAIN_IMPOSSIBLE',
     fault: 'caller',
-    message: `Cannot measure the bandwidth to ${JSON.stringify(peer)}: ${reason}.`,
+    message: `Cannot measure the bandwidth to ${JSON.stringify(withoutCredentials(peer))}: ${reason}.`,
     advice: 'Name a peer that is watched. A standalone monitor also needs the port `sendTrain`.',
   });
 

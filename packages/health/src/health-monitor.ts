@@ -13,6 +13,8 @@ import {
   type EventsOverflow,
   guardedLogger,
   type Logger,
+  loggerWithoutCredentials,
+  metricsWithoutCredentials,
   noRecording,
   type Outcome,
   StallMeter,
@@ -85,8 +87,10 @@ export class HealthMonitor {
       onJudged: (peer, observers, failureRatio) => this.#handleVerdict(peer, observers, failureRatio),
       onDoubts: () => this.#reportWithin(),
     });
-    this.#metrics = ports.metrics ? new HealthMetrics(ports.metrics, this.config.pathsMax) : null;
-    this.#logger = guardedLogger(ports.logger);
+    this.#metrics = ports.metrics
+      ? new HealthMetrics(metricsWithoutCredentials(ports.metrics), this.config.pathsMax)
+      : null;
+    this.#logger = loggerWithoutCredentials(guardedLogger(ports.logger));
     this.#limitedLogger = rateLimitedLogger(this.#logger, ports.clock);
     this.#recording = ports.recording ?? noRecording;
     this.#events = new EventHub({

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { toPromise } from '@cluster/core';
+import { MetricsRegistry, toPromise } from '@cluster/core';
 import { rejection, until } from '@cluster/sim/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Prober } from '../src/index.ts';
@@ -87,4 +87,27 @@ it('probes URLs with HTTP and other endpoints with TCP, and follows setEndpoints
   await until(() => monitor.quality(url)?.state === 'down' && monitor.quality(host)?.samples === 1);
   monitor.setEndpoints([host, `${url}/other`]);
   expect(monitor.paths()).toMatchObject([{ peer: host, samples: 1 }, { peer: `${url}/other` }]);
+});
+
+it('sends the credentials of a URL, and keeps them out of metrics, log output and traces', async () => {
+  const host = await serve(({ headers }, response) =>
+    response.writeHead(headers.authorization === `Basic ${btoa('monitor:plum')}` ? 200 : 401).end(),
+  );
+  const [metrics, lines] = [new MetricsRegistry(), [] as unknown[]];
+  const endpoints = [`http://monitor:plum@${host}/`, `http://monitor:wrong-plum@${host}/other`];
+  const logger = { log: (...line: unknown[]): void => void lines.push(line) };
+  const monitor = await startHealth(
+    { endpoints, intervalMs: 200, timeoutMs: 150, trace: true },
+    { metrics, logger },
+  );
+  onTestFinished(() => monitor.stop());
+  const isDown = (peer = ''): boolean => monitor.quality(peer)?.state === 'down';
+  await until(() => monitor.quality(endpoints[0] ?? '')?.state === 'up' && isDown(endpoints[1]));
+  for (const text of [metrics.prometheus(), JSON.stringify(lines), await monitor.dumpTrace()]) {
+    expect(text).toContain(`http://***@${host}/other`);
+    expect(text).not.toContain('plum');
+  }
+  expect(String(await rejection(startHealth({ endpoints: ['http://monitor:pl/um@db'] })))).toContain(
+    '"http://***@db" is not a valid',
+  );
 });

@@ -1,7 +1,8 @@
 /**
  * Redacts application data, so that a trace can be shared. Raft commands, results, snapshot chunks and gossip payloads become zeros of the
- * same length, and SQL statements become numbers.
+ * same length, SQL statements become numbers, and URLs lose their credentials.
  */
+import { withoutCredentials } from '../credentials.ts';
 import { packPlain, unpackPlain } from '../plain.ts';
 import type { TraceRecord } from '../trace.ts';
 import { redactLogFields } from './logged-steps.ts';
@@ -13,6 +14,7 @@ type Replace = (value: unknown, field: string) => unknown;
 export function* redactValues(records: Iterable<TraceRecord>): Generator<TraceRecord> {
   const byCore: Readonly<Record<string, Replace>> = {
     balancer: numberingStatements(),
+    health: inNames,
     swim: inGossip,
     serf: inGossip,
     metadata: inGossip,
@@ -51,11 +53,14 @@ const inGossip: Replace = (value, field) =>
     ? new Uint8Array(value.length)
     : undefined;
 
+const inNames: Replace = (value) => (typeof value === 'string' ? withoutCredentials(value) : undefined);
+
 /** Equal statements stay equal, and long ones long. The balancer uses nothing else. */
 function numberingStatements(): Replace {
   const numbers = new Map<string, number>();
   return (value, field) => {
-    if (typeof value !== 'string' || (field !== 'statement' && field !== 'text')) return undefined;
+    if (typeof value !== 'string' || (field !== 'statement' && field !== 'text'))
+      return inNames(value, field);
     if (!numbers.has(value)) numbers.set(value, numbers.size + 1);
     return `#${numbers.get(value)}`.padEnd(value.length);
   };
@@ -66,10 +71,11 @@ function replaced(value: unknown, replace: Replace, field = ''): unknown {
   if (other !== undefined) return other;
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map((inner) => replaced(inner, replace));
-  if (value instanceof Map) return new Map([...value].map(([key, inner]) => [key, replaced(inner, replace)]));
+  if (value instanceof Map)
+    return new Map([...value].map(([key, inner]) => [inNames(key, '') ?? key, replaced(inner, replace)]));
   // An error, a set, and the like.
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
   return Object.fromEntries(
-    Object.entries(value).map(([name, inner]) => [name, replaced(inner, replace, name)]),
+    Object.entries(value).map(([name, inner]) => [withoutCredentials(name), replaced(inner, replace, name)]),
   );
 }

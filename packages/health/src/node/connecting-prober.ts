@@ -1,6 +1,6 @@
 /** What the TCP and HTTP probers share: the DNS lookup, the timeout and the measurement. */
 import { isIP, type LookupFunction } from 'node:net';
-import { ClusterError } from '@cluster/core';
+import { ClusterError, withoutCredentials } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import type { Prober } from '../ports.ts';
 import { HostAddresses } from './host-addresses.ts';
@@ -75,6 +75,6 @@ export const hostInvalid = (peer: string): ClusterError =>
   new ClusterError({
     code: 'HEALTH_HOST_INVALID',
     fault: 'caller',
-    message: `${JSON.stringify(peer)} is not a valid host:port or HTTP URL.`,
+    message: `${JSON.stringify(withoutCredentials(peer))} is not a valid host:port or HTTP URL.`,
     advice: 'Use the form "db.internal:5432", "[fd00::1]:5432" or "http://10.0.0.1:8080/healthz".',
   });

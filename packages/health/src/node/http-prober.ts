@@ -2,7 +2,7 @@
 import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { SecureContextOptions } from 'node:tls';
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError, describeError, withoutCredentials } from '@cluster/core';
 import { calls } from '../arguments.ts';
 import type { Prober } from '../ports.ts';
 import { connectingProber, hostInvalid } from './connecting-prober.ts';
@@ -67,7 +67,7 @@ const checkFailed = (peer: string, cause: unknown): ClusterError =>
   new ClusterError({
     code: 'HEALTH_UNREACHABLE',
     fault: 'environment',
-    message: `The HTTP check of ${peer} failed: ${describeError(cause).replace(/\.$/, '')}.`,
+    message: `The HTTP check of ${withoutCredentials(peer)} failed: ${describeError(cause).replace(/\.$/, '')}.`,
     advice: 'Check that it is running, and that the path responds with a status from 200 to 399.',
     cause,
   });
