@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import type { SqlValue } from '@cluster/transactions';
 import { ShortReads, type ShortResult } from '../src/node/reads/short-reads.ts';
 import { Replica } from './support/replica.ts';
@@ -21,9 +21,17 @@ beforeAll(() => {
     CREATE TABLE t (id INTEGER PRIMARY KEY, a, b); CREATE INDEX i ON t (a);
     INSERT INTO t SELECT value, value % 10, 'text ' || value FROM json_each('[${Array.from({ length: 1000 }, (_, at) => at).join()}]');
     CREATE TABLE names (name TEXT PRIMARY KEY, id) WITHOUT ROWID; INSERT INTO names VALUES ('ann', 5);
-    CREATE TABLE large (id INTEGER PRIMARY KEY, value); INSERT INTO large VALUES (1, zeroblob(2000000));
+    CREATE TABLE large (id INTEGER PRIMARY KEY, value); INSERT INTO large VALUES (1, zeroblob(100000));
     CREATE VIRTUAL TABLE texts USING fts5 (text)`);
   reads = new ShortReads(replica.path);
+});
+/** Each reading of the clock takes this long. */
+let tickMs = 0;
+let nowMs = 0;
+beforeEach(() => {
+  tickMs = 0;
+  reads.endSnapshot();
+  vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += tickMs));
 });
 afterAll(() => {
   vi.restoreAllMocks();
@@ -76,6 +84,22 @@ it.each([
   expect((await read(sql))?.rows ?? null).toEqual(rows);
 });
 
+const ids = Array.from({ length: 90 }, (_, id) => id).join();
+it.each([
+  ['visited rows', "SELECT id FROM t WHERE a = 6 AND upper(b) = 'none'"],
+  ['returned rows', 'SELECT upper(b) FROM t LIMIT 90'],
+  ['rows of a list', `SELECT id FROM t WHERE id IN (${ids}) AND upper(b) = 'none'`],
+])('leave a query with expensive %s to a thread, and do not try it again immediately', async (_, sql) => {
+  expect(await read(sql)).not.toBeNull();
+  tickMs = 0.5;
+  const beforeMs = nowMs;
+  expect(await read(sql)).toBeNull();
+  expect(nowMs - beforeMs).toBeLessThan(10);
+  await setImmediate();
+  tickMs = 0;
+  expect(await read(sql)).toBeNull();
+});
+
 it('see earlier writes and changes', async () => {
   replica.run('CREATE TABLE notes (text)');
   for (const text of ['one', 'two']) {
@@ -100,6 +124,7 @@ it('see what was applied in the same event loop turn', async () => {
 });
 
 it('let timers run, however many there are', async () => {
+  tickMs = 0.01;
   const timer = { hasRun: false };
   setTimeout(() => (timer.hasRun = true), 5);
   for (let id = 0; !timer.hasRun; id = (id + 1) % 1000)

@@ -2,7 +2,7 @@
  * Runs point reads and small joins on the main thread. A round trip to a worker thread would take ten times as long.
  *
  * The SQLite binding cannot interrupt a statement, so its bytecode is checked first: see `row-meter.ts`. A query that turns out to be longer,
- * or to need a lock, goes to a worker thread.
+ * or to need a lock, goes to a worker thread. The cost of a row depends on its values, so their size is limited, and so is the time of a query.
  *
  * All reads of one event loop turn share a snapshot, which halves their cost. It ends before the event loop continues, and when a write is applied. So a
  * read always sees the writes that this process knows of.
@@ -10,7 +10,7 @@
 import type { Statement, StatementResult } from '@cluster/transactions';
 import type { SqlColumn, SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
-import { isBoundedProgram, type ProgramLimits } from '../sqlite/bounded-programs.ts';
+import { isBoundedProgram, isFunction, type ProgramLimits } from '../sqlite/bounded-programs.ts';
 import { bound, Connection } from '../sqlite/connection.ts';
 import type { PreparedStatement } from '../sqlite/driver.ts';
 import { metaValue } from '../sqlite/internal-schema.ts';
@@ -25,10 +25,14 @@ const rowsMax = 100;
 /** Rows that a join or an aggregate may visit. */
 const visitsMax = 500;
 const limits: ProgramLimits = { operationsMax: 500, iterationsMax: 1000, allowsAnyFunction: false };
-/** A query that has visited more goes to a thread so many times, before it is tried again. */
+/** Function calls that a query without the meter may make for one result row. Each may have to parse a value of the maximum size. */
+const callsMax = 64;
+/** It is checked for each visited or returned row. */
+const timeMaxMs = 5;
+/** A query that has exceeded a limit goes to a thread so many times, before it is tried again. */
 const skipsAfterExcess = 32;
-/** To read a larger value takes too long. */
-const valueBytesMax = 1024 * 1024;
+/** To parse a larger value takes longer than the round trip to a worker thread. */
+const valueBytesMax = 64 * 1024;
 const textLengthMax = 16 * 1024;
 const knownMax = 1024;
 const waitingMax = 256;
@@ -80,11 +84,13 @@ export class ShortReads {
       return this.#inNextTurn(query, resultBytesMax, isTyped);
     return this.#ifShort(query.sql, nowMs, (short) => {
       if (short.skipsLeft-- > 0) return null;
-      this.#meter.start(visitsMax);
+      // Compiling a new query does not count.
+      const dueMs = performance.now() + timeMaxMs;
+      this.#meter.start(visitsMax, timeMaxMs);
       try {
-        return run(short, query, resultBytesMax, isTyped);
+        return run(short, query, { resultBytesMax, isTyped, dueMs });
       } finally {
-        if (this.#meter.hasStopped) short.skipsLeft = skipsAfterExcess;
+        if (this.#meter.hasStopped || performance.now() > dueMs) short.skipsLeft = skipsAfterExcess;
       }
     });
   }
@@ -171,8 +177,9 @@ export class ShortReads {
     const { statement, sources } = this.#connection.prepareQuery(sql);
     const columns = statement.typedColumns;
     const program = this.#connection.programOf(sql);
-    const isWhole = isBoundedProgram(program, 'end', limits);
-    if (isWhole || isBoundedProgram(program, 'row', limits))
+    const iterationsMax = Math.min(limits.iterationsMax, callsMax / program.filter(isFunction).length);
+    const isWhole = isBoundedProgram(program, 'end', { ...limits, iterationsMax });
+    if (isWhole || isBoundedProgram(program, 'row', { ...limits, iterationsMax }))
       return { statement, columns, isWhole, skipsLeft: 0 };
     const metered = this.#meter.rewrite(sql, sources, 'row', limits);
     if (metered === null) return null;
@@ -197,13 +204,15 @@ export class ShortReads {
 function run(
   { statement, columns, isWhole }: ShortQuery,
   { params }: Statement,
-  resultBytesMax: number,
-  isTyped: boolean,
+  { resultBytesMax, isTyped, dueMs }: { resultBytesMax: number; isTyped: boolean; dueMs: number },
 ): ShortResult {
   const values = params.map(bound);
   const collector = new RowCollector(resultBytesMax, isTyped);
   const rows = isWhole ? statement.all(values) : statement.rows(values);
-  for (const row of rows) if (collector.rows.length === rowsMax || !collector.add(row)) return null;
+  for (const row of rows) {
+    const isLate = !isWhole && performance.now() > dueMs;
+    if (isLate || collector.rows.length === rowsMax || !collector.add(row)) return null;
+  }
   return {
     columns: columns.map(({ name }) => name),
     rows: collector.rows,

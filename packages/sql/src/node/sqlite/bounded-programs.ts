@@ -42,7 +42,7 @@ const linearFunctions =
 /** The size that counts for a list of rows from tables. The meter limits its real size. */
 const dataListSize = 1000;
 
-const isFunction = ({ opcode }: Operation): boolean => /^(Pure)?Func(tion)?$/.test(opcode);
+export const isFunction = ({ opcode }: Operation): boolean => /^(Pure)?Func(tion)?$/.test(opcode);
 const isMeter = (operation: Operation): boolean =>
   isFunction(operation) && operation.p4 === `${rowMeter}(-1)`;
 const isStep = ({ opcode }: Operation): boolean => opcode === 'Next' || opcode === 'Prev';
