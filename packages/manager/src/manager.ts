@@ -51,6 +51,7 @@ import { checkRestartOptions, type RollingRestartOptions } from './restart/servi
 import { Runtime } from './runtime.ts';
 import type { NodeSessions } from './sessions/node-sessions.ts';
 import { SessionAccess } from './sessions/session-access.ts';
+import { CallSpans } from './tracing/call-spans.ts';
 import { statementSpan, withNodeId } from './tracing/statement-span.ts';
 import { callSpan, inSpan, type Span, type SpanAttributes, type Tracing } from './tracing/tracing.ts';
 import type {
@@ -83,19 +84,25 @@ export class PortableManager implements AsyncDisposable {
   readonly #environment: Environment;
   readonly #lifecycle: Lifecycle;
   readonly #runtime: Runtime;
+  readonly #spans: CallSpans | undefined;
 
   /** @internal Applications call `create()` of `@cluster/manager/node`. */
   constructor(environment: Environment) {
     const runtime = new Runtime(environment);
     this.#environment = environment;
     this.#runtime = runtime;
+    this.#spans = environment.tracing && new CallSpans(environment.tracing);
     this.#lifecycle = runtime.lifecycle;
     this.database = environment.database;
     this.leadership = runtime.leadership;
     this.transactions = new Transactions(
       (call) => (runtime.running(call).transactions ?? controlStoreMissing(call)).parts,
       () => runtime.own.data.transactionEnded(),
-      (work) => this.#traced(() => callSpan('transaction'), work),
+      (work, sql) =>
+        this.#traced(
+          ({ queryText }) => (sql === undefined ? callSpan('transaction') : statementSpan(sql, queryText)),
+          work,
+        ),
     );
     this.sessions = new SessionAccess(
       (call) => this.#nodeSessions(call).service,
@@ -113,6 +120,9 @@ export class PortableManager implements AsyncDisposable {
       manager: this,
       channel: runtime.gatewayChannel,
       tracer: environment.tracer,
+      logger: environment.logger,
+      metrics: environment.metrics,
+      spans: this.#spans,
       wroteElsewhere: () => runtime.own.data.transactionEnded(),
       onBug: (error) => runtime.lifecycle.componentFailed(asClusterError(error)),
       hasReplica: () => (runtime.node?.replicas.serving(dataGroup) ?? null) !== null,
@@ -714,8 +724,7 @@ export class PortableManager implements AsyncDisposable {
     describe: (tracing: Tracing) => { readonly name: string; readonly attributes: SpanAttributes },
     work: (span?: Span) => Promise<T>,
   ): Promise<T> {
-    const { tracing } = this.#environment;
-    return tracing === undefined ? work() : tracing.span({ kind: 'client', ...describe(tracing) }, work);
+    return this.#spans === undefined ? work() : this.#spans.call(describe, work);
   }
 
   /** For calls that need only local state. Unlike the others, they work until `leave()` has finished. */

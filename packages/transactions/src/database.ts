@@ -29,7 +29,7 @@ export type {
   StateMachine,
   WriteSharing,
 } from './ports/database.ts';
-export type { DatabaseChannel, DatabaseHost, DatabaseManager } from './ports/database-host.ts';
+export type { DatabaseChannel, DatabaseHost, DatabaseManager, DatabaseSpans } from './ports/database-host.ts';
 export { type DatabaseTransactions, type LockOutcome, lockOutcomeOf } from './ports/held-data.ts';
 export { mainParticipant } from './ports/participant.ts';
 export { givenName, withCapturedParams, withNumbers } from './sql/sql-text.ts';

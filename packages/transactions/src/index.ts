@@ -14,7 +14,7 @@ export {
   type TransactionEngineOptions,
 } from './coordinator/transaction-engine.ts';
 export { transactionsError, type TransactionsErrorCode, transactionsErrors } from './errors.ts';
-export type { DatabaseChannel, DatabaseHost } from './ports/database-host.ts';
+export type { DatabaseChannel, DatabaseHost, DatabaseSpans } from './ports/database-host.ts';
 export {
   applyTransactionEntry,
   type DatabaseTransactions,

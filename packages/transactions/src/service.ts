@@ -115,8 +115,8 @@ const reasonSchema = z.looseObject({ reason: z.string().min(1) });
 const deadlineOf = (parts: TransactionParts, options: CallOptions): Deadline<TransactionsErrorCode> =>
   new Deadline(transactionsError, parts.clock, options.timeoutMs ?? parts.timeoutMs, options.signal);
 
-/** Runs the whole of a transaction, with its retries. */
-type Around = <T>(work: () => Promise<T>) => Promise<T>;
+/** Runs the whole of a transaction, with its retries, or one of its statements. */
+type Around = <T>(work: () => Promise<T>, sql?: string) => Promise<T>;
 
 /** Atomic transactions across several databases. */
 export class Transactions implements TransactionManager {
@@ -129,7 +129,7 @@ export class Transactions implements TransactionManager {
   /**
    * @param parts throws while the manager does not run, or has no control store. @internal
    * @param onCommit called when a commit has ended, before its caller learns the result.
-   * @param around runs each `run()`, e.g. in a span.
+   * @param around runs each `run()` and each statement, e.g. in a span.
    */
   constructor(
     parts: (what: string) => TransactionParts,
@@ -238,7 +238,13 @@ export class Transactions implements TransactionManager {
     }
     // Checked again, because the lease may have been confirmed at the moment of the abort.
     throwIfAborted(deadline.signal);
-    return new OpenTransaction(parts, engine.begin(Math.max(1, deadline.leftMs)), deadline, this.#onCommit);
+    return new OpenTransaction(
+      parts,
+      engine.begin(Math.max(1, deadline.leftMs)),
+      deadline,
+      this.#onCommit,
+      this.#around,
+    );
   }
 }
 
@@ -251,6 +257,7 @@ class OpenTransaction implements Transaction {
   readonly #parts: TransactionParts;
   readonly #deadline: Deadline<TransactionsErrorCode>;
   readonly #onCommit: () => void;
+  readonly #around: Around;
   /** Stops waiting for the signal. */
   #release = (): void => undefined;
   #last: Promise<unknown> = Promise.resolve();
@@ -261,7 +268,9 @@ class OpenTransaction implements Transaction {
     id: string,
     deadline: Deadline<TransactionsErrorCode>,
     onCommit: () => void,
+    around: Around,
   ) {
+    this.#around = around;
     this.#parts = parts;
     this.#onCommit = onCommit;
     this.id = id;
@@ -287,14 +296,15 @@ class OpenTransaction implements Transaction {
     const { participant = mainParticipant } = options;
     const { sql, params } = withNumbers(text, options.params, 'query(params)');
     this.databases.add(participant);
-    const result = await this.#enqueue(async () => {
+    const work = async (): Promise<StatementResult> => {
       if (participant === mainParticipant) await this.#mainIsReady();
       else await this.#isDeclared(participant);
       const leftMs = Math.max(1, this.#deadline.leftMs);
       return toPromise<StatementResult>((done) =>
         this.#parts.engine.work(participant, this.id, { sql, params }, leftMs, done),
       );
-    });
+    };
+    const result = await this.#around(() => this.#enqueue(work), text);
     return { ...result, nodeId: this.#parts.nodeId, index: null };
   }
 

@@ -245,7 +245,9 @@ function ownChecks(input: HealthInput): HealthCheck[] {
 
 /** A paused database still serves reads, and `replica` fails once it lags. */
 function diskChecks({ diskProblems = [], writeObstacle }: HealthInput): HealthCheck[] {
-  const details = [...diskProblems.map(describeDiskProblem), writeObstacle?.message ?? []].flat();
+  // The obstacle already says why writes are rejected.
+  const waiting = diskProblems.filter(({ task }) => task !== 'writes' || !writeObstacle);
+  const details = [...waiting.map(describeDiskProblem), writeObstacle?.message ?? []].flat();
   const isRequired = diskProblems.some(({ task }) => task === 'log');
   return details.length === 0 ? [] : [{ name: 'disk', ok: false, detail: details.join(' '), isRequired }];
 }

@@ -11,6 +11,7 @@ import { inMemoryDirectory } from '../replication/open-in-memory.ts';
 import type { ManagerConfig } from '../config.ts';
 import { serveBackups } from './backup-file.ts';
 import { takeDataFolder } from './data-folder.ts';
+import { DiskMetrics } from './disk-metrics.ts';
 import { openEtcdStore } from './open-etcd-store.ts';
 import { recordDatabaseDirectories } from './recovery-plan.ts';
 import type { CertificateRenewal } from './renewal.ts';
@@ -64,11 +65,16 @@ export function nodePorts({
         problem,
       );
     });
+    const diskMetrics = new DiskMetrics({ dataDir, databases, metrics, logger });
+    await diskMetrics.start();
     return {
       disk: fileDisk(dataDir),
       openLogs: (name, wal = {}, onDiskProblem) =>
         openLogFolder({ dataDir: join(dataDir, name), nodeId, wal, metrics, onDiskProblem }),
-      release: () => lock.release(),
+      release: () => {
+        diskMetrics.stop();
+        return lock.release();
+      },
     };
   };
   return {

@@ -27,7 +27,7 @@ export class DiskProblems {
     this.#logger = logger;
     const gauge = (cause: string): Gauge =>
       metrics.gauge('disk_problem', {
-        help: '1 while a Raft log, a snapshot or a database waits for disk space or file descriptors.',
+        help: '1 while writes are rejected, or a Raft log, snapshot or database waits, for lack of disk space or file descriptors.',
         labels: { cause },
       });
     this.#gauges = new Map([
@@ -53,7 +53,11 @@ export class DiskProblems {
   /** Listens to the databases until {@link stop}. */
   watch(shards: readonly Pick<Shard, 'database' | 'group'>[]): void {
     for (const { database, group } of shards) {
-      const stop = database.onDiskProblem?.((error) => this.#report(databaseKey(group), 'database', error));
+      const stop = database.onDiskProblem?.((error, isPaused = true) =>
+        isPaused
+          ? this.#report(databaseKey(group), 'database', error)
+          : this.#report(`writes ${group}`, 'writes', error),
+      );
       if (stop !== undefined) this.#watches.push(stop);
     }
   }

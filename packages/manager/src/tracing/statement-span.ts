@@ -4,9 +4,13 @@ import type { Span, SpanAttributes } from './tracing.ts';
 
 const textMax = 1024;
 const summaryMax = 255;
+/** Further statements of a batch are only counted. */
+const describedMax = 100;
 const operations: ReadonlySet<string> = new Set(
   'SELECT INSERT UPDATE DELETE REPLACE CREATE ALTER DROP WITH PRAGMA EXPLAIN'.split(' '),
 );
+/** Operations only as the first word. */
+const controls: ReadonlySet<string> = new Set('BEGIN COMMIT ROLLBACK SAVEPOINT RELEASE VACUUM'.split(' '));
 /** Keywords that are followed by a table name. */
 const beforeNames: ReadonlySet<string> = new Set('FROM INTO UPDATE JOIN TABLE INDEX VIEW TRIGGER'.split(' '));
 const betweenThem: ReadonlySet<string> = new Set(
@@ -31,6 +35,7 @@ export function statementSpan(
     const isText = kind === 'quoted' && token.startsWith("'");
     const gap = sql.slice(copied, start);
     text += (gap.trim() === '' ? gap : ' ') + (kind === 'number' || isText ? '?' : token);
+    if (copied === 0 && controls.has(upper)) words.push(upper);
     copied = end;
     if (kind === 'word' && beforeNames.has(upper)) {
       if (upper === 'UPDATE') words.push(upper);
@@ -49,6 +54,26 @@ export function statementSpan(
   return {
     name: summary,
     attributes: withText ? { ...attributes, 'db.query.text': text.trim().slice(0, textMax) } : attributes,
+  };
+}
+
+/** Each statement is redacted by itself, so that an unclosed quote in one cannot expose the literals of the next. */
+export function batchSpan(
+  statements: readonly string[],
+  withText: boolean,
+): ReturnType<typeof statementSpan> {
+  if (statements.length === 1) return statementSpan(statements[0] ?? '', withText);
+  const spans = statements.slice(0, describedMax).map((sql) => statementSpan(sql, withText).attributes);
+  const joined = (key: string): string => [...new Set(spans.map((span) => span[key]))].join('; ');
+  const name = `BATCH ${joined('db.query.summary')}`.trim().slice(0, summaryMax);
+  return {
+    name,
+    attributes: {
+      'db.system.name': 'cluster',
+      'db.query.summary': name,
+      'db.operation.batch.size': statements.length,
+      ...(withText && { 'db.query.text': joined('db.query.text').slice(0, textMax) }),
+    },
   };
 }
 

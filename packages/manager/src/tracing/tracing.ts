@@ -81,6 +81,8 @@ const traced: ReadonlyMap<number, string> = new Map([
   [controlTypeIds.sessionCall, 'session'],
   [controlTypeIds.sessionRequest, 'session'],
   [controlTypeIds.transactionWork, 'transaction'],
+  [controlTypeIds.gatewayTransaction, 'transaction'],
+  [controlTypeIds.sqlStream, 'SQL request'],
 ]);
 
 /** Propagates the trace context with each message, and runs its handler in a server span. */

@@ -162,6 +162,7 @@ function scriptOfString(text: string, params: readonly SqlValue[]): Script {
 /** The database that `sqlite()` creates. */
 export class SqliteDatabase implements Database {
   readonly logDir: string;
+  readonly files: readonly string[];
   readonly #dir: string;
   readonly #resultBytesMax: number;
   readonly #program: URL | null;
@@ -226,6 +227,7 @@ export class SqliteDatabase implements Database {
     this.#resultBytesMax = resultBytesMax;
     this.#program = worker;
     const path = join(dir, fileName);
+    this.files = [path, `${path}-wal`];
     this.#files = new ReplicaFiles({
       path,
       program: worker,
@@ -503,12 +505,14 @@ export class SqliteDatabase implements Database {
   /** @returns a ClusterError `SQL_WRITES_WAIT` or `SQL_DISK_FULL` while writes would block, or fill the disk */
   obstacle(): ClusterError | null {
     const { error } = this.#pause;
-    const isFull = error?.code === 'DISK_FULL' || (this.#open !== null && this.#disk.isUsedUp);
+    const isUsedUp = this.#open !== null && this.#disk.isUsedUp;
+    this.#pause.reportUsedUp(isUsedUp);
+    const isFull = error?.code === 'DISK_FULL' || isUsedUp;
     return this.#obstacle ?? (isFull ? diskFull(this.#dir) : error);
   }
 
-  /** Calls the listener when this replica pauses for lack of disk space or file descriptors, and with null when it resumes. */
-  onDiskProblem(listener: (error: ClusterError | null) => void): () => void {
+  /** Calls the listener when this replica pauses or rejects writes for lack of disk space or file descriptors, and with null when it resumes. */
+  onDiskProblem(listener: (error: ClusterError | null, isPaused?: boolean) => void): () => void {
     return this.#pause.listen(listener);
   }
 

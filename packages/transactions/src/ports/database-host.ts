@@ -1,4 +1,4 @@
-import type { Clients, Tracer } from '@cluster/core';
+import type { Clients, Logger, Metrics, Tracer } from '@cluster/core';
 import type { TransactionManager } from '../service.ts';
 import type { QueryResult, QueryRows, SqlParams, SqlValue } from '../sql/sql.ts';
 
@@ -38,12 +38,26 @@ export interface DatabaseChannel {
   forward(nodeId: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
 }
 
+/** Records the spans of a database's own clients, like those of `query()`. */
+export interface DatabaseSpans {
+  /** Runs one statement, or a batch, in a span. The work may report which node has served it. */
+  statements<T>(sql: readonly string[], work: (servedBy: (nodeId: string) => void) => Promise<T>): Promise<T>;
+  /** Runs a request of a client in a span that continues its W3C `traceparent`. An invalid one is ignored. */
+  request<T>(name: string, traceparent: string, work: () => Promise<T>): Promise<T>;
+  /** The manager's methods that `call` invokes synchronously record no span of their own. */
+  untraced<T>(call: () => T): T;
+}
+
 /** The node that a database belongs to. With it, a gateway's database can run interactive transactions on the replica of another node. */
 export interface DatabaseHost {
   /** The `ClusterNetworkManager`. */
   readonly manager: DatabaseManager;
   readonly channel: DatabaseChannel;
   readonly tracer: Tracer | undefined;
+  readonly logger?: Logger | undefined;
+  readonly metrics?: Metrics | undefined;
+  /** Absent without `tracing`. */
+  readonly spans?: DatabaseSpans | undefined;
   /** Reports that another node may have committed a write for this one, so that this node's next reads see it. */
   wroteElsewhere(): void;
   /** Whether this node has a replica of the database that follows the leader. A removed voter keeps its data, but has none. */

@@ -270,9 +270,12 @@ export interface DatabaseMonitoring {
   load?(): DatabaseLoad;
   /**
    * Calls the listener with `DISK_FULL` or `DISK_TOO_MANY_FILES` while this replica is paused for that reason, and with null when it resumes.
+   * With `isPaused` false, the replica still applies entries, and only rejects new writes.
    * @returns a function that removes the listener.
    */
-  onDiskProblem?(listener: (error: ClusterError | null) => void): () => void;
+  onDiskProblem?(listener: (error: ClusterError | null, isPaused?: boolean) => void): () => void;
+  /** The paths of its files, which need not exist. The metrics report their size, and the free space on their disks. */
+  readonly files?: readonly string[];
   /**
    * The last entry whose changes a read sees now, even if `apply` has not completed yet. No read may have seen a later one. Null: it is unknown.
    * With this method and `load().applying`, nodes stay ready and serve reads while all replicas apply a long entry.

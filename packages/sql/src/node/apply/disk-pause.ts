@@ -5,10 +5,13 @@ import { full } from '../sqlite/node-failures.ts';
 
 const retryMs = 500;
 
+type Listener = (error: ClusterError | null, isPaused?: boolean) => void;
+
 export class DiskPause {
   readonly #dir: string;
-  readonly #listeners = new Set<(error: ClusterError | null) => void>();
+  readonly #listeners = new Set<Listener>();
   #error: ClusterError | null = null;
+  #isUsedUp = false;
 
   constructor(dir: string) {
     this.#dir = dir;
@@ -19,7 +22,7 @@ export class DiskPause {
     return this.#error;
   }
 
-  listen(listener: (error: ClusterError | null) => void): () => void {
+  listen(listener: Listener): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
@@ -31,6 +34,15 @@ export class DiskPause {
     this.#error = error;
     for (const listener of this.#listeners) listener(error);
     return error !== null;
+  }
+
+  /** @param isUsedUp whether only the space reserved for the Raft log is left. The replica is not paused then, but rejects new writes. */
+  reportUsedUp(isUsedUp: boolean): void {
+    if (isUsedUp === this.#isUsedUp) return;
+    this.#isUsedUp = isUsedUp;
+    const message = `The database in ${this.#dir} rejects writes, because its disk is full.`;
+    for (const listener of this.#listeners)
+      listener(isUsedUp ? diskError('DISK_FULL', message) : null, false);
   }
 
   /** Retries a step while it fails for such a reason. @param isOpen whether the database is still in use. */

@@ -55,8 +55,9 @@ export class DiskSpace {
 
   get freeBytes(): number {
     try {
-      const { bavail, bsize } = statfsSync(this.#directory);
-      return bavail * bsize;
+      const { blocks, bavail, bsize } = statfsSync(this.#directory);
+      // A tmpfs without a limit, and many FUSE file systems, report no size.
+      return blocks === 0 ? Infinity : bavail * bsize;
     } catch {
       // Some file systems do not report free space. SQLite then reports a full disk itself.
       return Infinity;

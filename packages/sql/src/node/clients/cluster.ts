@@ -3,8 +3,10 @@ import { type Clock, ClusterError, complete } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import { type QueryResult, transactionsError } from '@cluster/transactions';
 import {
+  type DatabaseHost,
   type DatabaseLock,
   type DatabaseManager,
+  type DatabaseSpans,
   InteractiveTransactions,
   turnOf,
 } from '@cluster/transactions/database';
@@ -42,6 +44,13 @@ const replicaCheckedMs = 1000;
 /** Nodes of earlier command versions may wait for the lock without an entry in the Raft log, so its holder would not know of them. */
 const keptLockRules = 4;
 
+/** The outcome of a script, and the node that has served it. */
+export type Served = ScriptOutcome & { readonly nodeId: string };
+
+/** Null if the manager's database is not ours. */
+export const hostOf = (cluster: SqlCluster): DatabaseHost | null =>
+  localReplicas.get(cluster.database as object)?.host ?? null;
+
 const accesses = new WeakMap<SqlCluster, ClusterAccess>();
 
 /** The state that all SQL connections of one manager share. */
@@ -49,6 +58,7 @@ export class ClusterAccess {
   readonly cluster: SqlCluster;
   readonly clock: Clock;
   readonly transactions: InteractiveTransactions;
+  readonly spans: DatabaseSpans | undefined;
   readonly #local: LocalReplica | undefined;
   readonly #scripts: ScriptSupport;
   #replicaSeenMs = -Infinity;
@@ -66,6 +76,7 @@ export class ClusterAccess {
     this.#local = localReplicas.get(cluster.database as object);
     this.#scripts = new ScriptSupport(cluster, this.#local, clock);
     const local = this.#local;
+    this.spans = local?.host?.spans;
     this.transactions = new InteractiveTransactions({
       nodeId: cluster.nodeId ?? '',
       clock,
@@ -110,7 +121,7 @@ export class ClusterAccess {
 
   /** Resolves when this node's replica has applied every write that was acknowledged before. */
   async barrier(): Promise<void> {
-    await this.cluster.read?.('SELECT 1', { local: true });
+    await this.#untraced(() => this.cluster.read?.('SELECT 1', { local: true }));
     this.#replicaSeenMs = this.clock.nowMs();
   }
 
@@ -131,19 +142,24 @@ export class ClusterAccess {
     return (await database?.columnsOf?.(sql)) ?? [];
   }
 
-  async read(script: Script, consistency: ReadConsistency): Promise<ScriptOutcome> {
+  /** As the manager's, without a span: the connection records those of its client's statements. */
+  query(...call: Parameters<SqlCluster['query']>): Promise<QueryResult> {
+    return this.#untraced(() => this.cluster.query(...call));
+  }
+
+  async read(script: Script, consistency: ReadConsistency): Promise<Served> {
     const options = { params: [packScript(script)], consistency };
-    return readOutcome(await this.cluster.query(scriptSql('read', labelOf(script)), options));
+    return outcomeOf(await this.query(scriptSql('read', labelOf(script)), options));
   }
 
   /**
    * A single INSERT, UPDATE or DELETE is first sent as a plain write, which costs half as much as a script. If that fails, it has changed nothing.
    * The script then supplies what a plain write lacks: SQLite's result code, the rows that `OR FAIL` keeps, and the connection's counters.
    */
-  write(script: Script): Promise<ScriptOutcome> {
+  write(script: Script): Promise<Served> {
     const step = this.#local?.supportsScripts === true ? plainWriteOf(script) : null;
     if (step === null) return this.#writeScript(script);
-    return this.cluster.query(step.sql, { params: step.params }).then(
+    return this.query(step.sql, { params: step.params }).then(
       (result) => outcomeOfPlainWrite(script, result),
       (error: unknown) => {
         if (ClusterError.is(error) && error.code === 'SQL_REJECTED') return this.#writeScript(script);
@@ -152,11 +168,11 @@ export class ClusterAccess {
     );
   }
 
-  #writeScript(script: Script): Promise<ScriptOutcome> {
+  #writeScript(script: Script): Promise<Served> {
     const [sql, params] = [scriptSql('write', labelOf(script)), [packScript(script)]];
-    const send = (): Promise<QueryResult> => this.cluster.query(sql, { params });
+    const send = (): Promise<QueryResult> => this.query(sql, { params });
     // A gateway may reach a node that has not learned the new command version yet.
-    return (this.#local?.supportsScripts === true ? send() : whenUpToDate(send)).then(readOutcome);
+    return (this.#local?.supportsScripts === true ? send() : whenUpToDate(send)).then(outcomeOf);
   }
 
   /** Writes the script of an interactive transaction. */
@@ -167,11 +183,15 @@ export class ClusterAccess {
     return outcome;
   }
 
+  #untraced<T>(call: () => T): T {
+    return this.spans === undefined ? call() : this.spans.untraced(call);
+  }
+
   /** The lock is held by a transaction of the manager that has no statements, so the leader releases it if this node dies. */
   async #acquire(): Promise<DatabaseLock> {
     const transaction = await this.cluster.transactions.begin({ timeoutMs: lockAttemptMs });
     try {
-      await transaction.query('BEGIN IMMEDIATE');
+      await this.#untraced(() => transaction.query('BEGIN IMMEDIATE'));
     } catch (error) {
       await transaction.abort('it did not get the database lock');
       if (!ClusterError.is(error) || error.code !== 'MANAGER_QUERY_TIMEOUT') throw error;
@@ -185,6 +205,8 @@ export class ClusterAccess {
     return { id, release: () => void transaction.abort('the node released the database lock') };
   }
 }
+
+const outcomeOf = (result: QueryResult): Served => ({ ...readOutcome(result), nodeId: result.nodeId });
 
 const isNotVoter = (error: unknown): boolean => ClusterError.is(error) && error.code === 'MANAGER_NOT_VOTER';
 
@@ -204,9 +226,10 @@ function plainWriteOf({ steps, foreignKeys }: Script): SqlStep | null {
 
 function outcomeOfPlainWrite(
   { counters }: Script,
-  { rowsAffected, lastInsertRowid }: QueryResult,
-): ScriptOutcome {
+  { rowsAffected, lastInsertRowid, nodeId }: QueryResult,
+): Served {
   return {
+    nodeId,
     status: 'done',
     results: [{ ...noRows, rowsAffected, lastInsertRowid }],
     counters: {

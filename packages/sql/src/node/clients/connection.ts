@@ -96,6 +96,8 @@ export class Connection {
   /** Why the cluster has rolled the transaction back. Until the client ends it, its statements fail with this error. */
   #loss: SqliteError | null = null;
   #isClosed = false;
+  /** Tells the span of the running call which node has served it; null: there is none. */
+  #servedBy: ((nodeId: string) => void) | null = null;
   /** Calls run one at a time, in order. */
   #last: Promise<unknown> | null = null;
 
@@ -121,12 +123,12 @@ export class Connection {
 
   /** @throws SqliteError */
   execute(statement: BoundStatement): Promise<SqlSuccess> {
-    return this.#inOrder(() => this.#execute(statement));
+    return this.#inOrder(() => this.#execute(statement), [statement]);
   }
 
   /** Runs the statements of a string in order, up to the first that fails. @throws SqliteError */
   async executeAll(text: string): Promise<void> {
-    await this.#inOrder(() => this.#executeAll(splitStatements(text)));
+    await this.#inOrder(() => this.#executeAll(splitStatements(text)), [{ sql: text }]);
   }
 
   /** Runs the statements as one transaction. */
@@ -135,7 +137,14 @@ export class Connection {
     mode: BeginMode,
     limit?: ResponseLimit,
   ): Promise<BatchOutcome> {
-    return this.#inOrder(() => this.#batch(statements, mode, limit));
+    let outcome: BatchOutcome | undefined;
+    const work = async (): Promise<BatchOutcome> => {
+      outcome = await this.#batch(statements, mode, limit);
+      // For the span.
+      if (outcome.failure !== undefined) throw outcome.failure.error;
+      return outcome;
+    };
+    return this.#inOrder(work, statements).catch((error: unknown) => outcome ?? Promise.reject(error));
   }
 
   /** The result columns of a statement, which is not executed. @throws SqliteError if it does not compile */
@@ -187,10 +196,11 @@ export class Connection {
   /** As `close`, with the guarantee of `ROLLBACK`. It does not wait for a statement that is running. @throws SqliteError */
   async rollbackAndClose(): Promise<void> {
     this.#isClosed = true;
-    await this.#rollback().catch((error: unknown) => Promise.reject(SqliteError.from(error)));
+    await this.#call(() => this.#rollback(), this.isAutocommit ? undefined : [{ sql: 'ROLLBACK' }]);
   }
 
-  #inOrder<T>(work: () => Promise<T>): Promise<T> {
+  /** @param statements those of the client, for the span of the call. @throws SqliteError */
+  #call<T>(work: () => Promise<T>, statements?: readonly { readonly sql: string }[]): Promise<T> {
     const run = async (): Promise<T> => {
       try {
         return await work();
@@ -198,6 +208,20 @@ export class Connection {
         throw SqliteError.from(error);
       }
     };
+    const { spans, cluster } = this.#access;
+    if (spans === undefined || statements === undefined) return run();
+    return spans.statements(
+      statements.map(({ sql }) => sql),
+      (servedBy) => {
+        servedBy(cluster.nodeId ?? '');
+        this.#servedBy = servedBy;
+        return run().finally(() => (this.#servedBy = null));
+      },
+    );
+  }
+
+  #inOrder<T>(work: () => Promise<T>, statements?: readonly { readonly sql: string }[]): Promise<T> {
+    const run = (): Promise<T> => this.#call(work, statements);
     const result = this.#last === null ? run() : this.#last.then(run, run);
     // An idle connection must not keep its last result in memory.
     const forget = (): void => undefined;
@@ -267,7 +291,7 @@ export class Connection {
           throw new SqliteError('SQLITE_ERROR', 'cannot VACUUM from within a transaction');
         this.#checkPermission('write');
         if (!(await this.#access.supportsScripts())) throw outdated();
-        await this.#access.cluster.query('VACUUM');
+        await this.#access.query('VACUUM');
         return noRows;
     }
   }
@@ -316,11 +340,18 @@ export class Connection {
   /** @returns the outcome, without the results of the steps for the connection's flags. */
   async #runScript(steps: readonly Step[], foreignKeys: ForeignKeys): Promise<ScriptOutcome> {
     const { state } = this;
-    if (steps.every(isRead))
-      return this.#access.read({ steps, counters: state.counters, foreignKeys: 'on' }, this.#consistency);
+    if (steps.every(isRead)) {
+      const read = await this.#access.read(
+        { steps, counters: state.counters, foreignKeys: 'on' },
+        this.#consistency,
+      );
+      this.#servedBy?.(read.nodeId);
+      return read;
+    }
     const flags = this.#flagSteps();
     const script: Script = { steps: [...flags, ...steps], counters: state.counters, foreignKeys };
     const outcome = await this.#access.write(script);
+    this.#servedBy?.(outcome.nodeId);
     state.counters = outcome.counters;
     state.flags.defer_foreign_keys = false;
     return { ...outcome, results: outcome.results.slice(flags.length) };

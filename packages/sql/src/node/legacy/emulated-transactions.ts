@@ -33,7 +33,7 @@ export async function runAlone(
   if (step.kind !== 'sql') throw outdated();
   const settings =
     checksKeys || isRead(step) ? '' : 'PRAGMA foreign_keys = OFF; PRAGMA foreign_key_check = OFF;\n';
-  const result = await access.cluster.query(settings + step.sql, { params: step.params, consistency });
+  const result = await access.query(settings + step.sql, { params: step.params, consistency });
   return typed(access, step.sql, result);
 }
 
@@ -174,7 +174,7 @@ class Rebuild implements OpenTransaction {
       // A trailing comment would hide the semicolon.
       return `${sql}\n;`;
     });
-    await this.#access.cluster.query(`PRAGMA foreign_keys = OFF;\n${texts.join('\n')}`, { params });
+    await this.#access.query(`PRAGMA foreign_keys = OFF;\n${texts.join('\n')}`, { params });
   }
 
   async rollback(): Promise<void> {

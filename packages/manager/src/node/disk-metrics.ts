@@ -1,0 +1,81 @@
+/** Reports the free disk space and the size of the databases, and warns before a disk is full. */
+import { stat, statfs } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { askUser, type Logger, type Metrics } from '@cluster/core';
+import type { Shard } from '../replication/shard.ts';
+
+const pollMs = 5000;
+const mebibyte = 1024 * 1024;
+/** Space is low below both limits. The warning is repeated once there has been twice as much in between. */
+const low = { ratio: 0.1, bytes: 1024 * mebibyte };
+
+export interface DiskMetricsOptions {
+  readonly dataDir: string;
+  readonly databases: readonly Pick<Shard, 'database' | 'group'>[];
+  readonly metrics: Metrics;
+  readonly logger: Logger;
+}
+
+export class DiskMetrics {
+  readonly #options: DiskMetricsOptions;
+  readonly #directories: readonly string[];
+  readonly #lowDirectories = new Set<string>();
+  #timer: NodeJS.Timeout | undefined;
+  #isStopped = false;
+
+  constructor(options: DiskMetricsOptions) {
+    this.#options = options;
+    const dataDir = resolve(options.dataDir);
+    const others = options.databases.flatMap(
+      ({ database }) => database.files?.map((file) => resolve(dirname(file))) ?? [],
+    );
+    this.#directories = [...new Set([dataDir, ...others])];
+  }
+
+  /** Resolves after the first measurement. */
+  async start(): Promise<void> {
+    await this.#measure();
+    if (!this.#isStopped) this.#timer = setTimeout(() => void this.start(), pollMs).unref();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
+  }
+
+  /** Never rejects. One call at a time, so that a hung disk blocks only one thread of libuv. */
+  async #measure(): Promise<void> {
+    const { databases, metrics, logger } = this.#options;
+    for (const directory of this.#directories) await this.#measureDisk(directory);
+    for (const { group, database } of databases) {
+      // Lets an idle database notice that its disk is full, or has space again.
+      askUser(logger, 'database.obstacle()', () => database.obstacle?.());
+      if (database.files === undefined) continue;
+      let bytes = 0;
+      for (const file of database.files) bytes += (await stat(file).catch(() => null))?.size ?? 0;
+      const labels = { group: String(group) };
+      metrics.gauge('database_size_bytes', { help: 'Size of the files of a database.', labels }).set(bytes);
+    }
+  }
+
+  async #measureDisk(directory: string): Promise<void> {
+    const { metrics, logger } = this.#options;
+    const stats = await statfs(directory).catch(() => null);
+    // Some file systems report no size.
+    if (stats === null || stats.blocks === 0 || this.#isStopped) return;
+    const [freeBytes, sizeBytes] = [stats.bavail * stats.bsize, stats.blocks * stats.bsize];
+    const labels = { directory };
+    metrics
+      .gauge('disk_free_bytes', { help: 'Free space on the disk of a directory.', labels })
+      .set(freeBytes);
+    metrics.gauge('disk_size_bytes', { help: 'Size of the disk of a directory.', labels }).set(sizeBytes);
+    const lowBytes = Math.min(low.bytes, low.ratio * sizeBytes);
+    if (freeBytes >= 2 * lowBytes) this.#lowDirectories.delete(directory);
+    if (freeBytes >= lowBytes || this.#lowDirectories.has(directory)) return;
+    this.#lowDirectories.add(directory);
+    logger.log('warn', 'disk space is low: writes are rejected once it is used up', {
+      directory,
+      freeMiB: Math.floor(freeBytes / mebibyte),
+    });
+  }
+}
