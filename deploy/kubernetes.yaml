@@ -1,14 +1,17 @@
 # Three database nodes. First create the certificates as a Secret:
-#   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web --hosts db,db-sql,db-sql.shop.svc
+#   cluster certs certs --cluster shop --nodes db-0,db-1,db-2 --clients web \
+#     --hosts db-sql,db-sql.shop,db-sql.shop.svc,db-sql.shop.svc.cluster.local,localhost,127.0.0.1
 #   openssl rand -hex 32 > certs/sql.token
 #   kubectl create namespace shop
 #   mv certs/authority.key .   # the CA key stays out of the Secret: store it offline
 #   kubectl create secret generic db-certs --namespace shop --from-file=certs
-# libSQL clients connect to https://db-sql:8080, with that token, and trust authority.crt.
+# libSQL clients connect to https://db-sql.shop:8080 from any namespace, with that token, and trust authority.crt.
+# ClusterClient connects to db.shop:7947. From your own machine, connect to https://localhost:8080 after:
+#   kubectl port-forward --namespace shop service/db-sql 8080
 # Once the pods are ready, rule out a second bootstrap, even by three pods with new volumes:
 #   kubectl set env statefulset/db --namespace shop CLUSTER_BOOTSTRAP=never
 # Further pods are spares, which replace a failed voter: add their certificates to the Secret, and `kubectl scale`.
-# Before scaling down, run `kubectl exec db-0 -- cluster remove db-3` for each pod that goes.
+# Before scaling down, run `kubectl exec --namespace shop db-0 -- cluster remove db-3` for each pod that goes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -21,7 +24,8 @@ spec:
   publishNotReadyAddresses: true
   selector: { app: db }
   ports:
-    - { name: gossip, port: 7946, protocol: UDP }
+    # They only name SRV records, such as _gossip._tcp.db. Gossip also uses UDP, which a headless Service does not filter.
+    - { name: gossip, port: 7946 }
     - { name: messages, port: 7947 }
     - { name: admin, port: 7948 }
 ---
@@ -62,7 +66,7 @@ spec:
     metadata:
       labels: { app: db }
     spec:
-      # Above CLUSTER_SPARE_MS and the time to hand over sessions.
+      # Above the sum of CLUSTER_SQL_DRAIN_DELAY_MS, 10 s for open transactions, CLUSTER_SPARE_MS and the time to hand over sessions.
       terminationGracePeriodSeconds: 120
       enableServiceLinks: false
       securityContext:
@@ -91,11 +95,15 @@ spec:
             - { name: CLUSTER_NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: CLUSTER_NAME, value: shop }
-            # IPv4 or IPv6, with the default ports 7946, 7948 and 8080.
+            # IPv4 or IPv6, with the default ports 7946 and 7947.
             - { name: CLUSTER_BIND, value: '$(POD_IP)' }
-            - { name: CLUSTER_TRANSPORT_BIND, value: ':7947' }
-            - { name: CLUSTER_ADMIN_BIND, value: '$(POD_IP)' }
-            - { name: CLUSTER_SQL_BIND, value: '$(POD_IP)' }
+            - { name: CLUSTER_TRANSPORT_ADVERTISE, value: '$(POD_IP)' }
+            # All interfaces, of IPv4 too: `kubectl port-forward` connects to the pod's localhost.
+            - { name: CLUSTER_TRANSPORT_BIND, value: '[::]:7947' }
+            - { name: CLUSTER_ADMIN_BIND, value: '[::]:7948' }
+            - { name: CLUSTER_SQL_BIND, value: '[::]:8080' }
+            # The Service still routes to a pod for some seconds after its SIGTERM.
+            - { name: CLUSTER_SQL_DRAIN_DELAY_MS, value: '10000' }
             - { name: CLUSTER_JOIN, value: 'db:7946' }
             - { name: CLUSTER_VOTERS_EXPECT, value: '3' }
             - { name: CLUSTER_DATA_DIR, value: /data }

@@ -6,6 +6,8 @@ export { fileDisk } from './node/disk.ts';
 export { checkUnlocked, type FolderLock, type FolderLockOptions, lockFolder } from './node/folder-lock.ts';
 /** @internal */
 export { HttpConnections } from './node/http-connections.ts';
+/** @internal */
+export { listenOptions } from './node/listen-options.ts';
 export { makeFolder, renameDurably } from './node/make-folder.ts';
 export { jsonLogger, lineLogger, type LineLoggerOptions } from './node/logger.ts';
 export { markShared } from './node/mark-shared.ts';

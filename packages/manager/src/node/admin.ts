@@ -16,7 +16,7 @@ import {
   formatAddress,
   type MetricsRegistry,
 } from '@cluster/core';
-import { HttpConnections } from '@cluster/core/node';
+import { HttpConnections, listenOptions } from '@cluster/core/node';
 import { isLoopback } from '../config.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { PortableManager } from '../manager.ts';
@@ -122,7 +122,7 @@ export class AdminServer {
     const port = this.#port;
     await new Promise<void>((resolve, reject) => {
       // The listener stays: later, the process may have no file descriptor left for a reader, which must not end the node.
-      port.on('error', reject).listen({ port: bind.port, host: bind.host, exclusive: true }, resolve);
+      port.on('error', reject).listen(listenOptions(bind), resolve);
     }).catch((cause: unknown) => {
       const message = `Cannot listen on ${formatAddress(bind)} for health probes and metrics: ${describeError(cause)}.`;
       const error = managerError('MANAGER_ADMIN_UNAVAILABLE', message, { cause });

@@ -1,5 +1,6 @@
 /** Resolves the entries of `join`. Host names are kept, since SWIM tries all addresses of a name. */
 import dns from 'node:dns/promises';
+import { readFile } from 'node:fs/promises';
 import { describeError } from '@cluster/core';
 import { managerError } from '../errors.ts';
 
@@ -17,17 +18,37 @@ export async function seedsOf(join: readonly string[]): Promise<readonly string[
 }
 
 async function recordsOf(name: string): Promise<readonly string[]> {
-  try {
-    // An imported function would keep querying the servers from before the program's `setServers()`.
-    return (await dns.resolveSrv(name)).map(({ name: host, port }) => `${host}:${port}`);
-  } catch (cause) {
-    throw managerError(
-      'MANAGER_JOIN_FAILED',
-      `The DNS SRV lookup of ${name} failed: ${describeError(cause)}.`,
-      {
-        cause,
-        retry: 'safe',
-      },
-    );
+  const resolvConf = await readFile('/etc/resolv.conf', 'utf8').catch(() => '');
+  let cause: unknown;
+  for (const candidate of searchList(name, resolvConf, process.env)) {
+    try {
+      // An imported function would keep querying the servers from before the program's `setServers()`.
+      return (await dns.resolveSrv(candidate)).map(({ name: host, port }) => `${host}:${port}`);
+    } catch (error) {
+      if (candidate === name) cause = error;
+    }
   }
+  throw managerError(
+    'MANAGER_JOIN_FAILED',
+    `The DNS SRV lookup of ${name} failed: ${describeError(cause)}.`,
+    {
+      cause,
+      retry: 'safe',
+    },
+  );
+}
+
+/** The names that the system's resolver tries, in order: see resolv.conf(5). Node applies the search domains only to host lookups. */
+export function searchList(name: string, resolvConf: string, env: NodeJS.ProcessEnv): readonly string[] {
+  if (name.endsWith('.')) return [name];
+  const valuesOf = (keyword: RegExp): string[] =>
+    Array.from(resolvConf.matchAll(keyword), ([, value = '']) => value);
+  const domains = env['LOCALDOMAIN'] ?? valuesOf(/^(?:search|domain)[ \t]+([^#;\n]*)/gm).at(-1) ?? '';
+  const options = [...valuesOf(/^options[ \t]+([^#;\n]*)/gm), env['RES_OPTIONS'] ?? ''].join(' ');
+  const ndots = Number(options.match(/(?<=\bndots:)\d+/g)?.at(-1) ?? 1);
+  const searched = domains
+    .split(/\s+/)
+    .filter((domain) => domain !== '' && domain !== '.')
+    .map((domain) => `${name}.${domain}`);
+  return name.split('.').length > ndots ? [name, ...searched] : [...searched, name];
 }

@@ -9,7 +9,7 @@ import { silentLogger } from '@cluster/core';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it, vi } from 'vitest';
 import { ClusterNetworkManager } from '../../src/node.ts';
-import { seedsOf } from '../../src/node/seeds.ts';
+import { searchList, seedsOf } from '../../src/node/seeds.ts';
 
 // No DNS server listens there.
 dns.setServers(['127.0.0.1:1']);
@@ -18,6 +18,23 @@ const service = 'dns+srv:_gossip._tcp.db.test';
 it('a name that does not resolve does not delay the other addresses', async () => {
   expect(await seedsOf([service, '127.0.0.1:1', 'dns:db:2'])).toEqual(['127.0.0.1:1', 'db:2']);
   await expect(seedsOf([service])).rejects.toMatchObject({ code: 'MANAGER_JOIN_FAILED' });
+});
+
+const pod = 'search shop.svc.cluster.local svc.cluster.local\nnameserver 127.0.0.1\noptions ndots:5\n';
+it.each([
+  [
+    '_g._tcp.db',
+    pod,
+    {},
+    ['_g._tcp.db.shop.svc.cluster.local', '_g._tcp.db.svc.cluster.local', '_g._tcp.db'],
+  ],
+  ['_g._tcp.db.', pod, {}, ['_g._tcp.db.']],
+  ['_g._tcp.db', '', {}, ['_g._tcp.db']],
+  ['_g._tcp.db', 'search old\ndomain new # comment\n# search other', {}, ['_g._tcp.db', '_g._tcp.db.new']],
+  ['_g._tcp.db', 'search .\noptions edns0', {}, ['_g._tcp.db']],
+  ['_g._tcp.db', pod, { LOCALDOMAIN: 'own', RES_OPTIONS: 'ndots:2' }, ['_g._tcp.db', '_g._tcp.db.own']],
+])('searches for %s as the system does with %j and %j', (name, resolvConf, env, names) => {
+  expect(searchList(name, resolvConf, env)).toEqual(names);
 });
 
 it.skipIf(spawnSync('knotd', ['--version']).error !== undefined)(

@@ -18,7 +18,7 @@ import {
   type DuplexHandlers,
   type DuplexListener,
 } from '@cluster/core';
-import { systemClock, withoutAsyncContext } from '@cluster/core/node';
+import { listenOptions, systemClock, withoutAsyncContext } from '@cluster/core/node';
 import { type Attempt, dialPlace, type Stop } from '../staggered-dial.ts';
 import { identityOf, isRefusal } from '../peer/lifecycle/identity.ts';
 import type { Certified } from '../peer/lifecycle/protocol.ts';
@@ -145,8 +145,7 @@ export class TlsStreams implements SecureStreamPort {
     server.once('error', failed);
     this.#servers.add(server);
     server.once('close', () => this.#servers.delete(server));
-    // Under node:cluster, a listener that is not exclusive would be shared with the other workers.
-    server.listen({ host: local.host, port: local.port, exclusive: true }, () => {
+    server.listen(listenOptions(local), () => {
       server.off('error', failed);
       // When an accept fails (e.g. no descriptors are left), only that connection is lost, and the server keeps running.
       server.on('error', (error) => reject({ code: 'TRANSPORT_TLS_FAILED', reason: describeError(error) }));
