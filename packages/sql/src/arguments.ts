@@ -100,6 +100,8 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       bind: rules.name,
       integralFloatsAsIntegers: rules.flag,
       connectionsMax: rules.whole(2),
+      idleTimeoutMs: rules.whole(1, 86_400_000),
+      drainDelayMs: rules.whole(0),
       token: rules.name,
       tokens: {
         accepts: (value) =>

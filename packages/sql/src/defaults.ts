@@ -16,6 +16,7 @@ export const serverDefaults = {
   bind: '127.0.0.1:8080',
   integralFloatsAsIntegers: false,
   connectionsMax: 4096,
+  idleTimeoutMs: 75_000,
 } as const;
 
 /** Of `SqlServer.drain()`. */

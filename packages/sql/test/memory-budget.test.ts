@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { type Lease, MemoryBudget } from '../src/node/clients/memory-budget.ts';
 import { ResponseLimit } from '../src/node/clients/response-limit.ts';
-import { ResultSizes } from '../src/node/clients/result-sizes.ts';
+import { QuerySlots } from '../src/node/clients/query-slots.ts';
 import { noRows, type SqlSuccess } from '../src/results.ts';
 
 const mebibyte = 1024 * 1024;
@@ -92,19 +92,39 @@ it('closes a connection whose results of writes take twice the pool', () => {
   expect(writer.holder.destroyed).toBe(true);
 });
 
-it('computes only a few of many large results while their memory is taken, and lets small ones pass', async () => {
-  const [lease, sizes] = [budgetOf(), new ResultSizes()];
-  const resultOf = (bytes: number): SqlSuccess => ({
-    ...noRows,
-    columns: ['a'],
-    rows: [[new Uint8Array(bytes)]],
-  });
-  const large = vi.fn(async () => resultOf(2 * mebibyte));
-  const limits = Array.from({ length: 100 }, () => new ResponseLimit(lease('a'), sizes));
-  const running = limits.map((limit, id) => limit.run(`SELECT a FROM photos WHERE id = ${id}`, large));
-  await new Promise((resolve) => setImmediate(resolve));
-  expect(large).toHaveBeenCalledTimes(4);
-  await new ResponseLimit(lease('a'), sizes).run('SELECT 1', async () => resultOf(1));
-  await Promise.all(running.map((one, id) => one.then(() => limits[id]?.lease.release())));
-  expect(large.mock.calls.length).toBeLessThan(104);
+const resultOf = (bytes: number): SqlSuccess => ({
+  ...noRows,
+  columns: ['a'],
+  rows: [[new Uint8Array(bytes)]],
 });
+
+it('computes only a few large results at a time, and each at most twice', async () => {
+  const [lease, slots] = [budgetOf(), new QuerySlots()];
+  const concurrent = { now: 0, max: 0 };
+  const large = vi.fn(async () => {
+    concurrent.max = Math.max(concurrent.max, ++concurrent.now);
+    await new Promise((resolve) => setImmediate(resolve));
+    concurrent.now--;
+    return resultOf(2 * mebibyte);
+  });
+  const limits = Array.from({ length: 100 }, () => new ResponseLimit(lease('a'), slots));
+  const running = limits.map((limit, id) => limit.run(`SELECT a FROM photos WHERE id = ${id}`, large));
+  await vi.waitFor(() => expect([large.mock.calls.length, concurrent.now]).toEqual([100, 0]), 20_000);
+  await Promise.all(running.map((one, id) => one.then(() => limits[id]?.lease.release())));
+  expect([concurrent.max, large.mock.calls.length]).toEqual([4, 198]);
+});
+
+it.each([10, 100_000])(
+  'a result of %i bytes does not wait for downloads of the same query',
+  async (bytes) => {
+    const [lease, slots] = [budgetOf(), new QuerySlots()];
+    const run = (size: number): Promise<SqlSuccess> =>
+      new ResponseLimit(lease('a'), slots).run('SELECT a FROM orders WHERE customer = ?', async () =>
+        resultOf(size),
+      );
+    await Promise.all([run(6 * mebibyte), run(6 * mebibyte)]);
+    // These wait for memory.
+    for (let i = 0; i < 10; i++) run(6 * mebibyte).catch(() => undefined);
+    expect((await run(bytes)).rows).toEqual(resultOf(bytes).rows);
+  },
+);

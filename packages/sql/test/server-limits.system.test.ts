@@ -95,10 +95,38 @@ describe('limits', () => {
       await once((idle[i] = connect(portOf(server), '127.0.0.1').on('error', () => undefined)), 'connect');
     expect((await post(server, [])).status).toBe(200);
     await vi.waitFor(
-      () => expect(idle.map(({ destroyed }) => Number(destroyed)).join('')).toBe('111111111000'),
+      () => expect(idle.map(({ destroyed }) => Number(destroyed)).join('')).toBe('111111000000'),
       5000,
     );
     expect(await ask({ type: 'open_stream' })).toMatchObject({ type: 'response_ok' });
+  });
+
+  it.each(['all', 'shop'])(
+    'serves a burst of %s whose connections all open before any request',
+    async (token) => {
+      const server = await serve({ connectionsMax: 64, token: 'all', tokens: { shop: 'shop' } });
+      const sockets = Array.from({ length: 60 }, () => connect(portOf(server), '127.0.0.1'));
+      await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+      const body = JSON.stringify({ requests: [execute('SELECT 1')] });
+      const head = `POST /v3/pipeline HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${token}\r\nContent-Length: ${body.length}`;
+      const responses = sockets.map(async (socket) => {
+        socket.write(`${head}\r\n\r\n${body}`);
+        return String(await once(socket, 'data'));
+      });
+      const all = await Promise.all(responses);
+      expect(all.filter((response) => !response.startsWith('HTTP/1.1 200'))).toEqual([]);
+      // Only those within its share stay open.
+      expect(all.filter((response) => response.includes('keep-alive')).length).toBe(
+        token === 'all' ? 56 : 28,
+      );
+    },
+  );
+
+  it.each([
+    [{}, 'timeout=75'],
+    [{ idleTimeoutMs: 620_000 }, 'timeout=620'],
+  ])('keeps an idle connection with %j for %s', async (options, header) => {
+    expect((await fetch(`${(await serve(options)).url}/v3`)).headers.get('keep-alive')).toBe(header);
   });
 
   it('gives a named client its share of the connections, and tells it the limit', async () => {
@@ -145,6 +173,35 @@ describe('drain()', () => {
     expect(await busy.ask(execute('COMMIT'))).toMatchObject({ type: 'response_ok' });
     await drained;
     expect((await manager.query("SELECT count(*) FROM t WHERE a = 'drained'")).rows).toEqual([[1]]);
+  });
+
+  it('with a delay, rejects no request: it stops listening, and ends each connection with a response', async () => {
+    const [server, other] = [await serve({ drainDelayMs: 0 }), await serve()];
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    const send = async (sql: string): Promise<Answer & { readonly connection: unknown }> => {
+      const call = request(`${server.url}/v3/pipeline`, { method: 'POST', agent });
+      const [answer] = (await once(call.end(JSON.stringify({ requests: [execute(sql)] })), 'response')) as [
+        IncomingMessage,
+      ];
+      const { statusCode: status = 0, headers } = answer;
+      return { status, connection: headers.connection, ...(JSON.parse(await text(answer)) as object) };
+    };
+    const { baton } = await send('BEGIN');
+    const drained = server.drain({ timeoutMs: 120_000 });
+    let last = await send('SELECT 1');
+    while (last.connection !== 'close') last = await send('SELECT 1');
+    expect(last).toMatchObject({ status: 200, results: [{ type: 'ok' }] });
+    await expect(send('SELECT 1')).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+    expect(await post(other, [execute('COMMIT')], baton)).toMatchObject({ results: [{ type: 'ok' }] });
+    await drained;
+  });
+
+  it('serves new connections during its delay, which close() ends', async () => {
+    const server = await serve({ drainDelayMs: 3_600_000 });
+    const drained = server.drain();
+    for (let i = 0; i < 20; i++) expect((await post(server, [execute('SELECT 1')])).status).toBe(200);
+    await server.close();
+    await drained;
   });
 
   it('rolls back what is still open after its timeout', async () => {

@@ -12,6 +12,8 @@ export const sqlSettings = {
   'sql.tls.key': 'string',
   'sql.transactionMaxMs': 'number',
   'sql.connectionsMax': 'number',
+  'sql.idleTimeoutMs': 'number',
+  'sql.drainDelayMs': 'number',
   'sql.consistency': 'string',
   'sql.integralFloatsAsIntegers': 'boolean',
 } as const;

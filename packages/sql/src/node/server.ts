@@ -2,17 +2,17 @@
 import { createServer, IncomingMessage, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { type AddressInfo, BlockList, isIPv6, type Socket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { createSecureContext } from 'node:tls';
 import { argumentError, formatAddress } from '@cluster/core';
-import { readTextFile } from '@cluster/core/node';
+import { listenOptions } from '@cluster/core/node';
 import { calls } from '../arguments.ts';
 import { drainDefaults, serverDefaults } from '../defaults.ts';
-import type { SqlCluster } from './clients/cluster.ts';
+import { hostOf, type SqlCluster } from './clients/cluster.ts';
 import type { ConnectionOptions } from './clients/connection.ts';
 import { HttpRequests } from './clients/http-requests.ts';
 import { Routes } from './clients/http-routes.ts';
+import { type KeyPair, ServerCertificate } from './clients/server-certificate.ts';
 import { ServerLimits, stallMs } from './clients/server-limits.ts';
+import { drain } from './clients/shutdown.ts';
 import { Streams } from './clients/streams.ts';
 import { Tokens } from './clients/tokens.ts';
 import { WebSockets } from './clients/websocket.ts';
@@ -37,6 +37,14 @@ export interface ServeSqlOptions extends ConnectionOptions {
   readonly tls?: { readonly cert: string; readonly key: string };
   /** Maximum number of connections. Default: 4096, or three quarters of the process's file descriptors if that is less. */
   readonly connectionsMax?: number;
+  /** How long an idle HTTP connection stays open, in milliseconds. It must exceed the idle timeout of a load balancer in front. Default 75,000. */
+  readonly idleTimeoutMs?: number;
+  /**
+   * Set it behind a load balancer, so that `drain()` rejects no HTTP request. The server then keeps serving for so many milliseconds, in which the
+   * load balancer notices that the node is not ready; 0 is enough for one without health checks. Next it stops listening, and ends each connection
+   * with its next response. Open transactions continue through other nodes. Default: none, and `drain()` responds with HTTP 503.
+   */
+  readonly drainDelayMs?: number;
 }
 
 /** A running server. */
@@ -44,7 +52,7 @@ export interface SqlServer {
   /** The `url` for clients. */
   readonly url: string;
   /**
-   * Closes gracefully; call it before `manager.leave()`. New requests fail with HTTP 503, or with `SQLITE_BUSY` over WebSocket. Requests in flight and
+   * Closes gracefully; call it before `manager.leave()`. New requests fail with HTTP 503 (but see `drainDelayMs`), or with `SQLITE_BUSY` over WebSocket. Requests in flight and
    * open transactions get `timeoutMs` (default 10,000) to finish. A call of `close()` ends the wait.
    */
   drain(options?: { readonly timeoutMs?: number }): Promise<void>;
@@ -52,8 +60,8 @@ export interface SqlServer {
   close(): Promise<void>;
 }
 
-const reloadMs = 5000;
-const drainPollMs = 20;
+/** Connections that the system queues during a burst. Beyond that, clients retry after a second. */
+const backlog = 4096;
 
 /** Ignores an offer of any protocol but WebSocket, such as `h2c` (RFC 9110, 7.8). Node would hand every such request to the `upgrade` listener. */
 class HttpRequest extends IncomingMessage {
@@ -87,7 +95,12 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
   const { bind = serverDefaults.bind, tls } = options;
   const tokens = new Tokens(options);
   const { host, port } = checkedAddress(bind, tokens.areRequired && tls !== undefined);
-  const server = tls === undefined ? createServer(httpOptions) : await secureServer(tls);
+  const certificate = tls && (await ServerCertificate.load(tls));
+  const server =
+    certificate === undefined
+      ? createServer(httpOptions)
+      : createSecureServer({ ...certificate.current, ...httpOptions, handshakeTimeout: stallMs });
+  server.keepAliveTimeout = options.idleTimeoutMs ?? serverDefaults.idleTimeoutMs;
   const limits = new ServerLimits(server, options.connectionsMax);
   const streams = new Streams(manager, options);
   const routes = new Routes(manager, streams, limits.responses);
@@ -102,31 +115,29 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
   await new Promise<void>((resolve, reject) => {
     // The listener stays: a later failure to accept a connection must not end the node.
     server.on('error', reject);
-    server.listen({ port, host, exclusive: true }, resolve);
+    server.listen({ ...listenOptions({ host, port }), backlog }, resolve);
   });
   const { port: bound } = server.address() as AddressInfo;
+  const { logger, metrics } = hostOf(manager) ?? {};
+  const onRenewed = (pair: KeyPair): void => (server as SecureServer).setSecureContext(pair);
+  const stopWatching = certificate?.watch({ port: bound, logger, metrics, onRenewed });
   let closing: Promise<void> | null = null;
   const closeAll = async (): Promise<void> => {
     const closed = new Promise((resolve) => server.close(resolve));
     server.closeAllConnections();
     limits.connections.closeAnonymous();
+    stopWatching?.();
     routes.close();
     await Promise.all([sockets.close(), streams.close()]);
     await closed;
   };
   const close = (): Promise<void> => (closing ??= closeAll());
-  const isBusy = (): boolean => {
-    const hasSockets = sockets.closeIdle();
-    return closing === null && (hasSockets || requests.isBusy || streams.hasTransactions);
-  };
+  const parts = { server, requests, sockets, streams, isClosed: () => closing !== null };
   return {
     url: `${tls === undefined ? 'http' : 'https'}://${formatAddress({ host, port: bound })}`,
     drain: async (given = {}) => {
       calls.check('drain', {}, given);
-      const dueMs = performance.now() + (given.timeoutMs ?? drainDefaults.timeoutMs);
-      streams.drain();
-      do await sleep(drainPollMs);
-      while (isBusy() && performance.now() < dueMs);
+      await drain(parts, options.drainDelayMs, given.timeoutMs ?? drainDefaults.timeoutMs);
       await close();
     },
     close,
@@ -154,26 +165,3 @@ export function checkedAddress(
     'Pass `tls` and `token`, or bind to a loopback address such as 127.0.0.1:8080.',
   );
 }
-
-async function secureServer({ cert, key }: NonNullable<ServeSqlOptions['tls']>): Promise<SecureServer> {
-  const load = async (): Promise<{ readonly cert: string; readonly key: string }> => ({
-    cert: await pemOf(cert),
-    key: await pemOf(key),
-  });
-  let current = await load();
-  const server = createSecureServer({ ...current, ...httpOptions, handshakeTimeout: stallMs });
-  const reload = async (): Promise<void> => {
-    const next = await load();
-    if (next.cert === current.cert && next.key === current.key) return;
-    // It throws while only one of the two files has been replaced, and the old pair stays in use.
-    createSecureContext(next);
-    server.setSecureContext((current = next));
-  };
-  return server.once('listening', () => {
-    const timer = setInterval(() => void reload().catch(() => undefined), reloadMs).unref();
-    server.once('close', () => clearInterval(timer));
-  });
-}
-
-const pemOf = (given: string): Promise<string> | string =>
-  given.includes('-----BEGIN ') ? given : readTextFile(given);

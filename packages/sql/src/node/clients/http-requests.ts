@@ -40,6 +40,10 @@ const batonSearchBytes = 512;
 export class HttpRequests {
   readonly #options: HttpRequestsOptions;
   readonly #active = new Map<Socket, Activity>();
+  /** False: each response ends its connection. */
+  keepsAlive = true;
+  /** How many requests have arrived. */
+  count = 0;
 
   constructor(options: HttpRequestsOptions) {
     this.#options = options;
@@ -55,6 +59,7 @@ export class HttpRequests {
     const activity = this.#active.get(socket) ?? { requests: 0, reading: 0, stall: { ms: 0, bytes: 0 } };
     this.#active.set(socket, activity);
     activity.requests++;
+    this.count++;
     this.#answer(request, response, activity)
       .catch(() => socket.destroy())
       .finally(() => --activity.requests === 0 && this.#active.delete(socket));
@@ -82,6 +87,7 @@ export class HttpRequests {
     const route = `${request.method} ${request.url?.replace(/(?<![/?])[/?]*$/, '')}`;
     let limit: ResponseLimit | undefined;
     let answer: Response;
+    let mayStayOpen = true;
     try {
       // A client asks whether the server supports a version, and so may a load balancer.
       if (/^GET \/v[123]$/.test(route)) {
@@ -90,17 +96,19 @@ export class HttpRequests {
       } else {
         const client = tokens.clientOf(request, request.headers.authorization ?? '');
         checkRoute(route);
-        limits.authenticate(socket, client);
-        limit = new ResponseLimit(limits.responses.lease(socket, client), limits.resultSizes);
-        answer = await this.#execute(request, { route, client }, limit, activity);
+        mayStayOpen = limits.authenticate(socket, client, true);
+        const own = (limit = new ResponseLimit(limits.responses.lease(socket, client), limits.querySlots));
+        answer = await streams.traced(request, route, () =>
+          this.#execute(request, { route, client }, own, activity),
+        );
       }
     } catch (error) {
       answer = failure(error);
     }
     try {
       // The rest of a rejected body is not read.
-      if (answer.status === 503 || (answer.status !== 200 && !request.complete))
-        response.setHeader('connection', 'close');
+      const isRejected = answer.status === 503 || (answer.status !== 200 && !request.complete);
+      if (isRejected || !mayStayOpen || !this.keepsAlive) response.setHeader('connection', 'close');
       await write(answer, (limit?.bytes ?? 0) < chunkLength, response, socket);
     } finally {
       limit?.lease.release();

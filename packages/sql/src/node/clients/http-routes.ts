@@ -120,7 +120,9 @@ export class Routes {
     }
     if (route.endsWith('/pipeline')) {
       const { baton, requests } = parsed(pipelineRequest, body);
-      const stream = streams.take(baton, client);
+      // Clients close the stream of a transaction in a request of its own.
+      const onlyCloses = baton !== undefined && requests.length === 1 && requests[0]?.type === 'close';
+      const stream = streams.take(baton, client, onlyCloses);
       const reused = stream.store.reusedId(requests);
       if (reused !== null) {
         await streams.end(stream);

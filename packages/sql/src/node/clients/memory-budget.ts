@@ -1,17 +1,20 @@
 /**
  * Bounds the memory of a server's requests, or of its responses, with backpressure.
  *
- * A request takes its bytes from the first of three sources that has enough:
+ * A request takes its bytes from the first of four sources that has enough:
  *
  * 1. The small allowance of its connection, so that small requests never wait.
- * 2. Its client's share of the common pool; see `Shares`.
- * 3. The overdraft, which has no bound here, and which one request holds at a time. So a request that exceeds the share is served, and requests that
+ * 2. Its client's share of a second pool, which only requests of moderate size use. So they do not wait for large transfers.
+ * 3. Its client's share of the common pool; see `Shares`.
+ * 4. The overdraft, which has no bound here, and which one request holds at a time. So a request that exceeds the share is served, and requests that
  *    each hold a part of the pool cannot deadlock. Open transactions have an overdraft of their own, since the other requests may be waiting for them.
  */
 import { Shares } from '@cluster/core';
 import { HttpError } from './http-error.ts';
 
 const allowanceBytes = 16 * 1024;
+/** As parts of the common pool: the size of the second pool, and of the largest request in it. */
+const moderate = { pool: 1 / 4, request: 1 / 64 };
 const waitMaxMs = 60_000;
 /** A waiting connection may have closed, or begun a transaction. */
 const pollMs = 500;
@@ -36,7 +39,7 @@ export class Lease {
   /** Whether the request belongs to an open transaction. */
   isInTransaction: () => boolean = () => false;
   /** The bytes from each source. Only the budget changes them. */
-  readonly held = { allowance: 0, pool: 0, overdraft: 0 };
+  readonly held = { allowance: 0, moderate: 0, pool: 0, overdraft: 0 };
   readonly #budget: MemoryBudget;
 
   constructor(budget: MemoryBudget, holder: Holder, client: string) {
@@ -46,7 +49,7 @@ export class Lease {
   }
 
   get bytes(): number {
-    return this.held.allowance + this.held.pool + this.held.overdraft;
+    return this.held.allowance + this.held.moderate + this.held.pool + this.held.overdraft;
   }
 
   /** Grows or shrinks to this size. @returns false, and changes nothing, if it would have to wait. */
@@ -76,6 +79,7 @@ export class Lease {
 export class MemoryBudget {
   readonly #poolBytes: number;
   readonly #pool: Shares;
+  readonly #moderatePool: Shares;
   readonly #allowances = new WeakMap<Holder, { bytes: number }>();
   /** By whether it is that of open transactions. */
   readonly #overdrafts = new Map<boolean, Lease>();
@@ -85,6 +89,7 @@ export class MemoryBudget {
   constructor(poolBytes: number) {
     this.#poolBytes = poolBytes;
     this.#pool = new Shares(poolBytes);
+    this.#moderatePool = new Shares(poolBytes * moderate.pool);
   }
 
   lease(holder: Holder, client: string | null): Lease {
@@ -103,6 +108,12 @@ export class MemoryBudget {
     if (allowance.bytes + bytes <= allowanceBytes) {
       allowance.bytes += bytes;
       held.allowance += bytes;
+    } else if (
+      lease.bytes + bytes <= this.#poolBytes * moderate.request &&
+      this.#moderatePool.fits(client, bytes)
+    ) {
+      this.#moderatePool.add(client, bytes);
+      held.moderate += bytes;
     } else if (held.overdraft === 0 && this.#pool.fits(client, bytes)) {
       this.#pool.add(client, bytes);
       held.pool += bytes;
@@ -136,12 +147,15 @@ export class MemoryBudget {
     const { client, held } = lease;
     const ofOverdraft = Math.min(bytes, held.overdraft);
     const ofPool = Math.min(bytes - ofOverdraft, held.pool);
-    const ofAllowance = bytes - ofOverdraft - ofPool;
+    const ofModerate = Math.min(bytes - ofOverdraft - ofPool, held.moderate);
+    const ofAllowance = bytes - ofOverdraft - ofPool - ofModerate;
     held.overdraft -= ofOverdraft;
     held.pool -= ofPool;
+    held.moderate -= ofModerate;
     held.allowance -= ofAllowance;
     this.#allowanceOf(lease).bytes -= ofAllowance;
-    if (ofOverdraft + ofPool === 0) return;
+    if (bytes === ofAllowance) return;
+    this.#moderatePool.remove(client, ofModerate);
     this.#pool.remove(client, ofPool);
     for (const [kind, owner] of this.#overdrafts)
       if (owner.held.overdraft === 0) this.#overdrafts.delete(kind);

@@ -2,7 +2,7 @@
  * Limits the results in one Hrana response, and charges them to the server's memory budget. A request may have any number of statements.
  *
  * The size of a result is known only once it is in memory. To reserve the maximum for each statement would let only a few run at a time. So a query
- * reserves what `ResultSizes` predicts. If its result is larger and does not fit, it drops that, waits for the memory, and runs again.
+ * runs first, and is charged for its real size. If its result does not fit, it drops that, waits for so much memory, and runs again.
  */
 import type { SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
@@ -10,14 +10,12 @@ import { beginsWithControl } from '../sqlite/control-statements.ts';
 import { bytesOf } from '../sqlite/rows.ts';
 import { HttpError } from './http-error.ts';
 import type { Lease } from './memory-budget.ts';
-import type { ResultSizes } from './result-sizes.ts';
+import type { QuerySlots } from './query-slots.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 export const responseBytesMax = 256 * 1024 * 1024;
 /** The memory of a value in a response, in addition to its data. */
 export const valueOverheadBytes = 64;
-/** A query whose results have been smaller runs without waiting. */
-const reservedBytesMin = 128 * 1024;
 const limitText = `the limit of ${responseBytesMax / 2 ** 20} MiB`;
 
 export function isQuery(sql: string): boolean {
@@ -31,13 +29,13 @@ export function isQuery(sql: string): boolean {
 
 export class ResponseLimit {
   readonly lease: Lease;
-  readonly #sizes: ResultSizes | undefined;
+  readonly #slots: QuerySlots | undefined;
   #bytes = 0;
 
   /** @param lease its owner releases it when the response is sent. */
-  constructor(lease: Lease, sizes?: ResultSizes) {
+  constructor(lease: Lease, slots?: QuerySlots) {
     this.lease = lease;
-    this.#sizes = sizes;
+    this.#slots = slots;
   }
 
   get bytes(): number {
@@ -87,17 +85,16 @@ export class ResponseLimit {
     const { lease } = this;
     const before = this.#bytes;
     // Other writers may be waiting for a transaction, which has one result in flight at most.
-    const prediction =
-      query === null || lease.isInTransaction() ? null : await this.#sizes?.predict(lease.client, query);
+    const leave =
+      query === null || lease.isInTransaction() ? null : await this.#slots?.enter(lease.client, query);
     let first: { readonly result: T } | null;
     try {
-      if (prediction && prediction.bytes >= reservedBytesMin) await this.#reserve(before + prediction.bytes);
       // The result must not be reachable from this function while it waits.
       first = await work().then((result) =>
         lease.tryResize(this.#bytes) || query === null ? { result } : null,
       );
     } finally {
-      prediction?.end(this.#bytes - before);
+      leave?.(this.#bytes - before);
     }
     if (first === null) {
       const needed = this.#bytes;

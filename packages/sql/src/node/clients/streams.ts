@@ -5,8 +5,9 @@
  * which the baton names beside a secret, and other nodes forward its requests.
  */
 import { randomBytes } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
 import { Shares } from '@cluster/core';
-import type { SqlCluster } from './cluster.ts';
+import { hostOf, type SqlCluster } from './cluster.ts';
 import {
   Connection,
   type ConnectionOptions,
@@ -87,6 +88,12 @@ export class Streams {
     return (client === null ? undefined : this.#cluster.forClient?.(client, work)) ?? work();
   }
 
+  /** Runs a request in the trace that its `traceparent` header names. */
+  traced<T>({ headers: { traceparent } }: IncomingMessage, name: string, work: () => Promise<T>): Promise<T> {
+    if (typeof traceparent !== 'string') return work();
+    return hostOf(this.#cluster)?.spans?.request(name, traceparent, work) ?? work();
+  }
+
   /** From now on, only open transactions continue. */
   drain(): void {
     this.#isDraining = true;
@@ -149,11 +156,12 @@ export class Streams {
     return stream;
   }
 
-  /** Continues a stream, as {@link open}. @throws HttpError */
-  take(baton: string | undefined, client: string | null): HranaStream {
+  /** Continues a stream, as {@link open}. @param onlyCloses such a request is served while the server drains. @throws HttpError */
+  take(baton: string | undefined, client: string | null, onlyCloses = false): HranaStream {
     const state = stateOf(baton ?? fresh);
     const found = this.#idle.get(baton ?? '');
-    if (this.isDraining && found?.stream.connection.isAutocommit !== false) throw shuttingDown();
+    if (this.isDraining && !onlyCloses && found?.stream.connection.isAutocommit !== false)
+      throw shuttingDown();
     if (state !== null) return this.open(client, state);
     if (found?.stream.connection.client !== client) throw expired();
     clearTimeout(found.timer);

@@ -202,8 +202,8 @@ class Session {
   }
 
   #newLimit({ client }: Login): ResponseLimit {
-    const { responses, resultSizes } = this.#options.limits;
-    return new ResponseLimit(responses.lease(this.#channel.socket, client), resultSizes);
+    const { responses, querySlots } = this.#options.limits;
+    return new ResponseLimit(responses.lease(this.#channel.socket, client), querySlots);
   }
 
   /** Runs the work of a request after the earlier requests of its stream. */
@@ -224,7 +224,8 @@ class Session {
     return this.#inOrder(open, exchange, () => {
       if (this.#options.streams.isDraining && open.stream.connection.isAutocommit)
         throw new SqliteError('SQLITE_BUSY', shuttingDown().message);
-      return work();
+      // Hrana has no trace context of its own, so that of the socket counts.
+      return this.#options.streams.traced(this.#request, 'WebSocket request', work);
     });
   }
 

@@ -1,8 +1,8 @@
 /**
- * Predicts the size of a query's result from its earlier runs, so that large results wait for memory before they are computed.
+ * Limits how many results that may be large are computed concurrently. They are in memory, here and at the replica that serves them, before the
+ * budget knows their size.
  *
- * A result that is dropped afterwards has cost CPU time, and memory at the replica that has served it. A query that is not known yet therefore shares
- * a few slots with the other unknown queries of its client. Known small ones never wait.
+ * A query holds its slot only while it runs, and never while it waits for memory or for its client. A query whose results have been small needs none.
  */
 import { Fifo } from '@cluster/core';
 
@@ -12,7 +12,8 @@ const slotsMax = { ofClient: 12, ofQuery: 4 };
 const slotMs = 5000;
 const knownMax = 4096;
 const keyLength = 512;
-/** The prediction falls by this factor with each smaller result, since the size may depend on the parameters. */
+const smallBytesMax = 128 * 1024;
+/** The remembered size falls by this factor with each smaller result, since the size may depend on the parameters. */
 const decay = 0.9;
 
 /** Queries that differ only in their literals are alike. */
@@ -20,35 +21,25 @@ const keyOf = (sql: string): string =>
   // A copy: a slice would keep the whole statement in memory.
   Buffer.from(sql.slice(0, keyLength).replace(/'[^']*'|\d+/g, '?')).toString();
 
-/** One run of a query. */
-export interface Prediction {
-  /** 0 for an unknown query. */
-  readonly bytes: number;
-  /** @param bytes of its result; 0 if it has failed. */
-  end(bytes: number): void;
-}
-
-export class ResultSizes {
+export class QuerySlots {
+  /** The size of recent results, by query. */
   readonly #known = new Map<string, number>();
   readonly #slots = new Map<string, { taken: number; readonly waiting: Fifo<() => void> }>();
 
-  /** Resolves when the query may run. */
-  async predict(client: string, sql: string): Promise<Prediction> {
+  /** Resolves when the query may run. @returns a function to call with the bytes of its result, or with 0 if it has failed. */
+  async enter(client: string, sql: string): Promise<(bytes: number) => void> {
     const key = keyOf(sql);
+    const isSmall = (): boolean => (this.#known.get(key) ?? Infinity) < smallBytesMax;
     const releases: (() => void)[] = [];
     const release = (): void => releases.splice(0).forEach((one) => one());
-    if (!this.#known.has(key)) releases.push(await this.#takeSlot(`${client} ${key}`, slotsMax.ofQuery));
-    if (!this.#known.has(key)) releases.push(await this.#takeSlot(client, slotsMax.ofClient));
-    const predicted = this.#known.get(key);
+    if (!isSmall()) releases.push(await this.#takeSlot(`${client} ${key}`, slotsMax.ofQuery));
+    if (!isSmall()) releases.push(await this.#takeSlot(client, slotsMax.ofClient));
     // Another run may have ended meanwhile.
-    if (predicted !== undefined) release();
-    return {
-      bytes: predicted ?? 0,
-      end: (bytes) => {
-        if (this.#known.size >= knownMax && !this.#known.has(key)) this.#known.clear();
-        if (bytes > 0) this.#known.set(key, Math.max(bytes, Math.floor(decay * (this.#known.get(key) ?? 0))));
-        release();
-      },
+    if (isSmall()) release();
+    return (bytes) => {
+      if (this.#known.size >= knownMax && !this.#known.has(key)) this.#known.clear();
+      if (bytes > 0) this.#known.set(key, Math.max(bytes, Math.floor(decay * (this.#known.get(key) ?? 0))));
+      release();
     };
   }
 
