@@ -2,11 +2,21 @@
 groups:
   - name: cluster
     rules:
+      - alert: ClusterDown
+        # Service discovery removes the targets of deleted pods, and then `up` is not 0 but absent.
+        expr: absent(up{job="db"} == 1)
+        for: 1m
+        annotations:
+          summary: 'Prometheus reaches no node of the cluster'
       - alert: NodeDown
         expr: up{job="db"} == 0
         for: 5m
         annotations:
           summary: '{{ $labels.instance }} is down. If it will not return, run cluster remove'
+      - alert: NodeRestarts
+        expr: changes(process_start_time_seconds{job="db"}[30m]) > 3
+        annotations:
+          summary: '{{ $labels.instance }} keeps restarting: read its log output, and check its memory limit'
       - alert: NodeNotReady
         expr: cluster_ready == 0
         for: 1m
@@ -17,6 +27,40 @@ groups:
         for: 10m
         annotations:
           summary: 'A voter is down or has a large replication lag. The cluster tolerates one failure less'
+      - alert: PeerUnreachable
+        expr: max by (instance) (cluster_check_failed{check=~"members|paths"}) == 1
+        for: 10m
+        annotations:
+          summary: '{{ $labels.instance }} cannot reach another node, or only badly: cluster paths shows which'
+      - alert: SplitBrain
+        expr: cluster_check_failed{check="strangers"} == 1
+        for: 1m
+        annotations:
+          summary: '{{ $labels.instance }} sees nodes of a different cluster'
+      - alert: ControlStoreUnavailable
+        expr: cluster_check_failed{check="records"} == 1
+        for: 5m
+        annotations:
+          summary: 'Locks, sessions and distributed transactions wait at {{ $labels.instance }}: cluster status shows why'
+      - alert: DiskProblem
+        expr: cluster_check_failed{check="disk"} == 1
+        for: 1m
+        annotations:
+          summary: '{{ $labels.instance }} rejects writes or is paused: its disk is full or failing, or it has no file descriptors'
+      - alert: DiskSpaceLow
+        expr: cluster_disk_free_bytes / cluster_disk_size_bytes < 0.15
+        for: 5m
+        annotations:
+          summary: 'The disk of {{ $labels.directory }} at {{ $labels.instance }} is over 85% full'
+      - alert: DiskFillsUp
+        expr: predict_linear(cluster_disk_free_bytes[6h], 86400) < 0 and cluster_disk_free_bytes / cluster_disk_size_bytes < 0.5
+        for: 15m
+        annotations:
+          summary: 'The disk of {{ $labels.directory }} at {{ $labels.instance }} will be full within a day'
+      - alert: WritesBlocked
+        expr: cluster_applying_seconds > 300
+        annotations:
+          summary: '{{ $labels.instance }} has been applying one write for 5 minutes, and all others wait'
       - alert: ReplicaStands
         expr: delta(cluster_raft_applied_index{group="0"}[5m]) == 0 and delta(cluster_raft_commit_index{group="0"}[5m]) > 0
         for: 5m
@@ -36,9 +80,9 @@ groups:
         annotations:
           summary: 'An in-doubt transaction holds locks at {{ $labels.instance }}'
       - alert: CertificateExpires
-        expr: min by (instance) (cluster_certificate_expires_seconds) < 7 * 86400
+        expr: min by (instance, part) (cluster_certificate_expires_seconds) < 7 * 86400
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} expires within a week'
+          summary: 'The {{ $labels.part }} certificate of {{ $labels.instance }} expires within a week'
       - alert: AuthorityExpires
         expr: min by (instance) (cluster_authority_expires_seconds) < 90 * 86400
         annotations:

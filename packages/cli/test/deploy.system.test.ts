@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { silentLogger } from '@cluster/core';
 import { askRunning, ClusterNetworkManager, givenSettings } from '@cluster/manager/node';
+import { sqlite } from '@cluster/sql';
 import { expect, it } from 'vitest';
 import { sqlSettings } from '../src/node/sql-port.ts';
 
@@ -29,7 +30,11 @@ it('they refer only to settings that exist', async () => {
 
 it('they refer only to metrics that a node has', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'deploy-'));
-  const node = await ClusterNetworkManager.create({ dataDir, logger: silentLogger });
+  const node = await ClusterNetworkManager.create({
+    dataDir,
+    database: sqlite({ dir: join(dataDir, 'sql') }),
+    logger: silentLogger,
+  });
   try {
     await node.start();
     const metrics = await askRunning(dataDir, '/metrics');

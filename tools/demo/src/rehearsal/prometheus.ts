@@ -100,7 +100,8 @@ function queriesOf(dashboard: string, alerts: string): readonly string[] {
   const { panels } = JSON.parse(dashboard.replaceAll(/\[(\d+m|\$__rate_interval)\]/g, '[20s]')) as {
     readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[];
   };
-  const compared = [...alerts.matchAll(/expr: (.*)/g)].flatMap(([, expr = '']) =>
+  // `absent()` has no data while all is well.
+  const compared = [...alerts.matchAll(/expr: (?!absent)(.*)/g)].flatMap(([, expr = '']) =>
     expr.split(/ and (?:on \(\w+\) )?/).map((part) => part.replace(/ (==|>|<) [\d. *]+$/, '')),
   );
   return [...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr)), ...compared];
