@@ -1,10 +1,22 @@
-# The `cluster` command in a container. Build it in a folder that holds what `pnpm release` has written:
+# The `cluster` command in a container. Build it in a directory that holds what `pnpm release` has written:
 #   docker build --file deploy/Dockerfile --tag db:1 release
-FROM node:24-slim
+# The lockfile pins every dependency. To pin Node too, add `--build-arg NODE_IMAGE=node:24-slim@sha256:<digest>`.
+ARG NODE_IMAGE=node:24-slim
+FROM $NODE_IMAGE AS install
 WORKDIR /app
-COPY cluster-manager-*.tgz ./
-RUN npm install --omit=dev --ignore-scripts ./cluster-manager-*.tgz && rm *.tgz
-# A new volume gets the owner that its folder has in the image.
+COPY image/package.json image/package-lock.json cluster-manager-*.tgz ./
+# The lab, the simulator and their compilers are left out.
+RUN npm ci --ignore-scripts --no-audit --no-fund \
+  && mkdir -p node_modules/@cluster/manager node_modules/.bin \
+  && tar -xzf cluster-manager-*.tgz -C node_modules/@cluster/manager --strip-components=1 \
+    --exclude=package/packages/lab --exclude=package/packages/sim \
+  && ln -s ../@cluster/manager/packages/cli/dist/node/main.js node_modules/.bin/cluster \
+  && chmod +x node_modules/.bin/cluster
+
+FROM $NODE_IMAGE
+WORKDIR /app
+COPY --from=install /app/node_modules node_modules
+# A new volume gets the owner that its directory has in the image.
 RUN install --directory --owner node --group node /data
 USER node
 # For `docker exec` and `kubectl exec`: `cluster status`.

@@ -66,6 +66,7 @@ export async function writeRelease(options: ReleaseOptions): Promise<Release> {
     copyLicences(root, whole);
     clearRelease(target);
     mkdirSync(join(target, 'single'), { recursive: true });
+    cpSync(join(root, 'tools/release/image'), join(target, 'image'), { recursive: true });
     const zodNames = await zodNamesIn([...staged.values()]);
     for (const [name, folder] of staged) {
       const read = readManifest(folder);
@@ -102,7 +103,7 @@ export function clearRelease(target: string): void {
 /** The directory will be deleted, so it must contain nothing but a previous release. */
 function checkTarget(target: string): void {
   const others = (existsSync(target) ? readdirSync(target) : []).filter(
-    (name) => name !== 'single' && name !== basename(unpackedFolder) && !name.endsWith('.tgz'),
+    (name) => !['single', 'image', basename(unpackedFolder)].includes(name) && !name.endsWith('.tgz'),
   );
   if (others.length > 0)
     throw new RangeError(

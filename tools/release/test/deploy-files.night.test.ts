@@ -1,48 +1,18 @@
 // The files in deploy/ under the real programs that read them, in a network namespace that has only loopback.
 // Kubernetes is in conda-forge (kubernetes-server, kubernetes-client, etcd), and Prometheus with promtool in Debian.
-import { spawnSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { run } from '../src/run.ts';
 import { clusterCommand, commandPackages, Processes } from './command-processes.ts';
-import { installPacked, packTimeoutMs, root } from './testing.ts';
+import { inNamespace, obstacle } from './namespace.ts';
+import { installPacked, packedRelease, packTimeoutMs, root } from './testing.ts';
 
 const deployed = (name: string): string => join(root, 'deploy', name);
-const unshare = ['unshare', '--map-root-user', '--net'] as const;
 const patiently = { timeout: 180_000, interval: 500 };
-
-/** Why a test with these programs is skipped; empty if it can run. */
-function obstacle(...programs: readonly string[]): string {
-  const missing = [...programs, 'ip', 'nsenter'].filter(
-    (one) => spawnSync('sh', ['-c', 'command -v "$0"', one]).status !== 0,
-  );
-  if (missing.length > 0) return `not installed: ${missing.join(', ')}`;
-  return spawnSync(unshare[0], [...unshare.slice(1), 'true']).status === 0
-    ? ''
-    : 'cannot create a network namespace';
-}
-
-async function inNamespace(directory: string, env: NodeJS.ProcessEnv = {}): Promise<Processes> {
-  const outside = new Processes(directory);
-  const holder = outside.start(...unshare, 'sh', '-c', 'ip link set lo up && echo ready && exec cat');
-  const inside = new Processes(directory, env, [
-    'nsenter',
-    `--target=${holder.child.pid}`,
-    '--user',
-    '--net',
-    '--preserve-credentials',
-  ]);
-  onTestFinished(async () => {
-    await inside.kill();
-    await outside.kill();
-    rmSync(directory, { recursive: true, maxRetries: 5 });
-  });
-  await vi.waitFor(() => expect(holder.output).toBe('ready\n'), patiently);
-  return inside;
-}
 
 const flags = (values: Readonly<Record<string, string>>): string[] =>
   Object.entries(values).map(([name, value]) => `--${name}=${value}`);
@@ -214,12 +184,27 @@ it(
 const alerts: Readonly<
   Record<string, readonly (readonly [series: string, firing: string, quiet: string])[]>
 > = {
+  ClusterDown: [['up{job="db",instance="other"}', '1x10 stale', '1x20']],
   NodeDown: [['up{job="db"}', '0x20', '1x17 0x2']],
+  NodeRestarts: [['process_start_time_seconds{job="db"}', '0+60x20', '0x10 600x9']],
   NodeNotReady: [['cluster_ready', '0x20', '1x19 0']],
   VoterMissing: [
     ['cluster_raft_is_leader{group="0",instance="a"}', '1x20', '0x20'],
     ['cluster_check_failed{check="followers",instance="a"}', '1x20', '1x20'],
   ],
+  PeerUnreachable: [['cluster_check_failed{check="members"}', '1x20', '0x15 1x4']],
+  SplitBrain: [['cluster_check_failed{check="strangers"}', '1x20', '0x20']],
+  ControlStoreUnavailable: [['cluster_check_failed{check="records"}', '1x20', '0x17 1x2']],
+  DiskProblem: [['cluster_check_failed{check="disk"}', '1x20', '0x20']],
+  DiskSpaceLow: [
+    ['cluster_disk_free_bytes', '10x20', '20x20'],
+    ['cluster_disk_size_bytes', '100x20', '100x20'],
+  ],
+  DiskFillsUp: [
+    ['cluster_disk_free_bytes', '4500-10x20', '4500-1x20'],
+    ['cluster_disk_size_bytes', '10000x20', '10000x20'],
+  ],
+  WritesBlocked: [['cluster_applying_seconds', '0+60x20', '5x20']],
   ReplicaStands: [
     ['cluster_raft_applied_index{group="0"}', '5x20', '5x20'],
     ['cluster_raft_commit_index{group="0"}', '5+1x20', '5x20'],
@@ -250,7 +235,10 @@ it('each alert fires for its fault, and not otherwise', async ({ skip }) => {
   const tests = Object.entries(alerts).flatMap(([name, series]) =>
     [true, false].map((fires) => ({
       interval: '1m',
-      input_series: series.map(([one, firing, quiet]) => ({ series: one, values: fires ? firing : quiet })),
+      input_series: [
+        ...series.map(([one, firing, quiet]) => ({ series: one, values: fires ? firing : quiet })),
+        ...(name === 'ClusterDown' ? [] : [{ series: 'up{job="db",instance="other"}', values: '1x20' }]),
+      ],
       promql_expr_test: [
         {
           expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
@@ -268,3 +256,27 @@ it('each alert fires for its fault, and not otherwise', async ({ skip }) => {
   const processes = await inNamespace(directory);
   expect(await processes.run('promtool', 'test', 'rules', 'tests.yml')).toContain('SUCCESS');
 });
+
+it(
+  "the Dockerfile's installation runs a node, without the lab",
+  async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'image-'));
+    const processes = new Processes(directory);
+    onTestFinished(async () => {
+      await processes.kill();
+      rmSync(directory, { recursive: true, maxRetries: 5 });
+    });
+    const { whole } = await packedRelease();
+    cpSync(join(dirname(whole), 'image'), directory, { recursive: true });
+    cpSync(whole, join(directory, basename(whole)));
+    const [, install = ''] =
+      /^RUN (npm ci[^]*?[^\\])$/m.exec(readFileSync(deployed('Dockerfile'), 'utf8')) ?? [];
+    await run('sh', ['-c', install], directory);
+    const cluster = 'node_modules/.bin/cluster';
+    const node = processes.start(cluster, 'node', '--bind', '127.0.0.1:0', '--sql', '127.0.0.1:0');
+    await vi.waitFor(() => expect(node.output).toContain('serving SQL'), patiently);
+    expect(await processes.run(cluster, 'sql', '--csv', 'SELECT 6 * 7 AS answer')).toContain('42');
+    await expect(processes.run(cluster, 'lab')).rejects.toThrow('The lab is not installed');
+  },
+  packTimeoutMs,
+);

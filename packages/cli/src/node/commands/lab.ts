@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { ClusterError } from '@cluster/core';
@@ -29,7 +29,9 @@ function findLab(): string {
         const script = (
           JSON.parse(readFileSync(manifest, 'utf8')) as { readonly bin?: Record<string, string> }
         ).bin?.['cluster-lab'];
-        if (script !== undefined) return join(dirname(manifest), script);
+        const path = script === undefined ? null : join(dirname(manifest), script);
+        // The container image has that package without the lab.
+        if (path !== null && existsSync(path)) return path;
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error;
       }

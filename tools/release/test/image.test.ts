@@ -1,0 +1,28 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { scope } from '../src/manifest.ts';
+import { readManifest } from '../src/whole-package.ts';
+import { root } from './testing.ts';
+
+it("the image's lockfile has what a node needs, in the versions that the workspace tests", () => {
+  const needed: Record<string, string> = {};
+  for (const name of readdirSync(join(root, 'packages'))) {
+    const directory = join(root, 'packages', name);
+    if (name === 'lab' || name === 'sim') continue;
+    for (const dependency of Object.keys(readManifest(directory).dependencies ?? {})) {
+      if (dependency.startsWith(scope)) continue;
+      const manifest = readFileSync(join(directory, 'node_modules', dependency, 'package.json'), 'utf8');
+      needed[dependency] = (JSON.parse(manifest) as { readonly version: string }).version;
+    }
+  }
+  const read = (name: string): string => readFileSync(join(root, 'tools/release/image', name), 'utf8');
+  type Dependent = { readonly dependencies: object };
+  const { packages } = JSON.parse(read('package-lock.json')) as {
+    readonly packages: Record<string, Dependent>;
+  };
+  expect((JSON.parse(read('package.json')) as Dependent).dependencies).toEqual(needed);
+  expect(packages['']?.dependencies).toEqual(needed);
+  // npm then downloads from the registry of whoever builds the image.
+  expect(read('package-lock.json')).not.toContain('"resolved"');
+});
