@@ -27,7 +27,7 @@ export class DiskMetrics {
     this.#options = options;
     const dataDir = resolve(options.dataDir);
     const others = options.databases.flatMap(
-      ({ database }) => database.files?.map((file) => resolve(dirname(file))) ?? [],
+      ({ database }) => database.monitoredFiles?.map((file) => resolve(dirname(file))) ?? [],
     );
     this.#directories = [...new Set([dataDir, ...others])];
   }
@@ -50,9 +50,9 @@ export class DiskMetrics {
     for (const { group, database } of databases) {
       // Lets an idle database notice that its disk is full, or has space again.
       askUser(logger, 'database.obstacle()', () => database.obstacle?.());
-      if (database.files === undefined) continue;
+      if (database.monitoredFiles === undefined) continue;
       let bytes = 0;
-      for (const file of database.files) bytes += (await stat(file).catch(() => null))?.size ?? 0;
+      for (const file of database.monitoredFiles) bytes += (await stat(file).catch(() => null))?.size ?? 0;
       const labels = { group: String(group) };
       metrics.gauge('database_size_bytes', { help: 'Size of the files of a database.', labels }).set(bytes);
     }

@@ -162,7 +162,8 @@ function scriptOfString(text: string, params: readonly SqlValue[]): Script {
 /** The database that `sqlite()` creates. */
 export class SqliteDatabase implements Database {
   readonly logDir: string;
-  readonly files: readonly string[];
+  /** The files whose size the metrics report. */
+  readonly monitoredFiles: readonly string[];
   readonly #dir: string;
   readonly #resultBytesMax: number;
   readonly #program: URL | null;
@@ -227,7 +228,7 @@ export class SqliteDatabase implements Database {
     this.#resultBytesMax = resultBytesMax;
     this.#program = worker;
     const path = join(dir, fileName);
-    this.files = [path, `${path}-wal`];
+    this.monitoredFiles = [path, `${path}-wal`];
     this.#files = new ReplicaFiles({
       path,
       program: worker,

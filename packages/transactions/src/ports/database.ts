@@ -275,7 +275,7 @@ export interface DatabaseMonitoring {
    */
   onDiskProblem?(listener: (error: ClusterError | null, isPaused?: boolean) => void): () => void;
   /** The paths of its files, which need not exist. The metrics report their size, and the free space on their disks. */
-  readonly files?: readonly string[];
+  readonly monitoredFiles?: readonly string[];
   /**
    * The last entry whose changes a read sees now, even if `apply` has not completed yet. No read may have seen a later one. Null: it is unknown.
    * With this method and `load().applying`, nodes stay ready and serve reads while all replicas apply a long entry.

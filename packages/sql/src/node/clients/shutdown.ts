@@ -14,6 +14,8 @@ import type { WebSockets } from './websocket.ts';
 const pollMs = 20;
 /** A connection is closed without a response only after the server has had no request for this long, since one may be on its way. */
 const quietMs = 1000;
+/** How long a busy server waits for a good moment to stop listening. */
+const lullWaitMs = 1000;
 
 export interface ShutdownParts {
   readonly server: Server;
@@ -59,7 +61,8 @@ async function stopListening(server: Server): Promise<void> {
   const count = (): void => void accepted++;
   server.on('connection', count);
   await nextTurn();
-  for (let turns = 0, isQuiet = false; !isQuiet && turns < 1000; turns++) {
+  const dueMs = performance.now() + lullWaitMs;
+  for (let isQuiet = false; !isQuiet && performance.now() < dueMs;) {
     const [before, sinceMs] = [accepted, performance.now()];
     await nextTurn();
     isQuiet = accepted === before && performance.now() < sinceMs + 0.2;
