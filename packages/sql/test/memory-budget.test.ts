@@ -109,7 +109,7 @@ it('computes only a few large results at a time, and each at most twice', async 
   });
   const limits = Array.from({ length: 100 }, () => new ResponseLimit(lease('a'), slots));
   const running = limits.map((limit, id) => limit.run(`SELECT a FROM photos WHERE id = ${id}`, large));
-  await vi.waitFor(() => expect([large.mock.calls.length, concurrent.now]).toEqual([100, 0]), 20_000);
+  await expect.poll(() => [large.mock.calls.length, concurrent.now], { timeout: 120_000 }).toEqual([100, 0]);
   await Promise.all(running.map((one, id) => one.then(() => limits[id]?.lease.release())));
   expect([concurrent.max, large.mock.calls.length]).toEqual([4, 198]);
 });

@@ -112,9 +112,10 @@ it(
     load.isOn = false;
     await Promise.all(callers);
 
-    expect(failures, readFileSync(join(directory, 'error.log'), 'utf8')).toEqual([]);
+    const errorLog = failures.length === 0 ? '' : readFileSync(join(directory, 'error.log'), 'utf8');
+    expect({ failures, errorLog }).toEqual({ failures: [], errorLog: '' });
     const { rows } = await client.execute('SELECT kind, count(*) FROM events GROUP BY kind');
-    const { read: _, ...writes } = counts;
+    const writes = Object.fromEntries(Object.entries(counts).filter(([kind]) => kind !== 'read'));
     expect(Object.fromEntries(rows.map((row) => [row[0] as string, row[1]]))).toEqual(writes);
     const statuses = readFileSync(join(directory, 'access.log'), 'utf8').match(/(?<=HTTP\/1\.1" )\d+/g);
     expect(new Set(statuses)).toEqual(new Set(['200']));

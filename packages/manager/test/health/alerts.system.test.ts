@@ -306,7 +306,7 @@ describe.skipIf(lacksPromtool)('Prometheus', () => {
     expect(await alertsOf(() => undefined)).toEqual([]);
   });
 
-  it.each(outages)('raises an alert when %s', async (...[, alerts, begin, reason]) => {
+  it.for(outages)('raises an alert when %s', async ([, alerts, begin, reason]) => {
     expect(await alertsOf(begin, reason)).toEqual(expect.arrayContaining([...alerts]));
   });
 });
