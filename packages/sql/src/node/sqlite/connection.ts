@@ -237,12 +237,13 @@ export class Connection {
         return { ok: false, error: replicaSpecific('sqlite_stat1') };
       // SQLite's last rowid depends on what this connection ran before, and so differs after a restart.
       if (inserts || (this.#isWriter && effects.callsLastRowId && changesRows)) this.#resetRowId();
-      const result = this.#collect(prepared, values, resultBytesMax);
+      const counts = this.output === 'none' || !prepared.returnsRows ? prepared.run(values.map(bound)) : null;
+      const result = counts === null ? this.#collect(prepared, values, resultBytesMax) : noRows;
       if (!result.ok || !this.#isWriter || !changesRows) return result;
       this.#purpose = null;
       const full = this.#fullTable();
       if (full !== null) return full;
-      const { changes, lastInsertRowid } = this.#readCounters.run();
+      const { changes, lastInsertRowid } = counts ?? this.#readCounters.run();
       return { ...result, ...this.#count(changes, inserts ? lastInsertRowid : this.#noRowId) };
     });
     // `OR FAIL` keeps the rows that were inserted before the error.
@@ -474,10 +475,6 @@ export class Connection {
   }
 
   #collect(statement: PreparedStatement, values: readonly SqlValue[], resultBytesMax: number): SqlResult {
-    if (this.output === 'none' || statement.columns.length === 0) {
-      statement.run(values.map(bound));
-      return noRows;
-    }
     if (this.#isForErrors) return this.#firstRowError(statement, values);
     const isTyped = this.output === 'typed';
     const collector = new RowCollector(resultBytesMax, isTyped);

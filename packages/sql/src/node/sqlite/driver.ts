@@ -103,11 +103,17 @@ export class DatabaseFile {
 /** A compiled statement. Integers in its rows are bigints. */
 export class PreparedStatement {
   readonly #statement: Statement;
+  #returnsRows: boolean | undefined;
 
   constructor(statement: Statement) {
     statement.setReadBigInts(true);
     statement.setReturnArrays(true);
     this.#statement = statement;
+  }
+
+  /** Unlike its columns, this stays the same when SQLite recompiles it. */
+  get returnsRows(): boolean {
+    return (this.#returnsRows ??= this.#statement.columns().length > 0);
   }
 
   /** Names of the columns; empty for a statement that returns no rows. */

@@ -37,7 +37,7 @@ export interface WriterCalls extends Starting {
   seal(call: SpeculationCall, precondition: Omit<Precondition, 'after'>): Sealed;
   /** Later transactions no longer run on its rejected script. */
   withdraw(transaction: number): void;
-  endSpeculation(transaction: number, isCommitted: boolean): void;
+  abortSpeculation(transaction: number): void;
   /** Rolls back all provisional work, which releases the write lock of the file. */
   suspend(): void;
   /** Makes every applied batch durable. */

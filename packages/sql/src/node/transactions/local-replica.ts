@@ -50,6 +50,8 @@ export class LocalReplica {
   readonly #applyListeners: ((outcomes: readonly LockOutcome[]) => void)[] = [];
   readonly #closeListeners: (() => void)[] = [];
   readonly #open = new Map<number, () => void>();
+  /** The writer thread learns of these with the next statement, which saves a round trip. */
+  readonly #committed: number[] = [];
   #transactions = 0;
 
   constructor(parts: LocalReplicaParts) {
@@ -118,8 +120,9 @@ export class LocalReplica {
   execute(call: SpeculationCall, step: Step, isAdmitted: boolean): Promise<Speculated> {
     const { callWriter, dryRuns, longWork } = this.#parts;
     const end = longWork.executing(call.transaction);
+    const sent = this.#committed.length === 0 ? call : { ...call, committed: this.#committed.splice(0) };
     return toPromise((done) =>
-      callWriter('speculate', [call, step, isAdmitted || dryRuns === null], (outcome) => {
+      callWriter('speculate', [sent, step, isAdmitted || dryRuns === null], (outcome) => {
         end(false);
         done(outcome);
       }),
@@ -175,8 +178,8 @@ export class LocalReplica {
     this.#open.delete(transaction);
     this.#parts.longWork.ended(transaction);
     this.#unseal(transaction);
-    if (speculation !== null)
-      this.#parts.callWriter('endSpeculation', [transaction, speculation === 'committed'], () => undefined);
+    if (speculation === 'committed') this.#committed.push(transaction);
+    if (speculation === 'aborted') this.#parts.callWriter('abortSpeculation', [transaction], () => undefined);
   }
 
   /** Rolls back the open transactions, whose timers would keep the process alive. */

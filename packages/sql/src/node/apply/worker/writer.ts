@@ -65,10 +65,8 @@ export class Writer implements WriterCalls {
     this.#engine.speculate((speculation) => speculation.withdraw(transaction));
   }
 
-  endSpeculation(transaction: number, isCommitted: boolean): void {
-    this.#engine.speculate((speculation) =>
-      isCommitted ? speculation.committed(transaction) : speculation.forget(transaction),
-    );
+  abortSpeculation(transaction: number): void {
+    this.#engine.speculate((speculation) => speculation.forget(transaction));
   }
 
   suspend(): void {

@@ -43,6 +43,8 @@ export interface SpeculationCall {
   readonly opening?: Opening;
   /** Steps that have not run here yet: reads from a snapshot, savepoints and flags. */
   readonly earlier: readonly SeenStep[];
+  /** Other transactions that have committed since the last call. Their scripts stay pending until this replica has applied them. */
+  readonly committed?: readonly number[];
 }
 
 export type Speculated =
@@ -144,11 +146,6 @@ export class Speculation {
     this.#withdraw(transaction);
   }
 
-  /** Ends a transaction whose script is committed. The script stays pending until this replica has applied it. */
-  committed(id: number): void {
-    this.#transactions.delete(id);
-  }
-
   /** Rolls everything back, so that the connection is free. */
   suspend(): void {
     if (this.#loaded === null) return;
@@ -160,7 +157,8 @@ export class Speculation {
   }
 
   /** Makes the transaction the top of the open SQLite transaction. Null: a conflict has ended it. */
-  #resume({ transaction: id, opening, earlier }: SpeculationCall): Transaction | null {
+  #resume({ transaction: id, opening, earlier, committed = [] }: SpeculationCall): Transaction | null {
+    for (const other of committed) this.#transactions.delete(other);
     if (opening !== undefined) this.#transactions.set(id, { ...opening, history: [], script: null });
     const transaction = this.#transactions.get(id);
     // A snapshot has replaced the database.
