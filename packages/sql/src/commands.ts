@@ -1,35 +1,11 @@
-/**
- * The commands that a database puts into the Raft log.
- *
- * Nodes of several releases apply one log, and it keeps what older releases have written. So each command states its command version (`rules`). To change
- * how a command is applied, or to add a kind of command:
- *
- * 1. Raise {@link newestRules}, and add a line to its list.
- * 2. Where the command is applied, check its version, and keep the behaviour of older ones.
- * 3. Where a write is accepted, check the version in use (`SqliteDatabase.rules.current()`). The manager raises it once every member of the Raft
- *    group supports it. Until then, reject what needs it.
- */
+/** The commands that a database puts into the Raft log. Each states its version: see command-version.ts. */
 import { packPlain, unpackPlain } from '@cluster/core/thread';
 import type { Statement, TransactionEntry } from '@cluster/transactions';
+import { checkRules, supports, unversioned } from './command-version.ts';
 import { isPacked, unpackCommand } from './packed.ts';
-import { secureSeedRules } from './seed.ts';
 import type { Ruled, Write } from './write.ts';
 
 export type { CopyMark, Write } from './write.ts';
-
-/**
- * The newest command version:
- *
- * - 0: commands without a version. They are applied exactly as 0.2.0 did.
- * - 1: commands state their version. Writes cannot call `percentile()`, create an R-Tree or count the rows of `sqlite_schema`. They can have
- *   {@link Settings}.
- * - 2: writes are packed (see packed.ts), and several can share an entry. The settings can leave foreign keys unchecked.
- * - 3: scripts (see script.ts), deferred foreign keys, `last_insert_rowid()`, `changes()`, idempotency keys and more forms of `ALTER TABLE`. The authorizer also covers
- *   the `temp` schema, column defaults and planner statistics.
- * - 4: 128-bit seeds (see seed.ts). The date functions accept `'utc'` after `'now'`. Every writer that waits for the database lock says so in the Raft log, so
- *   a node may keep an idle lock.
- */
-export const newestRules = 4;
 
 /** The command in an entry of the log. */
 export type Command = SingleCommand | SharedEntry;
@@ -58,7 +34,7 @@ const stopsOlderReleases: Statement & { readonly atMs: readonly [] } = { sql: ''
 
 /** The bytes of a command. */
 export function encodeCommand({ rules = 0, ...command }: SingleCommand): Uint8Array {
-  return packPlain(rules === 0 ? command : { ...stopsOlderReleases, rules, command });
+  return packPlain(rules === unversioned ? command : { ...stopsOlderReleases, rules, command });
 }
 
 /**
@@ -76,14 +52,6 @@ export function readCommand(bytes: Uint8Array): Command | null {
   checkRules(rules);
   const ruled = isObject(command['command']) ? checked(command['command'], rules) : null;
   return ruled && { ...ruled, rules };
-}
-
-/** @throws Error for a command version that this release does not know. */
-export function checkRules(rules: number): void {
-  if (rules > newestRules)
-    throw new Error(
-      `the Raft log has commands for a newer release (command version ${rules}; this node supports ${newestRules}): upgrade this node`,
-    );
 }
 
 /** Null for undecodable bytes. */
@@ -132,7 +100,7 @@ function isWrite(command: Fields, rules: number): boolean {
     (atMs === undefined || isTime(atMs)) &&
     (seed === undefined ||
       typeof seed === 'number' ||
-      (typeof seed === 'string' && rules >= secureSeedRules)) &&
+      (typeof seed === 'string' && supports(rules, 'secureSeeds'))) &&
     (copy === undefined || isObject(copy))
   );
 }

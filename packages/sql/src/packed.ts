@@ -4,8 +4,8 @@
  */
 import { decodeMsgpack, unpackPlain } from '@cluster/core/thread';
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr';
+import { supports } from './command-version.ts';
 import type { SqlResult } from './results.ts';
-import { secureSeedRules } from './seed.ts';
 import type { Write } from './write.ts';
 
 const jsonStart = '{'.charCodeAt(0);
@@ -18,8 +18,6 @@ export const pack = (value: unknown, keep = ownCopy): Uint8Array =>
   keep(packr.pack(value, RESET_BUFFER_MODE));
 /** The first element of the array that encodes a write, or the writes that share an entry. */
 const mark = 'sql';
-/** The command version since which writes are packed, and can share an entry. */
-export const packedRules = 2;
 
 /** Whether it begins with a fixarray (9x) whose first element is a fixstr (a3) with the mark. JSON never does. */
 export const isPacked = (bytes: Uint8Array): boolean =>
@@ -49,7 +47,8 @@ export const packShared = (writes: readonly Uint8Array[]): Uint8Array => pack([m
 export function unpackCommand(bytes: Uint8Array): object {
   const [, first, sql, params, atMs, shortSeed, copy, secureSeed] = unpack(bytes) as readonly unknown[];
   if (Array.isArray(first)) return { writes: first };
-  const seed = typeof first === 'number' && first >= secureSeedRules ? (secureSeed ?? shortSeed) : shortSeed;
+  const seed =
+    typeof first === 'number' && supports(first, 'secureSeeds') ? (secureSeed ?? shortSeed) : shortSeed;
   return { rules: first, sql, params, atMs, seed, ...(copy !== null && { copy }) };
 }
 

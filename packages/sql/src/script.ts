@@ -12,8 +12,6 @@ import { noRows, type SqlResult, type SqlSuccess } from './results.ts';
 import type { Seed } from './seed.ts';
 import type { Settings } from './settings.ts';
 
-/** The command version that introduced scripts. */
-export const scriptRules = 3;
 const markers = { write: '\n-- @cluster/sql write script', read: '\n-- @cluster/sql read script' } as const;
 const labelLength = 4096;
 

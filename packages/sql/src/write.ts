@@ -5,7 +5,7 @@ import type { Settings } from './settings.ts';
 
 /** How a command is to be applied. */
 export interface Ruled {
-  /** See `newestRules` of commands.ts. Missing: 0. */
+  /** See command-version.ts. Missing: 0. */
   readonly rules?: number;
 }
 

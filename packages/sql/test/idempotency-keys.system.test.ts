@@ -5,7 +5,7 @@ import { silentLogger } from '@cluster/core';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
 import { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { newestRules } from '../src/commands.ts';
+import { newestRules } from '../src/command-version.ts';
 import { sqlite } from '../src/node.ts';
 import { entry, Replica } from './support/replica.ts';
 

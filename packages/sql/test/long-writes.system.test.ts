@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { newestRules } from '../src/commands.ts';
+import { newestRules } from '../src/command-version.ts';
 import { libsqlClient, migrate, type MigrationProgress, sqlite } from '../src/node.ts';
 import { programOfSources } from './support/worker-program.ts';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from '@photostructure/sqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { newestRules } from '../src/commands.ts';
+import { newestRules } from '../src/command-version.ts';
 import { sqlite } from '../src/node/database.ts';
 import { Reader } from '../src/node/reads/worker/read-worker.ts';
 import type { SqlResult } from '../src/results.ts';

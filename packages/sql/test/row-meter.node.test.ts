@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { scriptRules, initialCounters } from '../src/script.ts';
+import { introducedIn } from '../src/command-version.ts';
+import { initialCounters } from '../src/script.ts';
 import { numbered, WholeReal } from '../src/node/clients/bind.ts';
 import { Reader } from '../src/node/reads/worker/read-worker.ts';
 import { ShortReads } from '../src/node/reads/short-reads.ts';
@@ -30,7 +31,7 @@ beforeAll(() => {
     INSERT INTO users SELECT id, 'user ' || id FROM orders WHERE id < 100;
     INSERT INTO items SELECT id, 1, 'item ' || id FROM orders; INSERT INTO items SELECT id, 2, 'gift' FROM orders WHERE id % 3 = 0;
     ANALYZE`;
-  replica.apply([entry(1, { sql, params: [], rules: scriptRules })]);
+  replica.apply([entry(1, { sql, params: [], rules: introducedIn.scripts })]);
   [thread, plain] = [new Reader(replica.path, true), new Reader(replica.path)];
   snapshots = new SnapshotWorker(replica.path);
 });
@@ -155,7 +156,7 @@ it('a dry run that rolls its transaction back reports the error of the write', (
 it('a join in a two-phase commit needs no dry run', () => {
   const { results } = replica.engine.rehearse(
     [{ sql: cheap[6] ?? '', params: [] }],
-    scriptRules,
+    introducedIn.scripts,
     false,
     false,
   );

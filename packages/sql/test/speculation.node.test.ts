@@ -3,19 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { introducedIn } from '../src/command-version.ts';
 import type { SingleCommand } from '../src/commands.ts';
 import { SnapshotWorker } from '../src/node/transactions/worker/snapshot-worker.ts';
 import type { SpeculationCall } from '../src/node/transactions/worker/speculation.ts';
 import { pack } from '../src/packed.ts';
 import type { SqlResult } from '../src/results.ts';
-import {
-  initialCounters,
-  packScript,
-  readOutcome,
-  type Script,
-  scriptRules,
-  writeScriptSql,
-} from '../src/script.ts';
+import { initialCounters, packScript, readOutcome, type Script, writeScriptSql } from '../src/script.ts';
 import { entry, Replica } from './support/replica.ts';
 
 let folder = '';
@@ -37,7 +31,7 @@ afterEach(() => {
 
 /** Both replicas apply it, with the same result. The other one restarts each time. */
 function append(command: SingleCommand): SqlResult {
-  const logged = entry(++index, { ...command, rules: scriptRules });
+  const logged = entry(++index, { ...command, rules: introducedIn.scripts });
   const [result] = own.results([logged]);
   expect(other.results([logged])).toEqual([result]);
   other.restart();
@@ -159,7 +153,9 @@ it('read transactions on the same data share a snapshot, and only the oldest of 
     snapshots.read(transaction, step, initialCounters, 100, false).result;
   for (let transaction = 1000; transaction < 1300; transaction++) count(transaction);
   for (let transaction = 1; transaction <= 128; transaction++) {
-    own.apply([entry(++index, { sql: 'INSERT INTO log VALUES (1)', params: [], rules: scriptRules })]);
+    own.apply([
+      entry(++index, { sql: 'INSERT INTO log VALUES (1)', params: [], rules: introducedIn.scripts }),
+    ]);
     expect(count(1000)).toMatchObject({ rows: [[0n]] });
     count(transaction);
   }

@@ -1,7 +1,6 @@
 /** The manager's `Database` port on SQLite, with one writer thread and a pool of readers. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { BlockCopier, type ClusterError, type Done, toPromise } from '@cluster/core';
 import type {
   Database,
@@ -26,10 +25,11 @@ import {
   withNumbers,
 } from '@cluster/transactions/database';
 import { calls } from '../arguments.ts';
-import { encodeCommand, newestRules, type Write } from '../commands.ts';
+import { introducedIn } from '../command-version.ts';
+import { encodeCommand, type Write } from '../commands.ts';
 import { sqliteDefaults } from '../defaults.ts';
 import { accepted, diskFull, waiting } from '../errors.ts';
-import { mayShareEntry, packedRules, packShared, packWrite, readResult, splitResults } from '../packed.ts';
+import { mayShareEntry, packShared, packWrite, readResult, splitResults } from '../packed.ts';
 import type { SqlColumn } from '../results.ts';
 import {
   initialCounters,
@@ -37,14 +37,14 @@ import {
   readScript,
   type Script,
   scriptKind,
-  scriptRules,
   settingsOf,
   writeScriptSql,
 } from '../script.ts';
-import { hasSecureSeed, secureSeedRules } from '../seed.ts';
-import { outdated, type Settings, takeSettings } from '../settings.ts';
+import { hasSecureSeed } from '../seed.ts';
+import { type Settings, takeSettings } from '../settings.ts';
 import { checkClockIndexes, checkCount, checkDeferredKeys, parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
+import { ActiveVersion } from './active-version.ts';
 import type { Batch } from './apply/batch-parts.ts';
 import { BlockChecksums, endOfBlock } from './integrity/block-checksums.ts';
 import { serveGateways } from './clients/gateway-service.ts';
@@ -106,8 +106,6 @@ export interface SqliteOptions {
 const fileName = 'data.db';
 /** A transaction that executes statements keeps the database lock for so many times the limit of its dry runs. */
 const lockFactor = 10;
-/** A new cluster agrees on its command version within this time. */
-const versionWaitMs = 1500;
 /** Statements that older command versions reject in some cases, or give weak random numbers. */
 const needsNewestRules =
   /\b(?:alter\s+table|virtual\s+table|deferred|last_insert_rowid|random|randomblob|utc)\b/i;
@@ -180,8 +178,6 @@ export class SqliteDatabase implements Database {
   #pausedCalls: (() => void)[] | null = null;
   #lastPause: Promise<unknown> = Promise.resolve();
   #schemaEpoch = 0;
-  /** Until when writes wait for the newest command version; null: none has yet. */
-  #versionDueMs: number | null = null;
   /** Statements of two-phase commit transactions whose run time was checked. */
   readonly #admitted = new WeakSet<Statement>();
   /** Errors of statements that have rolled back their transaction. */
@@ -191,10 +187,7 @@ export class SqliteDatabase implements Database {
     readonly statements: readonly Statement[];
     readonly results: readonly StatementResult[];
   } | null = null;
-  /** The version of the commands that are written now; see {@link newestRules}. */
-  #rules = 0;
-  /** The highest command version that this replica has applied. */
-  #appliedRules = 0;
+  readonly #version = new ActiveVersion();
   /**
    * Commands that may share an entry are recognised by their backing buffers. Tracking each command would slow down the garbage
    * collector.
@@ -264,8 +257,8 @@ export class SqliteDatabase implements Database {
       reads: () =>
         this.#open === null ? Promise.reject(this.#files.unavailable) : Promise.resolve(this.#open.reading),
       dryRuns: this.#dryRuns,
-      supportsScripts: () => this.#open !== null && this.#rules >= scriptRules,
-      rules: () => this.#rules,
+      supportsScripts: () => this.#open !== null && this.#version.supports('scripts'),
+      rules: () => this.#version.current,
       lockHolder: () => this.#open?.writer.holder?.id ?? null,
     });
     localReplicas.set(this, this.#local);
@@ -302,7 +295,7 @@ export class SqliteDatabase implements Database {
     if (scriptKind(sql) !== null) return this.#admitScript(readScript(params), call);
     if (isVacuum(sql)) return this.#versionAgreed().then(() => this.#checkVacuumSpace());
     const admit = (): Promise<void> | undefined => this.#dryRuns?.admit(scriptOfString(sql, params), call);
-    return this.#rules < newestRules && needsNewestRules.test(sql)
+    return !this.#version.isNewest && needsNewestRules.test(sql)
       ? this.#versionAgreed().then(admit)
       : admit();
   }
@@ -315,25 +308,26 @@ export class SqliteDatabase implements Database {
   /** @throws ClusterError `SQL_NODES_OUTDATED` while a node of an older release would ignore the key, and those of `encodeWrite` */
   async encodeIdempotentWrite(text: string, params: readonly SqlValue[], key: string): Promise<Uint8Array> {
     await this.#versionAgreed();
-    if (this.#rules < scriptRules) throw outdated();
+    this.#version.require('idempotencyKeys');
     return this.#encodeWrite(text, params, key);
   }
 
   #encodeWrite(text: string, params: readonly SqlValue[], key?: string): Uint8Array {
     if (scriptKind(text) !== null) {
-      if (this.#rules < scriptRules) throw outdated();
+      this.#version.require('scripts');
       return this.#encode({ sql: writeScriptSql, params }, settingsOf(readScript(params)), true, key);
     }
     if (isVacuum(text)) {
-      if (this.#rules < scriptRules) throw outdated();
+      this.#version.require('vacuum');
       checkCount([], params);
       return this.#encode({ sql: vacuumSql, params }, vacuumSettings, false, key);
     }
     const { sql, settings } = takeSettings(text);
     const statement = withExactValues({ sql, params });
     checkClockIndexes(parseStatements(sql));
-    if (this.#rules < scriptRules) checkDeferredKeys(parseStatements(sql));
-    if (settings !== null && this.#rules < (settings.keysUnchecked === true ? 2 : 1)) throw outdated();
+    if (!this.#version.supports('deferredKeys')) checkDeferredKeys(parseStatements(sql));
+    if (settings !== null)
+      this.#version.require(settings.keysUnchecked === true ? 'uncheckedKeys' : 'settings');
     return this.#encode(statement, settings, mayShareEntry(sql), key);
   }
 
@@ -365,7 +359,7 @@ export class SqliteDatabase implements Database {
     const isScript = scriptKind(sql) !== null;
     const query = isScript ? { sql, params } : withExactValues({ sql, params });
     // Clients send an empty script to ask whether the cluster supports scripts.
-    if (isScript && readScript(params).steps.length === 0 && this.#rules < scriptRules) throw outdated();
+    if (isScript && readScript(params).steps.length === 0) this.#version.require('scripts');
     const { reading } = await this.#files.ready();
     const result = isScript ? null : await reading.queryNow(query, this.#resultBytesMax);
     return result ?? accepted(await reading.query(query, this.#resultBytesMax, caller, signal));
@@ -430,13 +424,7 @@ export class SqliteDatabase implements Database {
     return { ...this.#files.counters };
   }
 
-  readonly rules: DatabaseRules = {
-    newest: newestRules,
-    current: () => this.#rules,
-    raise: (rules) => {
-      this.#rules = Math.max(this.#rules, rules);
-    },
-  };
+  readonly rules: DatabaseRules = this.#version.port;
 
   readonly sharing: WriteSharing = {
     mayShare: (command) => this.#sharableBuffers.has(command.buffer),
@@ -449,7 +437,7 @@ export class SqliteDatabase implements Database {
       this.#write('restore', [], (outcome) => {
         if (!outcome.ok) return done(outcome);
         const { comparison, ...restored } = outcome.value;
-        this.#rules = this.#appliedRules = restored.rules;
+        this.#version.restored(restored.rules);
         this.#checksums.engine.comparison = comparison;
         this.#dryRuns?.removeCopies();
         done({ ok: true, value: restored });
@@ -480,7 +468,7 @@ export class SqliteDatabase implements Database {
     accept: (statement) => {
       if (savepointStatement(statement.sql) !== null) return statement;
       checkClockIndexes(parseStatements(statement.sql));
-      return { ...withExactValues(statement), ...timeAndSeed(this.#rules) };
+      return { ...withExactValues(statement), ...timeAndSeed(this.#version.current) };
     },
     rehearse: (statements, done) => void settle(this.#rehearse(statements), done),
     isRollback: (error) => this.#rollbacks.has(error),
@@ -489,8 +477,8 @@ export class SqliteDatabase implements Database {
         // Installing a snapshot may have lowered the version since the statements were accepted.
         rules:
           transaction.kind === 'prepare' && transaction.statements.some(hasSecureSeed)
-            ? Math.max(this.#rules, secureSeedRules)
-            : this.#rules,
+            ? Math.max(this.#version.current, introducedIn.secureSeeds)
+            : this.#version.current,
         transaction:
           transaction.kind === 'finish'
             ? transaction
@@ -541,8 +529,7 @@ export class SqliteDatabase implements Database {
 
   #images(): StateImages {
     const flush = (done: Done<void>): void => this.#callWriter('flush', [], done);
-    // Earlier releases need a snapshot beside a compacted Raft log, and a node can be downgraded until it has applied this version.
-    const mayFlush = (): boolean => this.#appliedRules >= scriptRules;
+    const mayFlush = (): boolean => this.#version.hasApplied('compactionWithoutSnapshot');
     return {
       take: (done) => this.#snapshots.take(done),
       install: (meta, image, done) => this.#snapshots.install(meta, image, done),
@@ -569,16 +556,23 @@ export class SqliteDatabase implements Database {
     );
     this.#checksums.engine.comparison = comparison;
     this.#local.applied(['write']);
-    this.#rules = this.#appliedRules = rules;
+    this.#version.restored(rules);
   }
 
   #encode(statement: Statement, settings: Settings | null, mayShare: boolean, key?: string): Uint8Array {
     const mark = this.#checksums.takeMark();
     const copy = mark === null ? {} : { copy: mark };
-    const { atMs, seed } = timeAndSeed(this.#rules);
-    const ruled = { rules: this.#rules, sql: statement.sql, params: statement.params, atMs, seed, ...copy };
+    const { atMs, seed } = timeAndSeed(this.#version.current);
+    const ruled = {
+      rules: this.#version.current,
+      sql: statement.sql,
+      params: statement.params,
+      atMs,
+      seed,
+      ...copy,
+    };
     // Releases without packed writes would skip them. They stop at the first versioned command, which is never packed.
-    if (settings !== null || key !== undefined || this.#appliedRules < packedRules)
+    if (settings !== null || key !== undefined || !this.#version.hasApplied('packedWrites'))
       return encodeCommand({
         ...ruled,
         ...(settings && { settings }),
@@ -601,11 +595,8 @@ export class SqliteDatabase implements Database {
     return checkVacuumSpace({ usedBytes, freeBytes: this.#disk.freeBytes }, this.#local.host?.channel);
   }
 
-  /** Waits until the cluster has agreed on the newest command version, but only in the first moments: a mixed cluster will not. */
-  async #versionAgreed(): Promise<void> {
-    if (this.#program === null) return;
-    this.#versionDueMs ??= performance.now() + versionWaitMs;
-    while (this.#rules < newestRules && performance.now() < this.#versionDueMs) await sleep(20);
+  #versionAgreed(): Promise<void> {
+    return this.#program === null ? Promise.resolve() : this.#version.agreed();
   }
 
   /** Continues the last call, if this one begins with its statements and the writer thread has had no other call since. */
@@ -617,7 +608,7 @@ export class SqliteDatabase implements Database {
     const newest = statements.at(-1);
     const isAdmitted = this.#dryRuns === null || newest === undefined || this.#admitted.has(newest);
     const answer = toPromise<Rehearsed>((done) =>
-      this.#write('rehearse', [further, this.#rules, isNext, isAdmitted], done),
+      this.#write('rehearse', [further, this.#version.current, isNext, isAdmitted], done),
     );
     const call = this.#writerCalls;
     const { results, isOpen, isRolledBack } = await answer;
@@ -662,8 +653,7 @@ export class SqliteDatabase implements Database {
     this.#open?.reading.applied();
     if (schemaEpoch !== this.#schemaEpoch) this.#dryRuns?.schemaChanged();
     this.#schemaEpoch = schemaEpoch;
-    this.rules.raise(rules);
-    this.#appliedRules = rules;
+    this.#version.applied(rules);
     this.#lockOutcomes = applied.lockOutcomes;
     this.#local.applied(applied.lockOutcomes);
     this.#checksums.applied(applied);

@@ -11,18 +11,13 @@ import {
   type LockOutcome,
   lockOutcomeOf,
 } from '@cluster/transactions/thread';
-import {
-  checkRules,
-  type CopyMark,
-  type SingleCommand,
-  type TransactionCommand,
-  type Write,
-} from '../commands.ts';
+import { checkRules, predates, supports, unversioned } from '../command-version.ts';
+import type { CopyMark, SingleCommand, TransactionCommand, Write } from '../commands.ts';
 import { inStoredWording } from './legacy/error-wording.ts';
 import { isPacked, packResult, packResults } from '../packed.ts';
 import { noRows, type SqlResult } from '../results.ts';
-import { packOutcome, readScript, type Script, scriptRules, writeScriptSql } from '../script.ts';
-import { hasSecureSeed, secureSeedRules } from '../seed.ts';
+import { packOutcome, readScript, type Script, writeScriptSql } from '../script.ts';
+import { hasSecureSeed } from '../seed.ts';
 import { usualSettings } from '../settings.ts';
 import { type Batch, type Part, partsOf } from './apply/batch-parts.ts';
 import { Connection } from './sqlite/connection.ts';
@@ -150,7 +145,7 @@ export class SqlEngine {
     this.#loadState();
     checkRules(this.#rules);
     this.#divergence = new DivergenceCheck(this.#connection, metaValue(this.#connection, 'applied'));
-    if (this.#rules > 0) this.#connection.database.exec(refuseOlderReleases);
+    if (this.#rules > unversioned) this.#connection.database.exec(refuseOlderReleases);
     this.wal.committed(metaValue(this.#connection, 'applied'));
   }
 
@@ -329,7 +324,7 @@ export class SqlEngine {
       const rules = command?.rules ?? 0;
       this.#raiseRules(rules, index);
       const result = this.#skipped.has(index) ? skipped : this.#performOnce(command, index, ++at, findings);
-      return rules < scriptRules ? inStoredWording(result) : result;
+      return predates(rules, 'currentWording') ? inStoredWording(result) : result;
     };
     for (const change of part.sessions) this.#changeSession(change);
     const results = part.entries.map(({ entry, command }) => {
@@ -467,7 +462,7 @@ export class SqlEngine {
 
   /** Releases before command version 3 do not track it, so all replicas start at the same entry. */
   #setVersion(version: number): void {
-    if (this.#rules >= scriptRules) this.#version = version;
+    if (supports(this.#rules, 'scripts')) this.#version = version;
   }
 
   #raiseRules(rules: number, index: number): void {
@@ -525,11 +520,11 @@ export class SqlEngine {
  * @param appliedRules the highest command version in the Raft log so far.
  */
 function scriptOf({ sql, params, rules = 0 }: Write, appliedRules: number): Script | null {
-  if (sql !== writeScriptSql || rules < scriptRules) return null;
+  if (sql !== writeScriptSql || predates(rules, 'scripts')) return null;
   try {
     const script = readScript(params);
     // Older releases may still apply this entry, and for them such a seed is malformed.
-    return appliedRules < secureSeedRules && script.steps.some(hasSecureSeed) ? null : script;
+    return predates(appliedRules, 'secureSeeds') && script.steps.some(hasSecureSeed) ? null : script;
   } catch (error) {
     if (ClusterError.is(error)) return null;
     throw error;

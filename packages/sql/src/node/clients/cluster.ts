@@ -10,6 +10,7 @@ import {
   InteractiveTransactions,
   turnOf,
 } from '@cluster/transactions/database';
+import { supports } from '../../command-version.ts';
 import { mayShareEntry } from '../../packed.ts';
 import { noRows, type SqlColumn } from '../../results.ts';
 import {
@@ -41,8 +42,6 @@ export interface SqlCluster extends DatabaseManager {
 const lockWaitMaxMs = 30_000;
 const lockAttemptMs = 10_000;
 const replicaCheckedMs = 1000;
-/** Nodes of earlier command versions may wait for the lock without an entry in the Raft log, so its holder would not know of them. */
-const keptLockRules = 4;
 
 /** The outcome of a script, and the node that has served it. */
 export type Served = ScriptOutcome & { readonly nodeId: string };
@@ -86,7 +85,7 @@ export class ClusterAccess {
       acquire: (done) => void complete(() => this.#acquire(), done),
       lockHolder: () => local?.lockHolder ?? null,
       barrier: (done) => void complete(() => this.barrier().catch(replicaLost), done),
-      mayKeepLock: () => (local?.rules ?? 0) >= keptLockRules,
+      mayKeepLock: () => supports(local?.rules ?? 0, 'keptLocks'),
     });
     local?.onApplied((outcomes) => this.transactions.applied(outcomes));
     local?.onClosed(() => this.transactions.close());

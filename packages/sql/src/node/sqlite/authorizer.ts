@@ -2,13 +2,13 @@
  * The policy of SQLite's authorizer. SQLite reports each table, function and PRAGMA while it compiles a statement, so the decision does not depend on
  * how the SQL is written. Anything unknown is denied.
  */
+import { predates, supports, unversioned } from '../../command-version.ts';
 import {
   functionsOfConnection,
   functionsOfOldWrites,
   functionsOfQueries,
   functionsOfWrites,
 } from '../../functions.ts';
-import { scriptRules } from '../../script.ts';
 import { rowMeter } from './bounded-programs.ts';
 import { codes } from './driver.ts';
 
@@ -112,7 +112,7 @@ export const changesPlans = (access: Access): boolean =>
  */
 export function denialOf(purpose: Purpose, rules: number, access: Access): string | null {
   const { action, first, second } = access;
-  const isCurrent = rules >= scriptRules;
+  const isCurrent = supports(rules, 'strictAuthorizer');
   if (harmless.has(action)) return null;
   if (
     isCurrent &&
@@ -138,7 +138,9 @@ export function denialOf(purpose: Purpose, rules: number, access: Access): strin
         : `PRAGMA ${first} is not supported here`;
     case codes.SQLITE_CREATE_VTABLE: {
       const isKnown =
-        rules === 0 ? oldModules.has(second) : (isCurrent ? second.toLowerCase() : second) === 'fts5';
+        rules === unversioned
+          ? oldModules.has(second)
+          : (isCurrent ? second.toLowerCase() : second) === 'fts5';
       return isKnown ? null : `the virtual table module ${second} is not supported`;
     }
     default:
@@ -151,10 +153,10 @@ const isLocal = (purpose: Purpose): boolean => purpose === 'query' || purpose ==
 
 function mayCall(purpose: Purpose, rules: number, { second, within }: Access): boolean {
   const name = second.toLowerCase();
-  const ofWrites = rules === 0 ? functionsOfOldWrites : functionsOfWrites;
+  const ofWrites = rules === unversioned ? functionsOfOldWrites : functionsOfWrites;
   if ((isLocal(purpose) ? functionsOfQueries : ofWrites).has(name) || internal.test(name)) return true;
   if (name === rowMeter) return isLocal(purpose);
-  if (rules < scriptRules) return false;
+  if (predates(rules, 'counters')) return false;
   // Inside a trigger, SQLite's `changes()` counts the trigger's own statements, and ours cannot.
   if (name === 'changes' && within !== null && !isLocal(purpose)) return false;
   return functionsOfConnection.has(name) || internalSinceScripts.test(name);
@@ -164,10 +166,10 @@ function mayCall(purpose: Purpose, rules: number, { second, within }: Access): b
 const mayReadPragma = (purpose: Purpose, rules: number, name: string): boolean =>
   isLocal(purpose)
     ? queryPragmas.has(name)
-    : purpose === 'alter' && rules >= scriptRules && name === 'quick_check';
+    : purpose === 'alter' && supports(rules, 'alterTable') && name === 'quick_check';
 
 function denialOfTable(purpose: Purpose, rules: number, access: Access): string | null {
-  const isCurrent = rules >= scriptRules;
+  const isCurrent = supports(rules, 'strictAuthorizer');
   // For `count(*)`, SQLite reports the name as it was written.
   const table = isCurrent ? access.first.toLowerCase() : access.first;
   if (table.startsWith(reserved)) return reservedName;
@@ -182,7 +184,7 @@ function denialOfTable(purpose: Purpose, rules: number, access: Access): string 
   const isOwnRead = purpose === 'alter' || (purpose === 'create' && access.second === 'ROWID');
   const isSchema =
     table === 'sqlite_master' ||
-    (rules > 0 && table === 'sqlite_schema') ||
+    (rules > unversioned && table === 'sqlite_schema') ||
     (isCurrent && /^sqlite_temp_(?:master|schema)$/.test(table));
   return isSchema && !isOwnRead && !isLocal(purpose) ? replicaSpecific('sqlite_schema') : null;
 }

@@ -1,9 +1,9 @@
 /** A connection to the database file. Every statement of a user is compiled under the authorizer; our own statements are not restricted. */
 import { describeError } from '@cluster/core/thread';
 import type { SqlValue } from '@cluster/transactions';
-import { newestRules } from '../../commands.ts';
+import { newestRules, predates, supports } from '../../command-version.ts';
 import { noRows, type SqlColumn, type SqlFailure, type SqlResult } from '../../results.ts';
-import { type Counters, scriptRules } from '../../script.ts';
+import type { Counters } from '../../script.ts';
 import { type Settings, usualSettings } from '../../settings.ts';
 import type { Statement } from '../../statements.ts';
 import {
@@ -128,7 +128,7 @@ export class Connection {
     );
   }
 
-  /** The command version under which statements run; see `newestRules`. */
+  /** The command version under which statements run; see command-version.ts. */
   get rules(): number {
     return this.#rules;
   }
@@ -233,7 +233,12 @@ export class Connection {
       // The statement is read-only. FTS5 may still compile writes of its own while it runs.
       if (purpose === 'query') this.#purpose = 'describe';
       // The statistics include the internal tables, which differ between replicas.
-      if (this.#rules >= scriptRules && effects.readsStatistics && effects.writesData && purpose !== 'alter')
+      if (
+        supports(this.#rules, 'strictAuthorizer') &&
+        effects.readsStatistics &&
+        effects.writesData &&
+        purpose !== 'alter'
+      )
         return { ok: false, error: replicaSpecific('sqlite_stat1') };
       // SQLite's last rowid depends on what this connection ran before, and so differs after a restart.
       if (inserts || (this.#isWriter && effects.callsLastRowId && changesRows)) this.#resetRowId();
@@ -400,7 +405,7 @@ export class Connection {
     const { action, first, second } = access;
     const effects = this.#effects;
     if (action === codes.SQLITE_INSERT) {
-      const schema = access.schema === 'temp' && this.#rules >= scriptRules ? 'temp' : 'main';
+      const schema = access.schema === 'temp' && supports(this.#rules, 'strictAuthorizer') ? 'temp' : 'main';
       effects.insertsInto.set(`${schema}.${quotedName(first)}`, { schema, name: first });
       this.usesTemporary ||= schema === 'temp';
     }
@@ -427,7 +432,7 @@ export class Connection {
   #defineCounters(): void {
     const counter = (name: keyof Counters, call: string): bigint | number => {
       // Older commands can reach these functions through a column default.
-      if (this.#rules < scriptRules) return this.#readCounters.run()[name];
+      if (predates(this.#rules, 'counters')) return this.#readCounters.run()[name];
       const value = this.counters[name];
       if (value !== undefined) return value;
       throw new Error(`${call} needs an earlier write in the same SQL string, or a libSQL connection`);
@@ -446,7 +451,7 @@ export class Connection {
 
   /** Stands for "nothing was inserted". No table may keep the maximum rowid. Before command version 3, an inserted rowid 0 was not reported. */
   get #noRowId(): bigint {
-    return this.#rules >= scriptRules ? largestRowId : 0n;
+    return supports(this.#rules, 'counters') ? largestRowId : 0n;
   }
 
   #resetRowId(): void {

@@ -1,5 +1,6 @@
 import { randomFillSync } from 'node:crypto';
-import { secureSeedRules, type Seed } from '../../seed.ts';
+import { supports } from '../../command-version.ts';
+import type { Seed } from '../../seed.ts';
 
 const seedBytes = 16;
 /** One system call serves many writes. */
@@ -14,5 +15,5 @@ export function newSeed(rules: number): Seed {
   }
   const at = used;
   used += seedBytes;
-  return rules >= secureSeedRules ? pool.toString('base64url', at, used) : pool.readUInt32LE(at);
+  return supports(rules, 'secureSeeds') ? pool.toString('base64url', at, used) : pool.readUInt32LE(at);
 }

@@ -10,7 +10,8 @@ import { statSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
-import { type Script, scriptRules, settingsOf } from '../../../script.ts';
+import { introducedIn } from '../../../command-version.ts';
+import { type Script, settingsOf } from '../../../script.ts';
 import { usualSettings } from '../../../settings.ts';
 import { parseStatements, type Statement } from '../../../statements.ts';
 import { denialOf } from '../../sqlite/authorizer.ts';
@@ -57,7 +58,8 @@ export class DryRunWorker implements DryRunCalls {
       database.restrict(valueBytesMax, (action, first, second, schema, within) => {
         if (changes.has(action) && first !== null && schema !== null) changed.set(first, schema);
         const access = { action, first: first ?? '', second: second ?? '', schema, within };
-        const isDenied = leavesDatabase.has(action) && denialOf('describe', scriptRules, access) !== null;
+        const isDenied =
+          leavesDatabase.has(action) && denialOf('describe', introducedIn.strictAuthorizer, access) !== null;
         return isDenied ? codes.SQLITE_DENY : codes.SQLITE_OK;
       });
       for (const statement of parseStatements(sql))

@@ -4,8 +4,8 @@
  * Many commands share one SQLite transaction, and how they are grouped differs between replicas. So each command is checked at its own end, and the
  * shared COMMIT cannot fail because of one.
  */
+import { supports } from '../../../command-version.ts';
 import { noRows, type SqlResult } from '../../../results.ts';
-import { scriptRules } from '../../../script.ts';
 import type { Connection } from '../../sqlite/connection.ts';
 import { foreignKeyError } from '../../sqlite/driver.ts';
 
@@ -65,7 +65,7 @@ export class CommitChecks {
     const mayViolate =
       hasDeferredKeys ||
       defersAll ||
-      (connection.rules >= scriptRules && connection.schemaEpoch !== this.#checkedEpoch);
+      (supports(connection.rules, 'deferredKeys') && connection.schemaEpoch !== this.#checkedEpoch);
     if (mayViolate && !connection.settings.keysAtEnd && this.#hasViolations()) {
       const failure = { ok: false, error: 'FOREIGN KEY constraint failed' } as const;
       return connection.output === 'plain' ? failure : { ...failure, code: foreignKeyError };

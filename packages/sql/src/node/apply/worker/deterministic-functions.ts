@@ -2,15 +2,13 @@
  * Deterministic time and random numbers for writes. The node that accepts a write reads its clock and draws a seed once. Every replica then uses these
  * for `datetime('now')`, `CURRENT_TIMESTAMP` and `random()`, also in column defaults and triggers.
  */
+import { supports } from '../../../command-version.ts';
 import type { Seed } from '../../../seed.ts';
 import type { Connection } from '../../sqlite/connection.ts';
 import { DatabaseFile, type PreparedStatement } from '../../sqlite/driver.ts';
 import { type RandomStream, randomStream } from './random-stream.ts';
 
 type Value = null | number | bigint | string | Uint8Array;
-
-/** The command version since which `'utc'` may follow `'now'`. */
-const utcRules = 4;
 
 export class DeterministicFunctions {
   readonly #connection: Connection;
@@ -82,7 +80,7 @@ export class DeterministicFunctions {
     const first = name === 'strftime' ? 1 : 0;
     // The current time is in UTC already, so SQLite ignores the modifier.
     const ignoresUtc =
-      this.#connection.rules >= utcRules && name !== 'timediff' && isWord(args[first], 'now');
+      supports(this.#connection.rules, 'utcModifier') && name !== 'timediff' && isWord(args[first], 'now');
     const given = ignoresUtc ? args.filter((arg, i) => i <= first || !isWord(arg, 'utc')) : args;
     const fixed = given.map((arg, i) => (i < first ? arg : this.#fix(textOf(arg))));
     // `unixepoch('subsec')` means now, with its fraction.

@@ -1,6 +1,7 @@
 /** Executes writes and scripts inside the open transaction of the writer connection, deterministically. A failure is a result like any other. */
 import { ClusterError } from '@cluster/core/thread';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
+import { predates, supports } from '../../../command-version.ts';
 import type { Write } from '../../../commands.ts';
 import { mayBeLong, noRows, type SqlFailure, type SqlResult } from '../../../results.ts';
 import {
@@ -9,7 +10,6 @@ import {
   type SavepointStep,
   type Script,
   type ScriptOutcome,
-  scriptRules,
   type Step,
 } from '../../../script.ts';
 import { seedOfStep } from '../../../seed.ts';
@@ -334,7 +334,7 @@ export class Executor {
     let rowsAffected = 0;
     try {
       const statements = this.parse(sql);
-      if (this.connection.rules < scriptRules) checkDeferredKeys(statements);
+      if (predates(this.connection.rules, 'deferredKeys')) checkDeferredKeys(statements);
       checkCount(statements, params);
       const isQuery = readsLocally && statements.every(({ readOnly }) => readOnly);
       for (const statement of statements) {
@@ -349,7 +349,7 @@ export class Executor {
           : this.#runStatement(statement, values, resultBytesMax);
         if (!result.ok) return result;
         rowsAffected += result.rowsAffected;
-        if (this.connection.rules >= scriptRules || /virtual/i.test(statement.sql))
+        if (supports(this.connection.rules, 'freshPlans') || /virtual/i.test(statement.sql))
           this.connection.refreshPlans();
       }
     } catch (error) {
@@ -363,17 +363,17 @@ export class Executor {
     const { connection } = this;
     if (probeName.test(statement.sql)) return { ok: false, error: reservedName };
     const run = (): SqlResult => connection.execute(statement, values, resultBytesMax);
-    if (statement.verb === 'analyze' && connection.rules >= scriptRules)
+    if (statement.verb === 'analyze' && supports(connection.rules, 'freshPlans'))
       return this.#withNewSchemaVersion(run());
     if (statement.verb !== 'create' && statement.verb !== 'alter') return run();
-    const change = connection.rules >= scriptRules ? columnChangeOf(statement) : null;
+    const change = supports(connection.rules, 'alterTable') ? columnChangeOf(statement) : null;
     return guardSchemaChange(connection, statement, this.#checks.hasVirtualTables, () => {
       if (change !== null) return this.#alterColumn(change);
       const result = run();
       const { keysAtEnd, keysUnchecked } = connection.settings;
       const isRebuild =
         keysAtEnd &&
-        (keysUnchecked !== true || connection.rules >= scriptRules) &&
+        (keysUnchecked !== true || supports(connection.rules, 'alterTable')) &&
         statement.verb === 'alter';
       if (result.ok || !isRebuild || !/^error in (view|trigger) .*no such table/.test(result.error))
         return result;
@@ -383,7 +383,7 @@ export class Executor {
       try {
         const retried = run();
         // The first error names the view.
-        return retried.ok || connection.rules < scriptRules ? retried : result;
+        return retried.ok || predates(connection.rules, 'alterTable') ? retried : result;
       } finally {
         connection.settings = settings;
       }

@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import { packPlain, unpackPlain } from '@cluster/core/thread';
+import { predates } from '../../../command-version.ts';
 import type { SqlResult } from '../../../results.ts';
-import { scriptRules } from '../../../script.ts';
 import type { Write } from '../../../write.ts';
 import type { Connection } from '../../sqlite/connection.ts';
 
@@ -22,7 +22,8 @@ interface StoredKey {
 /** Executes a write, unless its key is known. A failed write changes nothing, so it does not use up its key. */
 export function writeOnce(connection: Connection, write: Write, execute: () => SqlResult): SqlResult {
   const { idempotencyKey: key, atMs, rules = 0 } = write;
-  if (typeof key !== 'string' || typeof atMs !== 'number' || rules < scriptRules) return execute();
+  if (typeof key !== 'string' || typeof atMs !== 'number' || predates(rules, 'idempotencyKeys'))
+    return execute();
   const digest = digestOf(write);
   const expiredMs = atMs - retentionMs;
   const [stored] = connection.all<StoredKey>(

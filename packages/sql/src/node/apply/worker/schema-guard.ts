@@ -1,7 +1,7 @@
 /** Checks of schema changes that SQLite does not report to the authorizer: new names, foreign key targets and column defaults. */
 import { sqlTokens } from '@cluster/transactions/thread';
+import { supports } from '../../../command-version.ts';
 import type { SqlResult } from '../../../results.ts';
-import { scriptRules } from '../../../script.ts';
 import type { Statement } from '../../../statements.ts';
 import { onlyTemporary, reserved, reservedName } from '../../sqlite/authorizer.ts';
 import type { Connection } from '../../sqlite/connection.ts';
@@ -38,7 +38,7 @@ export function guardSchemaChange(
   hasVirtualTables: boolean,
   execute: () => SqlResult,
 ): SqlResult {
-  const isCurrent = connection.rules >= scriptRules;
+  const isCurrent = supports(connection.rules, 'strictAuthorizer');
   const query = isCurrent ? queryOfNewTable(sql) : null;
   const queryDenial = query === null ? null : connection.denialInWrite(query);
   if (queryDenial !== null) return { ok: false, error: queryDenial };

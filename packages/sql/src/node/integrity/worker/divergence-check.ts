@@ -6,8 +6,8 @@
  * are detected immediately, and any other difference when the scan reaches it.
  */
 import { crc32 } from 'node:zlib';
+import { supports } from '../../../command-version.ts';
 import type { CopyMark } from '../../../commands.ts';
-import { scriptRules } from '../../../script.ts';
 import type { Connection } from '../../sqlite/connection.ts';
 import { metaValue } from '../../sqlite/internal-schema.ts';
 import { firstTable, type Scan, scanRows } from './row-scan.ts';
@@ -57,7 +57,7 @@ export class DivergenceCheck {
     if (blockOf(index) === this.#progress.block) return null;
     const completed = this.#finishBlock();
     const block = blockOf(index);
-    const walking = metaValue(this.#connection, 'rules') >= scriptRules ? continuous : 1;
+    const walking = supports(metaValue(this.#connection, 'rules'), 'continuousScan') ? continuous : 1;
     const isStart =
       walking === continuous
         ? this.#progress.walking !== continuous

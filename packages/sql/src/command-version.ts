@@ -1,0 +1,68 @@
+/**
+ * The command versions, and what each has changed.
+ *
+ * Nodes of several releases apply one Raft log, and it keeps what older releases have written. So each command states its version, in the field `rules`.
+ * To change how a command is applied, or to add a kind of command:
+ *
+ * 1. Add a feature with the next version to {@link introducedIn}.
+ * 2. Where the command is applied, check the command's version with {@link supports}, and keep the behaviour of older ones.
+ * 3. Where a write is accepted, check the `ActiveVersion`. The manager raises it once every member of the Raft group supports it. Until then,
+ *    reject what needs it.
+ */
+
+/** The version of commands that state none. They are applied exactly as 0.2.0 did: they may call `percentile()`, create an R-Tree and count `sqlite_schema`. */
+export const unversioned = 0;
+
+export const introducedIn = {
+  /** Writes can have settings: see settings.ts. */
+  settings: 1,
+
+  /** Writes are packed, and several can share an entry: see packed.ts. */
+  packedWrites: 2,
+  /** The settings can leave foreign keys unchecked. */
+  uncheckedKeys: 2,
+
+  /** See script.ts. Replicas also track the last write, for the preconditions of scripts. */
+  scripts: 3,
+  deferredKeys: 3,
+  /** `last_insert_rowid()` and `changes()`, and an inserted rowid 0 is reported. */
+  counters: 3,
+  idempotencyKeys: 3,
+  vacuum: 3,
+  /** More forms of `ALTER TABLE`. */
+  alterTable: 3,
+  /** The authorizer also covers the `temp` schema, column defaults and planner statistics, and ignores the case of names. */
+  strictAuthorizer: 3,
+  /** Query plans are refreshed after schema changes and `ANALYZE`. */
+  freshPlans: 3,
+  /** Stored errors have the current wording: see legacy/error-wording.ts. */
+  currentWording: 3,
+  /** The scan for the replica checksums continues from one block to the next. */
+  continuousScan: 3,
+  /** The Raft log is compacted without a snapshot beside it, which earlier releases need. */
+  compactionWithoutSnapshot: 3,
+
+  /** 128-bit seeds: see seed.ts. */
+  secureSeeds: 4,
+  /** The date functions accept `'utc'` after `'now'`. */
+  utcModifier: 4,
+  /** Every writer that waits for the database lock says so in the Raft log, so a node may keep an idle lock. */
+  keptLocks: 4,
+} as const;
+
+export type Feature = keyof typeof introducedIn;
+
+/** The newest command version. */
+export const newestRules: number = Math.max(...Object.values(introducedIn));
+
+export const supports = (version: number, feature: Feature): boolean => version >= introducedIn[feature];
+
+export const predates = (version: number, feature: Feature): boolean => version < introducedIn[feature];
+
+/** @throws Error for a command version that this release does not know. */
+export function checkRules(rules: number): void {
+  if (rules > newestRules)
+    throw new Error(
+      `the Raft log has commands for a newer release (command version ${rules}; this node supports ${newestRules}): upgrade this node`,
+    );
+}
