@@ -733,9 +733,6 @@ importers:
       '@cluster/transport':
         specifier: workspace:^
         version: link:../../packages/transport
-      '@photostructure/sqlite':
-        specifier: 'catalog:'
-        version: 2.6.0
       picocolors:
         specifier: 'catalog:'
         version: 1.1.1
@@ -867,15 +864,24 @@ importers:
       '@libsql/client':
         specifier: ^0.18.0
         version: 0.18.0
-      '@photostructure/sqlite':
-        specifier: 'catalog:'
-        version: 2.6.0
       zod:
         specifier: 'catalog:'
         version: 4.6.7
 
   tools/programs:
     dependencies:
+      '@cluster/core':
+        specifier: workspace:^
+        version: link:../../packages/core
+      '@cluster/manager':
+        specifier: workspace:^
+        version: link:../../packages/manager
+      '@cluster/sql':
+        specifier: workspace:^
+        version: link:../../packages/sql
+      '@photostructure/sqlite':
+        specifier: 'catalog:'
+        version: 2.6.0
       esbuild:
         specifier: 'catalog:'
         version: 0.28.2

@@ -40,6 +40,24 @@ export interface BenchResult {
   readonly expectations?: readonly Expectation[];
 }
 
+/** A row without a baseline. By default less is better, there are no peers, and there was one run. */
+export const plainRow = (
+  name: string,
+  unit: string,
+  ours: number,
+  more: Partial<Pick<BenchRow, 'higherIsBetter' | 'peers' | 'spread'>> = {},
+): BenchRow => ({
+  case: name,
+  unit,
+  higherIsBetter: false,
+  ours,
+  limit: null,
+  peers: {},
+  ratioToLimit: null,
+  spread: 0,
+  ...more,
+});
+
 /** All runs of one case. */
 export interface CaseRuns {
   readonly case: string;

@@ -4,16 +4,11 @@
  * Open loop: writes and reads start at a fixed rate whatever the cluster does, with a limit on requests in flight; a closed-loop
  * client would stop sending during the very interruption it should measure.
  */
-import { readFileSync } from 'node:fs';
-import { ClusterError, describeError } from '@cluster/core';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describeError } from '@cluster/core';
 import { ClusterClient } from '@cluster/manager/node';
-import {
-  type AcknowledgedWrite,
-  type ClientConfig,
-  type FromClient,
-  type ToClient,
-  wallNowMs,
-} from './protocol.ts';
+import { attachToParent, obeyParent, tellParent } from '@cluster/programs/child';
+import { type AcknowledgedWrite, type ClientConfig, type FromClient, wallNowMs } from './protocol.ts';
 import { SessionLoad } from './rolling/session-load.ts';
 
 const inFlightMax = 128;
@@ -22,11 +17,7 @@ const reportMs = 200;
 /** Generous enough for a busy machine: times are only reported, and never fail the demo. */
 const callTimeoutMs = 30_000;
 
-const tell = (message: FromClient): void => {
-  if (process.connected) process.send?.(message);
-};
-
-process.on('disconnect', () => process.exit(0));
+const tell: (message: FromClient) => void = tellParent;
 
 class Load {
   readonly #client: ClusterClient;
@@ -71,9 +62,7 @@ class Load {
     this.#isStopping = true;
     for (const timer of this.#timers) clearInterval(timer);
     while (this.#inFlight > 0) {
-      await new Promise((resolve) => {
-        setTimeout(resolve, tickMs);
-      });
+      await sleep(tickMs);
     }
     await this.#sessions?.check();
     this.#report();
@@ -140,30 +129,12 @@ class Load {
   }
 }
 
-async function main(): Promise<void> {
-  const config = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8')) as ClientConfig;
-  const client = await ClusterClient.connect({
-    clusterName: config.clusterName,
-    tls: config.tls,
-    nodes: config.nodes,
-  });
-  const load = new Load(client, config);
-  process.on('message', (message: ToClient) => {
-    if (message.kind === 'start') load.start().catch(fail);
-    else {
-      load
-        .stop()
-        .then(() => client.stop())
-        .then(() => tell({ kind: 'stopped' }))
-        .catch(fail)
-        .finally(() => process.disconnect());
-    }
-  });
-  tell({ kind: 'ready' });
-}
-
-const fail = (error: unknown): void => {
-  tell({ kind: 'failed', line: ClusterError.is(error) ? error.line : describeError(error) });
-};
-
-main().catch(fail);
+const given = attachToParent() as ClientConfig;
+const connected = await ClusterClient.connect({
+  clusterName: given.clusterName,
+  tls: given.tls,
+  nodes: given.nodes,
+});
+const load = new Load(connected, given);
+obeyParent(() => load.stop().then(() => connected.stop()));
+await load.start();

@@ -1,6 +1,6 @@
 /** The demo's view of the cluster, built from the reports of its processes. */
-import type { AcknowledgedWrite, FromClient, FromNode, NodeStatus } from './protocol.ts';
-import type { SessionLoadReport } from './rolling/session-load.ts';
+import { Load } from './load.ts';
+import type { FromNode, NodeStatus } from './protocol.ts';
 
 export interface FeedLine {
   readonly atMs: number;
@@ -20,12 +20,8 @@ export class ClusterState {
   readonly nodeIds: readonly string[];
   readonly status = new Map<string, NodeStatus>();
   readonly feed: FeedLine[] = [];
-  readonly writes: AcknowledgedWrite[] = [];
-  reads = 0;
-  failed = 0;
-  lastError: string | null = null;
-  longestQueryMs = 0;
-  sessions: SessionLoadReport | null = null;
+  readonly load = new Load();
+  peakMemoryMb = 0;
   readonly #rates = new Map<string, Rate>();
   readonly #onFeed: (line: FeedLine) => void;
   // Executed by nodes that have been restarted since.
@@ -46,16 +42,6 @@ export class ClusterState {
     }
   }
 
-  takeClient(message: FromClient): void {
-    if (message.kind !== 'progress') return;
-    this.writes.push(...message.writes);
-    this.reads = message.reads;
-    this.failed = message.failed;
-    this.lastError = message.lastError;
-    this.longestQueryMs = message.longestMs;
-    this.sessions = message.sessions;
-  }
-
   /** Forgets a node that has been killed. */
   lose(node: string): void {
     this.#servedBefore += this.status.get(node)?.queriesServed ?? 0;
@@ -68,6 +54,11 @@ export class ClusterState {
     const leaders = [...this.status.values()].filter((status) => status.role === 'leader');
     const newest = leaders.sort((a, b) => b.term - a.term)[0];
     return newest?.nodeId ?? null;
+  }
+
+  /** The highest that any node has reported. */
+  get commitIndex(): number {
+    return Math.max(...[...this.status.values()].map((status) => status.commitIndex));
   }
 
   /** The voters according to the leader. */
@@ -119,7 +110,7 @@ export class ClusterState {
 
   /** When the cluster first acknowledged a write that was begun after `sinceMs`. */
   firstWriteMs(sinceMs: number): number | undefined {
-    const later = this.writes
+    const later = this.load.writes
       .filter((write) => write.startedMs >= sinceMs)
       .map((write) => write.acknowledgedMs);
     return later.length === 0 ? undefined : later.reduce((a, b) => Math.min(a, b));

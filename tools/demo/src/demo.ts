@@ -1,13 +1,12 @@
 /** The `demo` command: creates a temporary directory, runs the story, prints the summary, and cleans up. */
-import { rmSync } from 'node:fs';
-import { mkdtemp, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describeError } from '@cluster/core';
-import { EtcdServers } from './etcd-servers.ts';
+import { describeError, formatAddress } from '@cluster/core';
+import { etcdMembers, hasCommand, interruptedCode, type RunContext, withRunContext } from '@cluster/programs';
 import { BankStory } from './bank/bank-story.ts';
 import { renderBankSummary } from './bank/bank-summary.ts';
-import { Fleet } from './fleet.ts';
+import { residentMb } from './memory.ts';
+import { bundlePrograms } from './programs.ts';
 import { RollingStory } from './rolling/rolling-story.ts';
 import { renderRollingSummary } from './rolling/rolling-summary.ts';
 import { Story } from './story.ts';
@@ -35,49 +34,37 @@ export interface DemoOptions {
 
 const drawEveryMs = 250;
 const memoryEveryMs = 500;
-/** The conventional exit code of a program ended by Ctrl-C. */
-const interrupted = 130;
 
 /** @returns the exit code: 0 = safety and completion held, 1 = something did not, 130 = interrupted. */
-export async function runDemo({
-  nodes: chosenNodes,
-  seconds = 20,
-  keep = false,
-  json = false,
-  etcd = false,
-  bank = false,
-  rolling = false,
-  verbose = false,
-}: DemoOptions): Promise<number> {
-  if (etcd && !EtcdServers.isInstalled) {
+export const runDemo = (options: DemoOptions): Promise<number> =>
+  withRunContext('demo', (context) => run(options, context));
+
+async function run(options: DemoOptions, context: RunContext): Promise<number> {
+  const { seconds = 20, keep = false, json = false, etcd = false, bank = false, rolling = false } = options;
+  const { folder, processes, signal, defer } = context;
+  if (etcd && !hasCommand('etcd', '--version')) {
     process.stderr.write(
       'DEMO_ETCD_MISSING: there is no etcd on this machine. Install etcd-server, or leave out --etcd.\n',
     );
     return 2;
   }
   const stream = json ? process.stderr : process.stdout;
-  const folder = await mkdtemp(join(tmpdir(), 'cluster-demo-'));
-  const fleet = new Fleet();
-  const view = createView(stream, verbose);
-  const abort = new AbortController();
-  const servers = etcd ? await EtcdServers.start(folder) : null;
-  const cleanUp = (): void => {
-    fleet.killAll();
-    servers?.kill();
-    view.close();
-    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
-  };
-  // A shell, npx and a loader may each forward Ctrl-C: signals after the first are duplicates.
-  const interrupt = (): void => abort.abort(new Error('interrupted'));
-  process.on('exit', cleanUp);
-  process.on('SIGINT', interrupt).on('SIGTERM', interrupt).on('SIGHUP', interrupt);
-  const { signal } = abort;
-  const nodes = chosenNodes ?? (bank ? 3 : 5);
-  const setting = { nodes, seconds, folder, fleet, view, signal, etcdEndpoints: servers?.endpoints };
+  const view = createView(stream, options.verbose ?? false);
+  defer(() => view.close());
+  const members = etcd ? await etcdMembers(['etcd-1', 'etcd-2', 'etcd-3'], folder) : null;
+  for (const { name, args } of members ?? []) processes.start(name, ['etcd', ...args]);
+  const etcdEndpoints = members?.map(({ client }) => `http://${formatAddress(client)}`) ?? null;
+  const nodeIds = Array.from({ length: options.nodes ?? (bank ? 3 : 5) }, (_, i) => `n${i + 1}`);
+  const programs = await bundlePrograms(join(folder, 'programs'));
+  const setting = { ...context, nodeIds, seconds, programs, view, etcdEndpoints };
   const story = bank ? new BankStory(setting) : rolling ? new RollingStory(setting) : new Story(setting);
+  const { state } = story;
   const timers = [
-    setInterval(() => view.draw(story.state), drawEveryMs),
-    setInterval(() => fleet.sampleMemory(), memoryEveryMs),
+    setInterval(() => view.draw(state), drawEveryMs),
+    setInterval(
+      () => (state.peakMemoryMb = Math.max(state.peakMemoryMb, residentMb(processes))),
+      memoryEveryMs,
+    ),
   ];
   try {
     await story.assemble();
@@ -86,19 +73,18 @@ export async function runDemo({
     view.close();
     stream.write(text);
     if (json) process.stdout.write(`${JSON.stringify(summary)}\n`);
-    if (keep && story instanceof Story) await keepRunning(story, folder, stream, abort.signal);
+    if (keep && story instanceof Story) await keepRunning(story, folder, stream, signal);
     return summary.ok ? 0 : 1;
   } catch (error) {
     view.close();
-    if (abort.signal.aborted) {
+    if (signal.aborted) {
       stream.write('Interrupted; the processes and the folder are gone.\n');
-      return interrupted;
+      return interruptedCode;
     }
     process.stderr.write(`${describeError(error)}\n`);
     return 1;
   } finally {
     for (const timer of timers) clearInterval(timer);
-    cleanUp();
   }
 }
 
@@ -124,7 +110,7 @@ async function keepRunning(
   signal: AbortSignal,
 ): Promise<void> {
   const file = join(folder, 'cluster.json');
-  await writeFile(file, JSON.stringify(story.clientConfig), { mode: 0o600 });
+  await writeFile(file, JSON.stringify(await story.clientAccess()), { mode: 0o600 });
   stream.write(
     `The cluster stays up. From another terminal, in this folder:\n\n` +
       `  npx --yes pnpm@12.21.0 sql --cluster ${file} "SELECT count(*) FROM ledger"\n\nCtrl-C ends it.\n`,

@@ -1,87 +1,46 @@
-/** The stories' handle on the load generator: starts and stops it, and compares its acknowledged writes with what the nodes hold. */
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import type { DemoCluster } from './demo-cluster.ts';
-import type { FleetProcess } from './fleet.ts';
-import type { ClientConfig, FromClient, ToClient } from './protocol.ts';
-import { findLostWrites } from './verify.ts';
+/** The handle on the load generator: starts and stops it, and compares its acknowledged writes with what the nodes hold. */
+import { ClusterClient } from '@cluster/manager/node';
+import type { ProcessGroup, Program } from '@cluster/programs';
+import type { ClientAccess } from '@cluster/programs/cluster';
+import type { AcknowledgedWrite, ClientConfig, FromClient } from './protocol.ts';
 
-const bounds = { start: 90_000, write: 20_000, stop: 60_000, applied: 30_000 };
+const patienceMs = 120_000;
 
 export class Load {
-  readonly #cluster: DemoCluster;
-  readonly #rates: Pick<ClientConfig, 'writesPerSecond' | 'readsPerSecond' | 'sessions'>;
-  readonly #folder: string;
-  #config: ClientConfig | null = null;
-  #client: FleetProcess<ToClient, FromClient> | null = null;
+  readonly writes: AcknowledgedWrite[] = [];
+  /** The totals of its last report. */
+  totals: Omit<FromClient, 'kind' | 'writes'> = {
+    reads: 0,
+    failed: 0,
+    lastError: null,
+    longestMs: 0,
+    sessions: null,
+  };
+  #client: Program | null = null;
 
-  constructor(
-    cluster: DemoCluster,
-    folder: string,
-    rates: Pick<ClientConfig, 'writesPerSecond' | 'readsPerSecond' | 'sessions'>,
-  ) {
-    this.#cluster = cluster;
-    this.#folder = folder;
-    this.#rates = rates;
-  }
-
-  /** What a client needs to reach this cluster; null before {@link prepare}. */
-  get config(): ClientConfig | null {
-    return this.#config;
-  }
-
-  /** Once the nodes listen. */
-  async prepare(): Promise<void> {
-    this.#config = { ...(await this.#cluster.clientConfig()), ...this.#rates };
-  }
-
-  async start(): Promise<void> {
-    const cluster = this.#cluster;
-    const file = join(this.#folder, 'client.json');
-    await writeFile(file, JSON.stringify(this.#config), { mode: 0o600 });
-    const client = cluster.startBeside<ToClient, FromClient>('client', cluster.programs.client, [file]);
-    this.#client = client;
-    let ready = false;
-    client.onMessage((message) => {
-      if (message.kind === 'ready') ready = true;
-      if (message.kind === 'failed') cluster.fail(`client: ${message.line}`);
-      cluster.state.takeClient(message);
+  /** Resolves when the first write is acknowledged. */
+  async start(group: ProcessGroup, program: string, config: ClientConfig): Promise<void> {
+    this.#client = group.run('the client', program, config, ({ writes, ...totals }: FromClient) => {
+      this.writes.push(...writes);
+      this.totals = totals;
     });
-    await cluster.until('the client connects', () => ready, bounds.start);
-    client.send({ kind: 'start' });
-    await cluster.until(
-      'the first write is acknowledged',
-      () => cluster.state.writes.length > 0,
-      bounds.write,
-    );
+    await group.until('the first write is acknowledged', () => this.writes.length > 0, patienceMs);
   }
 
-  async stop(): Promise<void> {
-    const client = this.#client;
-    if (client === null || !client.running) return;
-    client.expectExit();
-    client.send({ kind: 'stop' });
-    await this.#cluster.until('the client finishes what it has begun', () => !client.running, bounds.stop);
+  stop(group: ProcessGroup): Promise<void> {
+    return group.finish([this.#client], patienceMs);
   }
 
-  /** @returns the number of acknowledged writes that at least one voter lacks. */
-  async countLostWrites(): Promise<number> {
-    const { state } = this.#cluster;
-    const target = Math.max(...[...state.status.values()].map((status) => status.commitIndex));
-    await this.#cluster.until(
-      `every voter has applied index ${target}`,
-      () =>
-        state.voters.length > 0 &&
-        state.voters.every((id) => (state.status.get(id)?.appliedIndex ?? 0) >= target),
-      bounds.applied,
-    );
-    if (this.#config === null) return state.writes.length;
-    return findLostWrites(
-      {
-        ...this.#config,
-        nodes: this.#cluster.addresses().filter(({ nodeId }) => state.voters.includes(nodeId)),
-      },
-      state.writes.map((write) => write.id),
-    );
+  /** Reads the local replica of each node. @returns the number of acknowledged writes that at least one lacks. */
+  async countLost({ nodes, ...identity }: ClientAccess): Promise<number> {
+    const lost = new Set<number>();
+    const readFrom = async (node: ClientAccess['nodes'][number]): Promise<void> => {
+      await using client = await ClusterClient.connect({ ...identity, nodes: [node] });
+      const { rows } = await client.query('SELECT id FROM ledger', { local: true, timeoutMs: 20_000 });
+      const present = new Set(rows.map((row) => Number(row[0])));
+      for (const { id } of this.writes) if (!present.has(id)) lost.add(id);
+    };
+    await Promise.all(nodes.map(readFrom));
+    return lost.size;
   }
 }

@@ -1,42 +1,23 @@
 /** The IPC messages between the demo's processes (never sent over the cluster's network). */
-import type { Address } from '@cluster/core';
 import type { RestartProgress } from '@cluster/manager';
-import type { CreateOptions } from '@cluster/manager/node';
+import type { NodeMessage } from '@cluster/programs/child';
+import type { ClientAccess } from '@cluster/programs/cluster';
 import type { BankReport } from './bank/bank-node.ts';
 import type { SessionLoadReport } from './rolling/session-load.ts';
 
-export interface TlsFiles {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-}
-
-/** A node's whole configuration, written as JSON into the run's folder. */
-export interface NodeConfig {
-  readonly nodeId: string;
-  readonly clusterName: string;
-  readonly bind: Address;
-  readonly seeds: readonly string[];
-  readonly voters: NonNullable<CreateOptions['voters']>;
-  readonly tls: TlsFiles;
-  readonly gossipKeys: readonly string[];
-  readonly dataDir: string;
+export interface NodeSettings {
+  /** Default: all nodes are voters. */
+  readonly voters?: { readonly expect: number; readonly replaceAfterMs: number };
   readonly rack: string;
-  readonly sqlWorker: string;
   /** The etcd that serves as the control store; null: a Raft group does. */
   readonly etcdEndpoints: readonly string[] | null;
   /** Has the databases of the bank instead of the ledger. */
   readonly bank?: boolean;
   /** Serves counter sessions. */
   readonly sessions?: boolean;
-  /** Where it listened before a restart: clients find it there. */
-  readonly transport?: Address;
 }
 
-export interface ClientConfig {
-  readonly clusterName: string;
-  readonly tls: TlsFiles;
-  readonly nodes: readonly { readonly nodeId: string; readonly address: Address }[];
+export interface ClientConfig extends ClientAccess {
   readonly writesPerSecond: number;
   readonly readsPerSecond: number;
   /** Calls to sessions besides; null: none. */
@@ -60,10 +41,8 @@ export interface NodeStatus {
 
 /** `atMs` is the machine's wall clock with sub-millisecond digits: all processes share it. */
 export type FromNode =
-  | { readonly kind: 'ready'; readonly gossip: Address; readonly transport: Address }
-  | { readonly kind: 'joined' }
+  | NodeMessage<NodeStatus>
   | { readonly kind: 'leased' }
-  | { readonly kind: 'status'; readonly status: NodeStatus }
   | {
       readonly kind: 'event';
       readonly atMs: number;
@@ -76,11 +55,9 @@ export type FromNode =
   | { readonly kind: 'restart'; readonly nodeId: string }
   | { readonly kind: 'restartProgress'; readonly progress: RestartProgress }
   /** `error` is null when all nodes have been restarted. */
-  | { readonly kind: 'restartEnded'; readonly error: string | null }
-  | { readonly kind: 'failed'; readonly line: string };
+  | { readonly kind: 'restartEnded'; readonly error: string | null };
 
 export type ToNode =
-  | { readonly kind: 'stop' }
   /** Answered with `leased` once the node holds its node lease. */
   | { readonly kind: 'awaitLease' }
   | { readonly kind: 'rollingRestart'; readonly soakMs: number }
@@ -95,21 +72,16 @@ export interface AcknowledgedWrite {
   readonly acknowledgedMs: number;
 }
 
-export type FromClient =
-  | { readonly kind: 'ready' }
-  | {
-      readonly kind: 'progress';
-      readonly writes: readonly AcknowledgedWrite[];
-      readonly reads: number;
-      readonly failed: number;
-      readonly lastError: string | null;
-      /** The highest latency of a successful query. */
-      readonly longestMs: number;
-      readonly sessions: SessionLoadReport | null;
-    }
-  | { readonly kind: 'stopped' }
-  | { readonly kind: 'failed'; readonly line: string };
-
-export type ToClient = { readonly kind: 'start' } | { readonly kind: 'stop' };
+export interface FromClient {
+  readonly kind: 'progress';
+  /** Since the last message. */
+  readonly writes: readonly AcknowledgedWrite[];
+  readonly reads: number;
+  readonly failed: number;
+  readonly lastError: string | null;
+  /** The highest latency of a successful query. */
+  readonly longestMs: number;
+  readonly sessions: SessionLoadReport | null;
+}
 
 export const wallNowMs = (): number => performance.timeOrigin + performance.now();

@@ -4,19 +4,13 @@
  *
  * Every step waits for its result with a generous timeout. The times are reported, but never fail the demo.
  */
+import type { ClientAccess } from '@cluster/programs/cluster';
 import type { ClusterState } from './cluster-state.ts';
-import { DemoCluster, type DemoClusterOptions } from './demo-cluster.ts';
-import { Load } from './load.ts';
-import { type ClientConfig, wallNowMs } from './protocol.ts';
+import { DemoCluster, type StoryOptions } from './demo-cluster.ts';
+import { wallNowMs } from './protocol.ts';
 import { judge, type Summary } from './summary.ts';
 
-export interface StoryOptions extends DemoClusterOptions {
-  /** How long the load runs. */
-  readonly seconds: number;
-}
-
-const writesPerSecond = 150;
-const readsPerSecond = 300;
+const rates = { writesPerSecond: 150, readsPerSecond: 300, sessions: null };
 const bounds = { lease: 30_000, agree: 30_000, failover: 30_000, write: 20_000, promotion: 60_000 };
 /** The default of `replaceAfterMs` is a minute. */
 const voters = { expect: 3, replaceAfterMs: 3000 };
@@ -30,12 +24,10 @@ type Times = {
 export class Story {
   readonly #options: StoryOptions;
   readonly #cluster: DemoCluster;
-  readonly #load: Load;
 
   constructor(options: StoryOptions) {
     this.#options = options;
     this.#cluster = new DemoCluster(options, { voters });
-    this.#load = new Load(this.#cluster, options.folder, { writesPerSecond, readsPerSecond, sessions: null });
   }
 
   get state(): ClusterState {
@@ -43,8 +35,8 @@ export class Story {
   }
 
   /** What a client needs to reach this cluster. */
-  get clientConfig(): ClientConfig | null {
-    return this.#load.config;
+  clientAccess(): Promise<ClientAccess> {
+    return this.#cluster.clientAccess('load');
   }
 
   async assemble(): Promise<void> {
@@ -58,12 +50,11 @@ export class Story {
     this.#options.view.act(
       `bootstrapped with the voters ${this.state.voters.join(', ')}${spares.length > 0 ? `; spares: ${spares.join(', ')}` : ''}`,
     );
-    await this.#load.prepare();
   }
 
   /** Never throws for a failed check: the summary reports it. */
   async play(): Promise<Summary> {
-    const { view, seconds, fleet } = this.#options;
+    const { view, seconds } = this.#options;
     const cluster = this.#cluster;
     const began = performance.now();
     const times: Times = {
@@ -77,10 +68,10 @@ export class Story {
     let lost = 0;
     const elapsed = (): number => performance.now() - began;
     await cluster.attempt(async () => {
-      await this.#load.start();
-      view.act(`a client sends ${writesPerSecond} writes and ${readsPerSecond} reads per second`);
+      await cluster.startLoad(rates);
+      view.act(`a client sends ${rates.writesPerSecond} writes and ${rates.readsPerSecond} reads per second`);
       await this.#awaitLeases();
-      await cluster.pause(Math.max(2000, seconds * 250) - elapsed());
+      await cluster.sleep(Math.max(2000, seconds * 250) - elapsed());
       const founders = this.state.voters;
       let victim = this.state.leader ?? cluster.nodeIds[0] ?? '';
       const killedMs = wallNowMs();
@@ -100,26 +91,26 @@ export class Story {
         view.act('writes continue, although two of the three original voters are gone');
         await this.#replace(victim, secondMs);
       }
-      await cluster.pause(seconds * 650 - elapsed());
+      await cluster.sleep(seconds * 650 - elapsed());
       times.rejoinMs = await cluster.restart(victim);
       view.act(`${victim} has rejoined as a ${this.state.voters.includes(victim) ? 'voter' : 'spare'}`);
-      await cluster.pause(seconds * 1000 - elapsed());
+      await cluster.sleep(seconds * 1000 - elapsed());
     });
-    await cluster.attempt(() => this.#load.stop());
+    await cluster.attempt(() => this.state.load.stop(cluster));
     await cluster.attempt(async () => {
       view.act('reading every acknowledged write back from every voter');
-      lost = await this.#load.countLostWrites();
+      lost = await cluster.countLostWrites();
     });
     return judge({
       nodes: cluster.nodeIds.length,
       ...times,
-      writesAcknowledged: this.state.writes.length,
+      writesAcknowledged: this.state.load.writes.length,
       acknowledgedWritesLost: lost,
       queriesServed: this.state.queriesServed,
-      queriesFailed: this.state.failed,
-      peakMemoryMb: fleet.peakMemoryMb,
+      queriesFailed: this.state.load.totals.failed,
+      peakMemoryMb: this.state.peakMemoryMb,
       failures: cluster.failures,
-      lastError: this.state.lastError,
+      lastError: this.state.load.totals.lastError,
     });
   }
 

@@ -41,10 +41,24 @@ export function judge({ failures, lastError, ...observed }: Observed): Summary {
   return { ok: all.length === 0, ...observed, failures: all };
 }
 
-const seconds = (ms: number | null): string => (ms === null ? '–' : `${(ms / 1000).toFixed(2)} s`);
+export const seconds = (ms: number | null): string => (ms === null ? '–' : `${(ms / 1000).toFixed(2)} s`);
+
+/** The closing report of any story. */
+export function renderReport(
+  summary: Pick<Summary, 'ok' | 'failures' | 'peakMemoryMb'>,
+  own: readonly (readonly [label: string, value: string])[],
+): string {
+  const rows = [...own, ['peak memory of all processes', `${summary.peakMemoryMb} MB`] as const];
+  const width = Math.max(...rows.map(([label]) => label.length));
+  const lines = rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`);
+  const verdict = summary.ok
+    ? '  All checks passed.'
+    : ['  FAILED:', ...summary.failures.map((failure) => `    - ${failure}`)].join('\n');
+  return ['', ...lines, '', verdict, ''].join('\n');
+}
 
 export function renderSummary(summary: Summary): string {
-  const rows: readonly (readonly [string, string])[] = [
+  return renderReport(summary, [
     ['leader killed: first suspected after', seconds(summary.firstSuspicionMs)],
     ['  declared dead by all after', seconds(summary.allAgreeMs)],
     ['  next write acknowledged after', seconds(summary.firstWriteMs)],
@@ -55,12 +69,5 @@ export function renderSummary(summary: Summary): string {
     ['acknowledged writes lost', String(summary.acknowledgedWritesLost)],
     ['queries served', summary.queriesServed.toLocaleString('en')],
     ['queries failed', String(summary.queriesFailed)],
-    ['peak memory of all processes', `${summary.peakMemoryMb} MB`],
-  ];
-  const width = Math.max(...rows.map(([label]) => label.length));
-  const lines = rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`);
-  const verdict = summary.ok
-    ? '  All checks passed.'
-    : ['  FAILED:', ...summary.failures.map((failure) => `    - ${failure}`)].join('\n');
-  return ['', ...lines, '', verdict, ''].join('\n');
+  ]);
 }

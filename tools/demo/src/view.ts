@@ -83,7 +83,7 @@ class PlainView implements View {
     });
     this.#line(
       nowMs,
-      `  ${nodes.join(' | ')} | ${state.writes.length} writes acknowledged, ${state.failed} failed`,
+      `  ${nodes.join(' | ')} | ${state.load.writes.length} writes acknowledged, ${state.load.totals.failed} failed`,
     );
   }
 
@@ -128,8 +128,8 @@ class LiveView implements View {
       '',
       ...table(state),
       '',
-      `  ${pc.bold(String(state.writes.length))} writes acknowledged   ${pc.bold(String(state.reads))} reads   ${
-        state.failed === 0 ? '0 failed' : pc.red(`${state.failed} failed`)
+      `  ${pc.bold(String(state.load.writes.length))} writes acknowledged   ${pc.bold(String(state.load.totals.reads))} reads   ${
+        state.load.totals.failed === 0 ? '0 failed' : pc.red(`${state.load.totals.failed} failed`)
       }`,
       '',
       pc.dim('  events'),

@@ -16,8 +16,8 @@ function loadedBytes(program: string, seen = new Set<string>()): number {
 test('database worker threads do not load the manager, because each would hold its own copy', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'demo-programs-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const { node, sqlWorker } = await bundlePrograms(folder);
+  const { node, worker } = await bundlePrograms(folder);
   expect(loadedBytes(node)).toBeGreaterThan(1_000_000);
   // A quarter of it reads MessagePack, in which writes are packed.
-  expect(loadedBytes(sqlWorker)).toBeLessThan(250_000);
+  expect(loadedBytes(worker)).toBeLessThan(250_000);
 });

@@ -11,7 +11,7 @@ export interface FaultTarget {
   leader(): Promise<string>;
   kill(...nodeIds: readonly string[]): Promise<void>;
   /** Starts a node without waiting until it is up. */
-  launch(nodeId: string): Promise<void> | void;
+  launch(nodeId: string): Promise<void>;
   start(nodeId: string): Promise<void>;
   pause(nodeId: string): void;
   resume(nodeId: string): void;

@@ -1,13 +1,10 @@
 /** The `nemesis` command: runs scenarios sequentially, checks each from its history file, and cleans up. */
-import { rmSync } from 'node:fs';
-import { mkdtemp } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { ClusterError, describeError, printable, printableText } from '@cluster/core';
-import { Supervisor } from '@cluster/programs';
+import { interruptedCode, type RunContext, withRunContext } from '@cluster/programs';
 import { type HistoryReport, objectionsTo } from './history/report.ts';
 import { whyNoNamespaces } from './namespaces.ts';
-import { type Network, sweepNetworks } from './network.ts';
+import { sweepNetworks } from './network.ts';
 import { bundlePrograms } from './programs.ts';
 import { runCheck } from './run-check.ts';
 import { runScenario, type ScenarioResult } from './run-scenario.ts';
@@ -37,36 +34,26 @@ interface Skipped {
   readonly reason: string;
 }
 
-/** The conventional exit code of a program ended by Ctrl-C. */
-const interrupted = 130;
 const seedBound = 0x7fff_ffff;
 
 /** @returns the exit code: 0 = all held, 1 = something did not, 130 = interrupted. @throws RangeError for an unknown name. */
-export async function runNemesis(options: NemesisOptions): Promise<number> {
+export const runNemesis = (options: NemesisOptions): Promise<number> =>
+  withRunContext('nemesis', (context) => run(options, context));
+
+async function run(
+  options: NemesisOptions,
+  { folder, processes, signal, defer }: RunContext,
+): Promise<number> {
   const { kills, seconds = 20, json = false, greedy = false } = options;
   const named = (kills === undefined ? chooseScenarios : chooseKilling)(options.scenarios);
   // The replicated log alone has no clients to share it.
   const chosen = greedy ? named.filter(({ fault }) => fault.kind === 'managers') : named;
   const write = (text: string): void =>
     void (json ? process.stderr : process.stdout).write(printableText(text));
-  const folder = await mkdtemp(join(tmpdir(), 'cluster-nemesis-'));
-  const processes = new Supervisor();
-  const abort = new AbortController();
-  let network: Network | null = null;
-  const cleanUp = (): void => {
-    void processes.killAll();
-    network?.remove();
-    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
-  };
-  // A shell, npx and a loader may each forward Ctrl-C: signals after the first are duplicates.
-  const interrupt = (): void => abort.abort(new Error('interrupted'));
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  process.on('exit', cleanUp);
-  for (const signal of signals) process.on(signal, interrupt);
   try {
     const programs = await bundlePrograms(join(folder, 'programs'));
     if (options.check !== undefined)
-      return await checkFiles(programs.checkHistory, options.check, json, write, abort.signal);
+      return await checkFiles(programs.checkHistory, options.check, json, write, signal);
     const { possible, skipped } = sort(chosen);
     const out = resolve(options.out ?? join('.cluster', 'nemesis'));
     const results: ScenarioResult[] = [];
@@ -81,10 +68,8 @@ export async function runNemesis(options: NemesisOptions): Promise<number> {
         programs,
         processes,
         say: (line) => write(`  ${line}\n`),
-        signal: abort.signal,
-        onNetwork: (made) => {
-          network = made;
-        },
+        signal,
+        onNetwork: (network) => defer(() => network.remove()),
       });
       results.push(result);
       write(`  ${sentence(result)}\n`);
@@ -95,17 +80,13 @@ export async function runNemesis(options: NemesisOptions): Promise<number> {
     if (json) process.stdout.write(printableText(`${JSON.stringify({ scenarios: results, skipped })}\n`));
     return failed > 0 || (skipped.length > 0 && Boolean(process.env['CI'])) ? 1 : 0;
   } catch (error) {
-    if (abort.signal.aborted) {
+    if (signal.aborted) {
       write('Interrupted; removed all processes, networks and temporary directories.\n');
-      return interrupted;
+      return interruptedCode;
     }
     if (ClusterError.is(error)) throw error;
     write(`${describeError(error)}\n`);
     return 1;
-  } finally {
-    cleanUp();
-    process.off('exit', cleanUp);
-    for (const signal of signals) process.off(signal, interrupt);
   }
 }
 

@@ -105,7 +105,8 @@ export async function runScenario(
     round: (context: FaultContext<C>) => Promise<void>,
   ): Promise<void> => {
     cluster = played;
-    await played.assemble();
+    await played.startAll();
+    await played.allAreHealthy();
     await played.startLoad({ history, counters, seed, clients, countingClients });
     say(`${nodes} nodes; seed ${seed}`);
     await played.sleep(settleMs);
@@ -130,7 +131,7 @@ export async function runScenario(
     const surroundings = { folder, programs, processes, network, say, signal };
     if (fault.kind === 'managers')
       await play(
-        new ManagerCluster({ ...surroundings, nodeIds, evidence, relay: fault.relays, greedy }),
+        new ManagerCluster({ ...surroundings, nodeIds, evidence, relay: fault.relays ?? false, greedy }),
         (context) => fault.round(context),
       );
     else if (fault.kind === 'sql')

@@ -6,7 +6,7 @@ import { sqlite } from '@cluster/sql';
 
 const [nodeId = '', directory = '', voters = '', bind = ''] = process.argv.slice(2);
 const [logged, events]: [string[], string[]] = [[], []];
-const database = sqlite({ dir: join(directory, 'sql'), worker: new URL('./worker.mjs', import.meta.url) });
+const database = sqlite({ dir: join(directory, 'sql') });
 const manager = await ClusterNetworkManager.create({
   nodeId,
   voters: voters.split(','),

@@ -1,15 +1,20 @@
 // Real processes: nodes of the last release with SQLite 3.53.0 are upgraded, and one statement has another result on each version.
 import { cp, mkdtemp, rm } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { bundle, freePorts, historyHas, packagesOf, previousBinding, Supervisor } from '@cluster/programs';
+import { join } from 'node:path';
+import {
+  bundleWithSql,
+  freePorts,
+  historyHas,
+  packagesOf,
+  previousBinding,
+  Supervisor,
+} from '@cluster/programs';
 import { restoreBackup } from '@cluster/raft/node';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Calls, Request, Response } from './sqlite-upgrade-node.ts';
 
 const released = '20293cd4';
-const binding = '@photostructure/sqlite';
 const patiently = { timeout: 120_000, interval: 100 };
 const supervisor = new Supervisor();
 const programs = { old: '', current: '' };
@@ -111,24 +116,14 @@ describe.skipIf(!(await historyHas(released)))(
   () => {
     beforeAll(async () => {
       folder = await mkdtemp(join(tmpdir(), 'sqlite-upgrade-'));
-      const sources = {
-        node: join(import.meta.dirname, 'sqlite-upgrade-node.ts'),
-        worker: join(import.meta.dirname, '../src/managers/sql-worker.ts'),
-      };
+      const sources = { node: join(import.meta.dirname, 'sqlite-upgrade-node.ts') };
       const packages = await packagesOf(released, folder);
-      const installed = dirname(createRequire(import.meta.url).resolve(`${binding}/package.json`));
-      for (const [version, path] of [
-        ['old', previousBinding],
-        ['current', installed],
-      ] as const) {
-        const bundled = await bundle({
-          programs: sources,
-          outdir: join(folder, version),
-          outside: { [binding]: join(path, 'dist/index.mjs') },
-          packagesOf: version === 'old' ? { root: packages, importer: join(packages, 'cli') } : undefined,
-        });
-        programs[version] = bundled.node;
-      }
+      const old = {
+        outdir: join(folder, 'old'),
+        packagesOf: { root: packages, importer: join(packages, 'cli') },
+      };
+      programs.old = (await bundleWithSql({ programs: sources, ...old }, previousBinding)).node;
+      programs.current = (await bundleWithSql({ programs: sources, outdir: join(folder, 'current') })).node;
     }, 200_000);
     afterEach(() => supervisor.killAll());
     afterAll(() => rm(folder, { recursive: true, force: true }));

@@ -2,8 +2,9 @@
  * Bundles programs from the sources at every start (about 0.2 s): a TypeScript loader in each of several processes would cost
  * more memory than what they run, and would be measured with it.
  */
-import { realpathSync } from 'node:fs';
-import { join, sep } from 'node:path';
+import { realpathSync, renameSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join, sep } from 'node:path';
 import { build, type Plugin, stop } from 'esbuild';
 
 export interface BundleOptions<Name extends string> {
@@ -68,6 +69,27 @@ export async function bundle<Name extends string>({
   return Object.fromEntries(names.map((name) => [name, join(outdir, `${name}.mjs`)])) as Record<Name, string>;
 }
 
+const driver = '@photostructure/sqlite';
+
+/**
+ * Bundles programs that use `@cluster/sql`, with its worker under the name at which a database looks for it.
+ * @param binding the directory of the native SQLite binding, which stays outside the bundle.
+ */
+export async function bundleWithSql<Name extends string>(
+  options: BundleOptions<Name>,
+  binding = dirname(createRequire(import.meta.url).resolve(`${driver}/package.json`)),
+): Promise<Readonly<Record<Name | 'worker', string>>> {
+  const bundled = await bundle<Name | 'worker'>({
+    ...options,
+    programs: { ...options.programs, worker: join(import.meta.dirname, 'sql-worker.ts') },
+    outside: { [driver]: join(binding, 'dist/index.mjs') },
+  });
+  const worker = join(options.outdir, 'worker.js');
+  renameSync(bundled.worker, worker);
+  writeFileSync(join(options.outdir, 'package.json'), '{ "type": "module" }\n');
+  return { ...bundled, worker };
+}
+
 function importPackagesOf({ root, importer }: OtherCheckout): Plugin {
   // esbuild names every file by its real path.
   const inside = realpathSync(root) + sep;
@@ -76,8 +98,8 @@ function importPackagesOf({ root, importer }: OtherCheckout): Plugin {
     name: 'packages-of-another-checkout',
     setup: (bundling) => {
       bundling.onResolve({ filter: /^@cluster\// }, ({ path, kind, importer: from, pluginData }) =>
-        // What those packages import themselves is found from where they are.
-        pluginData === isRedirected || from.startsWith(inside)
+        // What those packages import themselves is found from where they are. The harness is always the current one.
+        pluginData === isRedirected || from.startsWith(inside) || path.startsWith('@cluster/programs')
           ? null
           : bundling.resolve(path, { kind, resolveDir: importer, pluginData: isRedirected }),
       );

@@ -1,5 +1,8 @@
 /** @packageDocumentation Child processes of the tools: bundling from current or released sources, free ports, and supervision. */
-export { bundle, type BundleOptions, type OtherCheckout } from './bundle.ts';
+export { bundle, type BundleOptions, bundleWithSql, type OtherCheckout } from './bundle.ts';
+export { etcdMembers } from './etcd.ts';
 export { freePorts } from './free-ports.ts';
+export { ProcessGroup, type Program } from './process-group.ts';
 export { historyHas, packagesOf, previousBinding } from './released.ts';
-export { type Child, type StartOptions, Supervisor } from './supervisor.ts';
+export { interruptedCode, type RunContext, withRunContext } from './run-context.ts';
+export { type Child, hasCommand, type StartOptions, Supervisor } from './supervisor.ts';

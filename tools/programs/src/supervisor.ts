@@ -1,5 +1,5 @@
 /** Starts the child processes of a tool, reports unexpected exits, and leaves no process behind. */
-import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync, type StdioOptions } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
 export interface StartOptions {
@@ -25,7 +25,8 @@ export class Child<In = never, Out = never> {
   readonly exited: Promise<string>;
   readonly #process: ChildProcess;
   #isRunning = true;
-  #isExitExpected = false;
+  #isKilled = false;
+  #expectedExit: number | NodeJS.Signals | null = null;
 
   constructor(name: string, child: ChildProcess, { onLine, onFailure }: StartOptions) {
     this.name = name;
@@ -36,14 +37,16 @@ export class Child<In = never, Out = never> {
     });
     if (onLine !== undefined && child.stdout !== null) createInterface(child.stdout).on('line', onLine);
     this.exited = new Promise((resolve) => {
-      const ended = (what: string): void => {
+      const ended = (what: string, isExpected = false): void => {
         if (!this.#isRunning) return;
         this.#isRunning = false;
         const description = `${name} ${what}. ${stderr}`.trim();
-        if (!this.#isExitExpected) onFailure?.(description);
+        if (!isExpected && !this.#isKilled) onFailure?.(description);
         resolve(description);
       };
-      child.once('exit', (code, signal) => ended(`exited with ${signal ?? `code ${String(code)}`}`));
+      child.once('exit', (code, signal) =>
+        ended(`exited with ${signal ?? `code ${String(code)}`}`, (signal ?? code) === this.#expectedExit),
+      );
       // With a pid, the error is a message sent to a process that has just died: its exit reports that.
       child.on('error', (error) => {
         if (child.pid === undefined) ended(`could not be started: ${error.message}`);
@@ -69,15 +72,19 @@ export class Child<In = never, Out = never> {
   }
 
   kill(signal: NodeJS.Signals): void {
-    this.#isExitExpected ||= terminating.has(signal);
+    this.#isKilled ||= terminating.has(signal);
     if (this.#process.pid !== undefined) this.#process.kill(signal);
   }
 
-  /** From now on, an exit is not a failure. */
-  expectExit(): void {
-    this.#isExitExpected = true;
+  /** From now on, an exit with this code or by this signal is not a failure. */
+  expectExit(how: number | NodeJS.Signals): void {
+    this.#expectedExit = how;
   }
 }
+
+/** Whether a command exists here. */
+export const hasCommand = (command: string, ...args: string[]): boolean =>
+  spawnSync(command, args, { stdio: 'ignore' }).status === 0;
 
 export class Supervisor {
   readonly #children = new Set<Pick<Child, 'pid' | 'kill' | 'exited'>>();

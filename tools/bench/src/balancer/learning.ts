@@ -1,6 +1,6 @@
 /** What adaptive gains from seeing the SQL text, compared with adaptive without it, or with that of another checkout. */
 import type { Balancer } from '@cluster/balancer';
-import type { BenchRow, Expectation } from '../result.ts';
+import { type BenchRow, type Expectation, plainRow } from '../result.ts';
 import { summarize } from '../statistics.ts';
 import { simulate } from './simulation.ts';
 import { statementScenarios } from './statements.ts';
@@ -39,16 +39,10 @@ export function compareLearning(
       seeds.map((seed) => simulate({ ...run, strategy, seed }).meanMs),
     ) as [number[], number[]];
     const ratio = sum(withTexts) / sum(without);
-    const row: BenchRow = {
-      case: `${scenario.name}: mean time`,
-      unit: 'ms',
-      higherIsBetter: false,
-      ours: sum(withTexts) / seeds.length,
-      limit: null,
+    const row: BenchRow = plainRow(`${scenario.name}: mean time`, 'ms', sum(withTexts) / seeds.length, {
       peers: { [before === undefined ? 'adaptive without texts' : 'before']: sum(without) / seeds.length },
-      ratioToLimit: null,
       spread: summarize(withTexts).spread,
-    };
+    });
     return { name: scenario.name, ratio, row };
   });
   const ratios = measured.map(({ ratio }) => ratio);

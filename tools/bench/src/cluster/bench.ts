@@ -6,21 +6,16 @@
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
 import { bundle, freePorts } from '@cluster/programs';
+import { Credentials } from '@cluster/programs/cluster';
 import { machine } from '../machine.ts';
 import type { Remote } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
-import type { BenchResult, BenchRow, Expectation } from '../result.ts';
+import { type BenchResult, type BenchRow, type Expectation, plainRow } from '../result.ts';
 import { usageOf } from '../swim/pool.ts';
-import type {
-  BroadcastFigures,
-  FirstCallsOrder,
-  ManagerOrder,
-  ManagersView,
-  StartOrder,
-} from './protocol.ts';
+import type { BroadcastFigures, ManagerOrder, ManagersView } from './manager-program.ts';
 
 export interface ClusterBenchOptions {
   /** Number of managers in each cluster. */
@@ -47,9 +42,7 @@ export const clusterQuick: ClusterBenchOptions = {
   broadcastBytes: [1024],
 };
 
-const clusterName = 'bench';
 const host = '127.0.0.1';
-const gossipKey = Buffer.alloc(32, 7).toString('base64');
 const seedCount = 3;
 const giveUpMs = 120_000;
 const settleMs = 5000;
@@ -129,16 +122,7 @@ async function measure(
   const profiled = remotes[1] as Remote;
   if (profile !== undefined) await profiled.call('startProfile');
   const startedMs = performance.now();
-  const started = Promise.all(
-    remotes.map((remote, i) =>
-      remote.call('start', {
-        clusterName,
-        gossipKey,
-        voters,
-        managers: groups[i] ?? [],
-      } satisfies StartOrder),
-    ),
-  );
+  const started = Promise.all(remotes.map((remote, i) => remote.call('start', [voters, groups[i]])));
   const startMs = await until(remotes, startedMs, (views) => allSee(views, size, size));
   if (profile !== undefined) {
     await mkdir(profile, { recursive: true });
@@ -147,12 +131,12 @@ async function measure(
   const startCpuMs = (await usageOf(everyone, size)).cpuMs - loaded.cpuMs;
   await started;
   say(`${size} managers see one another after ${startMs === null ? 'never' : `${Math.round(startMs)} ms`}`);
-  await pause(settleMs);
+  await sleep(settleMs);
   const { suspicions, joinsFailed } = together(await look(remotes));
 
   const pids = survivors.map(({ pid }) => pid);
   const before = await usageOf(pids, size - 1);
-  await pause(idleSeconds * 1000);
+  await sleep(idleSeconds * 1000);
   const after = await usageOf(pids, size - 1);
   const ends = await Promise.all(remotes.map((remote) => remote.call<number>('connections')));
   const connections = ends.reduce((sum, one) => sum + one, 0);
@@ -206,13 +190,7 @@ async function measureFirstCalls(
   say(`${size} managers start with automatic voters, and make their first calls`);
   const startedMs = performance.now();
   const failed = await Promise.all(
-    remotes.map((remote, i) =>
-      remote.call<readonly string[]>('firstCalls', {
-        clusterName,
-        gossipKey,
-        managers: groups[i] ?? [],
-      } satisfies FirstCallsOrder),
-    ),
+    remotes.map((remote, i) => remote.call<readonly string[]>('firstCalls', groups[i])),
   );
   const firstCallsMs = performance.now() - startedMs;
   await Promise.all(remotes.map((remote) => remote.kill()));
@@ -220,14 +198,17 @@ async function measureFirstCalls(
 }
 
 async function ordersOf(size: number): Promise<readonly ManagerOrder[]> {
-  const authority = await createAuthority();
+  const credentials = new Credentials('bench');
   const ports = await freePorts(seedCount);
   const seeds = ports.map((port) => `${host}:${port}`);
   return Promise.all(
     Array.from({ length: size }, async (_, i) => {
       const nodeId = `n${String(i).padStart(3, '0')}`;
-      const tls = await issueNodeCertificate(authority, { clusterName, nodeId });
-      return { nodeId, tls, bind: { host, port: ports[i] ?? 0 }, seeds: i === 0 ? [] : seeds };
+      return {
+        ...(await credentials.node(nodeId)),
+        bind: { host, port: ports[i] ?? 0 },
+        seeds: i === 0 ? [] : seeds,
+      };
     }),
   );
 }
@@ -243,7 +224,7 @@ async function until(
 ): Promise<number | null> {
   while (performance.now() - fromMs < giveUpMs) {
     if (holds(await look(remotes))) return performance.now() - fromMs;
-    await pause(100);
+    await sleep(100);
   }
   return null;
 }
@@ -272,16 +253,8 @@ function chunks<T>(items: readonly T[], count: number): T[][] {
 
 function rowsOf(figures: Figures): BenchRow[] {
   const { size, startMs, startCpuMs, connections, cpuShare, residentMib, broadcasts, deathMs } = figures;
-  const row = (what: string, unit: string, ours: number | null): BenchRow => ({
-    case: `${size} managers: ${what}`,
-    unit,
-    higherIsBetter: false,
-    ours: ours ?? giveUpMs,
-    limit: null,
-    peers: {},
-    ratioToLimit: null,
-    spread: 0,
-  });
+  const row = (what: string, unit: string, ours: number | null): BenchRow =>
+    plainRow(`${size} managers: ${what}`, unit, ours ?? giveUpMs);
   return [
     row('simultaneous start until convergence', 'ms', startMs),
     row('CPU time for that, per node', 'ms', startCpuMs / size),
@@ -321,5 +294,3 @@ function expectationsOf(figures: Figures): Expectation[] {
     },
   ];
 }
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

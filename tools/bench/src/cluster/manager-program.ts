@@ -1,17 +1,35 @@
 /** A process of managers, as an application has them: each joins as soon as it runs. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import type { Address } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { NodeIdentity } from '@cluster/programs/cluster';
 import { openCounter } from '../manager/counter-session.ts';
 import { countersDatabase } from '../manager/counters-database.ts';
 import { settledBytes } from '../process/memory.ts';
 import { serveParent } from '../process/remote.ts';
-import type {
-  BroadcastFigures,
-  BroadcastOrder,
-  FirstCallsOrder,
-  ManagersView,
-  StartOrder,
-} from './protocol.ts';
+
+/** The options of a manager, and where it joins. */
+export interface ManagerOrder extends NodeIdentity {
+  readonly bind: Address;
+  readonly seeds: readonly string[];
+}
+
+export interface ManagersView {
+  /** By manager, how many members it sees as alive, including itself. */
+  readonly alive: Readonly<Record<string, number>>;
+  readonly joinsFailed: readonly string[];
+  /** Suspicions and deaths reported for any member. */
+  readonly suspicions: number;
+  readonly deaths: number;
+}
+
+export interface BroadcastFigures {
+  readonly tookMs: number;
+  readonly delivered: number;
+  readonly failed: number;
+  /** The longest stall of the sender's event loop. */
+  readonly stoodMs: number;
+}
 
 const managers = new Map<string, ClusterNetworkManager>();
 const joinsFailed: string[] = [];
@@ -39,12 +57,11 @@ async function watch(nodeId: string, manager: ClusterNetworkManager): Promise<vo
   }
 }
 
-async function start(order: StartOrder): Promise<void> {
-  const { clusterName, gossipKey, voters } = order;
+async function start([voters, orders]: readonly [readonly string[], readonly ManagerOrder[]]): Promise<void> {
   await Promise.all(
-    order.managers.map(async ({ nodeId, tls, bind, seeds }) => {
-      const options = { clusterName, nodeId, tls, bind, gossipKeys: [gossipKey], voters: [...voters] };
-      const manager = await ClusterNetworkManager.create(options);
+    orders.map(async ({ seeds, ...options }) => {
+      const { nodeId } = options;
+      const manager = await ClusterNetworkManager.create({ ...options, voters });
       managers.set(nodeId, manager);
       manager.onMessage('Custom', () => undefined);
       void watch(nodeId, manager);
@@ -58,20 +75,13 @@ async function start(order: StartOrder): Promise<void> {
 }
 
 /** Starts managers with automatic voters. Each immediately makes one call of each kind. @returns the errors. */
-async function firstCalls({
-  clusterName,
-  gossipKey,
-  managers: orders,
-}: FirstCallsOrder): Promise<readonly string[]> {
+async function firstCalls(orders: readonly ManagerOrder[]): Promise<readonly string[]> {
   const call = { timeoutMs: 180_000 };
   const outcomes = await Promise.allSettled(
-    orders.map(async ({ nodeId, tls, bind, seeds }) => {
+    orders.map(async ({ seeds, ...options }) => {
+      const { nodeId } = options;
       const manager = await ClusterNetworkManager.create({
-        clusterName,
-        nodeId,
-        tls,
-        bind,
-        gossipKeys: [gossipKey],
+        ...options,
         voters: { expect: 3 },
         // Twenty managers share an event loop, which stalls for seconds while they start.
         stallToleranceMs: 5000,
@@ -96,7 +106,13 @@ async function firstCalls({
   );
 }
 
-async function broadcast({ from, bytes }: BroadcastOrder): Promise<BroadcastFigures> {
+async function broadcast({
+  from,
+  bytes,
+}: {
+  readonly from: string;
+  readonly bytes: number;
+}): Promise<BroadcastFigures> {
   const delay = monitorEventLoopDelay({ resolution: 1 });
   delay.enable();
   const startedMs = performance.now();

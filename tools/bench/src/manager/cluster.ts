@@ -2,16 +2,14 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatAddress, MetricsRegistry, silentLogger } from '@cluster/core';
-import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
 import { ClusterNetworkManager, type CreateOptions } from '@cluster/manager/node';
+import { Credentials } from '@cluster/programs/cluster';
 
 export interface ManagerCluster extends AsyncDisposable {
   readonly nodes: readonly ClusterNetworkManager[];
   /** Flushes of all logs of all nodes so far. */
   readonly flushes: () => number;
 }
-
-const clusterName = 'bench';
 
 /** @param options of each node, besides the usual. @param count of nodes; all of them vote. */
 export async function startManagers(
@@ -21,16 +19,12 @@ export async function startManagers(
 ): Promise<ManagerCluster> {
   const ids = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const own = await mkdtemp(join(folder, 'bench-manager-'));
-  const authority = await createAuthority();
+  const credentials = new Credentials('bench');
   const registries = ids.map(() => new MetricsRegistry());
-  const gossipKeys = [Buffer.alloc(32, 7).toString('base64')];
   const nodes = await Promise.all(
     ids.map(async (nodeId, i) =>
       ClusterNetworkManager.create({
-        nodeId,
-        clusterName,
-        gossipKeys,
-        tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
+        ...(await credentials.node(nodeId)),
         voters: ids,
         dataDir: join(own, nodeId),
         logger: silentLogger,

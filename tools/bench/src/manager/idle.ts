@@ -2,9 +2,9 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { bundle, freePorts } from '@cluster/programs';
+import { bundle, freePorts, hasCommand } from '@cluster/programs';
 import type { Remote } from '../process/remote.ts';
-import { hasCommand, Workplace } from '../process/workplace.ts';
+import { Workplace } from '../process/workplace.ts';
 import { serverNames } from '../raft/clusters.ts';
 import { type BenchRow, pairedRow } from '../result.ts';
 import { type Usage, usageOf } from '../swim/pool.ts';

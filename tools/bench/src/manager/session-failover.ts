@@ -3,7 +3,7 @@
  * local networks. The node stops without notice and its sockets close, as when a process is killed.
  */
 import type { ClusterNetworkManager } from '@cluster/manager/node';
-import type { BenchRow, Expectation } from '../result.ts';
+import { type BenchRow, type Expectation, plainRow } from '../result.ts';
 import { summarize } from '../statistics.ts';
 import { startManagers } from './cluster.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
@@ -37,16 +37,7 @@ export async function sessionFailoverRows(
     }
     if (waits.length === 0) continue;
     const { median, spread } = summarize(waits);
-    rows.push({
-      case: `longest wait for a session of a dead node, ${name}`,
-      unit: 'ms',
-      higherIsBetter: false,
-      ours: median,
-      limit: null,
-      peers: {},
-      ratioToLimit: null,
-      spread,
-    });
+    rows.push(plainRow(`longest wait for a session of a dead node, ${name}`, 'ms', median, { spread }));
   }
   return { rows, expectations: [{ what: 'no session lost a request with its node', held: isRight }] };
 }

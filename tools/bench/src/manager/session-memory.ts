@@ -5,7 +5,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
-import type { BenchRow, Expectation } from '../result.ts';
+import { type BenchRow, type Expectation, plainRow } from '../result.ts';
 import { startManagers } from './cluster.ts';
 import { openCounter, stateBytes } from './counter-session.ts';
 
@@ -52,16 +52,7 @@ export async function sessionMemoryRows(
   say(`${sessions.toLocaleString('en')} sessions: ${each.toFixed(0)} bytes each, on all nodes together`);
   return {
     rows: [
-      {
-        case: `memory of a session with its backup replica, state of ${stateBytes} bytes`,
-        unit: 'bytes',
-        higherIsBetter: false,
-        ours: each,
-        limit: null,
-        peers: {},
-        ratioToLimit: null,
-        spread: 0,
-      },
+      plainRow(`memory of a session with its backup replica, state of ${stateBytes} bytes`, 'bytes', each),
     ],
     expectations: [
       { what: `all of ${sessions.toLocaleString('en')} sessions were opened`, held: refused === 0 },

@@ -1,6 +1,7 @@
 /** A node of `bench manager` in a process of its own, as it is deployed: a manager that calls or serves sessions, or a bare transport. */
 import { type Address, formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager, type CreateOptions } from '@cluster/manager/node';
+import { startAndJoin } from '@cluster/programs/child';
 import { type NodeTransport, type StartOptions, startTransport } from '@cluster/transport/node';
 import { serveParent } from '../process/remote.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
@@ -50,9 +51,7 @@ let isRight = true;
 async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
   manager = await ClusterNetworkManager.create({ ...options, logger: silentLogger });
   manager.onMessage('Custom', (message) => message);
-  await manager.start();
-  if (seeds.length > 0) await manager.joinCluster([...seeds]);
-  return formatAddress(manager.gossipAddress);
+  return formatAddress((await startAndJoin(manager, seeds)).gossip);
 }
 
 async function startPlain({ options, server }: TransportOrder): Promise<Address> {

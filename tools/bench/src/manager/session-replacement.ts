@@ -2,9 +2,10 @@
  * How long session calls take while all nodes that serve them are replaced by others with new names, one by one: each new node is ready before an
  * old one leaves.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
-import type { BenchRow, Expectation } from '../result.ts';
+import { type BenchRow, type Expectation, plainRow } from '../result.ts';
 import { ascending, quantile } from '../statistics.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 
@@ -12,10 +13,6 @@ const voters = ['db-1', 'db-2', 'db-3'];
 const servers = 3;
 const sessions = 200;
 const timeoutMs = 30_000;
-const sleep = (ms: number): Promise<void> =>
-  new Promise((resolve) => {
-    setTimeout(resolve, ms);
-  });
 
 export async function sessionReplacementRows(
   say: (line: string) => void,
@@ -61,16 +58,8 @@ export async function sessionReplacementRows(
     load.isOver = true;
     await Promise.all(clients);
     const sorted = ascending(tookMs);
-    const row = (name: string, ours: number): BenchRow => ({
-      case: `${name} of ${sorted.length} session calls while their nodes are replaced`,
-      unit: 'ms',
-      higherIsBetter: false,
-      ours,
-      limit: null,
-      peers: {},
-      ratioToLimit: null,
-      spread: 0,
-    });
+    const row = (name: string, ours: number): BenchRow =>
+      plainRow(`${name} of ${sorted.length} session calls while their nodes are replaced`, 'ms', ours);
     return {
       rows: [row('median', quantile(sorted, 0.5)), row('99.9th percentile', quantile(sorted, 0.999))],
       expectations: [{ what: 'no session lost a request when its node was replaced', held: load.isRight }],

@@ -16,8 +16,8 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Address } from '@cluster/core';
-import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
 import { bundle } from '@cluster/programs';
+import { Credentials } from '@cluster/programs/cluster';
 import type { Remote } from '../process/remote.ts';
 import { inShortTurns } from '../measure.ts';
 import { Workplace } from '../process/workplace.ts';
@@ -168,17 +168,17 @@ export async function startManagers(
   clusterName: string,
   folder: string,
   settings: Pick<ManagerOrder['options'], 'raft'> = {},
-  givenAuthority?: Awaited<ReturnType<typeof createAuthority>>,
+  credentials = new Credentials(clusterName),
 ): Promise<readonly Remote[]> {
-  const authority = givenAuthority ?? (await createAuthority());
-  const gossipKeys = [Buffer.alloc(32, 7).toString('base64')];
   const voters = nodes.map(({ name }) => name);
   const seeds: string[] = [];
   for (const node of nodes) {
-    const nodeId = node.name;
-    const tls = await issueNodeCertificate(authority, { clusterName, nodeId });
-    const dataDir = join(folder, nodeId);
-    const options = { nodeId, clusterName, gossipKeys, tls, voters, dataDir, ...settings };
+    const options = {
+      ...(await credentials.node(node.name)),
+      voters,
+      dataDir: join(folder, node.name),
+      ...settings,
+    };
     const order: ManagerOrder = { options, seeds };
     seeds.push(await node.call<string>('startManager', order));
   }
@@ -192,12 +192,10 @@ const serveSessions = async (nodes: readonly Remote[]): Promise<void> => {
 
 /** Starts a transport that sends requests, and one that echoes them. */
 async function startPlain(nodes: readonly Remote[]): Promise<readonly Remote[]> {
-  const clusterName = 'plain';
-  const authority = await createAuthority();
+  const credentials = new Credentials('plain');
   let server: Address | null = null;
   for (const node of nodes.toReversed()) {
-    const nodeId = node.name;
-    const tls = await issueNodeCertificate(authority, { clusterName, nodeId });
+    const { nodeId, clusterName, tls } = await credentials.node(node.name);
     const bind = { host: '127.0.0.1', port: 0 };
     const order: TransportOrder = { options: { nodeId, clusterName, tls, bind }, server };
     server = await node.call<Address>('startPlain', order);

@@ -1,10 +1,11 @@
 /** A benchmark's temporary directory and child processes. Both are removed at the end, also after Ctrl-C. */
-import { spawnSync } from 'node:child_process';
-import { mkdtemp } from 'node:fs/promises';
-import { rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { Supervisor } from '@cluster/programs';
+import {
+  hasCommand,
+  interruptedCode,
+  type RunContext,
+  type Supervisor,
+  withRunContext,
+} from '@cluster/programs';
 import { Remote } from './remote.ts';
 
 export interface StartOptions {
@@ -32,30 +33,19 @@ export interface Foreign {
 
 export class Workplace {
   readonly folder: string;
-  readonly #supervisor = new Supervisor();
-  readonly #canPin: boolean;
+  readonly #supervisor: Supervisor;
+  /** Pinning each process to a core needs two cores and taskset. */
+  readonly #canPin = hasCommand('taskset', '-c', '0,1', 'true');
 
-  private constructor(folder: string, canPin: boolean) {
+  private constructor({ folder, processes, signal }: RunContext) {
     this.folder = folder;
-    this.#canPin = canPin;
+    this.#supervisor = processes;
+    signal.addEventListener('abort', () => process.exit(interruptedCode));
   }
 
-  /** @param parent where the temporary directory is created: its file system determines the cost of a flush. */
-  static async use<T>(run: (place: Workplace) => Promise<T>, parent = tmpdir()): Promise<T> {
-    const folder = await mkdtemp(join(parent, 'cluster-bench-'));
-    const place = new Workplace(folder, canPin());
-    const leave = (): void => place.#clear();
-    const interrupted = (): never => {
-      leave();
-      process.exit(130);
-    };
-    process.once('SIGINT', interrupted).once('SIGTERM', interrupted).once('exit', leave);
-    try {
-      return await run(place);
-    } finally {
-      process.off('SIGINT', interrupted).off('SIGTERM', interrupted).off('exit', leave);
-      await place.#end();
-    }
+  /** @param parent where the temporary directory is created. */
+  static use<T>(run: (place: Workplace) => Promise<T>, parent?: string): Promise<T> {
+    return withRunContext('bench', (context) => run(new Workplace(context)), parent);
   }
 
   get pinned(): boolean {
@@ -105,21 +95,4 @@ export class Workplace {
   killAll(): Promise<void> {
     return this.#supervisor.killAll();
   }
-
-  async #end(): Promise<void> {
-    await this.killAll();
-    this.#clear();
-  }
-
-  #clear(): void {
-    void this.killAll();
-    rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
-  }
 }
-
-/** Whether processes can be pinned to one core each: this needs two cores and taskset. */
-const canPin = (): boolean => spawnSync('taskset', ['-c', '0,1', 'true'], { stdio: 'ignore' }).status === 0;
-
-/** Whether a command exists here. */
-export const hasCommand = (command: string, ...args: string[]): boolean =>
-  spawnSync(command, args, { stdio: 'ignore' }).status === 0;

@@ -1,10 +1,10 @@
 /** Three servers each: ours, etcd, the other peers, and the bare loop. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
 import type { RaftStatus } from '@cluster/raft';
 import type { Address } from '@cluster/core';
-import { freePorts } from '@cluster/programs';
+import { etcdMembers, freePorts } from '@cluster/programs';
+import { Credentials } from '@cluster/programs/cluster';
 import type { Remote } from '../process/remote.ts';
 import type { Foreign, Workplace } from '../process/workplace.ts';
 import type { Place } from '../transport/contender.ts';
@@ -45,6 +45,10 @@ export interface OurCluster extends Cluster {
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 const cpuOf = async (remotes: Iterable<Remote>): Promise<number> =>
   sum(await Promise.all([...remotes].map((remote) => remote.call<number>('cpuUs'))));
+
+function crash(error: Error): never {
+  throw error;
+}
 
 const notProfiled: Cluster['profiled'] = (_prefix, run) => run();
 
@@ -160,48 +164,20 @@ export async function startEtcd({
   folder,
   timings,
 }: EtcdOptions): Promise<Cluster> {
-  const ports = await freePorts(2 * serverNames.length);
-  const url = (name: string, port = 0): string => `http://${surroundings.host(name)}:${port}`;
-  const peers = serverNames.map((name, i) => `${name}=${url(name, ports[2 * i])}`).join(',');
+  const members = await etcdMembers(serverNames, folder, (name) => surroundings.host(name));
+  const tuning = timings && [
+    `--heartbeat-interval=${timings.heartbeatMs}`,
+    `--election-timeout=${timings.electionMs}`,
+  ];
   const processes = new Map<string, Foreign>();
   const start = (name: string): void => {
-    const i = (serverNames as readonly string[]).indexOf(name);
-    const [peer, client] = [url(name, ports[2 * i]), url(name, ports[2 * i + 1])];
-    const options: Record<string, string> = {
-      name,
-      'data-dir': join(folder, name),
-      'listen-peer-urls': peer,
-      'initial-advertise-peer-urls': peer,
-      'listen-client-urls': client,
-      'advertise-client-urls': client,
-      'initial-cluster': peers,
-      'initial-cluster-state': 'new',
-      logger: 'zap',
-      'log-level': 'error',
-      ...(timings === null
-        ? {}
-        : {
-            'heartbeat-interval': String(timings.heartbeatMs),
-            'election-timeout': String(timings.electionMs),
-          }),
-    };
-    const args = Object.entries(options).map(([key, value]) => `--${key}=${value}`);
+    const args = [...(members.find((one) => one.name === name)?.args ?? []), ...(tuning ?? [])];
     processes.set(
       name,
-      place.startForeign(
-        `etcd ${name}`,
-        'etcd',
-        args,
-        (error) => {
-          throw error;
-        },
-        { prefix: surroundings.prefix(name) },
-      ),
+      place.startForeign(`etcd ${name}`, 'etcd', args, crash, { prefix: surroundings.prefix(name) }),
     );
   };
-  const servers = Object.fromEntries(
-    serverNames.map((name, i) => [name, { host: surroundings.host(name), port: ports[2 * i + 1] ?? 0 }]),
-  );
+  const servers = Object.fromEntries(members.map(({ name, client }) => [name, client]));
   for (const name of serverNames) start(name);
   return {
     servers,
@@ -232,9 +208,7 @@ export async function startEtcd({
 export async function startPeer(place: Workplace, peer: Peer, folder: string): Promise<Cluster> {
   const { commands, addresses } = await peer.prepare(folder, await freePorts(9));
   const processes = commands.map(([command = '', ...args]) =>
-    place.startForeign(command, command, args, (error) => {
-      throw error;
-    }),
+    place.startForeign(command, command, args, crash),
   );
   const [name] = serverNames;
   const leading = async (address: Address): Promise<Address> => (await peer.connect(address), address);
@@ -296,13 +270,13 @@ export async function startBare({ place, program, identities, folder }: BareOpti
 
 /** Certificates of the servers, and of the client that loads them. */
 export async function issueServers(): Promise<Readonly<Record<string, Place>>> {
-  const authority = await createAuthority();
+  const credentials = new Credentials(clusterName);
   const identities: Record<string, Place> = {};
   for (const nodeId of serverNames) {
-    const tls = await issueNodeCertificate(authority, { clusterName, nodeId });
+    const { tls } = await credentials.node(nodeId);
     identities[nodeId] = { clusterName, role: 'node', nodeId, tls };
   }
-  const tls = await issueClientCertificate(authority, { clusterName, clientId: 'loader' });
+  const { tls } = await credentials.client('loader');
   identities['client'] = { clusterName, role: 'client', nodeId: 'loader', tls };
   return identities;
 }

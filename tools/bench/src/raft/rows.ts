@@ -1,4 +1,4 @@
-import { type BenchRow, type Expectation, pairedRow } from '../result.ts';
+import { type BenchRow, type Expectation, pairedRow, plainRow } from '../result.ts';
 import { ascending, medianInterval, quantile, quartiles, summarize } from '../statistics.ts';
 import type { RaftLoadResult } from './client-program.ts';
 import { type PutPeerName, putPeerNames } from './peers/all.ts';
@@ -81,16 +81,10 @@ export function failoverRows(losses: FailoverTimes, trials: number): BenchRow[] 
       const ours = times.get('ours') ?? [];
       const etcd = times.get('etcd');
       const at = (values: readonly number[]): number => quantile(ascending(values), share);
-      return {
-        case: `leader ${loss}, first accepted write, ${name} of ${trials}`,
-        unit: 'ms',
-        higherIsBetter: false,
-        ours: at(ours),
-        limit: null,
+      return plainRow(`leader ${loss}, first accepted write, ${name} of ${trials}`, 'ms', at(ours), {
         peers: etcd === undefined ? {} : { etcd: at(etcd) },
-        ratioToLimit: null,
         spread: summarize(ours).spread,
-      };
+      });
     }),
   );
 }

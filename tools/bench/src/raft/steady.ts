@@ -1,5 +1,5 @@
 /** Sustained full load without faults: no election may start, however busy the CPUs are. */
-import type { BenchRow, Expectation } from '../result.ts';
+import { type BenchRow, type Expectation, plainRow } from '../result.ts';
 import { summarize } from '../statistics.ts';
 import type { RaftLoadResult } from './client-program.ts';
 
@@ -39,16 +39,7 @@ export function steadyRows({ minutes, clients, termBefore, termAfter, slices }: 
   const row = (name: string, unit: string, higherIsBetter: boolean, values: readonly number[]): BenchRow => {
     const { median, spread } = summarize(values);
     const what = `${minutes} min of puts, ${clients} clients${name}`;
-    return {
-      case: what,
-      unit,
-      higherIsBetter,
-      ours: median,
-      limit: null,
-      peers: {},
-      ratioToLimit: null,
-      spread,
-    };
+    return plainRow(what, unit, median, { higherIsBetter, spread });
   };
   return [
     row(

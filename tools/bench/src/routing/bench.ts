@@ -4,16 +4,14 @@
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createAuthority, issueClientCertificate } from '@cluster/manager/certificates';
-import { freePorts } from '@cluster/programs';
+import { bundleWithSql, freePorts, hasCommand } from '@cluster/programs';
+import { Credentials } from '@cluster/programs/cluster';
 import { startManagers } from '../manager/sessions.ts';
 import { inTurn } from '../measure.ts';
 import type { Remote } from '../process/remote.ts';
-import { hasCommand, Workplace } from '../process/workplace.ts';
+import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, type BenchRow, pairedRow } from '../result.ts';
-import { bundleWithSql } from '../sql/bundle.ts';
 import type { LoadOrder, LoadRun } from './client-program.ts';
-import type { NodeAddresses } from './node-program.ts';
 
 export interface RoutingBenchOptions extends LoadOrder {
   readonly rounds: number;
@@ -34,19 +32,28 @@ export async function benchRouting(
   const { rounds, runMs, perSecond, stallMs } = options;
   const hasHaproxy = hasCommand('haproxy', '-v');
   return Workplace.use(async (place) => {
-    const programs = await bundleWithSql(join(place.folder, 'programs'), {
-      node: join(import.meta.dirname, 'node-program.ts'),
-      client: join(import.meta.dirname, 'client-program.ts'),
+    const programs = await bundleWithSql({
+      outdir: join(place.folder, 'programs'),
+      programs: {
+        node: join(import.meta.dirname, '../sql/node-program.ts'),
+        client: join(import.meta.dirname, 'client-program.ts'),
+      },
     });
-    const authority = await createAuthority();
-    const nodes = ['n1', 'n2', 'n3'].map((id) =>
-      place.start(id, programs.node, [programs.worker], { core: null }),
-    );
-    await startManagers(nodes, clusterName, place.folder, {}, authority);
+    const credentials = new Credentials(clusterName);
+    const nodes = ['n1', 'n2', 'n3'].map((id) => place.start(id, programs.node, [], { core: null }));
+    await startManagers(nodes, clusterName, place.folder, {}, credentials);
     const leaderId = await (nodes[0] as Remote).call<string>('waitForLeader');
     const follower = nodes.find(({ name }) => name !== leaderId) as Remote;
-    await follower.call('fill');
-    const addresses = await Promise.all(nodes.map((node) => node.call<NodeAddresses>('serve')));
+    const askAll = (method: string, argument?: unknown): Promise<string[]> =>
+      Promise.all(nodes.map((node) => node.call<string>(method, argument)));
+    await follower.call('query', 'CREATE TABLE squares (id INTEGER PRIMARY KEY, square INTEGER)');
+    await follower.call(
+      'query',
+      `INSERT INTO squares SELECT key, key * key FROM json_each('[${Array(1000).fill(0).join()}]')`,
+    );
+    // Every replica has the rows before the stale reads begin.
+    await askAll('query', 'SELECT count(*) FROM squares');
+    const [urls, seeds] = [await askAll('serve', { consistency: 'stale' }), await askAll('transportAddress')];
 
     const clients: Remote[] = [];
     const startClient = (name: string, method: string, argument: unknown): Promise<void> => {
@@ -59,12 +66,14 @@ export async function benchRouting(
       await startClient(
         haproxy,
         'useHttp',
-        await startHaproxy(place, addresses, (error) => proxyFailures.push(error)),
+        await startHaproxy(place, urls, (error) => proxyFailures.push(error)),
       );
     for (const strategy of ['adaptive', 'round-robin']) {
-      const tls = await issueClientCertificate(authority, { clusterName, clientId: strategy });
-      const seeds = addresses.map(({ transport }) => transport);
-      await startClient(strategy, 'connect', { clusterName, tls, nodes: seeds, strategy });
+      await startClient(strategy, 'connect', {
+        ...(await credentials.client(strategy)),
+        nodes: seeds,
+        strategy,
+      });
     }
 
     await follower.call('slowDown', stallMs);
@@ -112,7 +121,7 @@ function rowOf(
 /** Balances each request separately, over persistent connections. @returns its address. */
 async function startHaproxy(
   place: Workplace,
-  nodes: readonly NodeAddresses[],
+  nodes: readonly string[],
   onDeath: (error: Error) => void,
 ): Promise<string> {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
@@ -125,7 +134,7 @@ async function startHaproxy(
     '  balance leastconn',
     '  http-reuse always',
     ...['connect', 'client', 'server'].map((phase) => `  timeout ${phase} 60s`),
-    ...nodes.map(({ http }, i) => `  server n${i + 1} ${http}`),
+    ...nodes.map((url, i) => `  server n${i + 1} ${new URL(url).host}`),
   ];
   const file = join(place.folder, 'haproxy.cfg');
   await writeFile(file, `${config.join('\n')}\n`);

@@ -3,7 +3,7 @@
  * deaths, so they are the same on any machine.
  */
 import { parseSwimConfig } from '@cluster/swim';
-import type { BenchResult, BenchRow, Expectation } from '../result.ts';
+import { type BenchResult, type BenchRow, type Expectation, plainRow } from '../result.ts';
 import { quantile } from '../statistics.ts';
 import {
   type Experiment,
@@ -129,16 +129,13 @@ type Deaths = Readonly<Record<Variant, ReturnType<typeof falsePositives>>>;
 
 function lifeguardRows({ size, slow }: Experiment, deaths: Deaths): BenchRow[] {
   const { Lifeguard, ...others } = deaths;
-  const row = (name: string, count: (variant: Deaths[Variant]) => number): BenchRow => ({
-    case: `${slow} slow of ${size}: healthy ones declared dead, ${name}`,
-    unit: 'deaths told',
-    higherIsBetter: false,
-    ours: count(Lifeguard),
-    limit: null,
-    peers: Object.fromEntries(Object.entries(others).map(([variant, one]) => [variant, count(one)])),
-    ratioToLimit: null,
-    spread: 0,
-  });
+  const row = (name: string, count: (variant: Deaths[Variant]) => number): BenchRow =>
+    plainRow(
+      `${slow} slow of ${size}: healthy ones declared dead, ${name}`,
+      'deaths told',
+      count(Lifeguard),
+      { peers: Object.fromEntries(Object.entries(others).map(([variant, one]) => [variant, count(one)])) },
+    );
   return [row('at healthy ones', ({ atHealthy }) => atHealthy), row('at any', ({ atAny }) => atAny)];
 }
 

@@ -10,7 +10,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { bundle } from '@cluster/programs';
 import { Workplace } from '../process/workplace.ts';
-import type { BenchResult, BenchRow } from '../result.ts';
+import { type BenchResult, type BenchRow, plainRow } from '../result.ts';
 import type { PoolCost, PoolRun } from './pool-program.ts';
 
 interface Extent {
@@ -128,13 +128,4 @@ const named = ({ size, virtualSeconds, formed }: Omit<PoolRun, 'seed'>): string 
   `${size} members, ${virtualSeconds} s${formed ? ', formed' : ''}`;
 
 /** One run: the same seed takes the same steps. */
-const row = (name: string, unit: string, ours: number): BenchRow => ({
-  case: name,
-  unit,
-  higherIsBetter: false,
-  ours,
-  limit: null,
-  peers: {},
-  ratioToLimit: null,
-  spread: 0,
-});
+const row = (name: string, unit: string, ours: number): BenchRow => plainRow(name, unit, ours);

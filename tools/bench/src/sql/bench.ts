@@ -5,14 +5,14 @@
 import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { bundleWithSql, hasCommand } from '@cluster/programs';
 import { startManagers } from '../manager/sessions.ts';
 import { inTurn } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
 import type { Remote } from '../process/remote.ts';
-import { hasCommand, Workplace } from '../process/workplace.ts';
+import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, type BenchRow, pairedRow, slowerThanBefore } from '../result.ts';
 import { medianInterval, quartiles } from '../statistics.ts';
-import { bundleWithSql } from './bundle.ts';
 import { writeToDqlite } from './dqlite.ts';
 import type { SqlRun, SqlRunOrder, SqlWork } from './load.ts';
 import { findPostgres, startPostgres } from './postgres.ts';
@@ -104,7 +104,10 @@ export async function benchSql(
       : [];
   if (profile !== undefined) await mkdir(profile, { recursive: true });
   return Workplace.use(async (place) => {
-    const own = await bundleWithSql(join(place.folder, 'programs'), { ...programs, client: clientProgram });
+    const own = await bundleWithSql({
+      outdir: join(place.folder, 'programs'),
+      programs: { ...programs, client: clientProgram },
+    });
     const startClients = async (method: string, url: string): Promise<Remote> => {
       const clients = place.start('clients', own.client, [], { core: null });
       await clients.call(method, url);
@@ -116,11 +119,11 @@ export async function benchSql(
     const ours = await start('ours', own);
     const older =
       beside &&
-      (await bundleWithSql(
-        join(place.folder, 'before-programs'),
+      (await bundleWithSql({
+        outdir: join(place.folder, 'before-programs'),
         programs,
-        otherCheckout(beside, 'tools/demo'),
-      ));
+        packagesOf: otherCheckout(beside, 'tools/demo'),
+      }));
     const postgres = postgresBin === null ? null : await startPostgres(place, postgresBin);
     try {
       const postgresClients = postgres && (await startClients('connectPostgres', postgres.url));
@@ -269,7 +272,7 @@ async function measured(
 
 const programs = { node: join(import.meta.dirname, 'node-program.ts') };
 const clientProgram = join(import.meta.dirname, 'client-program.ts');
-type Programs = Readonly<Record<'node' | 'worker', string>>;
+type Programs = Readonly<Record<'node', string>>;
 
 interface Cluster {
   readonly run: Run;
@@ -279,11 +282,11 @@ interface Cluster {
 async function startCluster(
   place: Workplace,
   name: string,
-  { node, worker }: Programs,
+  { node }: Programs,
   profile: string | undefined,
   startHttpClients: (url: string) => Promise<Remote>,
 ): Promise<Cluster> {
-  const nodes = ['n1', 'n2', 'n3'].map((id) => place.start(id, node, [worker], { core: null }));
+  const nodes = ['n1', 'n2', 'n3'].map((id) => place.start(id, node, [], { core: null }));
   const home = join(place.folder, name);
   await mkdir(home);
   await startManagers(nodes, name, home);

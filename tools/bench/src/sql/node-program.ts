@@ -1,12 +1,12 @@
-/** A node of `bench sql`: a manager with a database, or SQLite alone. It runs the clients, too. */
+/** A node of `bench sql` and `bench routing`: a manager with a database, or SQLite alone. It runs the clients of `bench sql`, too. */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { DatabaseSync } from '@photostructure/sqlite';
 import { formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import { startAndJoin } from '@cluster/programs/child';
 import { libsqlClient, sqlite } from '@cluster/sql';
-import { serveSql } from '@cluster/sql/server';
+import { serveSql, type ServeSqlOptions } from '@cluster/sql/server';
 import type { ManagerOrder } from '../manager/session-program.ts';
 import { serveParent } from '../process/remote.ts';
 import { serveBare } from './bare-server.ts';
@@ -29,8 +29,7 @@ let manager: ClusterNetworkManager | null = null;
 let works: Works = {};
 
 async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
-  const worker = pathToFileURL(process.argv[2] ?? '');
-  const database = sqlite({ dir: join(options.dataDir ?? '', 'sql'), worker, writeTimeMaxMs: 60_000 });
+  const database = sqlite({ dir: join(options.dataDir ?? '', 'sql'), writeTimeMaxMs: 60_000 });
   const node = await ClusterNetworkManager.create({ ...options, database, logger: silentLogger });
   manager = node;
   const client = libsqlClient(node);
@@ -43,9 +42,7 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
     join: () => client.execute({ sql: ordersJoin, args: [anyUser()] }),
     ...tpcbOn(client),
   };
-  await node.start();
-  if (seeds.length > 0) await node.joinCluster([...seeds]);
-  return formatAddress(node.gossipAddress);
+  return formatAddress((await startAndJoin(node, seeds)).gossip);
 }
 
 /** SQLite alone, with writes as durable as those of a cluster. @returns the URL of its HTTP server. */
@@ -81,7 +78,15 @@ serveParent({
   startManager,
   startPlain,
   run: (order: SqlRunOrder) => runLoad(works, order),
-  serve: async () => manager && (await serveSql(manager, { bind: '127.0.0.1:0' })).url,
+  serve: async (options: ServeSqlOptions | null) =>
+    manager && (await serveSql(manager, { bind: '127.0.0.1:0', ...options })).url,
+  query: async (sql: string) => void (await manager?.query(sql, { consistency: 'linearizable' })),
+  transportAddress: () => manager && formatAddress(manager.transportAddress),
+  // Blocks the event loop again and again, without using CPU time that the other processes need.
+  slowDown: (stallMs: number) => {
+    const cell = new Int32Array(new SharedArrayBuffer(4));
+    setInterval(() => Atomics.wait(cell, 0, 0, stallMs), 1);
+  },
   totals: async () => (await manager?.read(tpcbTotals, { timeoutMs: 60_000 }))?.rows[0],
   appliedIndex: () => manager?.leadership.status().appliedIndex ?? 0,
   waitForLeader: () => manager?.leadership.waitForLeader({ timeoutMs: 30_000 }),

@@ -4,9 +4,9 @@ import { chmod, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { freePorts } from '@cluster/programs';
+import { freePorts, hasCommand } from '@cluster/programs';
 import pg from 'pg';
-import { type Foreign, hasCommand, type Workplace } from '../process/workplace.ts';
+import { type Foreign, type Workplace } from '../process/workplace.ts';
 
 export interface PostgresCluster {
   readonly url: string;

@@ -6,11 +6,12 @@
  * restarts before the next is killed. Finally three fifths of the members are partitioned from the rest for a while.
  */
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { bundle } from '@cluster/programs';
+import { bundle, hasCommand } from '@cluster/programs';
 import { parseSwimConfig } from '@cluster/swim';
 import { machine } from '../machine.ts';
-import { hasCommand, Workplace } from '../process/workplace.ts';
+import { Workplace } from '../process/workplace.ts';
 import type { BenchResult } from '../result.ts';
 import { CpuShare } from './cpu-share.ts';
 import { membersOfProcess, OurPool } from './our-pool.ts';
@@ -123,7 +124,7 @@ class SwimBench {
       figures.set(pool, emptyFigures());
     }
     const of = (pool: TestPool): PoolFigures => figures.get(pool) as PoolFigures;
-    await pause(settleSeconds * 1000);
+    await sleep(settleSeconds * 1000);
     await this.#idle(pools, of, idleSeconds);
     const victims = this.#seats.filter(({ isVictim }) => isVictim).map(({ name }) => name);
     await Promise.all(
@@ -189,7 +190,7 @@ class SwimBench {
         atMs: wallMs(),
       })),
     );
-    await pause(seconds * 1000);
+    await sleep(seconds * 1000);
     for (const [i, pool] of pools.entries()) {
       const { traffic, usage, atMs } = begun[i] as (typeof begun)[number];
       const now = await pool.usage();
@@ -220,7 +221,7 @@ class SwimBench {
     await pool.kill(victim);
     let detection: Detection;
     do {
-      await pause(200);
+      await sleep(200);
       await pool.look();
       detection = pool.sightings.detection(victim, survivors, killedMs);
     } while (detection.allDeadMs === null && wallMs() - killedMs < giveUpMs);
@@ -242,7 +243,7 @@ class SwimBench {
     this.#say(`partitioned for ${seconds} s`);
     const cutMs = wallMs();
     await Promise.all(pools.map((pool) => pool.network.cut()));
-    await pause(seconds * 1000);
+    await sleep(seconds * 1000);
     for (const pool of pools) await pool.look();
     for (const pool of pools) {
       const sideOf = new Map(this.#seats.map(({ name, side }) => [name, side]));
@@ -271,7 +272,7 @@ class SwimBench {
         this.#say(`${pool.name}: all members see each other alive ${when}, within ${Math.round(tookMs)} ms`);
         return tookMs;
       }
-      await pause(200);
+      await sleep(200);
     }
     const missing = pool.sightings.missing(this.#names, this.#names);
     this.#say(`${pool.name}: ${missing} pairs are not alive to each other ${when}`);
@@ -288,5 +289,3 @@ const emptyFigures = (): PoolFigures => ({
   apart: 0,
   healedMs: null,
 });
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

@@ -4,10 +4,11 @@
  */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { bundle } from '@cluster/programs';
+import { bundle, hasCommand } from '@cluster/programs';
 import type { Remote } from '../process/remote.ts';
-import { hasCommand, Workplace } from '../process/workplace.ts';
+import { Workplace } from '../process/workplace.ts';
 import type { Expectation } from '../result.ts';
 import { MixedMembers, type SerfStatus } from './mixed-members.ts';
 import { type Expect, labelledPool, oddlyNamedPool } from './neighbours.ts';
@@ -99,7 +100,7 @@ const expecting =
     const fromMs = wallMs();
     let held = await reached();
     while (!held && wallMs() - fromMs < giveUpMs) {
-      await pause(100);
+      await sleep(100);
       held = await reached();
     }
     report(what, held, wallMs() - fromMs);
@@ -138,7 +139,7 @@ class MixedPool {
       const told = await Promise.all(numbers.map((i) => this.#members.serf('s1', 'rtt', 's1', `o${i}`)));
       return told.every((text) => /Estimated s1 <-> o\d rtt: \d/.test(text));
     });
-    await this.#pause('o5', areAlive);
+    await this.#sleep('o5', areAlive);
     if (this.#key !== null) await this.#rotateKeys(numbers);
     await this.#go('o4', 'failed', 'kill -9 of ours is seen as failed by all', async () => {
       await this.#ours.get('o4')?.kill();
@@ -163,7 +164,7 @@ class MixedPool {
 
   async #quiet(seconds: number, areAlive: () => Promise<boolean>): Promise<void> {
     const fromMs = wallMs();
-    await pause(seconds * 1000);
+    await sleep(seconds * 1000);
     const held = (await this.#members.isQuietSince(fromMs)) && (await areAlive());
     this.#report(`for ${seconds} s nobody is suspected, and all list ten alive`, held, wallMs() - fromMs);
   }
@@ -212,19 +213,19 @@ class MixedPool {
     });
   }
 
-  async #pause(name: string, areAlive: () => Promise<boolean>): Promise<void> {
+  async #sleep(name: string, areAlive: () => Promise<boolean>): Promise<void> {
     const fromMs = wallMs();
     const remote = this.#ours.get(name) as Remote;
     const before = await remote.call<MemberView>('view', name);
     remote.signal('SIGSTOP');
-    await pause(stoppedMs);
+    await sleep(stoppedMs);
     remote.signal('SIGCONT');
     await this.#expect('ours, stopped for 4 s, is suspected and refutes', async () => {
       const { incarnation } = await remote.call<MemberView>('view', name);
       return incarnation > before.incarnation && (await areAlive());
     });
     // As long as a suspicion of this pool may last.
-    await pause(6000);
+    await sleep(6000);
     await this.#members.look();
     const deaths = this.#members.sightings.filter(
       ({ atMs, kind, member }) => atMs >= fromMs && kind === 'dead' && member === name,
@@ -291,5 +292,3 @@ class MixedPool {
     return `127.70.${this.#net}.${number}`;
   }
 }
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

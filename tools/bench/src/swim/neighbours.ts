@@ -1,4 +1,5 @@
 /** What our members may meet in third-party pools, tested with real Serf agents: a label, and names that are not valid here. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Workplace } from '../process/workplace.ts';
 import { LabelFront } from './label-front.ts';
 import { MixedMembers } from './mixed-members.ts';
@@ -8,7 +9,6 @@ import { wallMs } from './sightings.ts';
 export type Expect = (what: string, reached: () => Promise<boolean>) => Promise<void>;
 
 const at = (host: string): string => `${host}:${gossipPort}`;
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** An agent of Serf and two of ours under a label. Serf joins through one of ours, and one of ours through Serf. */
 export async function labelledPool(
@@ -54,7 +54,7 @@ export async function labelledPool(
       return members.allSee(all, 'alive');
     });
     const fromMs = wallMs();
-    await pause(quietSeconds * 1000);
+    await sleep(quietSeconds * 1000);
     await expect(`for ${quietSeconds} s nobody is suspected`, async () => {
       const isQuiet = await members.isQuietSince(fromMs);
       return isQuiet && (await members.allSee(all, 'alive'));
@@ -93,7 +93,7 @@ export async function oddlyNamedPool(
     const all = ['s1', 'o4'];
     await expect('ours joins, and all list it', () => members.allSee(all, 'alive'));
     const fromMs = wallMs();
-    await pause(quietSeconds * 1000);
+    await sleep(quietSeconds * 1000);
     await expect(`for ${quietSeconds} s nobody is suspected`, async () => {
       const isQuiet = await members.isQuietSince(fromMs);
       return isQuiet && (await members.allSee(all, 'alive'));

@@ -1,4 +1,4 @@
-import type { BenchRow, Expectation } from '../result.ts';
+import { type BenchRow, type Expectation, plainRow } from '../result.ts';
 import { ascending, quantile, summarize } from '../statistics.ts';
 import type { Detection } from './sightings.ts';
 import type { Traffic } from './traffic.ts';
@@ -63,18 +63,7 @@ export function swimRows(ours: PoolFigures, serf: PoolFigures | null, run: RunSh
     const mine = read(ours);
     const theirs = serf === null ? undefined : read(serf);
     if (mine === undefined) return [];
-    return [
-      {
-        case: name,
-        unit,
-        higherIsBetter: false,
-        ours: mine,
-        limit: null,
-        peers: theirs === undefined ? {} : { serf: theirs },
-        ratioToLimit: null,
-        spread,
-      },
-    ];
+    return [plainRow(name, unit, mine, { peers: theirs === undefined ? {} : { serf: theirs }, spread })];
   });
 }
 

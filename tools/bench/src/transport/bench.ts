@@ -6,12 +6,12 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundle, freePorts } from '@cluster/programs';
+import { bundle, freePorts, hasCommand } from '@cluster/programs';
 import { transportConfigSchema } from '@cluster/transport';
 import { machine } from '../machine.ts';
 import { inShortTurns, inTurn } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
-import { type Foreign, hasCommand, Workplace } from '../process/workplace.ts';
+import { type Foreign, Workplace } from '../process/workplace.ts';
 import { type BenchResult, type BenchRow, type Expectation, pairedRow, slowerThanBefore } from '../result.ts';
 import { type Interval, medianInterval, quartiles } from '../statistics.ts';
 import { type LoadCase, loadCases, type Reading } from './cases.ts';

@@ -1,28 +1,23 @@
 /** Money moves between three databases while nodes are killed, one after another; in the end it is counted. */
-import { DemoCluster, type DemoClusterOptions } from '../demo-cluster.ts';
+import { DemoCluster, type StoryOptions } from '../demo-cluster.ts';
 import type { ClusterState } from '../cluster-state.ts';
 import { totalCents } from './accounts.ts';
 import type { BankReport } from './bank-node.ts';
 import { type BankSummary, judgeBank } from './bank-summary.ts';
 import type { TellerReport } from './tellers.ts';
 
-export interface BankStoryOptions extends DemoClusterOptions {
-  /** How long money moves. */
-  readonly seconds: number;
-}
-
 const kills = 3;
 const bounds = { found: 30_000, close: 40_000, count: 30_000, transfer: 30_000 };
 const lookMs = 20;
 
 export class BankStory {
-  readonly #options: BankStoryOptions;
+  readonly #options: StoryOptions;
   readonly #cluster: DemoCluster;
   readonly #reports = new Map<string, BankReport>();
   /** Of processes that have been killed. */
   readonly #ended: TellerReport[] = [];
 
-  constructor(options: BankStoryOptions) {
+  constructor(options: StoryOptions) {
     this.#options = options;
     this.#cluster = new DemoCluster(options, { bank: true });
     this.#cluster.onMessage((nodeId, message) => {
@@ -49,7 +44,7 @@ export class BankStory {
 
   /** Never throws for a failed check: the summary reports it. */
   async play(): Promise<BankSummary> {
-    const { view, seconds, fleet } = this.#options;
+    const { view, seconds } = this.#options;
     const cluster = this.#cluster;
     let killed = 0;
     const watch = new InterruptionWatch(() => this.#total('transfers'));
@@ -59,11 +54,11 @@ export class BankStory {
       view.act('money moves between the branches');
       watch.start();
       for (; killed < kills; killed++) {
-        await cluster.pause((seconds * 1000) / (kills * 2));
+        await cluster.sleep((seconds * 1000) / (kills * 2));
         const victim = this.#next(killed);
         this.#lose(victim);
         cluster.kill(victim, victim === this.state.leader ? 'the leader' : 'the node');
-        await cluster.pause((seconds * 1000) / (kills * 4));
+        await cluster.sleep((seconds * 1000) / (kills * 4));
         await cluster.restart(victim);
         cluster.send({ kind: 'bank', act: 'open' }, victim);
       }
@@ -102,7 +97,7 @@ export class BankStory {
       centsAfter: counts.map(({ sums }) => Object.values(sums).reduce((a, b) => a + b, 0)),
       inDoubt: new Set(counts.flatMap(({ inDoubt }) => inDoubt)).size,
       longestInterruptionMs: watch.longestMs,
-      peakMemoryMb: fleet.peakMemoryMb,
+      peakMemoryMb: this.state.peakMemoryMb,
       failures: cluster.failures,
       lastError:
         [...this.#reports.values()].findLast(({ tellers }) => tellers.lastError !== null)?.tellers

@@ -1,4 +1,5 @@
 /** The result of `demo --bank`. The total and the in-doubt transactions decide whether it passed; times and rates are only reported. */
+import { renderReport, seconds } from '../summary.ts';
 
 export interface BankSummary {
   readonly ok: boolean;
@@ -49,7 +50,7 @@ const money = (cents: number): string =>
 
 export function renderBankSummary(summary: BankSummary): string {
   const { centsBefore, centsAfter } = summary;
-  const rows: readonly (readonly [string, string])[] = [
+  return renderReport(summary, [
     ['nodes killed', String(summary.kills)],
     ['transfers', `${summary.transfers.toLocaleString('en')} (${summary.transfersPerSecond.toFixed(0)}/s)`],
     ['transfers with unknown outcome', String(summary.transfersUnknown)],
@@ -59,13 +60,6 @@ export function renderBankSummary(summary: BankSummary): string {
     ['money before', money(centsBefore)],
     ['money after, at each node', [...new Set(centsAfter)].map(money).join(', ') || '–'],
     ['transactions in doubt', String(summary.inDoubt)],
-    ['longest time without a transfer', `${(summary.longestInterruptionMs / 1000).toFixed(2)} s`],
-    ['peak memory of all processes', `${summary.peakMemoryMb} MB`],
-  ];
-  const width = Math.max(...rows.map(([label]) => label.length));
-  const lines = rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`);
-  const verdict = summary.ok
-    ? '  All checks passed.'
-    : ['  FAILED:', ...summary.failures.map((failure) => `    - ${failure}`)].join('\n');
-  return ['', ...lines, '', verdict, ''].join('\n');
+    ['longest time without a transfer', seconds(summary.longestInterruptionMs)],
+  ]);
 }

@@ -3,6 +3,7 @@
  * that adds up all branches in one transaction. The auditor must see the same total every time, while transfers are in flight and
  * nodes die.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError, describeError } from '@cluster/core';
 import type { Transaction } from '@cluster/manager';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
@@ -25,10 +26,6 @@ const tellers = 1;
 const timeoutMs = 20_000;
 const pauseMs = { teller: 20, auditor: 2000 };
 
-const pause = (ms: number): Promise<void> =>
-  new Promise((resolve) => {
-    setTimeout(resolve, ms);
-  });
 const below = (count: number): number => Math.floor(Math.random() * count);
 
 export class Tellers {
@@ -97,7 +94,7 @@ export class Tellers {
           this.#report.lastError = describeError(error);
         }
       }
-      await pause(restMs);
+      await sleep(restMs);
     }
   }
 

@@ -2,12 +2,10 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { bundle } from '@cluster/programs';
+import { bundleWithSql } from '@cluster/programs';
 
 const run = promisify(execFile);
 const source = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
@@ -16,22 +14,12 @@ export type Variables = Readonly<Record<string, string>>;
 
 /** Bundles the programs from the sources of this checkout. */
 export async function bundlePrograms(folder: string): Promise<void> {
-  const engine = '@photostructure/sqlite';
-  const installed = dirname(createRequire(import.meta.url).resolve(`${engine}/package.json`));
-  const outdir = join(folder, 'programs');
-  await bundle({
-    programs: {
-      cluster: source('./cluster-program.ts'),
-      client: source('../client-program.ts'),
-      kubernetes: source('./kubernetes-program.ts'),
-      'sql-worker': source('../sql-worker.ts'),
-    },
-    outdir,
-    outside: { [engine]: join(installed, 'dist/index.mjs') },
-  });
-  // The database looks for the program of its threads under this name.
-  await writeFile(join(outdir, 'worker.js'), "import './sql-worker.mjs';\n");
-  await writeFile(join(outdir, 'package.json'), '{ "type": "module" }\n');
+  const programs = {
+    cluster: source('./cluster-program.ts'),
+    client: source('../client-program.ts'),
+    kubernetes: source('./kubernetes-program.ts'),
+  };
+  await bundleWithSql({ programs, outdir: join(folder, 'programs') });
 }
 
 export class ClusterCommand {

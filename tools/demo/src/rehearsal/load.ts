@@ -1,77 +1,50 @@
 /** Runs the demo's client against nodes of the `cluster` command, and compares its acknowledged writes with what the nodes hold. */
-import { writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { Fleet, type FleetProcess, until } from '../fleet.ts';
-import type { ClientConfig, FromClient, ToClient } from '../protocol.ts';
-import { findLostWrites } from '../verify.ts';
+import { join } from 'node:path';
+import { ProcessGroup, Supervisor } from '@cluster/programs';
+import type { ClientAccess } from '@cluster/programs/cluster';
+import { Load as DemoLoad } from '../load.ts';
+import { lowMemory } from '../memory.ts';
 
 const rates = { writesPerSecond: 10, readsPerSecond: 20, sessions: null };
-const patienceMs = 120_000;
 
 export class Load {
-  readonly #config: ClientConfig;
-  readonly #file: string;
-  readonly #fleet = new Fleet();
-  readonly #writes: number[] = [];
-  #client: FleetProcess<ToClient, FromClient> | null = null;
-  #failure: string | null = null;
-  #last: Extract<FromClient, { kind: 'progress' }> | null = null;
-  #isReady = false;
+  readonly #access: ClientAccess;
+  readonly #program: string;
+  readonly #processes = new Supervisor();
+  readonly #group = new ProcessGroup({ processes: this.#processes, tuning: lowMemory });
+  readonly #load = new DemoLoad();
 
   /** @param folder with the certificate of the client `load` in `certs`. */
-  constructor(folder: string, nodes: ClientConfig['nodes']) {
+  constructor(folder: string, nodes: ClientAccess['nodes']) {
     const file = (name: string): string => join(folder, 'certs', name);
     const tls = { ca: file('authority.crt'), cert: file('load.crt'), key: file('load.key') };
-    this.#config = { clusterName: 'shop', tls, nodes, ...rates };
-    this.#file = join(folder, 'client.json');
+    this.#access = { clusterName: 'shop', tls, nodes };
+    this.#program = join(folder, 'programs/client.mjs');
   }
 
-  async start(): Promise<void> {
-    const program = join(dirname(this.#file), 'programs/client.mjs');
-    await writeFile(this.#file, JSON.stringify(this.#config), { mode: 0o600 });
-    const client = this.#fleet.start<ToClient, FromClient>('client', program, [this.#file], (line) => {
-      this.#failure = line;
-    });
-    this.#client = client;
-    client.onMessage((message) => {
-      if (message.kind === 'ready') this.#isReady = true;
-      if (message.kind === 'failed') this.#failure = message.line;
-      if (message.kind !== 'progress') return;
-      for (const { id } of message.writes) this.#writes.push(id);
-      this.#last = message;
-    });
-    await this.#until('the client connects', () => this.#isReady);
-    client.send({ kind: 'start' });
-    await this.#until('the first write is acknowledged', () => this.#writes.length > 0);
+  start(): Promise<void> {
+    return this.#load.start(this.#group, this.#program, { ...this.#access, ...rates });
   }
 
   /** Stops the load. @returns the failed checks. */
-  async stop(nodes: ClientConfig['nodes'], say: (line: string) => void): Promise<readonly string[]> {
-    const client = this.#client as FleetProcess<ToClient, FromClient>;
-    client.expectExit();
-    client.send({ kind: 'stop' });
-    await this.#until('the client ends', () => !client.running);
-    const { failed = 0, lastError = null, reads = 0, longestMs = 0 } = this.#last ?? {};
+  async stop(nodes: ClientAccess['nodes'], say: (line: string) => void): Promise<readonly string[]> {
+    await this.#load.stop(this.#group);
+    const { failed, lastError, reads, longestMs } = this.#load.totals;
     say(
-      `${this.#writes.length} writes were acknowledged and ${reads} reads answered; the longest took ${longestMs} ms`,
+      `${this.#load.writes.length} writes were acknowledged and ${reads} reads answered; the longest took ${longestMs} ms`,
     );
     const failures = failed > 0 ? [`${failed} queries failed, the last with: ${lastError}`] : [];
     return [...failures, ...(await this.lost(nodes))];
   }
 
   /** Acknowledged writes that a node lacks, in words. */
-  async lost(nodes: ClientConfig['nodes']): Promise<readonly string[]> {
-    const count = await findLostWrites({ ...this.#config, nodes }, this.#writes);
+  async lost(nodes: ClientAccess['nodes']): Promise<readonly string[]> {
+    const count = await this.#load.countLost({ ...this.#access, nodes });
     return count > 0 ? [`${count} acknowledged writes are missing on at least one node`] : [];
   }
 
   /** Safe in an exit handler. */
   kill(): void {
-    this.#fleet.killAll();
-  }
-
-  async #until(what: string, ready: () => boolean): Promise<void> {
-    await until(what, () => this.#failure !== null || ready(), patienceMs, new AbortController().signal);
-    if (this.#failure !== null) throw new Error(this.#failure);
+    void this.#processes.killAll();
   }
 }

@@ -3,18 +3,12 @@
  * last, which ends its call: another node is asked to resume.
  */
 import type { ClusterState } from '../cluster-state.ts';
-import { DemoCluster, type DemoClusterOptions } from '../demo-cluster.ts';
-import { Load } from '../load.ts';
+import { DemoCluster, type StoryOptions } from '../demo-cluster.ts';
 import type { FromNode } from '../protocol.ts';
 import { judgeRolling, type RollingSummary } from './rolling-summary.ts';
 
 /** Of `rollingRestart`: an error says why it has ended, `gone` that its own node was restarted. */
 type CallState = 'running' | 'done' | 'gone' | Error;
-
-export interface RollingStoryOptions extends DemoClusterOptions {
-  /** How long the load runs at least. */
-  readonly seconds: number;
-}
 
 const rates = { writesPerSecond: 100, readsPerSecond: 200, sessions: { count: 2_000, callsPerSecond: 200 } };
 /** The default of 10 s would make the demo last for more than a minute. */
@@ -22,9 +16,8 @@ const soakMs = 1000;
 const bounds = { open: 120_000, restart: 180_000 };
 
 export class RollingStory {
-  readonly #options: RollingStoryOptions;
+  readonly #options: StoryOptions;
   readonly #cluster: DemoCluster;
-  readonly #load: Load;
   /** Each process that was started again. */
   readonly #restarted: string[] = [];
   /**
@@ -35,10 +28,9 @@ export class RollingStory {
   /** The state of the last `rollingRestart` call: an error says why it ended. */
   #call: CallState = 'running';
 
-  constructor(options: RollingStoryOptions) {
+  constructor(options: StoryOptions) {
     this.#options = options;
     this.#cluster = new DemoCluster(options, { sessions: true });
-    this.#load = new Load(this.#cluster, options.folder, rates);
     this.#cluster.onMessage((nodeId, message) => this.#take(nodeId, message));
   }
 
@@ -48,49 +40,52 @@ export class RollingStory {
 
   async assemble(): Promise<void> {
     await this.#cluster.assemble();
-    await this.#load.prepare();
   }
 
   /** Never throws for a failed check: the summary reports it. */
   async play(): Promise<RollingSummary> {
-    const { view, seconds, fleet } = this.#options;
+    const { view, seconds } = this.#options;
     const cluster = this.#cluster;
     const { state } = cluster;
     const began = performance.now();
     let restartMs: number | null = null;
     let lost = 0;
     await cluster.attempt(async () => {
-      await this.#load.start();
+      await cluster.startLoad(rates);
       view.act(`opening ${rates.sessions.count.toLocaleString('en')} sessions`);
-      await cluster.until('all sessions are open', () => state.sessions?.isOpen === true, bounds.open);
+      await cluster.until(
+        'all sessions are open',
+        () => state.load.totals.sessions?.isOpen === true,
+        bounds.open,
+      );
       view.act('writes, reads and calls to sessions are running');
       const restartBegan = performance.now();
       await this.#restartAll();
       restartMs = Math.round(performance.now() - restartBegan);
       view.act('all nodes have been restarted');
-      await cluster.pause(seconds * 1000 - (performance.now() - began));
+      await cluster.sleep(seconds * 1000 - (performance.now() - began));
     });
     await cluster.attempt(async () => {
       view.act('asking every session for its sum');
-      await this.#load.stop();
+      await this.state.load.stop(cluster);
     });
     await cluster.attempt(async () => {
       view.act('reading every acknowledged write back from every node');
-      lost = await this.#load.countLostWrites();
+      lost = await cluster.countLostWrites();
     });
     return judgeRolling({
       nodes: cluster.nodeIds.length,
       restarted: new Set(this.#restarted).size,
       restartMs,
-      writesAcknowledged: state.writes.length,
+      writesAcknowledged: state.load.writes.length,
       acknowledgedWritesLost: lost,
-      reads: state.reads,
-      queriesFailed: state.failed,
-      longestQueryMs: state.longestQueryMs,
-      sessions: state.sessions,
-      peakMemoryMb: fleet.peakMemoryMb,
+      reads: state.load.totals.reads,
+      queriesFailed: state.load.totals.failed,
+      longestQueryMs: state.load.totals.longestMs,
+      sessions: state.load.totals.sessions,
+      peakMemoryMb: this.state.peakMemoryMb,
       failures: cluster.failures,
-      lastError: state.lastError,
+      lastError: state.load.totals.lastError,
     });
   }
 

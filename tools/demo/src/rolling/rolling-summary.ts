@@ -1,4 +1,5 @@
 /** The result of `demo --rolling`. Failed requests, lost writes and wrong sums decide whether it passed; times are only reported. */
+import { renderReport, seconds } from '../summary.ts';
 import type { SessionLoadReport } from './session-load.ts';
 
 export interface RollingSummary {
@@ -71,11 +72,10 @@ export function judgeRolling({
   };
 }
 
-const seconds = (ms: number | null): string => (ms === null ? '–' : `${(ms / 1000).toFixed(2)} s`);
 const number = (value: number): string => value.toLocaleString('en');
 
 export function renderRollingSummary(summary: RollingSummary): string {
-  const rows: readonly (readonly [string, string])[] = [
+  return renderReport(summary, [
     ['nodes restarted', `${summary.restarted} of ${summary.nodes} in ${seconds(summary.restartMs)}`],
     ['writes acknowledged', number(summary.writesAcknowledged)],
     ['acknowledged writes lost', number(summary.acknowledgedWritesLost)],
@@ -86,12 +86,5 @@ export function renderRollingSummary(summary: RollingSummary): string {
     ['calls failed', number(summary.sessionCallsFailed)],
     ['wrong responses', number(summary.sessionAnswersWrong)],
     ['longest wait for a session', seconds(summary.longestSessionCallMs)],
-    ['peak memory of all processes', `${summary.peakMemoryMb} MB`],
-  ];
-  const width = Math.max(...rows.map(([label]) => label.length));
-  const lines = rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`);
-  const verdict = summary.ok
-    ? '  All checks passed.'
-    : ['  FAILED:', ...summary.failures.map((failure) => `    - ${failure}`)].join('\n');
-  return ['', ...lines, '', verdict, ''].join('\n');
+  ]);
 }

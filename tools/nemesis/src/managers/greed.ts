@@ -2,19 +2,8 @@
  * An ordinary client beside an intermittent greedy one. The ordinary client's latency shows whether one client can starve the
  * others.
  */
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import type { Child, Supervisor } from '@cluster/programs';
-import type { FromSqlClient, GreedReport, SqlClientConfig, SqlClientHabit, ToSqlClient } from './protocol.ts';
-
-export interface GreedOptions {
-  readonly folder: string;
-  readonly program: string;
-  readonly processes: Supervisor;
-  readonly prefix: readonly string[] | undefined;
-  readonly configOf: (habit: SqlClientHabit) => Promise<SqlClientConfig>;
-  readonly onFailed: (line: string) => void;
-}
+import type { ProcessGroup, Program } from '@cluster/programs';
+import type { FromSqlClient, GreedReport, SqlClientConfig, ToSqlClient } from './protocol.ts';
 
 /** The greedy client is active for this long, and then idle for as long. */
 const phaseMs = 2000;
@@ -23,50 +12,26 @@ const timesMax = 5;
 const noticedMs = 10;
 
 export class Greed {
-  readonly #clients: readonly Child<ToSqlClient, FromSqlClient>[];
-  readonly #timer: NodeJS.Timeout;
+  readonly clients: readonly Program<ToSqlClient>[];
+  /** It is there when the ordinary client has finished. */
   report: GreedReport | null = null;
 
-  private constructor(
-    clients: readonly Child<ToSqlClient, FromSqlClient>[],
-    onFailed: GreedOptions['onFailed'],
+  constructor(
+    group: ProcessGroup,
+    program: string,
+    configs: readonly SqlClientConfig[],
+    prefix?: readonly string[],
   ) {
-    this.#clients = clients;
+    const onMessage = ({ report }: FromSqlClient): void => void (this.report ??= report);
+    this.clients = configs.map((config) =>
+      group.run<ToSqlClient>(`the ${config.habit} client`, program, config, onMessage, prefix),
+    );
     let isThere = false;
-    this.#timer = setInterval(() => {
+    const timer = setInterval(() => {
       isThere = !isThere;
-      for (const client of clients) client.send({ kind: 'greed', isThere });
+      for (const client of this.clients) client.send({ kind: 'greed', isThere });
     }, phaseMs);
-    for (const client of clients)
-      client.onMessage((message) => {
-        if (message.kind === 'finished') this.report = message.report ?? this.report;
-        else onFailed(`${client.name}: ${message.line}`);
-      });
-  }
-
-  static async begin({
-    folder,
-    program,
-    processes,
-    prefix,
-    configOf,
-    onFailed,
-  }: GreedOptions): Promise<Greed> {
-    const start = async (habit: SqlClientHabit): Promise<Child<ToSqlClient, FromSqlClient>> => {
-      const file = join(folder, `${habit}.json`);
-      await writeFile(file, JSON.stringify(await configOf(habit)), { mode: 0o600 });
-      return processes.startNode(`the ${habit} client`, [program, file], { onFailure: onFailed, prefix });
-    };
-    return new Greed([await start('ordinary'), await start('greedy')], onFailed);
-  }
-
-  /** The report is there when the ordinary client has ended. */
-  finish(): void {
-    clearInterval(this.#timer);
-    for (const client of this.#clients) {
-      client.expectExit();
-      client.send({ kind: 'finish' });
-    }
+    void Promise.all(this.clients.map(({ exited }) => exited)).then(() => clearInterval(timer));
   }
 }
 

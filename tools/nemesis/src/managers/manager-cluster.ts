@@ -1,44 +1,41 @@
 /** A cluster of managers as real processes, under a session and bank workload, and the faults that can be injected into it. */
-import { appendFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { issueClientCertificate } from '@cluster/manager/certificates';
-import type { Child } from '@cluster/programs';
+import { appendFile } from 'node:fs/promises';
+import type { Program } from '@cluster/programs';
+import type { Load } from '../cluster.ts';
+import { boundsMs, FaultyCluster, type FaultyClusterOptions } from '../faulty-cluster.ts';
 import { formatEvidence } from '../history/evidence.ts';
 import { branches, total } from './bank.ts';
 import { Greed } from './greed.ts';
-import { boundsMs, clusterName, ManagerNodes, type ManagerNodesOptions } from './manager-nodes.ts';
 import type {
   BankCount,
   FromManager,
   FromSessionClients,
   GreedReport,
+  ManagerSettings,
   ManagerStatus,
   SessionLoad,
   ToManager,
-  ToSessionClients,
 } from './protocol.ts';
 
-export interface ManagerClusterOptions extends ManagerNodesOptions {
+export interface ManagerClusterOptions extends FaultyClusterOptions, Pick<ManagerSettings, 'relay'> {
   /** The file for what the nodes and the clients see beside the history. */
   readonly evidence: string;
   /** Whether a greedy SQL client runs beside an ordinary one. */
   readonly greedy: boolean;
 }
 
-const clientName = 'client';
 /** Half the default, so that a run sees more failovers. */
 export const lifeTtlMs = 2000;
 
-export class ManagerCluster extends ManagerNodes<ToManager, FromManager, ManagerStatus> {
+export class ManagerCluster extends FaultyCluster<ToManager, FromManager, ManagerStatus> {
   readonly #options: ManagerClusterOptions;
-  #client: Child<ToSessionClients, FromSessionClients> | null = null;
+  #client: Program | null = null;
   #answers = 0;
   #owner: string | null = null;
   #transfers = 0;
   readonly #failedOver: string[] = [];
   readonly #closed = new Set<string>();
   readonly #counts = new Map<string, BankCount>();
-  #isFinished = false;
   #greed: Greed | null = null;
   #orders = 0;
 
@@ -53,55 +50,32 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
   }
 
   /** Starts the clients and the tellers; resolves when sessions respond and transfers commit. */
-  async startLoad(
-    load: Pick<SessionLoad, 'history' | 'counters' | 'seed' | 'clients' | 'countingClients'>,
-  ): Promise<void> {
-    const { folder, processes, programs, network, evidence, greedy } = this.#options;
-    const authority = await this.authority;
+  async startLoad(load: Load): Promise<void> {
+    const { programs, network, evidence, greedy } = this.#options;
+    const prefix = network?.prefix('client');
     await appendFile(evidence, formatEvidence({ type: 'bank', total }));
-    const reachAs = async (clientId: string) => ({
-      clusterName,
-      tls: await issueClientCertificate(authority, { clusterName, clientId }),
-      nodes: [...this.addresses].map(([nodeId, { transport }]) => ({ nodeId, address: transport })),
-    });
-    const config: SessionLoad = { ...load, evidence, ...(await reachAs('nemesis')) };
-    const file = join(folder, 'client.json');
-    await writeFile(file, JSON.stringify(config), { mode: 0o600 });
-    const client = processes.startNode<ToSessionClients, FromSessionClients>(
-      'the client process',
-      [programs.sessionClients, file],
-      { onFailure: (line) => this.fail(line), prefix: network?.prefix(clientName) },
-    );
-    this.#client = client;
-    client.onMessage((message) => {
-      if (message.kind === 'progress') [this.#answers, this.#owner] = [message.answers, message.owner];
-      if (message.kind === 'finished') {
-        client.expectExit();
-        this.#isFinished = true;
-      }
-      if (message.kind === 'failed') this.fail(`the client process: ${message.line}`);
-    });
-    for (const { process } of this.nodes.values()) process.send({ kind: 'open' });
+    const config: SessionLoad = { ...load, evidence, ...(await this.clientAccess('nemesis')) };
+    const onMessage = ({ answers, owner }: FromSessionClients): void =>
+      void ([this.#answers, this.#owner] = [answers, owner]);
+    this.#client = this.run('the client process', programs.sessionClients, config, onMessage, prefix);
+    this.send({ kind: 'open' });
     await this.writesGoOn();
-    if (greedy)
-      this.#greed = await Greed.begin({
-        folder,
-        processes,
-        program: programs.sqlClient,
-        prefix: network?.prefix(clientName),
-        configOf: async (habit) => ({ habit, ...(await reachAs(habit)) }),
-        onFailed: (line) => this.fail(line),
-      });
+    if (!greedy) return;
+    const configs = (['ordinary', 'greedy'] as const).map(async (habit) => ({
+      habit,
+      ...(await this.clientAccess(habit)),
+    }));
+    this.#greed = new Greed(this, programs.sqlClient, await Promise.all(configs), prefix);
   }
 
   /** The lease controller: it answers heartbeats, expires node leases and carries out failovers. */
   controller(): Promise<string> {
-    return this.whoever('is the steward', ({ isController }) => isController);
+    return this.waitForNode('is the lease controller', ({ isController }) => (isController ? 0 : null));
   }
 
   /** The node that serves a session which is in use. */
   async owner(): Promise<string> {
-    const isThere = (): boolean => this.#owner !== null && this.nodes.get(this.#owner)?.paused === false;
+    const isThere = (): boolean => this.#owner !== null && this.nodes.get(this.#owner)?.isPaused === false;
     await this.until('a session has an owner', isThere, boundsMs.role);
     return this.#owner ?? '';
   }
@@ -110,18 +84,19 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
   async killDeciding(nodeId: string): Promise<void> {
     const node = this.nodes.get(nodeId);
     if (node === undefined) return;
-    node.process.expectExit();
+    node.process.expectExit('SIGKILL');
     node.process.send({ kind: 'dieDeciding' });
     await this.until(`${nodeId} dies while it decides`, () => !node.process.running, boundsMs.work);
-    this.countKill(1);
+    this.kills++;
+    this.nodesKilled++;
   }
 
   /** Two nodes call each other from now on; resolves when both have had a response. @returns the time that took. */
   async callEachOther(a: string, b: string): Promise<number> {
     const beganMs = performance.now();
     const order = ++this.#orders;
-    this.nodes.get(a)?.process.send({ kind: 'call', nodeId: b, order });
-    this.nodes.get(b)?.process.send({ kind: 'call', nodeId: a, order });
+    this.send({ kind: 'call', nodeId: b, order }, a);
+    this.send({ kind: 'call', nodeId: a, order }, b);
     const hasAnswer = (nodeId: string): boolean => {
       const calls = this.nodes.get(nodeId)?.status?.calls;
       return calls?.order === order && calls.answered > 0;
@@ -155,13 +130,14 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
 
   /** The clients and tellers finish their in-flight operations; every session is read once more. */
   async finishLoad(): Promise<void> {
-    this.#client?.send({ kind: 'finish' });
-    for (const { process } of this.nodes.values()) process.send({ kind: 'close' });
-    const isOver = (): boolean => this.#isFinished && this.#closed.size === this.nodes.size;
-    await this.until('the clients and tellers have finished', isOver, boundsMs.finish);
-    this.#greed?.finish();
-    const hasReport = (): boolean => this.#greed?.report !== null;
-    await this.until('the ordinary client says how long it waited', hasReport, boundsMs.finish);
+    this.send({ kind: 'close' });
+    await this.finish([this.#client], boundsMs.finish);
+    await this.until(
+      'the tellers have finished',
+      () => this.#closed.size === this.nodes.size,
+      boundsMs.finish,
+    );
+    await this.finish(this.#greed?.clients ?? [], boundsMs.finish);
   }
 
   /** Resolves when no transaction is in doubt, recording each node's state as evidence; returns whether the states are equal. */
@@ -176,7 +152,7 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
         if (asked > 0 && counts.includes(null)) return false;
         asked++;
         this.#counts.clear();
-        for (const { process } of this.nodes.values()) process.send({ kind: 'count' });
+        this.send({ kind: 'count' });
         return false;
       },
       boundsMs.agree,
@@ -199,16 +175,14 @@ export class ManagerCluster extends ManagerNodes<ToManager, FromManager, Manager
     await this.until('every node has a lease', alive, boundsMs.role);
   }
 
-  protected programOf(): { readonly program: string; readonly settings: object } {
-    const { evidence, greedy, programs } = this.#options;
-    const sqlWorker = greedy ? programs.sqlWorker : null;
-    return { program: programs.manager, settings: { lifeTtlMs, evidence, sqlWorker } };
+  protected programOf(): { readonly program: string; readonly settings: ManagerSettings } {
+    const { evidence, greedy, programs, relay } = this.#options;
+    return { program: programs.manager, settings: { relay, lifeTtlMs, evidence, hasSql: greedy } };
   }
 
   protected heard(nodeId: string, message: FromManager, before: ManagerStatus | null): void {
     // The load may have begun before this start.
-    if (message.kind === 'ready' && this.#client !== null && !this.#isFinished)
-      this.nodes.get(nodeId)?.process.send({ kind: 'open' });
+    if (message.kind === 'ready' && this.#client?.running === true) this.send({ kind: 'open' }, nodeId);
     if (message.kind === 'status') this.#transfers += message.status.transfers - (before?.transfers ?? 0);
     if (message.kind === 'failoverStarted') this.#failedOver.push(message.nodeId);
     if (message.kind === 'closed') this.#closed.add(nodeId);

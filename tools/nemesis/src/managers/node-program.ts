@@ -1,18 +1,16 @@
 /** One node as a process of its own: a manager with sessions, and with the three branches of the bank. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import { attachToParent, serveNode, startAndJoin, tellParent } from '@cluster/programs/child';
+import type { NodeConfig } from '@cluster/programs/cluster';
 import { sqlite } from '@cluster/sql';
 import { parseTransactionId } from '@cluster/transactions';
 import { type Branch, BranchDatabase, branches, type Contents, firstGroup } from './bank.ts';
-import { exitWithParent, failWith, tellParent } from './child-program.ts';
-import type { Calls, FromManager, ManagerConfig, ToManager } from './protocol.ts';
+import type { Calls, FromManager, ManagerSettings, ManagerStatus, ToManager } from './protocol.ts';
 import { registerSession } from './register-session.ts';
 import { Teller } from './tellers.ts';
 
-const statusEveryMs = 50;
 const countTimeoutMs = 20_000;
 const callTimeoutMs = 1000;
 const callPauseMs = 50;
@@ -20,23 +18,22 @@ const callPauseMs = 50;
 const dieWithinMs = 6;
 
 const tell: (message: FromManager) => void = tellParent;
-exitWithParent();
 
 async function main(): Promise<void> {
-  const config = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8')) as ManagerConfig;
-  const { transportBind, seeds, evidence, lifeTtlMs, sqlWorker, ...settings } = config;
+  const { options, seeds, relay, evidence, lifeTtlMs, hasSql } = attachToParent() as NodeConfig &
+    ManagerSettings;
   let mustDie = false;
   const databases = branches.map(
     (branch) =>
       new BranchDatabase((id) => {
         // Votes are asked for in the order of the names, so this was the last.
-        const isLast = branch === branches.at(-1) && parseTransactionId(id)?.node === config.nodeId;
+        const isLast = branch === branches.at(-1) && parseTransactionId(id)?.node === options.nodeId;
         if (mustDie && isLast) dieSoon();
       }),
   );
   const manager = await ClusterNetworkManager.create({
-    ...settings,
-    transport: { bind: transportBind },
+    ...options,
+    relay,
     coordination: { lives: 'always', lifeTtlMs },
     shards: branches.map((name, i) => ({
       name,
@@ -44,9 +41,7 @@ async function main(): Promise<void> {
       database: databases[i] as BranchDatabase,
     })),
     trace: { steps: 0 },
-    ...(sqlWorker === null
-      ? {}
-      : { database: sqlite({ dir: join(config.dataDir, 'sql'), worker: pathToFileURL(sqlWorker) }) }),
+    ...(hasSql && { database: sqlite({ dir: join(options.dataDir, 'sql') }) }),
   });
   const teller = new Teller(manager, evidence);
   void followFailovers(manager);
@@ -66,42 +61,28 @@ async function main(): Promise<void> {
       await sleep(callPauseMs);
     }
   };
-  await manager.start();
-  manager.sessions.serve(registerSession(config.nodeId));
-  if (seeds.length > 0) await manager.joinCluster(seeds);
-  tell({ kind: 'ready', gossip: manager.gossipAddress, transport: manager.transportAddress });
-  setInterval(() => {
-    const { is_steward: controller, life_held: lease } = manager.getAllMetrics().failover;
-    const leads = manager.leadership.status().role === 'leader';
-    const { relayed_connections: relayed = 0 } = manager.getAllMetrics().communication;
-    const { transfers } = teller;
-    const status = {
-      leads,
-      isController: controller === 1,
-      holdsLease: lease === 1,
-      transfers,
+  const addresses = await startAndJoin(manager, seeds);
+  manager.sessions.serve(registerSession(options.nodeId));
+  const status = (): ManagerStatus => {
+    const { failover, communication } = manager.getAllMetrics();
+    const { role, term } = manager.leadership.status();
+    return {
+      leaderTerm: role === 'leader' ? term : null,
+      isController: failover['is_steward'] === 1,
+      holdsLease: failover['life_held'] === 1,
+      transfers: teller.transfers,
       calls,
-      relayed,
+      relayed: communication['relayed_connections'] ?? 0,
     };
-    tell({ kind: 'status', status });
-  }, statusEveryMs);
-  process.on('message', (message: ToManager) => {
-    switch (message.kind) {
-      case 'open':
-        return teller.open();
-      case 'close':
-        return void teller.close().then(() => tell({ kind: 'closed' }), failWith);
-      case 'count':
-        return void count(manager, databases).catch(failWith);
-      case 'dieDeciding':
-        mustDie = true;
-        return;
-      case 'call':
-        return void call(message.nodeId, message.order);
-      case 'stop':
-        void manager.stop().then(() => process.exit(0), failWith);
-    }
-  });
+  };
+  const handle = async (message: ToManager): Promise<void> => {
+    if (message.kind === 'open') teller.open();
+    if (message.kind === 'close') await teller.close().then(() => tell({ kind: 'closed' }));
+    if (message.kind === 'count') await count(manager, databases);
+    if (message.kind === 'dieDeciding') mustDie = true;
+    if (message.kind === 'call') await call(message.nodeId, message.order);
+  };
+  await serveNode({ addresses, statusEveryMs: 50, status, handle, stop: () => manager.stop() });
 }
 
 /** Sometimes before the coordinator has heard of the vote, sometimes when its decision is written. */
@@ -131,4 +112,4 @@ async function followFailovers(manager: ClusterNetworkManager): Promise<void> {
       tell({ kind: 'failoverStarted', nodeId: event.nodeId });
 }
 
-main().catch(failWith);
+await main();

@@ -1,29 +1,16 @@
 /** The IPC messages between the nemesis and the processes of a cluster of managers. */
-import type { Address } from '@cluster/core';
-import type { Credentials } from '../programs/protocol.ts';
+import type { NodeMessage } from '@cluster/programs/child';
+import type { ClientAccess } from '@cluster/programs/cluster';
+import type { LeaderStatus } from '../faulty-cluster.ts';
 import type { Branch, Contents } from './bank.ts';
 
-export interface ManagerNodeConfig {
-  readonly nodeId: string;
-  readonly clusterName: string;
-  readonly voters: readonly string[];
-  readonly bind: Address;
-  readonly transportBind: Address;
-  /** Gossip addresses of nodes that are there already. */
-  readonly seeds: readonly string[];
-  readonly dataDir: string;
-  readonly tls: Credentials;
-  readonly gossipKeys: readonly string[];
+export interface ManagerSettings {
   /** Whether nodes that cannot reach each other relay through another one. */
   readonly relay: boolean;
-}
-
-export interface ManagerConfig extends ManagerNodeConfig {
   readonly lifeTtlMs: number;
   /** The file to write evidence to, shared by all. */
   readonly evidence: string;
-  /** The program of the threads of a SQL database; null: there is none. */
-  readonly sqlWorker: string | null;
+  readonly hasSql: boolean;
 }
 
 /** Sequential calls to another node. */
@@ -33,18 +20,7 @@ export interface Calls {
   readonly answered: number;
 }
 
-export interface NodeStatus {
-  /** Whether it leads the data's Raft group. */
-  readonly leads: boolean;
-}
-
-/** The messages that every manager program sends. */
-export type NodeMessage<Status> =
-  | { readonly kind: 'ready'; readonly gossip: Address; readonly transport: Address }
-  | { readonly kind: 'status'; readonly status: Status }
-  | { readonly kind: 'failed'; readonly line: string };
-
-export interface ManagerStatus extends NodeStatus {
+export interface ManagerStatus extends LeaderStatus {
   readonly isController: boolean;
   readonly holdsLease: boolean;
   /** Transfers that its teller knows to be committed. */
@@ -60,7 +36,7 @@ export interface BankCount {
 }
 
 export type ToManager =
-  | { readonly kind: 'open' | 'close' | 'count' | 'stop' }
+  | { readonly kind: 'open' | 'close' | 'count' }
   /** Die when the next transaction that this node coordinates has its last yes vote, and is not decided yet. */
   | { readonly kind: 'dieDeciding' }
   /** Call this node again and again, until the next order. */
@@ -75,13 +51,12 @@ export type FromManager =
 /** `ordinary`: sequential queries. `greedy`: endless queries, huge ones, and many concurrent ones. */
 export type SqlClientHabit = 'ordinary' | 'greedy';
 
-export interface SqlClientConfig extends Pick<SessionLoad, 'clusterName' | 'nodes' | 'tls'> {
+export interface SqlClientConfig extends ClientAccess {
   readonly habit: SqlClientHabit;
 }
 
-export type ToSqlClient =
-  /** Starts or stops the greedy client. */
-  { readonly kind: 'greed'; readonly isThere: boolean } | { readonly kind: 'finish' };
+/** Starts or stops the greedy client. */
+export type ToSqlClient = { readonly kind: 'greed'; readonly isThere: boolean };
 
 /** The ordinary client's p99 latency, without and with the greedy client. */
 export interface GreedReport {
@@ -89,15 +64,10 @@ export interface GreedReport {
   readonly besideMs: number;
 }
 
-export type FromSqlClient =
-  /** Null from the greedy client, which measures nothing. */
-  | { readonly kind: 'finished'; readonly report: GreedReport | null }
-  | { readonly kind: 'failed'; readonly line: string };
+/** The report of the greedy client is null, because it measures nothing. */
+export type FromSqlClient = { readonly kind: 'finished'; readonly report: GreedReport | null };
 
-export interface SessionLoad {
-  readonly clusterName: string;
-  readonly nodes: readonly { readonly nodeId: string; readonly address: Address }[];
-  readonly tls: Credentials;
+export interface SessionLoad extends ClientAccess {
   readonly history: string;
   readonly counters: string;
   readonly evidence: string;
@@ -108,14 +78,9 @@ export interface SessionLoad {
   readonly countingClients: number;
 }
 
-export type ToSessionClients = { readonly kind: 'finish' };
-
-export type FromSessionClients =
-  | {
-      readonly kind: 'progress';
-      readonly answers: number;
-      /** The node that answered last for a session that is always in use. */
-      readonly owner: string | null;
-    }
-  | { readonly kind: 'finished' }
-  | { readonly kind: 'failed'; readonly line: string };
+export interface FromSessionClients {
+  readonly kind: 'progress';
+  readonly answers: number;
+  /** The node that answered last for a session that is always in use. */
+  readonly owner: string | null;
+}

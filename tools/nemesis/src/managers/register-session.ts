@@ -1,4 +1,5 @@
 /** The sessions that the nodes serve: each is a register and a counter. A response says where the session lives, and since when. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { OpenSession } from '@cluster/manager';
 import type { Value } from '../history/operation.ts';
 
@@ -37,10 +38,7 @@ export function registerSession(node: string): OpenSession {
     return {
       save: () => pack(state),
       handle: async (bytes, { epoch }) => {
-        if (++requests % slowEvery === 0)
-          await new Promise((resolve) => {
-            setTimeout(resolve, slowMs);
-          });
+        if (++requests % slowEvery === 0) await sleep(slowMs);
         if (state.begun === 0) state.begun = epoch;
         const done = perform(state, unpack<SessionRequest>(bytes));
         return pack({ ...state, node, epoch, done });

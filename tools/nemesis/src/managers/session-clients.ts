@@ -4,6 +4,7 @@
  * A session whose state is lost is a new register from then on: its key carries the epoch in which it began. An operation of unknown
  * outcome may have taken effect in any of the registers that the session has been since the call.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError, describeError, Prng } from '@cluster/core';
 import type { ClusterClient } from '@cluster/manager/node';
 import type { CounterLine } from '../history/counter.ts';
@@ -83,7 +84,7 @@ export class SessionClients {
       // An operation without a response may still be in flight, so it must not be treated as finished.
       if (answer === null) client = journal.newClient();
       else lastSeen.set(session, answer.value);
-      await pause();
+      await sleep(pauseMs);
     }
   }
 
@@ -102,7 +103,7 @@ export class SessionClients {
           if (counts.unknown === 0 && answer.count !== counts.acknowledged) counts.mismatches++;
           if (isWatched) this.owner = answer.node;
         }
-        await pause();
+        await sleep(pauseMs);
       }
       if (isLost) continue;
       const last = await this.#ask(counter, { op: 'get' }, patienceMs);
@@ -191,11 +192,6 @@ export class SessionClients {
 }
 
 const keyOf = (session: string, begun: number): string => `${session} since ${begun}`;
-
-const pause = (): Promise<void> =>
-  new Promise((resolve) => {
-    setTimeout(resolve, pauseMs);
-  });
 
 function requestOf(what: number, value: string, expect: Value): SessionRequest {
   if (what < 40) return { op: 'get' };

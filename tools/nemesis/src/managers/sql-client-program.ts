@@ -1,8 +1,7 @@
 /** A client of the SQL database, in its own process: an ordinary one, which measures its latency, or a greedy one. */
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterClient } from '@cluster/manager/node';
-import { exitWithParent, failWith, tellParent } from './child-program.ts';
+import { attachToParent, obeyParent, tellParent } from '@cluster/programs/child';
 import type { FromSqlClient, SqlClientConfig, ToSqlClient } from './protocol.ts';
 
 const pauseMs = 10;
@@ -24,20 +23,6 @@ const greedTimeoutMs = 1000;
 const state = { isGreedThere: false, isOver: false };
 
 const tell: (message: FromSqlClient) => void = tellParent;
-exitWithParent();
-process.on('message', (message: ToSqlClient) => {
-  if (message.kind === 'greed') state.isGreedThere = message.isThere;
-  else state.isOver = true;
-});
-
-async function main(): Promise<void> {
-  const { habit, ...options } = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8')) as SqlClientConfig;
-  const client = await ClusterClient.connect({ ...options, connectTimeoutMs: 20_000 });
-  const report = habit === 'ordinary' ? await waitInLine(client) : await takeAll(client);
-  tell({ kind: 'finished', report });
-  await client.stop();
-  process.disconnect();
-}
 
 /** One query after the other. */
 async function waitInLine(client: ClusterClient) {
@@ -69,4 +54,12 @@ async function takeAll(client: ClusterClient): Promise<null> {
 const worstOfMost = (took: readonly number[]): number =>
   took.toSorted((a, b) => a - b)[Math.ceil(took.length * 0.99) - 1] ?? 0;
 
-main().catch(failWith);
+const { habit, ...access } = attachToParent() as SqlClientConfig;
+const connected = await ClusterClient.connect({ ...access, connectTimeoutMs: 20_000 });
+const report = habit === 'ordinary' ? waitInLine(connected) : takeAll(connected);
+const finish = async (): Promise<void> => {
+  state.isOver = true;
+  tell({ kind: 'finished', report: await report });
+  await connected.stop();
+};
+obeyParent(finish, ({ isThere }: ToSqlClient) => (state.isGreedThere = isThere));

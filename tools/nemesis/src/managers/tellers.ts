@@ -1,5 +1,6 @@
 /** The load at each node: a teller that moves random amounts between random accounts of two branches, and now and then adds up everything. */
 import { appendFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { type Evidence, formatEvidence } from '../history/evidence.ts';
@@ -52,9 +53,7 @@ export class Teller {
         if (retry === 'useless')
           this.#write({ type: 'failure', what: ClusterError.is(error) ? error.line : String(error) });
       }
-      await new Promise((resolve) => {
-        setTimeout(resolve, pauseMs);
-      });
+      await sleep(pauseMs);
     }
   }
 

@@ -1,16 +1,12 @@
 /** One node with all its ports open. On SIGTERM it drains and leaves, as the `cluster` command does. */
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import { attachToParent, failWith } from '@cluster/programs/child';
 import { sqlite } from '@cluster/sql';
 import { serveSql } from '@cluster/sql/server';
-import { exitWithParent } from '../managers/child-program.ts';
 import type { NodeConfig, NodePorts } from './nodes.ts';
 
-exitWithParent();
-const { nodeId, voters, dataDir, gossipPort, sqlPort, seeds, worker } = JSON.parse(
-  process.argv[2] ?? '',
-) as NodeConfig;
+const { nodeId, voters, dataDir, gossipPort, sqlPort, seeds } = attachToParent() as NodeConfig;
 const manager = await ClusterNetworkManager.create({
   nodeId,
   voters,
@@ -21,12 +17,10 @@ const manager = await ClusterNetworkManager.create({
   inspect: true,
   clients: { shop: {}, greedy: {}, report: { may: 'read' } },
   logger: { log: (level, text) => void (level === 'debug' || level === 'info' || console.log(text)) },
-  database: sqlite({ dir: join(dataDir, 'sql'), worker: pathToFileURL(worker) }),
+  database: sqlite({ dir: join(dataDir, 'sql') }),
 });
 manager.onEvent((event) => {
-  if (event.type !== 'LogFailed') return;
-  console.error(event.error.line);
-  process.exit(1);
+  if (event.type === 'LogFailed') failWith(event.error);
 });
 await manager.start();
 const tokens = { shop: 'shop', greedy: 'greedy', report: 'report' };

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Child, Supervisor } from '@cluster/programs';
+import { configVariable } from '@cluster/programs/child';
 
 export interface NodeConfig {
   readonly nodeId: string;
@@ -11,7 +12,6 @@ export interface NodeConfig {
   readonly gossipPort: number;
   readonly sqlPort: number;
   readonly seeds: string[];
-  readonly worker: string;
 }
 
 export interface NodePorts {
@@ -62,17 +62,17 @@ export class LimitedNode {
 
   async start(): Promise<void> {
     const { nodeId } = this.config;
-    const child = (this.#child = this.#supervisor.startNode<never, NodePorts>(
-      nodeId,
-      [this.#program, JSON.stringify(this.config)],
-      {
-        prefix: ['prlimit', `--nofile=${descriptorsMax}`],
-        // As the sizing guide advises: glibc would keep large blocks that are freed.
-        env: { SQLITE_TMPDIR: this.temporaryDir, MALLOC_MMAP_THRESHOLD_: '262144' },
-        onLine: (line) => this.#say(`${nodeId} logs: ${line}`),
-        onFailure: this.#onFailure,
+    const child = (this.#child = this.#supervisor.startNode<never, NodePorts>(nodeId, [this.#program], {
+      prefix: ['prlimit', `--nofile=${descriptorsMax}`],
+      // As the sizing guide advises: glibc would keep large blocks that are freed.
+      env: {
+        SQLITE_TMPDIR: this.temporaryDir,
+        MALLOC_MMAP_THRESHOLD_: '262144',
+        [configVariable]: JSON.stringify(this.config),
       },
-    ));
+      onLine: (line) => this.#say(`${nodeId} logs: ${line}`),
+      onFailure: this.#onFailure,
+    }));
     this.ports = await new Promise((resolve, reject) => {
       child.onMessage(resolve);
       void child.exited.then((description) => reject(new Error(description)));

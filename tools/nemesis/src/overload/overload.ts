@@ -111,13 +111,13 @@ class Overload {
 
   async #start(): Promise<void> {
     const { dataMb, hasFaults, nodes: count, say } = this.#options;
-    const { overloadNode, sqlWorker: worker } = await bundlePrograms(join(this.#root, 'programs'));
+    const { overloadNode } = await bundlePrograms(join(this.#root, 'programs'));
     const ports = await freePorts(2 * count);
     const voters = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const seeds = ports.slice(0, count).map((port) => `127.0.0.1:${port}`);
     for (const [at, nodeId] of voters.entries()) {
       const [dataDir, gossipPort = 0, sqlPort = 0] = [join(this.#root, nodeId), ports[at], ports[count + at]];
-      const config = { nodeId, voters, dataDir, gossipPort, sqlPort, seeds: count > 1 ? seeds : [], worker };
+      const config = { nodeId, voters, dataDir, gossipPort, sqlPort, seeds: count > 1 ? seeds : [] };
       const node = new LimitedNode(overloadNode, config, (problem) => this.#problems.push(problem), say);
       this.#nodes.push(node);
       if (hasFaults) this.#mount(dataDir, this.#diskMb);

@@ -5,6 +5,7 @@
  * arrive. The others abandon such a request, and their operation counts as unknown. All clients retry after a rejection that claims
  * to have had no effect, so a false claim shows as a write applied twice.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Prng } from '@cluster/core';
 import type { Consistency, ReadResult, Request, Session, Write, WriteResult } from '../kv/commands.ts';
 import type { Operation, OperationKind, Value } from '../history/operation.ts';
@@ -36,11 +37,6 @@ const repeatEvery = 8;
 const repeatCountEvery = 2;
 /** One in this many lease reads goes to a different node than the previous one. */
 const moveEvery = 4;
-const pause = (): Promise<void> =>
-  new Promise((resolve) => {
-    setTimeout(resolve, pauseMs);
-  });
-
 export interface Habits {
   readonly usesSession: boolean;
   /** Of its reads. */
@@ -179,7 +175,7 @@ export class Client {
         return { result: null, maybe };
       }
       if ((maybe && !mayRepeat) || performance.now() > deadlineMs) return { result: null, maybe };
-      await pause();
+      await sleep(pauseMs);
     }
   }
 }

@@ -1,6 +1,8 @@
 /** One node as a process of its own: a replica over the encrypted transport, its log on disk. */
-import { readFileSync, rmSync } from 'node:fs';
-import { type Address, ClusterError, describeError, MetricsRegistry } from '@cluster/core';
+import { rmSync } from 'node:fs';
+import { type Address, ClusterError, MetricsRegistry } from '@cluster/core';
+import { attachToParent, failWith, serveNode, tellParent } from '@cluster/programs/child';
+import type { NodeConfig } from '@cluster/programs/cluster';
 import { type Raft, raftCodecHash } from '@cluster/raft';
 import { startRaft } from '@cluster/raft/node';
 import type { Transport } from '@cluster/transport';
@@ -16,28 +18,20 @@ import {
   type WriteResult,
 } from '../kv/commands.ts';
 import { KeyValueStore } from '../kv/state-machine.ts';
-import type { FromNode, NodeConfig, PlantedBug, ToNode } from './protocol.ts';
+import type { FromNode, NodeSettings, NodeStatus, PlantedBug, ToNode } from './protocol.ts';
 
-const statusEveryMs = 50;
 /** Shorter than the client's timeout, so that the client learns the outcome of its request. */
 const waitMs = 1500;
 
-const tell = (message: FromNode): void => {
-  if (process.connected) process.send?.(message);
-};
-
-// A nemesis that was killed must not leave nodes behind.
-process.on('disconnect', () => process.exit());
-// The parent may have died before this process started listening.
-if (!process.connected) process.exit();
+const tell: (message: FromNode) => void = tellParent;
 
 async function main(): Promise<void> {
-  const config = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8')) as NodeConfig;
-  const { nodeId, clusterName, voters, bind, dataDir, wal, leaseReads, tls, bug } = config;
+  const { options, wal, leaseReads, bug } = attachToParent() as NodeConfig & NodeSettings;
+  const { nodeId, clusterName, voters, dataDir, tls } = options;
   if (bug === 'no-log') rmSync(dataDir, { recursive: true, force: true });
   const addresses = new Map<string, Address>();
   const transport = await startTransport(
-    { nodeId, clusterName, bind, tls, codecHashes: { raft: raftCodecHash } },
+    { nodeId, clusterName, ...options.transport, tls, codecHashes: { raft: raftCodecHash } },
     { directory: { lookup: (id) => addresses.get(id) } },
   );
   const store = new KeyValueStore();
@@ -54,24 +48,25 @@ async function main(): Promise<void> {
       roles: ['client'],
     },
   );
-  tell({ kind: 'ready', address: transport.local });
-  process.on('message', (message: ToNode) => {
-    if (message.kind === 'addresses')
-      for (const [id, address] of Object.entries(message.addresses)) addresses.set(id, address);
-    else if (message.kind === 'digest')
-      tell({
-        kind: 'digest',
-        appliedIndex: raft.status().appliedIndex,
-        digest: store.digest(),
-        channels: transport.channels(),
-      });
-    else void stop(raft, transport);
+  void serveNode({
+    addresses: { transport: transport.local },
+    statusEveryMs: 50,
+    status: (): NodeStatus => {
+      const { role, term, leaderId, commitIndex, appliedIndex } = raft.status();
+      const [leaderTerm, served] = [
+        role === 'leader' ? term : null,
+        metrics.value('raft_lease_reads', { group: '0' }),
+      ];
+      return { role, term, leaderTerm, leaderId, commitIndex, appliedIndex, leaseReads: served };
+    },
+    handle: (message: ToNode) => {
+      const { appliedIndex } = raft.status();
+      if (message.kind === 'digest')
+        tell({ kind: 'digest', appliedIndex, digest: store.digest(), channels: transport.channels() });
+      else for (const [id, address] of Object.entries(message.addresses)) addresses.set(id, address);
+    },
+    stop: () => raft.stop().then(() => transport.stop()),
   });
-  setInterval(() => {
-    const { role, term, leaderId, commitIndex, appliedIndex } = raft.status();
-    const leaseReads = metrics.value('raft_lease_reads', { group: '0' });
-    tell({ kind: 'status', status: { role, term, leaderId, commitIndex, appliedIndex, leaseReads } });
-  }, statusEveryMs);
   for await (const event of raft.events()) if (event.type === 'Failed') throw event.error;
 }
 
@@ -115,8 +110,7 @@ async function serve({ raft, store, bug }: Served, request: Request): Promise<An
   } catch (error) {
     if (ClusterError.is(error) && error.fault !== 'bug')
       return { ok: false, code: error.code, retry: error.retry };
-    fail(error);
-    throw error;
+    return failWith(error);
   }
 }
 
@@ -132,16 +126,4 @@ function readStale(store: KeyValueStore, key: string): ReadResult {
   return result;
 }
 
-async function stop(raft: Raft, transport: Transport): Promise<void> {
-  await raft.stop();
-  await transport.stop();
-  process.exit(0);
-}
-
-function fail(error: unknown): void {
-  tell({ kind: 'failed', line: ClusterError.is(error) ? error.line : describeError(error) });
-  process.exitCode = 1;
-  if (process.connected) process.disconnect();
-}
-
-main().catch(fail);
+await main();

@@ -1,12 +1,9 @@
 /** The IPC messages between the nemesis and its processes. The store itself is reached only over the network. */
 import type { Address } from '@cluster/core';
 import type { WalConfigInput } from '@cluster/raft';
-
-export interface Credentials {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-}
+import type { NodeMessage } from '@cluster/programs/child';
+import type { ClientAccess } from '@cluster/programs/cluster';
+import type { LeaderStatus } from '../faulty-cluster.ts';
 
 /**
  * Planted bugs that the checker must find:
@@ -16,19 +13,14 @@ export interface Credentials {
  */
 export type PlantedBug = 'stale-reads' | 'no-session' | 'no-log';
 
-export interface NodeConfig {
-  readonly nodeId: string;
-  readonly clusterName: string;
-  readonly voters: readonly string[];
-  readonly bind: Address;
-  readonly dataDir: string;
+export interface NodeSettings {
   readonly wal: WalConfigInput;
+  /** Whether leaders may serve lease reads, and half of the clients request them. */
   readonly leaseReads: boolean;
-  readonly tls: Credentials;
   readonly bug: PlantedBug | null;
 }
 
-export interface NodeStatus {
+export interface NodeStatus extends LeaderStatus {
   readonly role: string;
   readonly term: number;
   readonly leaderId: string | null;
@@ -41,27 +33,19 @@ export interface NodeStatus {
 /** Where nodes listen now: one that was started again may listen elsewhere. */
 export type Addresses = Readonly<Record<string, Address>>;
 
-export type ToNode =
-  | { readonly kind: 'addresses'; readonly addresses: Addresses }
-  | { readonly kind: 'digest' }
-  | { readonly kind: 'stop' };
+export type ToNode = ToClient | { readonly kind: 'digest' };
 
 export type FromNode =
-  | { readonly kind: 'ready'; readonly address: Address }
-  | { readonly kind: 'status'; readonly status: NodeStatus }
+  | NodeMessage<NodeStatus>
   | {
       readonly kind: 'digest';
       readonly appliedIndex: number;
       readonly digest: string;
       /** What the transport says of its peers. */
       readonly channels: readonly unknown[];
-    }
-  | { readonly kind: 'failed'; readonly line: string };
+    };
 
-export interface ClientConfig {
-  readonly clusterName: string;
-  readonly nodeIds: readonly string[];
-  readonly tls: Credentials;
+export interface ClientConfig extends ClientAccess {
   /** The file to write the history to, one line per operation. */
   readonly history: string;
   /** The file for the counters' results. */
@@ -75,14 +59,5 @@ export interface ClientConfig {
   readonly leaseReads: boolean;
 }
 
-export type ToClient =
-  | { readonly kind: 'addresses'; readonly addresses: Addresses }
-  | { readonly kind: 'start' }
-  /** Finish the in-flight operations, then read every key once more. */
-  | { readonly kind: 'finish' };
-
-export type FromClient =
-  | { readonly kind: 'ready' }
-  | { readonly kind: 'progress'; readonly acknowledgedWrites: number; readonly unknown: number }
-  | { readonly kind: 'finished' }
-  | { readonly kind: 'failed'; readonly line: string };
+export type ToClient = { readonly kind: 'addresses'; readonly addresses: Addresses };
+export type FromClient = { readonly kind: 'progress'; readonly acknowledgedWrites: number };

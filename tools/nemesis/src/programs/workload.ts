@@ -1,4 +1,5 @@
 /** The clients' workload, and their final reads. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Prng } from '@cluster/core';
 import type { CounterLine } from '../history/counter.ts';
 import type { Value } from '../history/operation.ts';
@@ -124,9 +125,7 @@ export class Workload {
         acknowledged++;
         if (unknown === 0 && count !== acknowledged) mismatches++;
       }
-      await new Promise((resolve) => {
-        setTimeout(resolve, countEveryMs);
-      });
+      await sleep(countEveryMs);
     }
     const final = await client.readCount(counter, finalPatienceMs);
     this.#counters.push({ counter, acknowledged, unknown, mismatches, final });

@@ -1,21 +1,26 @@
 /** One SQL node as a process. It also runs list-append clients: in process, and over HTTP at any node. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import type { Logger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import { attachToParent, serveNode, startAndJoin, tellParent } from '@cluster/programs/child';
+import type { NodeConfig } from '@cluster/programs/cluster';
 import { libsqlClient, sqlite } from '@cluster/sql';
 import { serveSql } from '@cluster/sql/server';
 import { createClient } from '@libsql/client/http';
 import type { Step } from '../history/transaction.ts';
-import { exitWithParent, failWith, tellParent } from '../managers/child-program.ts';
 import { ListClients, listOf, nextId, nowNs, pick, record, schema, type SqlClient } from './list-clients.ts';
-import { coldText, type FromSqlNode, type SqlNodeConfig, type ToSqlNode } from './protocol.ts';
+import {
+  coldText,
+  type FromSqlNode,
+  type SqlNodeSettings,
+  type SqlNodeStatus,
+  type ToSqlNode,
+} from './protocol.ts';
 
 const statusEveryMs = 200;
 const patienceMs = 60_000;
@@ -33,29 +38,23 @@ const raft = {
 };
 
 const tell: (message: FromSqlNode) => void = tellParent;
-exitWithParent();
 
 async function main(): Promise<void> {
-  const config = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8')) as SqlNodeConfig;
-  const { transportBind, seeds, sqlWorker, readsStale, ...settings } = config;
+  const { options: own, seeds, readsStale } = attachToParent() as NodeConfig & SqlNodeSettings;
   const logger: Logger = {
     log: (level, text, fields) => {
       if (level === 'error') tell({ kind: 'logged', line: `${text} ${JSON.stringify(fields ?? {})}` });
     },
   };
-  const manager = await ClusterNetworkManager.create({
-    ...settings,
-    transport: { bind: transportBind },
-    raft,
-    logger,
-    database: sqlite({ dir: join(config.dataDir, 'sql'), worker: pathToFileURL(sqlWorker) }),
+  const database = sqlite({ dir: join(own.dataDir, 'sql') });
+  const manager = await ClusterNetworkManager.create({ ...own, relay: false, raft, logger, database });
+  manager.onEvent(({ type }) => {
+    if (type === 'ReplicaCorrupt') tell({ kind: 'corrupt' });
   });
-  await manager.start();
-  void reportCorruption(manager).catch(failWith);
-  if (seeds.length > 0) await manager.joinCluster(seeds);
+  const addresses = await startAndJoin(manager, seeds);
   const options = readsStale ? ({ consistency: 'stale' } as const) : {};
   const server = await serveSql(manager, { bind: '127.0.0.1:0', token, ...options });
-  const url = await expose(server.url, config.bind.host);
+  const url = await expose(server.url, own.bind.host);
   let urls: readonly string[] = [];
   let clients: Promise<ListClients> | null = null;
   let started: ListClients | null = null;
@@ -67,10 +66,11 @@ async function main(): Promise<void> {
       balanced: () => overHttp(urls),
     }));
   };
-  const report = async (): Promise<void> => {
+  const status = async (): Promise<SqlNodeStatus> => {
     const { checks, reasons } = await manager.healthCheck();
-    const status = {
-      leads: manager.leadership.status().role === 'leader',
+    const { role, term } = manager.leadership.status();
+    return {
+      leaderTerm: role === 'leader' ? term : null,
       url,
       writes: started?.writes ?? 0,
       unusedPaths: started?.unusedPaths ?? null,
@@ -81,8 +81,6 @@ async function main(): Promise<void> {
           .map(({ name, detail }) => `${name}: ${detail}`),
       ],
     };
-    tell({ kind: 'status', status });
-    setTimeout(() => void report().catch(failWith), statusEveryMs);
   };
   const handle = async (message: ToSqlNode): Promise<void> => {
     switch (message.kind) {
@@ -94,18 +92,9 @@ async function main(): Promise<void> {
         return tell({ kind: 'closed' });
       case 'scan':
         return tell({ kind: 'scanned', digest: await scan(manager, message.history) });
-      case 'stop':
-        await manager.stop();
-        process.exit(0);
     }
   };
-  process.on('message', (message: ToSqlNode) => void handle(message).catch(failWith));
-  tell({ kind: 'ready', gossip: manager.gossipAddress, transport: manager.transportAddress });
-  await report();
-}
-
-async function reportCorruption(manager: ClusterNetworkManager): Promise<void> {
-  for await (const event of manager.events()) if (event.type === 'ReplicaCorrupt') tell({ kind: 'corrupt' });
+  await serveNode({ addresses, statusEveryMs, status, handle, stop: () => manager.stop() });
 }
 
 /** Retried, because the node may start while there is no leader. */
@@ -163,4 +152,4 @@ async function scan(manager: ClusterNetworkManager, history: string): Promise<st
   return createHash('sha256').update(JSON.stringify(steps)).digest('hex');
 }
 
-main().catch(failWith);
+await main();

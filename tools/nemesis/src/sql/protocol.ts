@@ -1,17 +1,16 @@
 /** The messages between the nemesis and the processes of a SQL cluster. */
-import type { ManagerNodeConfig, NodeMessage, NodeStatus } from '../managers/protocol.ts';
+import type { NodeMessage } from '@cluster/programs/child';
+import type { LeaderStatus } from '../faulty-cluster.ts';
 
 /** The text in a table that no client uses. Only the final scan reads it. */
 export const coldText = 'balance=1000';
 
-export interface SqlNodeConfig extends ManagerNodeConfig {
-  /** The program of the database's threads. */
-  readonly sqlWorker: string;
+export interface SqlNodeSettings {
   /** A planted bug: the clients request stale reads. */
   readonly readsStale: boolean;
 }
 
-export interface SqlNodeStatus extends NodeStatus {
+export interface SqlNodeStatus extends LeaderStatus {
   /** Where it serves SQL over HTTP. */
   readonly url: string;
   /** Write transactions of this process's clients that were acknowledged. */
@@ -27,8 +26,7 @@ export type ToSqlNode =
   | { readonly kind: 'open'; readonly history: string; readonly urls: readonly string[] }
   | { readonly kind: 'close' }
   /** Reads all lists from this node's own replica, and records that in the history. */
-  | { readonly kind: 'scan'; readonly history: string }
-  | { readonly kind: 'stop' };
+  | { readonly kind: 'scan'; readonly history: string };
 
 export type FromSqlNode =
   | NodeMessage<SqlNodeStatus>

@@ -1,10 +1,10 @@
 /** A cluster of SQL nodes as real processes, under the list-append workload. */
-import { boundsMs, ManagerNodes, type ManagerNodesOptions } from '../managers/manager-nodes.ts';
-import type { FromSqlNode, SqlNodeConfig, SqlNodeStatus, ToSqlNode } from './protocol.ts';
+import { boundsMs, FaultyCluster, type FaultyClusterOptions } from '../faulty-cluster.ts';
+import type { FromSqlNode, SqlNodeSettings, SqlNodeStatus, ToSqlNode } from './protocol.ts';
 
-export interface SqlClusterOptions extends ManagerNodesOptions, Pick<SqlNodeConfig, 'readsStale'> {}
+export interface SqlClusterOptions extends FaultyClusterOptions, SqlNodeSettings {}
 
-export class SqlCluster extends ManagerNodes<ToSqlNode, FromSqlNode, SqlNodeStatus> {
+export class SqlCluster extends FaultyCluster<ToSqlNode, FromSqlNode, SqlNodeStatus> {
   readonly #options: SqlClusterOptions;
   readonly #closed = new Set<string>();
   readonly #digests = new Map<string, string>();
@@ -54,7 +54,7 @@ export class SqlCluster extends ManagerNodes<ToSqlNode, FromSqlNode, SqlNodeStat
       boundsMs.finish,
       unused,
     );
-    for (const { process } of this.nodes.values()) process.send({ kind: 'close' });
+    this.send({ kind: 'close' });
     await this.until(
       'the clients have finished',
       () => this.#closed.size === this.nodes.size,
@@ -65,7 +65,7 @@ export class SqlCluster extends ManagerNodes<ToSqlNode, FromSqlNode, SqlNodeStat
   /** Each node reads all lists from its own replica, and records that in the history. */
   async replicasAgree(): Promise<boolean> {
     const history = this.#history ?? '';
-    for (const { process } of this.nodes.values()) process.send({ kind: 'scan', history });
+    this.send({ kind: 'scan', history });
     await this.until(
       'every node has read all lists',
       () => this.#digests.size === this.nodes.size,
@@ -74,9 +74,9 @@ export class SqlCluster extends ManagerNodes<ToSqlNode, FromSqlNode, SqlNodeStat
     return new Set(this.#digests.values()).size === 1;
   }
 
-  protected programOf(): { readonly program: string; readonly settings: object } {
+  protected programOf(): { readonly program: string; readonly settings: SqlNodeSettings } {
     const { programs, readsStale } = this.#options;
-    return { program: programs.sqlNode, settings: { sqlWorker: programs.sqlWorker, readsStale } };
+    return { program: programs.sqlNode, settings: { readsStale } };
   }
 
   protected heard(nodeId: string, message: FromSqlNode, before: SqlNodeStatus | null): void {

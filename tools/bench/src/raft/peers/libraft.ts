@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasCommand } from '../../process/workplace.ts';
+import { hasCommand } from '@cluster/programs';
 import { framedConnection, loopback, type Peer, whenItPuts } from './peer.ts';
 
 const answerBytes = 5;

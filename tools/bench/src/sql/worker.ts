@@ -1,2 +1,0 @@
-/** The threads of the databases, as a program to be bundled. */
-import '@cluster/sql/worker';
