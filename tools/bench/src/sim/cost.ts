@@ -10,7 +10,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { bundle } from '@cluster/programs';
 import { Workplace } from '../process/workplace.ts';
-import { type BenchResult, type BenchRow, plainRow } from '../result.ts';
+import { type BenchResult, plainRow } from '../result.ts';
 import type { PoolCost, PoolRun } from './pool-program.ts';
 
 interface Extent {
@@ -104,14 +104,18 @@ export async function benchSimCost(
     name: 'sim-cost',
     config: { ...options, node: process.version, cores: availableParallelism() },
     rows: [
-      row(`${named(runs.long)}: processor`, 's', costs.long.cpuSeconds),
-      row(`${named(runs.long)}: an event`, 'µs', (costs.long.cpuSeconds * 1e6) / costs.long.steps),
-      row(`${named(runs.formed)}: processor`, 's', costs.formed.cpuSeconds),
-      row(`${named(runs.formed)}: of which until all are introduced`, 's', costs.formed.formedCpuSeconds),
-      row(`${named(runs.formed)}: peak memory`, 'GiB', costs.formed.peakBytes / gigabyte),
-      row(`${named(runs.standing)}: processor`, 's', costs.standing.cpuSeconds),
-      row(`${named(runs.standing)}: peak memory`, 'GiB', costs.standing.peakBytes / gigabyte),
-      row(`a member on record, up to ${3 * recordSize} members`, 'bytes', recordBytes(recordSize, held)),
+      plainRow(`${named(runs.long)}: processor`, 's', costs.long.cpuSeconds),
+      plainRow(`${named(runs.long)}: an event`, 'µs', (costs.long.cpuSeconds * 1e6) / costs.long.steps),
+      plainRow(`${named(runs.formed)}: processor`, 's', costs.formed.cpuSeconds),
+      plainRow(
+        `${named(runs.formed)}: of which until all are introduced`,
+        's',
+        costs.formed.formedCpuSeconds,
+      ),
+      plainRow(`${named(runs.formed)}: peak memory`, 'GiB', costs.formed.peakBytes / gigabyte),
+      plainRow(`${named(runs.standing)}: processor`, 's', costs.standing.cpuSeconds),
+      plainRow(`${named(runs.standing)}: peak memory`, 'GiB', costs.standing.peakBytes / gigabyte),
+      plainRow(`a member on record, up to ${3 * recordSize} members`, 'bytes', recordBytes(recordSize, held)),
     ],
     expectations: (Object.keys(runs) as (keyof typeof runs)[]).map((key) => {
       const { missing } = costs[key];
@@ -126,6 +130,3 @@ export async function benchSimCost(
 
 const named = ({ size, virtualSeconds, formed }: Omit<PoolRun, 'seed'>): string =>
   `${size} members, ${virtualSeconds} s${formed ? ', formed' : ''}`;
-
-/** One run: the same seed takes the same steps. */
-const row = (name: string, unit: string, ours: number): BenchRow => plainRow(name, unit, ours);

@@ -139,7 +139,7 @@ class MixedPool {
       const told = await Promise.all(numbers.map((i) => this.#members.serf('s1', 'rtt', 's1', `o${i}`)));
       return told.every((text) => /Estimated s1 <-> o\d rtt: \d/.test(text));
     });
-    await this.#sleep('o5', areAlive);
+    await this.#pause('o5', areAlive);
     if (this.#key !== null) await this.#rotateKeys(numbers);
     await this.#go('o4', 'failed', 'kill -9 of ours is seen as failed by all', async () => {
       await this.#ours.get('o4')?.kill();
@@ -213,7 +213,7 @@ class MixedPool {
     });
   }
 
-  async #sleep(name: string, areAlive: () => Promise<boolean>): Promise<void> {
+  async #pause(name: string, areAlive: () => Promise<boolean>): Promise<void> {
     const fromMs = wallMs();
     const remote = this.#ours.get(name) as Remote;
     const before = await remote.call<MemberView>('view', name);
