@@ -72,8 +72,10 @@ export class Story {
       view.act(`a client sends ${rates.writesPerSecond} writes and ${rates.readsPerSecond} reads per second`);
       await this.#awaitLeases();
       await cluster.sleep(Math.max(2000, seconds * 250) - elapsed());
+      // On a busy machine, an election may be in progress.
+      await cluster.until('there is a leader to kill', () => this.state.leader !== null, bounds.agree);
       const founders = this.state.voters;
-      let victim = this.state.leader ?? cluster.nodeIds[0] ?? '';
+      let victim = this.state.leader ?? '';
       const killedMs = wallNowMs();
       cluster.kill(victim, 'the leader');
       await this.#recover(victim, killedMs, times);
