@@ -57,10 +57,8 @@ const ready = (data: string, count: number): Promise<void> =>
   );
 
 const nodeLine = (n: number, data: string): string =>
-  step('cluster node --id n1')
-    .replace('--id n1', `--id n${n}`)
-    .replace('--bind 127.0.0.1', `--bind 127.0.0.${n}`)
-    .replace(/certs\/n1\./g, `certs/n${n}.`)
+  step('cluster node --secrets')
+    .replace('--bind :', `--id n${n} --bind 127.0.0.${n}:`)
     .replace('/var/lib/shop', data);
 
 it('creates a three-node cluster, and another one from its backup', async () => {

@@ -13,8 +13,9 @@ const guides = ['deploy', 'backups']
   .join('')
   .replaceAll('\\\n', '')
   .replaceAll('10.0.0.', subnet)
-  .replaceAll(/\/var\/lib\/(?:db\/)?|\/backup\//g, '')
-  .split('\n');
+  .replaceAll(/\/var\/lib\/|\/backup\//g, '')
+  .split('\n')
+  .map((line) => line.trim());
 const linesOf = (start: string): string[] => guides.filter((line) => line.startsWith(start));
 const wordsOf = (line = ''): string[] => [
   ...clusterCommand,
@@ -60,12 +61,12 @@ const hosts = numbers.map((n) => `${subnet}${n}`);
 const patiently = { timeout: 120_000, interval: 100 };
 
 async function startNodes(...flags: readonly string[]): Promise<void> {
-  const line = `${linesOf('cluster node --id n1')[0]} ${linesOf('--sql ')[0]}`;
+  const line = `${linesOf('cluster node --secrets')[0]} --id n1 ${linesOf('--sql ')[0]}`;
   const nodes = numbers.map((n) => {
     const own = line
       .replaceAll('n1', `n${n}`)
       .replace('--data shop', `--data n${n}`)
-      .replaceAll(/(--bind|--sql) [\d.]+/g, `$1 ${subnet}${n}`);
+      .replaceAll(/(--bind|--sql) [\d.]*/g, `$1 ${subnet}${n}`);
     return processes.start(...wordsOf(own), '--admin', `${subnet}${n}`, ...flags);
   });
   await vi.waitFor(async () => {
@@ -84,17 +85,18 @@ it('every row that was acknowledged before a backup survives the loss of all thr
   await vi.waitFor(() => expect(writer.output).toMatch(/(?:^\d+\n){100}/m), patiently);
 
   const before = acknowledged();
-  expect(await processes.run(...wordsOf(linesOf('cluster backup n1 monday')[0]))).toMatch(
-    /index \d+, taken on n1 at 20/,
-  );
+  expect(
+    await processes.run(...wordsOf(linesOf('cluster backup shop monday')[0]?.replace('shop', 'n1'))),
+  ).toMatch(/index \d+, taken on n1 at 20/);
   await vi.waitFor(() => expect(acknowledged().length).toBeGreaterThan(before.length), patiently);
   await processes.kill();
   for (const n of numbers) rmSync(join(project.directory, `n${n}`), { recursive: true, maxRetries: 5 });
 
   await processes.run(...wordsOf(linesOf('cluster backup verify')[0]));
-  const restores = linesOf('cluster restore monday').filter((line) => line.includes('m1,m2,m3'));
-  expect(restores).toHaveLength(3);
-  await Promise.all(restores.map((line) => processes.run(...wordsOf(line.replaceAll(/\bm(?=\d)/g, 'n')))));
+  const [restore = ''] = linesOf('cluster restore monday shop');
+  await Promise.all(
+    numbers.map((n) => processes.run(...wordsOf(restore.replace('shop --id n1', `n${n} --id n${n}`)))),
+  );
   await startNodes('--bootstrap', 'never');
   const answers = (await processes.run(process.execPath, 'app.js', 'read', ...hosts)).trim().split('\n');
   expect(answers).toHaveLength(3);
