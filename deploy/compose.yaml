@@ -20,7 +20,7 @@ x-settings: &settings
   CLUSTER_TLS_CA: /certs/authority.crt
   CLUSTER_GOSSIP_KEYS_FILE: /certs/gossip.key
   # `docker compose down` stops all at once: none has to wait for the others.
-  CLUSTER_SPARE_MS: 0
+  CLUSTER_LEAVE_QUORUM_WAIT_MS: 0
 services:
   db-0:
     <<: *node

@@ -66,7 +66,7 @@ spec:
     metadata:
       labels: { app: db }
     spec:
-      # Above the sum of CLUSTER_SQL_DRAIN_DELAY_MS, 10 s for open transactions, CLUSTER_SPARE_MS and the time to hand over sessions.
+      # Above the sum of CLUSTER_SQL_DRAIN_DELAY_MS, 10 s for open transactions, CLUSTER_LEAVE_QUORUM_WAIT_MS and the time to hand over sessions.
       terminationGracePeriodSeconds: 120
       enableServiceLinks: false
       securityContext:

@@ -35,7 +35,7 @@ async function replica(nodeId: string, dataDir: string) {
   const cron = new Cron('* * * * * *', () => {
     for (const tick of cron.nextRuns(10, last).filter((due) => due <= new Date())) {
       last = tick;
-      manager.leases.once('report', tick, () => sendReport(tick)).catch(console.error);
+      manager.locks.once('report', tick, () => sendReport(tick)).catch(console.error);
     }
   });
 

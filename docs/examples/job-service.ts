@@ -27,7 +27,7 @@ async function startNode(nodeId: string, seed?: ClusterNetworkManager) {
 
 /** Waits to become the only worker, and then runs the open jobs each time a node announces new ones. */
 async function becomeWorker(manager: ClusterNetworkManager) {
-  const lock = await manager.leases.acquire('worker');
+  const lock = await manager.locks.acquire('worker');
   lock.signal.addEventListener('abort', () => void lock.release()); // the lock is lost, or this node is leaving
   const runJobs = async () => {
     if (!lock.isHeld()) throw new Error('This node is no longer the worker.');
@@ -41,7 +41,7 @@ async function becomeWorker(manager: ClusterNetworkManager) {
 
 async function submit(manager: ClusterNetworkManager, name: string) {
   await manager.query('INSERT INTO jobs (name) VALUES (?)', { params: [name], timeoutMs });
-  const worker = await manager.leases.holder('worker');
+  const worker = await manager.locks.holder('worker');
   if (worker !== null)
     await manager.sendMessage(worker.nodeId, { kind: 'Custom', topic: 'jobs' }, { timeoutMs });
 }

@@ -71,7 +71,7 @@ const manager = await ClusterNetworkManager.create({
   voters: ['first'],
   ...(seed === undefined ? { nodeId: 'first' } : {}),
   participants: { east: postgres(east), west: postgres(west) },
-  coordination: { lifeTtlMs: 2000 }, // how long a dead coordinator keeps its transactions
+  coordination: { leaseTtlMs: 2000 }, // how long a dead coordinator keeps its transactions
 });
 await manager.start();
 

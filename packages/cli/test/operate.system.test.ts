@@ -167,16 +167,19 @@ it('`node` exits with 3 when another process has its name', async () => {
   expect(code).toBe(3);
 });
 
-it('`remove --bar` bans a node permanently, and `revoke` a client', async () => {
+it('`remove --revoke` bans a node permanently, and `revoke` a client', async () => {
   const [a, b] = nodes as [ClusterNetworkManager, ClusterNetworkManager];
   await a.query('CREATE TABLE IF NOT EXISTS secrets (text)');
-  expect(await cluster('remove', 'b', '--bar', '--data', dataOf('a'))).toMatchObject({ code: 0, err: '' });
+  expect(await cluster('remove', 'b', '--revoke', '--data', dataOf('a'))).toMatchObject({ code: 0, err: '' });
   for (const sql of ['SELECT * FROM secrets', 'INSERT INTO secrets VALUES (1)'])
     await expect(b.query(sql, { timeoutMs: 500 })).rejects.toMatchObject({ name: 'ClusterError' });
   expect(await cluster('revoke', 'client/web', '--data', dataOf('a'))).toMatchObject({
     code: 0,
     out: 'client/web is revoked\n',
   });
+  expect(a.revoked()).toEqual(['client/web', 'node/b']);
+  await a.readmit('node/b');
+  expect(await cluster('remove', 'b', '--bar', '--data', dataOf('a'))).toMatchObject({ code: 0, err: '' });
   expect(a.revoked()).toEqual(['client/web', 'node/b']);
   expect(await cluster('revoke', 'web', '--data', dataOf('a'))).toMatchObject({ code: 2 });
 });

@@ -1,4 +1,5 @@
 /** Coordination settings: the control store's backend, and the TTL of node leases. */
+import { resolveAliases, withAliases } from '@cluster/core';
 import * as z from 'zod';
 
 const pem = z.string().min(1);
@@ -34,24 +35,26 @@ export type EtcdConfig = z.output<typeof etcdConfigSchema>;
 /** Schema of the coordination settings. `false` disables coordination. */
 export const coordinationConfigSchema = z.union([
   z.literal(false),
-  z.strictObject({
-    lifeTtlMs: z
-      .number()
-      .min(200)
-      .max(600_000)
-      .default(4000)
-      .describe(
-        'TTL of a node lease: how long an unresponsive node keeps its sessions and locks. 300 suits a LAN.',
-      )
-      .meta({ unit: 'ms' }),
-    lives: z
-      .enum(['needed', 'always'])
-      .default('needed')
-      .describe(
-        '`always`: every node holds a lease, so every node failure is reported as a failover, even if the node owned nothing.',
-      ),
-    etcd: etcdConfigSchema.optional().describe('Uses an etcd cluster (3.4 or newer) as the control store.'),
-  }),
+  z.strictObject(
+    withAliases({
+      lifeTtlMs: z
+        .number()
+        .min(200)
+        .max(600_000)
+        .default(4000)
+        .describe(
+          'TTL of a node lease: how long an unresponsive node keeps its sessions and locks. 300 suits a LAN.',
+        )
+        .meta({ unit: 'ms' }),
+      lives: z
+        .enum(['needed', 'always'])
+        .default('needed')
+        .describe(
+          '`always`: every node holds a lease, so every node failure is reported as a failover, even if the node owned nothing.',
+        ),
+      etcd: etcdConfigSchema.optional().describe('Uses an etcd cluster (3.4 or newer) as the control store.'),
+    }),
+  ),
 ]);
 
 /** Coordination settings with defaults applied. */
@@ -61,6 +64,8 @@ export type CoordinationConfig = Exclude<z.output<typeof coordinationConfigSchem
 export const coordinationSettings = (
   config: z.output<typeof coordinationConfigSchema> | undefined,
 ): CoordinationConfig | null => {
-  const settings = coordinationConfigSchema.parse(config ?? {});
+  const settings = coordinationConfigSchema.parse(
+    resolveAliases(coordinationConfigSchema, config ?? {}, 'MANAGER_CONFIG_INVALID'),
+  );
   return settings === false ? null : settings;
 };

@@ -35,7 +35,7 @@ export const leasesErrors = {
   },
   MANAGER_LEASE_TIMEOUT: {
     fault: 'environment',
-    advice: 'The lock was held for the whole timeout; `leases.holder()` names the holder. No state changed.',
+    advice: 'The lock was held for the whole timeout; `locks.holder()` names the holder. No state changed.',
     retry: 'safe',
   },
   MANAGER_UPGRADE_UNFINISHED: {

@@ -6,6 +6,6 @@ it('the example of the README runs without the manager', () =>
     expect(example).not.toContain('@cluster/manager');
     expect(printed).toEqual([
       ['for two:', null],
-      ['a higher fence:', true],
+      ['a higher token:', true],
     ]);
   }));

@@ -4,6 +4,7 @@
  */
 export { type BrokenConstraint, brokenConstraint, type CallOptions } from '@cluster/core';
 export type {
+  FencingToken,
   HeldLease,
   Jobs,
   LeaseHolder,

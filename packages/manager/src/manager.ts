@@ -1,6 +1,6 @@
 /** The public API of a node. It validates arguments and delegates to the features that `runtime.ts` connects. */
 import { type Address, type CallOptions, type Clients, rules, throwIfAborted } from '@cluster/core';
-import type { Locks } from '@cluster/leases';
+import type { FencingToken, Locks } from '@cluster/leases';
 import type { Sessions } from '@cluster/sessions';
 import {
   type AppliedEntry,
@@ -72,10 +72,12 @@ export class PortableManager implements AsyncDisposable {
   /** Stateful sessions: each has one owner node and a backup replica on another. */
   readonly sessions: Sessions;
   /** Distributed locks with fencing tokens, and jobs that run on one node. */
+  readonly locks: Locks<FencingToken>;
+  /** The former name of `locks`. */
   readonly leases: Locks;
   /** Atomic transactions across several databases. */
   readonly transactions: Transactions;
-  /** The Raft leader, as this node sees it. Using it permanently disables quiescence, unless `raft.rests` is set. */
+  /** The Raft leader, as this node sees it. Using it permanently disables quiescence, unless `raft.quiesce` is set. */
   readonly leadership: Leadership;
   /** One key-value map per node. Each node writes its own map, and gossip replicates it to all. */
   readonly metadata: ClusterMetadata;
@@ -108,7 +110,7 @@ export class PortableManager implements AsyncDisposable {
       (call) => this.#nodeSessions(call).service,
       environment.tracing && ((work) => this.#traced(() => callSpan('session'), work)),
     );
-    this.leases = new LeaseAccess(
+    this.leases = this.locks = new LeaseAccess(
       (call) =>
         (runtime.running(call).components.coordination ?? controlStoreMissing(call)).coordination.leases,
     );
@@ -611,7 +613,7 @@ export class PortableManager implements AsyncDisposable {
   /**
    * Adds a node to the Raft groups. The node must be running and have joined. It receives all data as a learner, and
    * becomes a voter once it has nearly caught up; with `voter: false` it stays a learner. Call it on any node: a
-   * gateway forwards it to a voter. Idempotent. Default timeout: `rosterTimeoutMs`, renewed while the node receives a
+   * gateway forwards it to a voter. Idempotent. Default timeout: `membershipTimeoutMs`, renewed while the node receives a
    * snapshot.
    * @throws ClusterError `RAFT_CHANGE_INVALID`; `MANAGER_CHANGE_UNFINISHED` after the timeout, when the change may
    * still complete; `MANAGER_NOT_VOTER` on a gateway that knows no voter of this version; or a transport error if the
@@ -630,7 +632,7 @@ export class PortableManager implements AsyncDisposable {
    * `leave()` migrates its sessions. Until then it serves as a gateway, and may be added again. A node that is dead or
    * has left is also removed from every member list. With `voters.expect`, a spare is promoted first, if there is one.
    * A removal that would cost the quorum is refused immediately. Call it on any node. Idempotent. Default timeout:
-   * `rosterTimeoutMs`.
+   * `membershipTimeoutMs`.
    * @param options `bar` also revokes the node's certificates. `mustExist` rejects a name that the cluster does not
    * know, instead of logging a warning.
    * @throws ClusterError as {@link PortableManager.addNode}; `RAFT_CHANGE_INVALID` for the last voter;
@@ -685,7 +687,7 @@ export class PortableManager implements AsyncDisposable {
    * the leave. Later calls are rejected. Call `stop()` afterwards, also after an error. Takes at most
    * `leaveTimeoutMs`.
    *
-   * With `spareMs`, a voter first waits until the other voters form a quorum without it; meanwhile it keeps serving
+   * With `leaveQuorumWaitMs`, a voter first waits until the other voters form a quorum without it; meanwhile it keeps serving
    * but is not ready. It checks again after a long drain.
    * @param options `signal` cancels the wait for the quorum.
    * @throws ClusterError `MANAGER_LEAVE_CUT_SHORT`, which names the sessions that were lost because of the timeout.

@@ -202,7 +202,7 @@ export class Runtime {
     return leadershipOf(this.#dataLog);
   }
 
-  /** The application may act on leadership changes, so it must learn of them promptly. An explicit `raft.rests` takes precedence. */
+  /** The application may act on leadership changes, so it must learn of them promptly. An explicit `raft.quiesce` takes precedence. */
   disableQuiescence(): void {
     this.#isQuiescenceDisabled = this.#environment.config.raft['rests'] === undefined;
     if (this.#isQuiescenceDisabled) this.node?.replicas.openLog?.stayAwake();

@@ -68,20 +68,17 @@ const needsRunning: Uses<ClusterNetworkManager> = {
     (m, options) => m.sessions.migrate('s', 'n2', options),
     (m) => m.sessions.migrate('s', wrong),
   ],
-  'leases.acquire': [(m, options) => m.leases.acquire('job', options), (m) => m.leases.acquire(wrong)],
-  'leases.tryAcquire': [
-    (m, options) => m.leases.tryAcquire('job', options),
-    (m) => m.leases.tryAcquire(wrong),
+  'locks.acquire': [(m, options) => m.locks.acquire('job', options), (m) => m.locks.acquire(wrong)],
+  'locks.tryAcquire': [(m, options) => m.locks.tryAcquire('job', options), (m) => m.locks.tryAcquire(wrong)],
+  'locks.holder': [(m) => m.locks.holder('job'), (m) => m.locks.holder(wrong)],
+  'locks.watch': [(m, options) => m.locks.watch('job', options).next(), (m) => m.locks.watch(wrong)],
+  'locks.singleton': [
+    (m, options) => m.locks.singleton('job', nothing, options),
+    (m) => m.locks.singleton('job', wrong),
   ],
-  'leases.holder': [(m) => m.leases.holder('job'), (m) => m.leases.holder(wrong)],
-  'leases.watch': [(m, options) => m.leases.watch('job', options).next(), (m) => m.leases.watch(wrong)],
-  'leases.singleton': [
-    (m, options) => m.leases.singleton('job', nothing, options),
-    (m) => m.leases.singleton('job', wrong),
-  ],
-  'leases.once': [
-    (m, options) => m.leases.once('job', 1, nothing, options),
-    (m) => m.leases.once('job', 1, wrong),
+  'locks.once': [
+    (m, options) => m.locks.once('job', 1, nothing, options),
+    (m) => m.locks.once('job', 1, wrong),
   ],
   'transactions.begin': [(m, options) => m.transactions.begin(options), (m) => m.transactions.begin(wrong)],
   'transactions.run': [
@@ -207,7 +204,8 @@ describe('a manager', () => {
   test('has no method that is missing from these lists', async () => {
     const { manager } = await inState('created');
     const listed = [...Object.keys({ ...needsRunning, ...always }), ...changesState, ...internal];
-    expect(namesOf(manager)).toEqual(listed.sort());
+    expect(manager.leases).toBe(manager.locks);
+    expect(namesOf(manager).filter((name) => !name.startsWith('leases.'))).toEqual(listed.sort());
   });
 
   test.each<[State, string]>([

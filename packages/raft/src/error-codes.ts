@@ -29,7 +29,7 @@ export const raftErrors = {
     'The session no longer has a result for this sequence. This attempt was not applied.',
   RAFT_SESSION_EXPIRED: 'The session has expired. This attempt was not applied.',
   RAFT_SESSION_INVALID: "The session's client ID or sequence is invalid.",
-  RAFT_SNAPSHOTS_NOT_SUPPORTED: 'The state machine has no `images`, or there is no snapshot storage.',
+  RAFT_SNAPSHOTS_NOT_SUPPORTED: 'The state machine has no `snapshots`, or there is no snapshot storage.',
   RAFT_SNAPSHOT_DAMAGED: 'The snapshot file is corrupt.',
   RAFT_SNAPSHOT_FAILED: 'The snapshot failed. The replica continues without compacting its log.',
   RAFT_SNAPSHOT_MISSING: 'The Raft log has been compacted, but the snapshot is missing.',

@@ -11,7 +11,7 @@ export function logDamaged(path: string, offset: number, problem: string): Clust
     code: 'RAFT_LOG_DAMAGED',
     fault: 'environment',
     message: `The Raft log is corrupt in ${path} at offset ${offset}: ${problem}.`,
-    advice: `The node does not start, because it knows of no other voter that could replace the lost entries. ${startEmpty} Otherwise restore the file from an exact copy. \`cluster wal <dataDir>\` or inspectLog() shows the intact part, and --cut or cutLog() truncates the rest.`,
+    advice: `The node does not start, because it knows of no other voter that could replace the lost entries. ${startEmpty} Otherwise restore the file from an exact copy. \`cluster wal <dataDir>\` or inspectLog() shows the intact part, and --truncate or cutLog() truncates the rest.`,
     retry: 'useless',
   });
 }
@@ -51,8 +51,9 @@ export const snapshotsNotSupported = (): ClusterError =>
     code: 'RAFT_SNAPSHOTS_NOT_SUPPORTED',
     fault: 'caller',
     message:
-      'Snapshots are not supported: the state machine has no `images`, or the replica has no snapshot storage.',
-    advice: 'Implement `images` in the state machine, and pass the port `snapshots`.',
+      'Snapshots are not supported: the state machine has no `snapshots`, or the replica has no snapshot storage.',
+    advice:
+      'Implement `snapshots` in the state machine, and pass a snapshot storage as the port `snapshots`.',
   });
 
 export const snapshotMissing = (groupId: number, index: number, appliedIndex: number): ClusterError =>

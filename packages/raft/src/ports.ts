@@ -89,6 +89,8 @@ export interface StateMachine {
    */
   readonly sharedCommands?: boolean | undefined;
   /** Takes and installs snapshots. Without it, the log is never compacted. */
+  readonly snapshots?: StateImages | undefined;
+  /** The former name of `snapshots`. If both are set, this one is used. */
   readonly images?: StateImages | undefined;
   /**
    * Registers the listener that the state machine calls when it finds its stored state corrupt. The replica calls this
@@ -248,7 +250,7 @@ export interface RaftPorts {
   readonly channel: RaftChannel;
   readonly storage: LogStorage;
   readonly stateMachine: StateMachine;
-  /** Stores snapshots. Without it, or without the state machine's `images`, the log is never compacted. */
+  /** Stores snapshots. Without it, or without the state machine's `snapshots`, the log is never compacted. */
   readonly snapshots?: SnapshotStorage | undefined;
   /** Seed of the random election timeouts. It has to differ between nodes. */
   readonly seed: number;

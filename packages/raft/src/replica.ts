@@ -150,7 +150,9 @@ export class RaftReplica {
       takesSnapshots,
       snapshotEntriesMax,
       snapshotPieceBytesMax:
-        config.snapshotPieceBytes ?? Math.min(defaultSnapshotPieceBytesMax, this.config.commandBytesMax),
+        config.snapshotChunkBytes ??
+        config.snapshotPieceBytes ??
+        Math.min(defaultSnapshotPieceBytesMax, this.config.commandBytesMax),
       rests,
       asksForAll: true,
       awaitsFormerLeader: true,

@@ -4,7 +4,7 @@
  * The adapter reports an empty state at every start. The replica then installs its latest snapshot, which also holds
  * the client sessions, and replays the Raft log after it. So the application stores neither an index nor sessions.
  */
-import { complete, isPromise, rules, runTask, type Task, wait } from '@cluster/core';
+import { complete, isPromise, rules, runTask, snapshotsOf, type Task, wait } from '@cluster/core';
 import { stateMachineFailed } from './errors.ts';
 import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMachine } from './ports.ts';
 
@@ -12,7 +12,8 @@ import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMach
 export const isSimple = (given: StateMachine | SimpleStateMachine): given is SimpleStateMachine =>
   typeof (given as SimpleStateMachine).snapshot === 'function' &&
   given.apply.length < 2 &&
-  !('images' in given);
+  !('images' in given) &&
+  snapshotsOf(given as StateMachine) === undefined;
 
 /** Converts `{ apply, snapshot, restore }` to the port, for one start of a replica. A port is returned unchanged. */
 export const toStateMachine = (given: StateMachine | SimpleStateMachine, groupId = 0): StateMachine =>

@@ -12,6 +12,7 @@ import {
   isPromise,
   type Logger,
   rules,
+  snapshotsOf,
   type TimerHandle,
 } from '@cluster/core';
 import { copyOf } from './bytes.ts';
@@ -50,32 +51,32 @@ export class StateMachineCaller implements StateMachine {
     this.#options = options;
     const { stateMachine: given, groupId } = options;
     this.#stateMachine = isSimple(given) ? new SimpleStateMachineAdapter(given, groupId) : given;
-    const { images } = this.#stateMachine;
+    const images = snapshotsOf(this.#stateMachine);
     this.images = images && {
       take: (done) =>
         this.#call<ByteSource>(
-          'images.take()',
+          'snapshots.take()',
           (answer) => images.take(answer),
           isAny,
           (taken) => done(taken.ok ? { ok: true, value: this.#guarded(taken.value) } : taken),
         ),
       install: (meta, image, done) =>
-        this.#call('images.install()', (answer) => images.install(meta, image, answer), isAny, done),
+        this.#call('snapshots.install()', (answer) => images.install(meta, image, answer), isAny, done),
       // It runs beside the batches, so it is not the call in flight.
       flush: (done) =>
         this.#guard(
-          'images.flush()',
+          'snapshots.flush()',
           (answer) =>
-            images.flush ? images.flush(answer) : answer(this.#failure('images.flush()', 'it is missing')),
+            images.flush ? images.flush(answer) : answer(this.#failure('snapshots.flush()', 'it is missing')),
           isAny,
           done,
         ),
     };
   }
 
-  /** Whether the state machine offers `images.flush` at the moment. */
+  /** Whether the state machine offers `snapshots.flush` at the moment. */
   get flushes(): boolean {
-    return this.#stateMachine.images?.flush !== undefined;
+    return snapshotsOf(this.#stateMachine)?.flush !== undefined;
   }
 
   onCorruption(listener: (reason: string) => void): void {

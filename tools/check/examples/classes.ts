@@ -100,7 +100,7 @@ await manager.removeNode('n2');
 console.log(manager.leadership.status().leaderId); // → n1
 //: rollingRestart
 //: sessions
-//: leases
+//: locks
 //: transactions
 //: quorum
 
@@ -194,21 +194,21 @@ await transaction.abort();
 console.log(await manager.transactions.inDoubt()); // → []
 //: force
 
-//# manager.leases: Locks
+//# manager.locks: Locks
 //## Hold a name
 //: acquire
-const lease = await manager.leases.acquire('nightly-report', { timeoutMs: 30_000 });
-if (lease.isHeld()) console.log('mine'); // → mine
+const lock = await manager.locks.acquire('nightly-report', { timeoutMs: 30_000 });
+if (lock.isHeld()) console.log('mine'); // → mine
 //: tryAcquire
-console.log(await n2.leases.tryAcquire('nightly-report')); // → null
-await lease.release();
+console.log(await n2.locks.tryAcquire('nightly-report')); // → null
+await lock.release();
 //## Run a job on one node
 //: once
-console.log(await manager.leases.once('report', '2030-01-01', () => 'sent')); // → { ran: true, value: 'sent' }
+console.log(await manager.locks.once('report', '2030-01-01', () => 'sent')); // → { ran: true, value: 'sent' }
 //: singleton
 //## Look at it
 //: holder
-console.log(await manager.leases.holder('nightly-report')); // → null
+console.log(await manager.locks.holder('nightly-report')); // → null
 //: watch
 
 //# ClusterClient

@@ -8,12 +8,16 @@ const dataDirDefault = 'cluster-data';
 export const localDataDir = (): string => process.env['CLUSTER_DATA_DIR'] ?? dataDirDefault;
 
 /** An orchestrator may stop one node while another one is down. */
-const spareMsDefault = 60_000;
+const leaveQuorumWaitMsDefault = 60_000;
 /** Of several nodes on one machine, the first one gets it. */
 const adminDefault = { bind: '127.0.0.1:7948', required: false };
 
 export async function withDatabase(settings: CreateOptions): Promise<CreateOptions> {
-  const { dataDir = dataDirDefault, spareMs = spareMsDefault, admin } = settings;
+  const {
+    dataDir = dataDirDefault,
+    leaveQuorumWaitMs = settings.spareMs ?? leaveQuorumWaitMsDefault,
+    admin,
+  } = settings;
   // Large sorts and VACUUM need temporary files, and /tmp may be read-only or in memory. SQLite reads this when it is loaded.
   process.env['SQLITE_TMPDIR'] ??= resolve(dataDir);
   const { sqlite } = await import('@cluster/sql');
@@ -21,7 +25,7 @@ export async function withDatabase(settings: CreateOptions): Promise<CreateOptio
     ...settings,
     ...(await votersOf({ ...settings, dataDir })),
     dataDir,
-    spareMs,
+    leaveQuorumWaitMs,
     database: sqlite({ dir: join(dataDir, 'sql') }),
     admin: admin?.bind === undefined ? adminDefault : admin,
   };

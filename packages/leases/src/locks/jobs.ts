@@ -23,7 +23,7 @@ export interface OnceRun {
 export type OnceResult<T> = { readonly ran: true; readonly value: T } | { readonly ran: false };
 
 /** Jobs that run on one of several nodes. */
-export interface Jobs {
+export interface Jobs<Token = unknown> {
   /**
    * Runs the job on one node at a time. It waits for the lock `name`, calls the job, aborts the job's signal when the lock is lost, and
    * campaigns again once the job has settled. A job that returns keeps the lock until its signal aborts. If it throws, the error is logged
@@ -33,7 +33,7 @@ export interface Jobs {
    */
   singleton(
     name: string,
-    job: (run: SingletonRun) => unknown,
+    job: (run: SingletonRun & Token) => unknown,
     options?: Pick<CallOptions, 'signal'>,
   ): Promise<void>;
   /**
@@ -67,7 +67,7 @@ const key: ValueRule = {
 export const jobCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   arguments: { name: lockName, key, job: rules.callable },
   options: {
-    'leases.singleton': { signal: rules.signal },
-    'leases.once': { ...waitRules, rememberMs: rules.whole(10_000) },
+    'locks.singleton': { signal: rules.signal },
+    'locks.once': { ...waitRules, rememberMs: rules.whole(10_000) },
   },
 });

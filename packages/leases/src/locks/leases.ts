@@ -20,6 +20,14 @@ import type { Line } from './lock-queues.ts';
 import { type LeasesOptions, NodeJobs } from './node-jobs.ts';
 import type { SingletonRun } from './singletons.ts';
 
+/** The standard name of `fence`. Held locks, holders and singleton runs have both. */
+export interface FencingToken {
+  /**
+   * Increases with each holder of a lock. Pass it to the protected resource, which must reject a token lower than the highest it has seen.
+   */
+  readonly fencingToken: number;
+}
+
 /** The holder of a lock. */
 export interface LeaseHolder {
   readonly nodeId: string;
@@ -55,33 +63,36 @@ export interface HeldLease extends AsyncDisposable {
 export const leaseCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   arguments: { name: lockName },
   options: {
-    'leases.acquire': waitRules,
-    'leases.tryAcquire': { signal: rules.signal },
-    'leases.watch': { signal: rules.signal },
+    'locks.acquire': waitRules,
+    'locks.tryAcquire': { signal: rules.signal },
+    'locks.watch': { signal: rules.signal },
   },
 });
 
-/** Distributed locks with fencing tokens. */
-export interface NamedLeases {
+/** Distributed locks with fencing tokens. `Token` is {@link FencingToken} in `manager.locks`. */
+export interface NamedLeases<Token = unknown> {
   /**
    * Waits until this caller holds the lock. Callers acquire it in request order, also within one process.
    * @param options `signal` and `timeoutMs` cancel the wait; by default there is no timeout.
    * @throws ClusterError `MANAGER_LEASE_TIMEOUT`, `MANAGER_ABORTED`
    */
-  acquire(name: string, options?: CallOptions): Promise<HeldLease>;
+  acquire(name: string, options?: CallOptions): Promise<HeldLease & Token>;
   /** Acquires the lock without waiting. Null if another caller holds it. */
-  tryAcquire(name: string, options?: Pick<CallOptions, 'signal'>): Promise<HeldLease | null>;
+  tryAcquire(name: string, options?: Pick<CallOptions, 'signal'>): Promise<(HeldLease & Token) | null>;
   /** The current holder. Null if the lock is free. */
-  holder(name: string): Promise<LeaseHolder | null>;
+  holder(name: string): Promise<(LeaseHolder & Token) | null>;
   /** Yields the current holder, then each change. A slow consumer gets only the latest. */
-  watch(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<LeaseHolder | null>;
+  watch(
+    name: string,
+    options?: Pick<CallOptions, 'signal'>,
+  ): AsyncIterableIterator<(LeaseHolder & Token) | null>;
 }
 
-/** Distributed locks, and the jobs that they coordinate. */
-export interface Locks extends NamedLeases, Jobs {}
+/** Distributed locks, and the jobs that they coordinate. `Token` adds `fencingToken` to each lock, holder and singleton run. */
+export interface Locks<Token = unknown> extends NamedLeases<Token>, Jobs<Token> {}
 
 /** The distributed locks of one node. */
-export class Leases implements Locks {
+export class Leases implements Locks<FencingToken> {
   readonly #options: ClaimsOptions;
   /** The callback-based layer under these methods. */
   readonly claims: Claims;
@@ -101,16 +112,19 @@ export class Leases implements Locks {
     this.#jobs = new NodeJobs(options, this.claims, (interrupt) => this.#track(interrupt));
   }
 
-  async acquire(name: string, options: CallOptions = {}): Promise<HeldLease> {
-    leaseCalls.check('leases.acquire', { name }, options);
+  async acquire(name: string, options: CallOptions = {}): Promise<HeldLease & FencingToken> {
+    leaseCalls.check('locks.acquire', { name }, options);
     const lease = await this.#claim(name, options, true);
     if (lease === null)
       throw leasesError('MANAGER_INTERNAL', `The blocking claim on lock ${name} ended without acquiring it.`);
     return lease;
   }
 
-  async tryAcquire(name: string, options: Pick<CallOptions, 'signal'> = {}): Promise<HeldLease | null> {
-    leaseCalls.check('leases.tryAcquire', { name }, options);
+  async tryAcquire(
+    name: string,
+    options: Pick<CallOptions, 'signal'> = {},
+  ): Promise<(HeldLease & FencingToken) | null> {
+    leaseCalls.check('locks.tryAcquire', { name }, options);
     // A lock that is held costs a read, and no claim.
     const { signal } = options;
     throwIfAborted(signal);
@@ -122,19 +136,22 @@ export class Leases implements Locks {
     return this.#claim(name, { signal }, false);
   }
 
-  async holder(name: string): Promise<LeaseHolder | null> {
-    leaseCalls.check('leases.holder', { name });
+  async holder(name: string): Promise<(LeaseHolder & FencingToken) | null> {
+    leaseCalls.check('locks.holder', { name });
     return holderIn(await toPromise<Line>((done) => this.claims.read(name, done)));
   }
 
-  watch(name: string, options: Pick<CallOptions, 'signal'> = {}): AsyncIterableIterator<LeaseHolder | null> {
-    leaseCalls.check('leases.watch', { name }, options);
+  watch(
+    name: string,
+    options: Pick<CallOptions, 'signal'> = {},
+  ): AsyncIterableIterator<(LeaseHolder & FencingToken) | null> {
+    leaseCalls.check('locks.watch', { name }, options);
     return interruptible(options.signal, (signal) => this.#watch(name, signal));
   }
 
   singleton(
     name: string,
-    job: (run: SingletonRun) => unknown,
+    job: (run: SingletonRun & FencingToken) => unknown,
     options?: Pick<CallOptions, 'signal'>,
   ): Promise<void> {
     return this.#jobs.singleton(name, job, options);
@@ -186,7 +203,11 @@ export class Leases implements Locks {
     };
   }
 
-  #claim(name: string, { signal, timeoutMs }: CallOptions, waits: boolean): Promise<HeldLease | null> {
+  #claim(
+    name: string,
+    { signal, timeoutMs }: CallOptions,
+    waits: boolean,
+  ): Promise<(HeldLease & FencingToken) | null> {
     throwIfAborted(signal);
     const lost = new AbortController();
     return new Promise((resolve, reject) => {
@@ -213,7 +234,15 @@ export class Leases implements Locks {
           const release = (): Promise<void> =>
             new Promise<void>((released) => releaseClaim(this.#options.lease, claim, released)).then(forget);
           const isHeld = (): boolean => claim.isHeld();
-          resolve({ name, fence, signal: lost.signal, isHeld, release, [Symbol.asyncDispose]: release });
+          resolve({
+            name,
+            fence,
+            fencingToken: fence,
+            signal: lost.signal,
+            isHeld,
+            release,
+            [Symbol.asyncDispose]: release,
+          });
         },
         lost: () => {
           forget();
@@ -242,9 +271,12 @@ export class Leases implements Locks {
     });
   }
 
-  async *#watch(name: string, signal: AbortSignal | undefined): AsyncIterableIterator<LeaseHolder | null> {
-    let latest: LeaseHolder | null | undefined;
-    let notified: LeaseHolder | null | undefined;
+  async *#watch(
+    name: string,
+    signal: AbortSignal | undefined,
+  ): AsyncIterableIterator<(LeaseHolder & FencingToken) | null> {
+    let latest: (LeaseHolder & FencingToken) | null | undefined;
+    let notified: (LeaseHolder & FencingToken) | null | undefined;
     let wake = (): void => undefined;
     const wakeReader = (): void => wake();
     this.#readers.add(wakeReader);
@@ -284,8 +316,10 @@ const storeTimedOut = (name: string, timeoutMs: number): ClusterError =>
     },
   );
 
-function holderIn({ places }: Line): LeaseHolder | null {
+function holderIn({ places }: Line): (LeaseHolder & FencingToken) | null {
   const [first] = places.values();
   if (first === undefined) return null;
-  return { nodeId: nodeOfLease(first.by), fence: first.fence, waiting: places.size - 1 };
+  const holder = { nodeId: nodeOfLease(first.by), fence: first.fence, waiting: places.size - 1 };
+  // Not enumerable, because released programs compare and serialize a holder as a whole.
+  return Object.defineProperty(holder, 'fencingToken', { value: first.fence }) as LeaseHolder & FencingToken;
 }

@@ -61,10 +61,10 @@ export class NodeJobs implements Jobs {
 
   async singleton(
     name: string,
-    job: (run: SingletonRun) => unknown,
+    job: (run: SingletonRun & { readonly fencingToken: number }) => unknown,
     options: Pick<CallOptions, 'signal'> = {},
   ): Promise<void> {
-    jobCalls.check('leases.singleton', { name, job }, options);
+    jobCalls.check('locks.singleton', { name, job }, options);
     if (options.signal?.aborted === true) return;
     let stop: () => void;
     const untrack = this.#track(() => stop());
@@ -79,7 +79,7 @@ export class NodeJobs implements Jobs {
         run: (run, settled) =>
           void Promise.resolve()
             // The signal may have aborted meanwhile, and a listener that the job adds would never be called.
-            .then(() => run.signal.aborted || job(run))
+            .then(() => run.signal.aborted || job({ ...run, fencingToken: run.fence }))
             .then(
               () => settled(),
               (error: unknown) => settled({ error }),
@@ -98,7 +98,7 @@ export class NodeJobs implements Jobs {
     job: (run: OnceRun) => T | PromiseLike<T>,
     options: OnceOptions = {},
   ): Promise<OnceResult<T>> {
-    jobCalls.check('leases.once', { name, key, job }, options);
+    jobCalls.check('locks.once', { name, key, job }, options);
     const { signal, timeoutMs = 60_000, rememberMs = 3_600_000 } = options;
     throwIfAborted(signal);
     // A leave does not interrupt it: no other node would run the job of a key that this one has won.

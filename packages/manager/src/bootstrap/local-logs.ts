@@ -1,5 +1,5 @@
 /** The Raft groups of a node under the control of bootstrap: tracks whether they have data, gates writes, and replaces them while they are empty. */
-import type { Clock } from '@cluster/core';
+import { type Clock, snapshotsOf } from '@cluster/core';
 import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
@@ -73,7 +73,7 @@ export class LocalLogs {
    * @param mayBeDiscarded the database is not told of the log before that, so that a discarded log leaves no trace in it.
    */
   watching(inner: StateMachine, mayBeDiscarded: boolean): StateMachine {
-    const { images } = inner;
+    const images = snapshotsOf(inner);
     return {
       restore: (done) =>
         inner.restore((outcome) => {

@@ -1,6 +1,7 @@
-/** `manager.leases`: available from construction, and rejects calls while the manager is not running. */
+/** `manager.locks`: available from construction, and rejects calls while the manager is not running. */
 import type { CallOptions } from '@cluster/core';
 import {
+  type FencingToken,
   type HeldLease,
   jobCalls,
   leaseCalls,
@@ -14,37 +15,43 @@ import {
   type SingletonRun,
 } from '@cluster/leases';
 
-export class LeaseAccess implements Locks {
-  readonly #running: (what: string) => Locks;
+export class LeaseAccess implements Locks<FencingToken> {
+  readonly #running: (what: string) => Locks<FencingToken>;
 
   /** @param running throws if locks cannot be used now. */
-  constructor(running: (what: string) => Locks) {
+  constructor(running: (what: string) => Locks<FencingToken>) {
     this.#running = running;
   }
 
-  async acquire(name: string, options?: CallOptions): Promise<HeldLease> {
-    return this.#leases('leases.acquire', name, options).acquire(name, options);
+  async acquire(name: string, options?: CallOptions): Promise<HeldLease & FencingToken> {
+    return this.#leases('locks.acquire', name, options).acquire(name, options);
   }
 
-  async tryAcquire(name: string, options?: Pick<CallOptions, 'signal'>): Promise<HeldLease | null> {
-    return this.#leases('leases.tryAcquire', name, options).tryAcquire(name, options);
+  async tryAcquire(
+    name: string,
+    options?: Pick<CallOptions, 'signal'>,
+  ): Promise<(HeldLease & FencingToken) | null> {
+    return this.#leases('locks.tryAcquire', name, options).tryAcquire(name, options);
   }
 
-  async holder(name: string): Promise<LeaseHolder | null> {
-    return this.#leases('leases.holder', name).holder(name);
+  async holder(name: string): Promise<(LeaseHolder & FencingToken) | null> {
+    return this.#leases('locks.holder', name).holder(name);
   }
 
-  watch(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<LeaseHolder | null> {
-    return this.#leases('leases.watch', name, options).watch(name, options);
+  watch(
+    name: string,
+    options?: Pick<CallOptions, 'signal'>,
+  ): AsyncIterableIterator<(LeaseHolder & FencingToken) | null> {
+    return this.#leases('locks.watch', name, options).watch(name, options);
   }
 
   async singleton(
     name: string,
-    job: (run: SingletonRun) => unknown,
+    job: (run: SingletonRun & FencingToken) => unknown,
     options?: Pick<CallOptions, 'signal'>,
   ): Promise<void> {
-    jobCalls.check('leases.singleton', { name, job }, options);
-    return this.#running('leases.singleton').singleton(name, job, options);
+    jobCalls.check('locks.singleton', { name, job }, options);
+    return this.#running('locks.singleton').singleton(name, job, options);
   }
 
   async once<T>(
@@ -53,12 +60,12 @@ export class LeaseAccess implements Locks {
     job: (run: OnceRun) => T | PromiseLike<T>,
     options?: OnceOptions,
   ): Promise<OnceResult<T>> {
-    jobCalls.check('leases.once', { name, key, job }, options);
-    return this.#running('leases.once').once(name, key, job, options);
+    jobCalls.check('locks.once', { name, key, job }, options);
+    return this.#running('locks.once').once(name, key, job, options);
   }
 
   /** An invalid argument is reported first. */
-  #leases(what: string, name: string, options?: CallOptions): NamedLeases {
+  #leases(what: string, name: string, options?: CallOptions): NamedLeases<FencingToken> {
     leaseCalls.check(what, { name }, options);
     return this.#running(what);
   }

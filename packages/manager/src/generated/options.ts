@@ -94,6 +94,8 @@ export type ManagerConfigInput = {
   /** Timeout of leave(), which migrates the sessions of this node and announces that it leaves. leave() takes this long only while data would otherwise be lost. Keep it below the grace period of the supervisor (terminationGracePeriodSeconds in Kubernetes). Default `60000` ms, 0 to 3600000. */
   leaveTimeoutMs?: ManagerConfigInputValues['leaveTimeoutMs'];
   /** How long leave() on a voter may wait until the other voters have a quorum without it. Default: 0. For nodes under an orchestrator, which may stop one node while another is down. Keep its sum with `leaveTimeoutMs` below the grace period. 0 to 3600000 ms. */
+  leaveQuorumWaitMs?: ManagerConfigInputValues['leaveQuorumWaitMs'];
+  /** The former name of `leaveQuorumWaitMs`. 0 to 3600000 ms. */
   spareMs?: ManagerConfigInputValues['spareMs'];
   /** The longest event loop stall that a node survives without losing its locks, sessions or leadership. The node lease TTL and the timeouts of Raft, gossip, the transport and queries follow from it, unless they are set. Default: 0. Use the same value on every node. Failover after a real crash takes up to seven times this much longer. 0 to 30000 ms. */
   stallToleranceMs?: ManagerConfigInputValues['stallToleranceMs'];
@@ -102,6 +104,8 @@ export type ManagerConfigInput = {
   /** Default timeout of query(), propose() and read(). Default `10000` ms, 1 to 3600000. */
   queryTimeoutMs?: ManagerConfigInputValues['queryTimeoutMs'];
   /** Default timeout of addNode() and removeNode(). Allow time for a new node to receive all data. Default `60000` ms, 100 to 3600000. */
+  membershipTimeoutMs?: ManagerConfigInputValues['membershipTimeoutMs'];
+  /** The former name of `membershipTimeoutMs`. Default `60000` ms, 100 to 3600000. */
   rosterTimeoutMs?: ManagerConfigInputValues['rosterTimeoutMs'];
   /** How long a node may be unresponsive before a query is retried on another one. A read on a responsive node continues, and may be hedged. Keep it above the longest expected process pause, and above the time that a write needs to commit. Default `2000` ms, 10 to 600000. */
   attemptTimeoutMs?: ManagerConfigInputValues['attemptTimeoutMs'];
@@ -156,11 +160,15 @@ export type ManagerConfigInput = {
   swim?: ManagerConfigInputValues['swim'];
   /** Settings of the quorum lease for network partitions: see the `swim` reference. Default: disabled. Use the same value on every node. It adds a small Raft group, with one entry per node and heartbeat. */
   quorum?: ManagerConfigInputValues['quorum'];
-  /** Settings of the control store, which locks, sessions, transactions and failover use. `false` disables them. Use the same value on every node. `lifeTtlMs` (4000): TTL of a node lease; 300 suits a LAN. `leases` (`needed`): with `always`, every node failure is reported as a failover. `etcd` ({endpoints, user, password, tls}): uses an etcd cluster as the control store. */
+  /** Settings of the control store, which locks, sessions, transactions and failover use. `false` disables them. Use the same value on every node. `leaseTtlMs` (4000): TTL of a node lease; 300 suits a LAN. `nodeLeases` (`needed`): with `always`, every node failure is reported as a failover. `etcd` ({endpoints, user, password, tls}): uses an etcd cluster as the control store. */
   coordination?: Exclude<ManagerConfigInputValues['coordination'], object> | {
     /** TTL of a node lease: how long an unresponsive node keeps its sessions and locks. 300 suits a LAN. Default `4000` ms, 200 to 600000. */
+    leaseTtlMs?: Extract<ManagerConfigInputValues['coordination'], object>['leaseTtlMs'];
+    /** The former name of `leaseTtlMs`. Default `4000` ms, 200 to 600000. */
     lifeTtlMs?: Extract<ManagerConfigInputValues['coordination'], object>['lifeTtlMs'];
     /** `always`: every node holds a lease, so every node failure is reported as a failover, even if the node owned nothing. Default `"needed"`. */
+    nodeLeases?: Extract<ManagerConfigInputValues['coordination'], object>['nodeLeases'];
+    /** The former name of `nodeLeases`. Default `"needed"`. */
     lives?: Extract<ManagerConfigInputValues['coordination'], object>['lives'];
     /** Uses an etcd cluster (3.4 or newer) as the control store. */
     etcd?: {
@@ -192,6 +200,8 @@ export type ManagerConfigInput = {
     /** Migrates sessions to the datacenter that calls them most. Default: true. */
     followCallers?: NonNullable<ManagerConfigInputValues['sessions']>['followCallers'];
     /** Where the backup replica of a migrated session goes. Default: to the same datacenter only if it shared the owner's before. `home`: calls stay within the datacenter. `elsewhere`: sessions survive the loss of the datacenter. */
+    backupPlacement?: NonNullable<ManagerConfigInputValues['sessions']>['backupPlacement'];
+    /** The former name of `backupPlacement`. */
     copyAt?: NonNullable<ManagerConfigInputValues['sessions']>['copyAt'];
   } | undefined;
   /** Settings of Raft: see the `raft` reference. Default `{}`. */

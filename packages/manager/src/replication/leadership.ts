@@ -108,7 +108,7 @@ export class Leadership {
    * message delay, so use `term` as a fencing token. For exclusivity across leader changes, use a distributed lock
    * (`leases`).
    *
-   * Reading this property permanently disables quiescence, unless `raft.rests` is set. Only the first result can be up
+   * Reading this property permanently disables quiescence, unless `raft.quiesce` is set. Only the first result can be up
    * to a second old.
    */
   get isLeader(): boolean {

@@ -74,12 +74,12 @@ const echoes: Check = async ({ manager, id }) => {
 };
 
 const locks: Check = async ({ manager, id, key }) => {
-  const lock = await manager.leases.acquire(key);
-  expect(await manager.leases.holder(key)).toMatchObject({ nodeId: id });
-  expect(await next(manager.leases.watch(key))).toMatchObject({ nodeId: id });
-  expect(await cluster.at('n1').leases.tryAcquire(key)).toBeNull();
+  const lock = await manager.locks.acquire(key);
+  expect(await manager.locks.holder(key)).toMatchObject({ nodeId: id });
+  expect(await next(manager.locks.watch(key))).toMatchObject({ nodeId: id });
+  expect(await cluster.at('n1').locks.tryAcquire(key)).toBeNull();
   await lock.release();
-  await (await manager.leases.tryAcquire(key))!.release();
+  await (await manager.locks.tryAcquire(key))!.release();
 };
 
 const gossips: Check = async ({ manager, id, key }) => {
@@ -260,17 +260,17 @@ const table: Readonly<Record<string, Check>> = {
     await cluster.at('n1').sessions.call(key, encode('publish'));
     expect(await event).toMatchObject({ type: 'Emitted', body: encode('publish') });
   },
-  'leases.acquire': locks,
-  'leases.tryAcquire': locks,
-  'leases.holder': locks,
-  'leases.watch': locks,
-  'leases.once': async ({ manager, key }) => {
-    expect(await manager.leases.once(key, 1, () => 'done')).toEqual({ ran: true, value: 'done' });
-    expect(await cluster.at('n1').leases.once(key, 1, () => 'again')).toEqual({ ran: false });
+  'locks.acquire': locks,
+  'locks.tryAcquire': locks,
+  'locks.holder': locks,
+  'locks.watch': locks,
+  'locks.once': async ({ manager, key }) => {
+    expect(await manager.locks.once(key, 1, () => 'done')).toEqual({ ran: true, value: 'done' });
+    expect(await cluster.at('n1').locks.once(key, 1, () => 'again')).toEqual({ ran: false });
   },
-  'leases.singleton': async ({ manager, key }) => {
+  'locks.singleton': async ({ manager, key }) => {
     const stop = new AbortController();
-    await manager.leases.singleton(key, () => stop.abort('ran'), { signal: stop.signal });
+    await manager.locks.singleton(key, () => stop.abort('ran'), { signal: stop.signal });
     expect(stop.signal.reason).toBe('ran');
   },
   'transactions.run': async ({ manager, key }) => {
@@ -328,7 +328,7 @@ const internal = new Set(['constructor', 'assertOpen', 'leadership.publish', 'le
 const classes = {
   '': PortableManager,
   'sessions.': SessionAccess,
-  'leases.': LeaseAccess,
+  'locks.': LeaseAccess,
   'transactions.': Transactions,
   'leadership.': Leadership,
   'metadata.': ClusterMetadata,
@@ -352,7 +352,7 @@ it('covers every public method and property', () => {
   ]);
   // A new field may hold further methods.
   const fields = Object.keys(classes).flatMap((prefix) => prefix.slice(0, -1) || []);
-  expect(Object.keys(cluster.at('n1')).toSorted()).toEqual([...fields, 'database'].toSorted());
+  expect(Object.keys(cluster.at('n1')).toSorted()).toEqual([...fields, 'database', 'leases'].toSorted());
 });
 
 /** Methods that share a check are called together. */

@@ -1,6 +1,6 @@
 /** Recovery from quorum loss: bootstraps a new group from the most up-to-date surviving data directory. */
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
+import { snapshotsOf, toPromise } from '@cluster/core';
 import { calls } from '../arguments.ts';
 import { nothingToRecover, stateNotRecovered } from '../backup/errors.ts';
 import type { LogSeed } from '../backup/seed.ts';
@@ -105,8 +105,8 @@ async function copyStateMachine(
   const opened = await openStateMachine(survivor.dataDir, place, join(target, 'scratch'));
   try {
     const { stateMachine } = opened;
-    const { images } = stateMachine;
-    if (images === undefined) throw refusal('its state machine has no `images`');
+    const images = snapshotsOf(stateMachine);
+    if (images === undefined) throw refusal('its state machine has no `snapshots`');
     const corruption: string[] = [];
     stateMachine.onCorruption?.((reason) => void corruption.push(reason));
     const { appliedIndex, sessions } = await toPromise<AppliedState>((done) => stateMachine.restore(done));

@@ -14,5 +14,7 @@ export type SessionsConfigInput = {
   /** Migrates sessions to the datacenter that calls them most. Default: true. */
   followCallers?: SessionsConfigInputValues['followCallers'];
   /** Where the backup replica of a migrated session goes. Default: to the same datacenter only if it shared the owner's before. `home`: calls stay within the datacenter. `elsewhere`: sessions survive the loss of the datacenter. */
+  backupPlacement?: SessionsConfigInputValues['backupPlacement'];
+  /** The former name of `backupPlacement`. */
   copyAt?: SessionsConfigInputValues['copyAt'];
 };

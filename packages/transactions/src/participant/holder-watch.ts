@@ -3,7 +3,7 @@
  *
  * The watch wraps the state machine of the database to notice when entries have been applied. It passes all calls on unchanged.
  */
-import type { Clock, Done, TimerHandle } from '@cluster/core';
+import { type Clock, type Done, snapshotsOf, type TimerHandle } from '@cluster/core';
 import { transactionsError } from '../errors.ts';
 import { transactionOfTurn } from '../outcome/transaction-id.ts';
 import type { AppliedEntry, StateMachine } from '../ports/database.ts';
@@ -106,7 +106,7 @@ export class HolderWatch {
         if (outcome.ok) this.#applied(index(outcome.value), entries);
         done(outcome);
       };
-    const { images } = inner;
+    const images = snapshotsOf(inner);
     return {
       restore: (done) => inner.restore(recordApplied(done, ({ appliedIndex }) => appliedIndex, 0)),
       apply: (batch, done) =>

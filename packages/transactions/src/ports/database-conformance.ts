@@ -1,5 +1,5 @@
 /** A conformance suite for implementations of the `Database` port. It needs no cluster: it plays the part of Raft itself. */
-import { toPromise } from '@cluster/core';
+import { snapshotsOf, toPromise } from '@cluster/core';
 import type { SqlValue, StatementResult } from '../sql/sql.ts';
 import { isSqlValue } from '../sql/sql-values.ts';
 import type { ByteSource, Database, SessionChange, SessionMark, SessionRecord } from './database.ts';
@@ -179,13 +179,13 @@ const scenarios: Readonly<Record<string, (scenario: Scenario) => Promise<void>>>
     );
   },
 
-  'installs a point-in-time snapshot in place of its state, if it has `images`': async ({
+  'installs a point-in-time snapshot in place of its state, if it has `snapshots`': async ({
     encode,
     first,
     open,
     setUp,
   }) => {
-    const { images } = first.database.stateMachine;
+    const images = snapshotsOf(first.database.stateMachine);
     if (images === undefined) return;
     await first.apply([encode(), encode()]);
     const [index, rows] = [first.index, await first.rows()];
@@ -194,7 +194,7 @@ const scenarios: Readonly<Record<string, (scenario: Scenario) => Promise<void>>>
     const second = await open('second');
     await second.apply([...setUp, encode()]);
     await toPromise<void>((done) =>
-      second.database.stateMachine.images?.install({ index, sessions: [] }, snapshot, done),
+      snapshotsOf(second.database.stateMachine)?.install({ index, sessions: [] }, snapshot, done),
     );
     expectEqual(await second.rows(), rows, 'the state after install()');
   },

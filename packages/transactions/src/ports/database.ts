@@ -59,6 +59,8 @@ export interface StateMachine {
     done: Done<readonly Uint8Array[]>,
   ): void;
   /** Snapshots. Without them the Raft log is never compacted. */
+  readonly snapshots?: StateImages | undefined;
+  /** The former name of `snapshots`. If both are set, this one is used. */
   readonly images?: StateImages | undefined;
   /**
    * Registers the listener to call when the stored state is found corrupt; called once, before `restore`. The replica then stops applying and

@@ -111,7 +111,7 @@ export const nodeCommand =
           const { settings, seeds } = await prepare(given, options.database);
           const sql = await sqlPortOptions(sqlSettings, options.database);
           // The command only prints events, so its event listener need not disable quiescence.
-          const raft = { rests: true, ...settings.raft };
+          const raft = { quiesce: settings.raft?.rests ?? true, ...settings.raft };
           const manager = await ClusterNetworkManager.create({ ...settings, raft });
           const json = options.json === true || isJsonLog;
           done(await run(manager, { seeds, sql, trace: options.trace, json }, context.out, say));

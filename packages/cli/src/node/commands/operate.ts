@@ -1,7 +1,7 @@
 /** Commands sent to a local node through its data directory: `status`, `add`, `remove`, `revoke`, `readmit`. */
 import { setTimeout } from 'node:timers/promises';
 import type { ClusterStatus, NodeActivity, NodeStatus, Survival } from '@cluster/manager';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { localDataDir } from '../database.ts';
 import { line } from '../safe-output.ts';
@@ -136,23 +136,22 @@ const nodeChange =
       .description(description)
       .argument('<id>', argument)
       .option('--timeout <seconds>', 'timeout', integer(1, 86_400), 60)
-      .action(async (id: string, { data, json, bar, timeout }: Options & { readonly bar?: true }) => {
+      .action(async (id: string, { data, json, revoke, timeout }: Options & { readonly revoke?: true }) => {
         const { askRunning } = await import('@cluster/manager/node');
         if (name === 'add') await untilMember(id, data, timeout, err);
         await askRunning(
           data,
           `/${name}`,
-          { id, timeoutMs: 1000 * timeout, ...(bar && { bar }) },
+          { id, timeoutMs: 1000 * timeout, ...(revoke && { bar: true }) },
           { timeoutMs: 1000 * timeout + responseMs },
         );
         out(json ? `${JSON.stringify({ id })}\n` : line`${id} ${isDone}`);
         done(0);
       });
     return name === 'remove'
-      ? command.option(
-          '--bar',
-          'also revoke its certificates, for example because the machine is compromised',
-        )
+      ? command
+          .option('--revoke', 'also revoke its certificates, for example because the machine is compromised')
+          .addOption(new Option('--bar', 'the former name of --revoke').implies({ revoke: true }))
       : command;
   };
 

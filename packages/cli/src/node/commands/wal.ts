@@ -1,10 +1,10 @@
 import type { WalReport } from '@cluster/raft/node';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { withElapsedTime } from '../transfer.ts';
 
 interface Options {
-  readonly cut?: boolean;
+  readonly truncate?: boolean;
   readonly directory: string;
   readonly json?: boolean;
 }
@@ -15,18 +15,19 @@ export const walCommand: MakeCommand = ({ out, err }, done) =>
     .description('check the write-ahead log (WAL) of a stopped node for corruption')
     .argument('<dataDir>', 'data directory of the node')
     .option(
-      '--cut',
+      '--truncate',
       'truncate the WAL at the first corrupt frame, and save the rest in separate files. This can lose acknowledged writes: first read "Truncate a corrupt log" in docs/guides/disk-faults.md',
     )
+    .addOption(new Option('--cut', 'the former name of --truncate').implies({ truncate: true }))
     .option('--directory <name>', 'subdirectory of the WAL', 'wal')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
-    .action(async (dataDir: string, { cut = false, directory, json }: Options) => {
+    .action(async (dataDir: string, { truncate = false, directory, json }: Options) => {
       const { cutLog, inspectLog } = await import('@cluster/raft/node');
       const { dataFolderAt } = await import('@cluster/manager/node');
-      const work = (cut ? cutLog : inspectLog)(await dataFolderAt(dataDir), directory);
+      const work = (truncate ? cutLog : inspectLog)(await dataFolderAt(dataDir), directory);
       const report = await withElapsedTime('checking', err, work);
       const isSound = report.problem === null && report.segments.every(({ damage }) => damage === null);
-      const isCut = cut && report.segments.some(({ damage }) => damage !== null);
+      const isCut = truncate && report.segments.some(({ damage }) => damage !== null);
       (json ? err : out)(`${lines(report, isCut).join('\n')}\n`);
       if (json) out(`${JSON.stringify({ ok: isSound || isCut, cut: isCut, ...report })}\n`);
       done(isSound || isCut ? 0 : 1);

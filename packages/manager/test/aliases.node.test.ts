@@ -1,0 +1,61 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import type { StateMachine } from '../src/index.ts';
+import { ClusterNetworkManager, type CreateOptions } from '../src/node/create.ts';
+
+async function started(options: CreateOptions): Promise<ClusterNetworkManager> {
+  const directory = mkdtempSync(join(tmpdir(), 'aliases-'));
+  vi.stubEnv('XDG_CACHE_HOME', directory);
+  const manager = await ClusterNetworkManager.create(options);
+  onTestFinished(async () => {
+    await manager.stop();
+    vi.unstubAllEnvs();
+    rmSync(directory, { recursive: true });
+  });
+  await manager.start();
+  return manager;
+}
+
+const stateMachine: StateMachine = {
+  restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
+  apply: ({ entries }, done) => done({ ok: true, value: entries.map(({ command }) => command) }),
+};
+const raft = { snapshotEntries: 4, logTailEntries: 1 };
+
+it('`locks` is `leases`, and its locks, holders and singleton runs have `fencingToken`', async () => {
+  const { locks, leases } = await started({});
+  expect(locks).toBe(leases);
+  const lock = await locks.acquire('report');
+  expect(lock.fence).toBeGreaterThan(0);
+  expect(lock.fencingToken).toBe(lock.fence);
+  const holder = await locks.holder('report');
+  expect(holder?.fencingToken).toBe(lock.fence);
+  expect(Object.keys(holder ?? {})).toEqual(['nodeId', 'fence', 'waiting']);
+  await lock.release();
+
+  const stop = new AbortController();
+  await locks.singleton('report', ({ fencingToken }) => stop.abort(fencingToken), { signal: stop.signal });
+  expect(stop.signal.reason).toBeGreaterThan(lock.fence);
+});
+
+it.each(['snapshots', 'images'])('a state machine takes snapshots through `%s`', async (name) => {
+  const take = vi.fn<NonNullable<StateMachine['snapshots']>['take']>((done) =>
+    done({ ok: true, value: { next: (give) => give({ ok: true, value: null }), close: () => undefined } }),
+  );
+  const manager = await started({
+    raft,
+    stateMachine: { ...stateMachine, [name]: { take, install: vi.fn() } },
+  });
+  for (let i = 0; i < 10; i++) await manager.propose(Uint8Array.of(i));
+  await vi.waitFor(() => expect(take).toHaveBeenCalled(), { timeout: 20_000 });
+});
+
+it('an unrelated member `snapshots` of a state machine is ignored', async () => {
+  const own: object = { snapshots: ['monday'] };
+  const log = vi.fn();
+  const manager = await started({ raft, stateMachine: { ...stateMachine, ...own }, logger: { log } });
+  for (let i = 0; i < 10; i++) expect([...(await manager.propose(Uint8Array.of(i))).result]).toEqual([i]);
+  expect(JSON.stringify(log.mock.calls)).not.toContain('take');
+});
