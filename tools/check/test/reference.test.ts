@@ -74,3 +74,14 @@ it.each(Object.entries(mainNames))('the page of %s opens with its main names', (
   const [, first = ''] = page.split(/^## /m);
   expect(first.match(/(?<=^### ).*/gm)).toEqual(names);
 });
+
+it('the pages have the flags of each command, and the process metrics without our prefix', () => {
+  const page = (name: string): string => readFileSync(join(workspaceRoot(), reference.folder, name), 'utf8');
+  const restart = page('commands.md')
+    .split(/^## /m)
+    .find((section) => section.startsWith('cluster restart\n'));
+  expect(restart).toMatch(/^\| `--run <command>` \|.*\(required\) \|$/m);
+  expect(restart).toContain('| `--soak <seconds>` |');
+  expect(page('metrics.md')).toContain('| `process_open_fds` |');
+  expect(page('metrics.md')).not.toMatch(/cluster_(process|nodejs)_/);
+});

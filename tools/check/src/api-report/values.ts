@@ -78,7 +78,7 @@ function settingsOf(name: string, value: unknown): readonly string[] {
 }
 
 /** The commands are only built, so they need no output streams. */
-async function commandsOf({ name, folder }: WorkspacePackage): Promise<readonly Command[]> {
+export async function commandsOf({ name, folder }: WorkspacePackage): Promise<readonly Command[]> {
   type Make = (context: object) => Command;
   if (name === 'cli') {
     const { program } = await load(join(folder, 'src/node/program.ts'));

@@ -68,7 +68,7 @@ function partsOf(program: string): ReadonlyMap<string, readonly Part[]> {
 function membersOf(type: ApiExport, types: ReadonlyMap<string, ApiExport>): readonly ApiMember[] {
   const [, bases = ''] = type.kind === 'class' ? [] : (/\bextends (.*)$/.exec(type.signature) ?? []);
   const inherited = (bases === '' ? [] : bases.split(', ')).flatMap((name) => {
-    const base = types.get(name);
+    const base = types.get(name.replace(/<.*/, ''));
     if (base === undefined) throw new Error(`${type.name} extends ${name}, which no package exports.`);
     return membersOf(base, types);
   });

@@ -39,6 +39,7 @@ export function metricsOf(members: readonly WorkspacePackage[]): readonly Metric
   const released = [...registry.prometheus().matchAll(/^# HELP (\w+)/gm)].map(([, name = '']) => name);
   return told
     .map(([, name = '', text = ''], i) => ({ name, text, before: released[i] ?? name }))
+    .map(withStandardName)
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -55,6 +56,12 @@ export function metricsPage(members: readonly WorkspacePackage[]): Page {
     )}`,
     entries: metrics.map(({ name }) => ({ kind: 'metric', name, link: 'metrics.md' })),
   };
+}
+
+/** The process metrics have the names that Prometheus clients use, without our prefix. */
+function withStandardName(metric: Metric): Metric {
+  const name = metric.name.replace(/^cluster_(?=process_|nodejs_)/, '');
+  return name === metric.name ? metric : { ...metric, name, before: name };
 }
 
 const kindOf = (kind: string | undefined, pattern: number): Kind =>

@@ -2,7 +2,7 @@
 
 /** One line of the index. */
 export interface IndexEntry {
-  readonly kind: 'class' | 'setting' | 'error' | 'event' | 'metric' | 'function or type';
+  readonly kind: 'class' | 'command' | 'setting' | 'error' | 'event' | 'metric' | 'function or type';
   readonly name: string;
   /** The class of a method, the package of an error. */
   readonly of?: string;

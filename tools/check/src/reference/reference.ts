@@ -3,8 +3,10 @@ import type { GeneratedFolder } from '../generated.ts';
 import { workspacePackages } from '../workspace.ts';
 import { apiEntries } from './api-exports.ts';
 import { classPages } from './class-pages.ts';
+import { commandsPage } from './commands-page.ts';
 import { errorsPage } from './errors-page.ts';
 import { eventsPage } from './events-page.ts';
+import { glossaryPage } from './glossary-page.ts';
 import { mainNames } from './main-names.ts';
 import { metricsPage } from './metrics-page.ts';
 import { packagePage } from './package-page.ts';
@@ -23,9 +25,11 @@ export const reference: GeneratedFolder = {
     const main = [
       ...classPages(root, entries),
       await settingsPage(root),
+      await commandsPage(members),
       await errorsPage(packages),
       eventsPage(members),
       metricsPage(members),
+      glossaryPage,
     ];
     const shown = new Map(
       main.flatMap((page) =>
@@ -45,6 +49,7 @@ export const reference: GeneratedFolder = {
 const kinds = [
   ['class', 'Classes and methods'],
   ['setting', 'Settings'],
+  ['command', 'Commands'],
   ['error', 'Errors'],
   ['event', 'Events'],
   ['metric', 'Metrics'],

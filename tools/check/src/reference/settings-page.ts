@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { type ConfigEntry, describeConfig } from '@cluster/core';
+import { type ConfigEntry, describeConfig, settingAliases } from '@cluster/core';
 import { anchorOf, code, type Page, tableOf } from './page.ts';
 
 type Schema = Parameters<typeof describeConfig>[0];
@@ -180,10 +180,11 @@ function rowOf(entry: ConfigEntry, { prefix, defaults = {}, given = {} }: Sectio
   const text = [description, advice].filter((part) => part !== '').join(' ');
   const [sentence, told] = defaultIn(text);
   const alone = entry.default === undefined ? told : code(JSON.stringify(entry.default));
+  const [former = key] = Object.entries(settingAliases).find(([, alias]) => alias === key) ?? [];
   const usual =
     defaults[key] ??
     entry.leftOut ??
-    (key in given ? `${code(JSON.stringify(given[key]))} in a manager, ${alone ?? 'unset'} alone` : alone);
+    (former in given ? `${code(JSON.stringify(given[former]))} in a manager, ${alone ?? 'unset'} alone` : alone);
   const what = entry.default === undefined ? text.replace(sentence, '') : text;
   return [
     code(prefix + key),

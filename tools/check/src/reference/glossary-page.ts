@@ -1,0 +1,71 @@
+/** The released names that differ from the standard terms. */
+import { settingAliases } from '@cluster/core';
+import { code, type Page, tableOf } from './page.ts';
+
+/** A word in codes, events, metrics and types; an example; and its standard term. */
+const words = [
+  ['authority', '`createAuthority()`, `authority_expires_seconds`', 'certificate authority (CA)'],
+  ['bar', '`removeNode(id, { bar: true })`', 'revoke the certificates of a node'],
+  ['circle', '`MANAGER_SESSION_CIRCLE`', 'call cycle, deadlock'],
+  ['copy', '`CopyDiffers`, the health check `copies`', 'replica; for a session, its backup replica'],
+  ['cut', '`cutLog()`', 'truncate'],
+  ['cut short', '`LeaveCutShort`', 'timed out'],
+  ['damaged', '`RAFT_LOG_DAMAGED`', 'corrupt'],
+  ['held', '`MANAGER_DATA_HELD`', 'locked by a transaction'],
+  ['image, piece', '`StateImages`', 'snapshot, snapshot chunk'],
+  ['lease', '`HeldLease`, `MANAGER_LEASE_TIMEOUT`', 'distributed lock'],
+  ['life', '`MANAGER_LIFE_LOST`, the machine `life`', 'node lease'],
+  ['log', 'the health check `log`, `LogFailed`', 'Raft group, Raft log'],
+  ['name', '`NameLost`', 'node ID'],
+  ['office, steward', 'the machine `office`', 'controller election, lease controller'],
+  ['records', '`MANAGER_RECORDS_UNAVAILABLE`', 'control store'],
+  ['rehearse', '`transactions.rehearse`', 'dry run'],
+  ['right', '`MANAGER_RIGHT_MISSING`', 'permission'],
+  [
+    'roster',
+    '`RosterChanged`, `quorum.rosterFloor`',
+    'Raft configuration; the members that count towards partition quorum',
+  ],
+  ['settled', '`TransactionSettled`', 'an in-doubt transaction was resolved'],
+  ['stood down', '`StoodDown`', 'gave up its resources on the minority side of a partition'],
+  [
+    'storage',
+    'the health check `storage`, `StorageReplaced`',
+    'a data directory, with an identity that reveals a wipe or rollback',
+  ],
+  ['stranger', 'the health check `strangers`, `StrangerHeard`', 'node from a different cluster'],
+  ['taken in', '`StorageTakenIn`', 'readmitted as a voter'],
+  ['world', '`pnpm sim <world>`', 'simulation scenario'],
+] as const;
+
+const renamed = [
+  ...Object.entries(settingAliases).map(([former, name]) => [name, former, 'a [setting](settings.md)']),
+  ['snapshots', 'images', 'a member of a [state machine](../guides/custom-database.md)'],
+  ['manager.locks', 'manager.leases', '[distributed locks](../guides/leases.md)'],
+  ['fencingToken', 'fence', 'a member of a lock, its holder and a singleton run'],
+  ['--revoke', '--bar', 'a flag of [`cluster remove`](commands.md#cluster-remove)'],
+  ['--truncate', '--cut', 'a flag of [`cluster wal`](commands.md#cluster-wal)'],
+] as const;
+
+export const glossaryPage: Page = {
+  file: 'glossary.md',
+  title: 'Glossary',
+  about: 'former names, and the standard terms for the words in codes, events and metrics',
+  text: `[Concepts](../guides/concepts.md) explains the terms of this manual. This page translates the names that predate those terms.
+
+## Former names
+
+Each former name keeps working, without a warning. If you give a setting under both names, the two values must be equal.
+
+${tableOf(
+  ['name', 'former name', 'what it is'],
+  renamed.map(([name = '', former = '', kind = '']) => [code(name), code(former), kind]),
+)}
+
+## Words in codes, events and metrics
+
+Programs and dashboards depend on these values, so they stay as they are.
+
+${tableOf(['word', 'example', 'standard term'], words)}`,
+  entries: [],
+};
