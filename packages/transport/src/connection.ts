@@ -378,6 +378,11 @@ export class Connection implements FrameSink {
     if (this.#isDrainDue && !isFast) this.#isBlocked = true;
     while (this.#isWritable()) {
       const room = (isFast ? fastSocketBytesMax : socketBytesMax) - (stream.unsentBytes ?? 0);
+      if (room <= 0) {
+        // The last drain event was for earlier writes: the socket has filled again since, so another one is due.
+        this.#isDrainDue = this.#isBlocked = true;
+        break;
+      }
       const control = this.#remainder === null ? this.#control.shift() : undefined;
       const bytes = control ?? this.#cut(this.#nextSpan(room, nowMs), room);
       if (bytes === null) break;

@@ -291,6 +291,11 @@ export class MemoryNetwork {
     return Math.max(...this.#pairs.map(({ unsentBytes }) => unsentBytes));
   }
 
+  /** Delivers a late drain event to every socket, however full it is by now. */
+  drainLate(): void {
+    for (const stream of this.#pairs) stream.handlers.onDrain?.();
+  }
+
   /** Breaks every connection. */
   cutAll(): void {
     for (const stream of this.#pairs) stream.cut();

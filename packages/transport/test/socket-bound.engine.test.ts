@@ -49,6 +49,35 @@ it('buffers more in the socket only for a single priority, and while the path de
   expect(arrived).toBe(sent);
 });
 
+it('writes nothing to a socket that has filled again before its drain event arrives', () => {
+  const world = new EngineWorld();
+  const { network } = world;
+  const [a, b] = [world.boot('a'), world.boot('b')];
+  let arrived = 0;
+  b.engine.handle(type, (_bytes, _context, answer) => {
+    arrived++;
+    answer({ ok: true, value: undefined });
+  });
+  Object.assign(network, { latencyMs: 0.02, bytesPerMs: 2_000_000 });
+  const body = new Uint8Array(65_536);
+  let sent = 0;
+  for (let step = 0; step < 2000 && network.unsentBytes <= 262_144; step++) {
+    while (a.engine.isReady('b') && a.engine.post('b', type, body)) sent++;
+    world.run(0.01);
+  }
+  expect(network.unsentBytes).toBeGreaterThan(262_144);
+  // A second priority lowers the limit to less than the socket already holds.
+  const { dials } = network;
+  for (let step = 0; step < 20; step++, sent++) {
+    a.engine.post('b', type, body, 'Critical');
+    network.drainLate();
+    world.run(0.005);
+  }
+  world.run(1000);
+  expect(arrived).toBe(sent);
+  expect(network.dials).toBe(dials);
+});
+
 it.each(['a Critical message', 'a ping', 'the answer to a ping'])(
   'has 32 ms in flight for one priority, for which %s waits only once',
   (what) => {
