@@ -184,7 +184,9 @@ function rowOf(entry: ConfigEntry, { prefix, defaults = {}, given = {} }: Sectio
   const usual =
     defaults[key] ??
     entry.leftOut ??
-    (former in given ? `${code(JSON.stringify(given[former]))} in a manager, ${alone ?? 'unset'} alone` : alone);
+    (former in given
+      ? `${code(JSON.stringify(given[former]))} in a manager, ${alone ?? 'unset'} alone`
+      : alone);
   const what = entry.default === undefined ? text.replace(sentence, '') : text;
   return [
     code(prefix + key),
