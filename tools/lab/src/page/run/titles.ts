@@ -20,9 +20,9 @@ export function titleOf(log: RunLog, index: number): string {
   if (sent === undefined && input.type === 'TIMER') return timerTitle(step);
   const { from, peer } = input as Fields;
   const sender = sent?.from ?? log.members.of(from);
-  // A message without a known kind is named after the input that it became.
-  const kind =
-    messageKindOf(input) ?? (sent === undefined || sent.about === unnamed ? input.type : sent.about);
+  const about = sent?.about === unnamed ? undefined : sent?.about;
+  // A simulated network also knows what a rejected packet was. A message without a known kind is named after its input.
+  const kind = (input.type === 'PACKET' ? about : undefined) ?? messageKindOf(input) ?? about ?? input.type;
   if (sender !== undefined) return `${spaced(kind)} from ${printable(sender)}`;
   if (step.core === 'balancer') return balancerTitle(step) ?? spaced(kind);
   const lost = step.core === 'health' ? step.effects.find(({ type }) => type === 'lost') : undefined;
