@@ -49,7 +49,7 @@ it.each(['snapshots', 'images'])('a state machine takes snapshots through `%s`',
     stateMachine: { ...stateMachine, [name]: { take, install: vi.fn() } },
   });
   for (let i = 0; i < 10; i++) await manager.propose(Uint8Array.of(i));
-  await vi.waitFor(() => expect(take).toHaveBeenCalled(), { timeout: 20_000 });
+  await expect.poll(() => take.mock.calls.length).toBeGreaterThan(0);
 });
 
 it('an unrelated member `snapshots` of a state machine is ignored', async () => {

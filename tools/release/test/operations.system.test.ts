@@ -52,8 +52,8 @@ function copySecrets(id: string): void {
 const untilReady = (data = 'shop'): Promise<string> =>
   vi.waitFor(async () => {
     const status = await run('n3', `cluster status --data ${data}`);
-    expect(status.match(/^\w+(?= .*(?:leader|voter) +yes)/gm)?.toSorted(), status).toEqual(ids.toSorted());
     expect(status).toContain('writes survive the loss of any one voter');
+    expect(status.match(/^\w+(?= .*(?:leader|voter) +yes)/gm)?.toSorted()).toEqual(ids.toSorted());
     return status;
   }, patiently);
 
@@ -152,10 +152,10 @@ describe.skipIf(lacksNamespaces)('the operations guides', { timeout: 400_000 }, 
     await sql('n1', 'DROP TABLE towns');
     await run('n1', importIt);
     await sql('n3', "INSERT INTO towns VALUES ('Rome')");
+    await expectTowns('Bern Rome');
   });
 
   it('recover from the loss of two voters', async () => {
-    await expectTowns('Bern Rome');
     await onAll('systemctl kill cluster');
     const [recover, node] = commandsOf('backups', 'Recover from quorum loss');
     await run('n3', recover);

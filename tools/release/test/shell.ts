@@ -38,7 +38,7 @@ export class Shell {
 
   /** @param prefix a program that runs bash, such as `ip netns exec`. */
   constructor(prefix: readonly string[], cwd: string, env: NodeJS.ProcessEnv) {
-    const [program = '', ...args] = [...prefix, 'bash'];
+    const [program, ...args] = [...prefix, 'bash'];
     // In a process group of its own, which ends with the shell even if the test is killed.
     this.#bash = spawn(program, args, { cwd, env, detached: true });
     this.#bash.stdout.on('data', (text: Buffer) => (this.#output += text.toString()));

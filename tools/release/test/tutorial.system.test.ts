@@ -54,7 +54,10 @@ describe.skipIf(lacksNamespaces)('the tutorial', () => {
         }
         const compare = async (): Promise<void> => {
           const { output } = await shell.type(adapt(code));
-          expect(comparable(output), code).toEqual(comparable(adapt(next.code)));
+          expect({ code, output: comparable(output) }).toEqual({
+            code,
+            output: comparable(adapt(next.code)),
+          });
         };
         // A reader is slower than this test, so a block that changes nothing is repeated until the cluster has settled.
 
