@@ -10,6 +10,8 @@ const inQuery = /([?&][\w-]*(?:token|key|secret|password|auth|sig|signature)=)[^
 
 /** Replaces the user, password and tokens of a URL by `***`. The user alone may be an API key. Any other string is returned unchanged. */
 export function withoutCredentials(name: string): string {
+  // Errors quote invalid input, which may have any type.
+  if (typeof name !== 'string') return name;
   const withoutUser = name.includes('@') ? name.replace(inUrl, '***@').replace(inAddress, '***@') : name;
   return name.includes('://') ? withoutUser.replace(inQuery, '$1***') : withoutUser;
 }

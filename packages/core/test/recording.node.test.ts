@@ -136,7 +136,8 @@ it('records a stall before the first step after it, dated from when it began', a
   await recording.open();
   onTestFinished(() => recording.close());
   propose(recording);
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
+  const endMs = performance.now() + 200;
+  while (performance.now() < endMs);
   propose(recording);
   const steps = stepsIn(await recording.dump());
   const [paused, resumed] = steps.slice(1) as [TraceStep, TraceStep];

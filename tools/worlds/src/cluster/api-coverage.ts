@@ -23,6 +23,10 @@ export const calledMethods: readonly string[] = [
 
 /** The other methods, by the reason. */
 export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
+  'It is the same object as manager.leases.': of(
+    'manager.locks',
+    'acquire tryAcquire holder watch once singleton',
+  ),
   'It only reports measurements.': [
     ...of('manager', 'getAllMetrics prometheus paths measureBandwidth dumpTrace'),
     ...of('client', 'getAllMetrics prometheus paths'),
