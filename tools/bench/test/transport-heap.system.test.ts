@@ -16,6 +16,6 @@ it('a transport keeps a small process below the heap size at which large message
   // The same program takes 0.2 MiB more in one process of eight, so the least of six says what it needs.
   const bytes = Math.min(...said.map(([, taken]) => Number(taken)));
   // Above 8 MiB, V8 runs major GCs for large buffers (docs/decisions/0018-buffer-reuse.md). Node itself takes 3 MiB, and compiled
-  // code and a program another 1.5, which leaves 3.5. The transport takes 3.3.
+  // code and a program another 1.5, which leaves 3.5.
   expect(bytes / 1024 / 1024).toBeLessThan(3.5);
 });

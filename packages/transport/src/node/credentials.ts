@@ -22,9 +22,6 @@ export interface TlsCredentials {
   readonly key: string;
 }
 
-const pem = z.string('must be a PEM string');
-const shape = z.object({ tls: z.object({ ca: z.union([pem, z.array(pem)]), cert: pem, key: pem }) });
-
 const newCertificate = 'Issue a new certificate for this node.';
 
 /** The certificates of credentials, parsed once: parsing a private key alone takes half a millisecond. */
@@ -55,7 +52,9 @@ export function inspectCredentials(
   wallClock: WallClock,
 ): ReadTls & { readonly identity: PeerIdentity } {
   // A caller in plain JavaScript may have passed anything, and nothing has checked it yet.
-  const { ca, cert, key } = parseConfig(shape, { tls }, 'TRANSPORT_CONFIG_INVALID').tls;
+  const pem = z.string('must be a PEM string');
+  const schema = z.object({ tls: z.object({ ca: z.union([pem, z.array(pem)]), cert: pem, key: pem }) });
+  const { ca, cert, key } = parseConfig(schema, { tls }, 'TRANSPORT_CONFIG_INVALID').tls;
   const privateKey = readKey(key);
   const chain = orderedChain(cert, privateKey);
   const certificate = chain[0] ?? readCertificate(cert, 'tls.cert');

@@ -81,9 +81,12 @@ const peerText = (max: number) =>
     .max(max)
     .transform((text) => text.replaceAll(/\p{Cc}/gu, ' '));
 
-const refusalSchema = z.object({ code: z.string().regex(/^[A-Z0-9_]{1,64}$/), reason: peerText(1024) });
+// Lazy, because schemas take heap, and a healthy transport never needs these two.
+const refusalSchema = z.lazy(() =>
+  z.object({ code: z.string().regex(/^[A-Z0-9_]{1,64}$/), reason: peerText(1024) }),
+);
 
-const remoteErrorSchema = z.object({ code: peerText(128), message: peerText(8192) });
+const remoteErrorSchema = z.lazy(() => z.object({ code: peerText(128), message: peerText(8192) }));
 export type RemoteError = z.output<typeof remoteErrorSchema>;
 
 const encoder = new TextEncoder();
