@@ -91,7 +91,7 @@ describe.each<[string, Load]>([
     await manager.query(sql);
     await expect(load()).rejects.toMatchObject({
       line: expect.stringMatching(
-        /cannot resume.*earlier one imported 3\d\d .*--resume.*--restart/,
+        /cannot resume.*--resume.*--restart.*earlier one imported 3\d\d /,
       ) as string,
       stateChanged: false,
     });
