@@ -185,6 +185,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
   };
   if (isStored) group?.open();
   input.foundings?.openOnDemand(groupId, {
+    leaseMs: timings.outlastMs,
     open: () => group?.open(),
     discard: () => {
       if (group !== null)

@@ -39,3 +39,18 @@ it('a node that stays up while the control store is reset finds the new owners o
   );
   expect(responses.map(decode)).toEqual(ids.map(() => '1'));
 });
+
+it('a new control store grants no lock while a node that stayed up still holds it', async () => {
+  const cluster = new SimulatedCluster('n1', 'gateway');
+  await cluster.startAll(['n1', 'gateway'], { voters: ['n1'] });
+  await cluster.untilReady('n1');
+  const old = await cluster.world.settle(cluster.at('gateway').locks.acquire('job'));
+  await cluster.world.pass(2000);
+
+  cluster.world.crash('n1');
+  cluster.removeDirectory('n1', 'records');
+  await cluster.start('n1');
+  expect(old.isHeld()).toBe(true);
+  const granted = cluster.at('n1').locks.acquire('job', { timeoutMs: 30_000 });
+  expect(await cluster.world.settle(granted.then(() => old.isHeld()))).toBe(false);
+});

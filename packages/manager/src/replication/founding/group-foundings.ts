@@ -45,6 +45,8 @@ export class GroupFoundings {
   readonly #driver: Driver<FoundingEvent, Effect>;
   readonly #replicas = new Map<number, FoundedReplica>();
   readonly #onDemand = new Map<number, OnDemandGroup>();
+  /** By group: when this node may bootstrap a later generation. */
+  readonly #waits = new Map<number, { readonly generation: number; readonly untilMs: number }>();
   #data: FoundingLog | null = null;
   #survey: Survey | null = null;
   #isSettled = true;
@@ -214,13 +216,26 @@ export class GroupFoundings {
     const changed = new Map(recorded);
     for (const [group, step] of this.#stepsOf(survey)) {
       if (step.type === 'record') changed.set(group, step.founding);
-      else if (step.type === 'bootstrap') this.#replicas.get(group)?.bootstrap(step.founders);
-      else {
+      else if (step.type === 'bootstrap') {
+        const generation = recorded.get(group)?.generation ?? 1;
+        if (!this.#mustWait(group, generation)) this.#replicas.get(group)?.bootstrap(step.founders);
+      } else {
         logger.log('warn', 'discarding a replica: its Raft group has been founded again', { group });
         this.#onDemand.get(group)?.discard();
       }
     }
     this.#record(recorded, changed);
+  }
+
+  /** A founding is recorded only after the previous generation has ended, so the wait may count from the time at which this node sees it. */
+  #mustWait(group: number, generation: number): boolean {
+    if (generation === 1) return false;
+    const nowMs = this.#options.clock.nowMs();
+    const known = this.#waits.get(group);
+    const untilMs =
+      known?.generation === generation ? known.untilMs : nowMs + (this.#onDemand.get(group)?.leaseMs ?? 0);
+    this.#waits.set(group, { generation, untilMs });
+    return nowMs < untilMs;
   }
 
   /** Appends as many of the changes as the log has room for. A closed founding takes less room, so the rest follows later. */

@@ -33,6 +33,8 @@ export interface FoundedReplica {
 
 /** A group that is opened on first use, and that holds nothing which its other replicas lack. */
 export interface OnDemandGroup {
+  /** How long other nodes may trust what the group has granted. Its next generation starts only after that. Default 0. */
+  readonly leaseMs?: number;
   open(): void;
   /** Deletes the local replica, and opens an empty one. */
   discard(): void;
