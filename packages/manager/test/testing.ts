@@ -30,7 +30,7 @@ function samplesOf({ pages }: Scrape): ReadonlyMap<string, number> {
   return samples;
 }
 
-/** The alerts that fire if an outage goes on as it did from the first scrape to the second. */
+/** The alerts that fire if an outage continues as it did from the first scrape to the second. */
 export function firingAlerts(before: Scrape, first: Scrape, second: Scrape = first): readonly string[] {
   const [healthy, early, late] = [samplesOf(before), samplesOf(first), samplesOf(second)];
   const input = [...new Set([...healthy.keys(), ...late.keys()])].map((series) => {

@@ -23,6 +23,6 @@ it("the image's lockfile has what a node needs, in the versions that the workspa
   };
   expect((JSON.parse(read('package.json')) as Dependent).dependencies).toEqual(needed);
   expect(packages['']?.dependencies).toEqual(needed);
-  // npm then downloads from the registry of whoever builds the image.
+  // npm then downloads from the registry that the image builder has configured.
   expect(read('package-lock.json')).not.toContain('"resolved"');
 });

@@ -1,4 +1,4 @@
-/** The planted bugs are built only at night, so this finds a patch that a refactoring has left behind. */
+/** The planted bugs are built only by `pnpm night`, so this finds a patch that a refactoring has left behind. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
