@@ -42,7 +42,8 @@ import {
 } from '../script.ts';
 import { hasSecureSeed } from '../seed.ts';
 import { type Settings, takeSettings } from '../settings.ts';
-import { checkClockIndexes, checkCount, checkDeferredKeys, parseStatements } from '../statements.ts';
+import { checkClockIndexes } from '../clock-indexes.ts';
+import { checkCount, checkDeferredKeys, parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
 import { ActiveVersion } from './active-version.ts';
 import type { Batch } from './apply/batch-parts.ts';

@@ -22,12 +22,12 @@ import {
 } from '../../script.ts';
 import { dropsTable, outdated } from '../../settings.ts';
 import { splitStatements } from '../../split.ts';
-import { checkClockIndexes, parseStatements } from '../../statements.ts';
+import { checkClockIndexes } from '../../clock-indexes.ts';
+import { parseStatements } from '../../statements.ts';
 import { withExactValues } from '../../values.ts';
 import {
   type BeginMode,
   beginsWithControl,
-  checkCommands,
   type ControlStatement,
   controlStatement,
   isSameName,
@@ -42,6 +42,7 @@ import { isRead, isWrite, type OpenTransaction } from './open-transaction.ts';
 import { defaultFlags, type Flags, meaningOf } from './pragmas.ts';
 import type { ResponseLimit } from './response-limit.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
+import { checkCommands } from './syntax-errors.ts';
 import { LocalTransaction } from './transaction.ts';
 
 /** Options of `libsqlClient()` and `serveSql()`. */

@@ -2,7 +2,6 @@
  * Recognises transaction control and PRAGMA statements. SQLite parses them, on an empty database, and tells the authorizer what they would do. We
  * execute what it reports, and never the text itself.
  */
-import { describeError } from '@cluster/core/thread';
 import { sqlTokens } from '@cluster/transactions/thread';
 import type { SavepointStep } from '../../script.ts';
 import { splitStatements } from '../../split.ts';
@@ -52,7 +51,7 @@ export function controlStatement(sql: string): ControlStatement | null {
   return parsed;
 }
 
-function parse(sql: string): ControlStatement | null {
+export function parse(sql: string): ControlStatement | null {
   const words = Array.from(sqlTokens(sql), ({ start, end }) => sql.slice(start, end).toLowerCase()).join(' ');
   if (/^begin (?:transaction )?readonly(?: transaction)?$/.test(words))
     return { kind: 'begin', mode: 'readonly' };
@@ -81,22 +80,6 @@ function parse(sql: string): ControlStatement | null {
     parser.close();
   }
   return parsed;
-}
-
-/** @throws Error SQLite's syntax error, if a statement of the string does not begin with one of its commands */
-export function checkCommands(sql: string): void {
-  const checked = new Set<string>();
-  for (const statement of splitStatements(sql)) {
-    const [first] = sqlTokens(statement);
-    const command = statement.slice(first?.start, first?.end);
-    if (checked.has(command.toLowerCase())) continue;
-    checked.add(command.toLowerCase());
-    try {
-      parse(command);
-    } catch (error) {
-      if (describeError(error) !== 'incomplete input') throw error;
-    }
-  }
 }
 
 /** Null for any other statement, also for a malformed one. */

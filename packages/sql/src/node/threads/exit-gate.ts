@@ -5,40 +5,14 @@
  * turn into a JavaScript one, and the process aborts. So the main thread first waits until each thread is between two statements, where it then parks.
  * That delays no exit: Node cannot terminate a thread inside a statement, and waits for it, too.
  */
-import type { Worker } from 'node:worker_threads';
 
 /** The cells of a gate. */
-const [stateCell, exitingCell] = [0, 1];
+export const [stateCell, exitingCell] = [0, 1];
 /** `starting`: the thread may be loading the binding. */
-const [starting, idle, busy] = [0, 1, 2];
-/** A thread whose program fails to load never becomes idle. */
-const startMaxMs = 3000;
+export const [starting, idle, busy] = [0, 1, 2];
 
-/** In the main thread: the gates of the running threads. */
-const gates = new Set<Int32Array>();
 /** In a worker thread: its gate. */
 let own: Int32Array | null = null;
-
-/** Starts a thread that passes its gate to {@link useGate}. */
-export function startGated(start: (gate: SharedArrayBuffer) => Worker): Worker {
-  const memory = new SharedArrayBuffer(8);
-  const [gate, worker] = [new Int32Array(memory), start(memory)];
-  if (gates.size === 0) process.on('exit', closeGates);
-  gates.add(gate);
-  return worker.once('exit', () => {
-    gates.delete(gate);
-    if (gates.size === 0) process.off('exit', closeGates);
-  });
-}
-
-function closeGates(): void {
-  for (const gate of gates) Atomics.store(gate, exitingCell, 1);
-  const dueMs = performance.now() + startMaxMs;
-  for (const gate of gates) {
-    Atomics.wait(gate, stateCell, starting, Math.max(0, dueMs - performance.now()));
-    while (Atomics.load(gate, stateCell) === busy) Atomics.wait(gate, stateCell, busy);
-  }
-}
 
 /** Called by a thread once it has loaded the binding. */
 export function useGate(memory: SharedArrayBuffer): void {

@@ -4,7 +4,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { ClusterError, type Done } from '@cluster/core';
-import { startGated } from './exit-gate.ts';
+import { startGated } from './gated-threads.ts';
 import { inheritedOptions } from './inherited-flags.ts';
 import type { Calls, HolderMark, Reply, Request, ThreadData } from './messages.ts';
 import { serve } from './worker/serve.ts';
