@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { newestRules } from '../src/command-version.ts';
 import { encodeCommand, readCommand, type SingleCommand } from '../src/commands.ts';
 import { Connection } from '../src/node/sqlite/connection.ts';
-import { SqlEngine } from '../src/node/engine.ts';
+import { SqlEngine } from '../src/node/apply/worker/engine.ts';
 import { entry, Replica } from './support/replica.ts';
 
 let folder = '';

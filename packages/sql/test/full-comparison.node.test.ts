@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Applied } from '../src/node/engine.ts';
+import type { Applied } from '../src/node/apply/worker/engine.ts';
 import { EngineStatus } from '../src/node/integrity/engine-status.ts';
 import { DatabaseFile } from '../src/node/sqlite/driver.ts';
 import { Replica } from './support/replica.ts';

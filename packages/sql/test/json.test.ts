@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import * as z from 'zod';
-import { list, parsed, parseJson } from '../src/node/clients/json-input.ts';
-import { chunkLength, chunksOf, LazyList } from '../src/node/clients/json-output.ts';
+import { list, parsed, parseJson } from '../src/node/server/json-input.ts';
+import { chunkLength, chunksOf, LazyList } from '../src/node/server/json-output.ts';
 
 const parse = (text: string): unknown => parseJson(Buffer.from(text));
 

@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { type Lease, MemoryBudget } from '../src/node/clients/memory-budget.ts';
-import { ResponseLimit } from '../src/node/clients/response-limit.ts';
-import { QuerySlots } from '../src/node/clients/query-slots.ts';
+import { type Lease, MemoryBudget } from '../src/node/server/memory-budget.ts';
+import { ResponseLimit } from '../src/node/server/response-limit.ts';
+import { QuerySlots } from '../src/node/server/query-slots.ts';
 import { noRows, type SqlSuccess } from '../src/results.ts';
 
 const mebibyte = 1024 * 1024;

@@ -10,8 +10,8 @@ import { createAuthority, issueNodeCertificate } from '@cluster/manager/certific
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { sqlite } from '../src/node.ts';
-import { Routes } from '../src/node/clients/http-routes.ts';
-import { Streams } from '../src/node/clients/streams.ts';
+import { Routes } from '../src/node/server/http-routes.ts';
+import { Streams } from '../src/node/server/streams.ts';
 import { checkedAddress, serveSql, type SqlServer } from '../src/node/server.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'sql-server-'));

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withCheckedSize } from '../src/node/clients/statement-size.ts';
+import { withCheckedSize } from '../src/node/server/statement-size.ts';
 
 const ones = (count: number): string => `${'1,'.repeat(count)}1`;
 

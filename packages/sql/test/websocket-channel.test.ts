@@ -3,9 +3,9 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { expect, it, vi } from 'vitest';
 import type { WebSocket } from 'ws';
-import { MemoryBudget } from '../src/node/clients/memory-budget.ts';
-import type { ServerLimits } from '../src/node/clients/server-limits.ts';
-import { WebSocketChannel } from '../src/node/clients/websocket-channel.ts';
+import { MemoryBudget } from '../src/node/server/memory-budget.ts';
+import type { ServerLimits } from '../src/node/server/limits.ts';
+import { WebSocketChannel } from '../src/node/server/websocket-channel.ts';
 
 function channelOf() {
   const socket = Object.assign(new EventEmitter(), {

@@ -53,7 +53,7 @@ import { ShellService } from './shell/shell-service.ts';
 import { savepointStatement } from './sqlite/control-statements.ts';
 import { DiskPause } from './apply/disk-pause.ts';
 import { DiskSpace } from './apply/disk-space.ts';
-import type { Applied, ApplyOptions } from './engine.ts';
+import type { Applied, ApplyOptions } from './apply/worker/engine.ts';
 import { inCurrentWording } from './legacy/error-wording.ts';
 import { LocalReplica, localReplicas, timeAndSeed } from './transactions/local-replica.ts';
 import { suggestsCorruption } from './sqlite/node-failures.ts';

@@ -1,6 +1,6 @@
 /** @packageDocumentation For this repository's own tools. */
 export type { Batch } from './apply/batch-parts.ts';
-export { type Applied, SqlEngine } from './engine.ts';
+export { type Applied, SqlEngine } from './apply/worker/engine.ts';
 export { Reader } from './reads/worker/read-worker.ts';
 export { newestRules } from '../command-version.ts';
 export { type Command, encodeCommand, readCommand, type Write } from '../commands.ts';

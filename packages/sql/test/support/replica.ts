@@ -1,7 +1,7 @@
 /** One replica, to which the test applies log entries directly. */
 import type { SqlValue } from '@cluster/transactions';
 import { encodeCommand, type SingleCommand, type Write } from '../../src/commands.ts';
-import { type Applied, SqlEngine } from '../../src/node/engine.ts';
+import { type Applied, SqlEngine } from '../../src/node/apply/worker/engine.ts';
 import { inCurrentWording } from '../../src/node/legacy/error-wording.ts';
 import { readResult } from '../../src/packed.ts';
 import type { SqlResult } from '../../src/results.ts';

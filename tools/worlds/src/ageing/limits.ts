@@ -33,8 +33,8 @@ export const limits: readonly Limit[] = [
   limit('control-store-group.ts', 'snapshotEntries:', 5000, 30, 'Raft log of the control store'),
   limit('control-store-group.ts', 'logTailEntries:', 1000, 30, 'Raft log of the control store'),
   limit('health/src/metrics.ts', 'unwatchedMax =', 16, 2, 'path metrics'),
-  limit('sql/src/node/engine.ts', 'sessionWindow =', 256, 16, 'results of a write session'),
-  limit('sql/src/node/engine.ts', 'resultsRemoved =', 32, 2),
+  limit('sql/src/node/apply/worker/engine.ts', 'sessionWindow =', 256, 16, 'results of a write session'),
+  limit('sql/src/node/apply/worker/engine.ts', 'resultsRemoved =', 32, 2),
   // Caches, and what is remembered of departed peers.
   limit('leases/src/store/keys.ts', 'cachedMax =', 256, 4),
   limit('sql/src/statements.ts', 'cachedMax =', 512, 4),

@@ -8,7 +8,7 @@ import type { Done } from '@cluster/core';
 import type { DatabaseLoad } from '@cluster/transactions';
 import { readCommand } from '../../commands.ts';
 import { type Batch, changesSchema } from './batch-parts.ts';
-import type { Applied } from '../engine.ts';
+import type { Applied } from './worker/engine.ts';
 import { longTransactionMs } from '../threads/messages.ts';
 
 const idleMaxMs = 2000;

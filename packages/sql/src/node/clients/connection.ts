@@ -40,7 +40,7 @@ import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
 import { isRead, isWrite, type OpenTransaction } from './open-transaction.ts';
 import { defaultFlags, type Flags, meaningOf } from './pragmas.ts';
-import type { ResponseLimit } from './response-limit.ts';
+import type { ResponseLimit } from '../server/response-limit.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
 import { checkCommands } from './syntax-errors.ts';
 import { LocalTransaction } from './transaction.ts';

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { ClusterError, describeError, toPromise } from '@cluster/core';
 import { type FolderLock, lockFolder } from '@cluster/core/node';
 import { Corruption } from '../integrity/corruption.ts';
-import type { ApplyOptions } from '../engine.ts';
+import type { ApplyOptions } from '../apply/worker/engine.ts';
 import { MainDescriptor } from './main-descriptor.ts';
 import type { Reply, WriterCalls } from '../threads/messages.ts';
 import { ReadDispatch } from '../reads/read-dispatch.ts';

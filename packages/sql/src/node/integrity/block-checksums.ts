@@ -4,7 +4,7 @@ import type { CopyMark } from '../../commands.ts';
 import type { Corruption } from './corruption.ts';
 import { firstComparisonBlock } from './comparison-commands.ts';
 import { EngineStatus } from './engine-status.ts';
-import type { Applied } from '../engine.ts';
+import type { Applied } from '../apply/worker/engine.ts';
 import type { ReplicaFiles } from '../files/replica-files.ts';
 
 /** A member that was unreachable during a mismatch can be outvoted for a million further entries. */

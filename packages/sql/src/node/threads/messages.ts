@@ -4,7 +4,7 @@ import type { Write } from '../../commands.ts';
 import type { SqlResult } from '../../results.ts';
 import type { Counters, Precondition, Script, SqlStep, Step } from '../../script.ts';
 import type { Batch } from '../apply/batch-parts.ts';
-import type { Applied, ApplyOptions, SessionRow } from '../engine.ts';
+import type { Applied, ApplyOptions, SessionRow } from '../apply/worker/engine.ts';
 import type { ComparisonStatus } from '../integrity/comparison-commands.ts';
 import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
 import type { Rehearsed } from '../transactions/worker/rehearsal.ts';

@@ -1,7 +1,7 @@
 /** The writer thread. It is separate, so that a long statement never delays the heartbeats of the node. */
 import type { MainFile } from '../../integrity/worker/checksum-recovery.ts';
 import { resultCodeOf } from '../../sqlite/driver.ts';
-import { type ApplyOptions, SqlEngine } from '../../engine.ts';
+import { type ApplyOptions, SqlEngine } from './engine.ts';
 import { checkStructure, isFileError } from '../../files/file-inspection.ts';
 import { type HolderMark, longTransactionMs, type WriterCalls } from '../../threads/messages.ts';
 import { type PinnedPages, PageChecksums } from '../../integrity/worker/page-checksums.ts';

@@ -11,34 +11,34 @@ import {
   type LockOutcome,
   lockOutcomeOf,
 } from '@cluster/transactions/thread';
-import { checkRules, predates, supports, unversioned } from '../command-version.ts';
-import type { CopyMark, SingleCommand, TransactionCommand, Write } from '../commands.ts';
-import { inStoredWording } from './legacy/error-wording.ts';
-import { isPacked, packResult, packResults } from '../packed.ts';
-import { noRows, type SqlResult } from '../results.ts';
-import { packOutcome, readScript, type Script, writeScriptSql } from '../script.ts';
-import { hasSecureSeed } from '../seed.ts';
-import { usualSettings } from '../settings.ts';
-import { type Batch, type Part, partsOf } from './apply/batch-parts.ts';
-import { Connection } from './sqlite/connection.ts';
-import { DivergenceCheck } from './integrity/worker/divergence-check.ts';
-import type { ComparisonStatus } from './integrity/comparison-commands.ts';
-import { FullComparison } from './integrity/worker/full-comparison.ts';
-import { Executor } from './apply/worker/executor.ts';
-import { FaultRecovery } from './apply/worker/fault-recovery.ts';
-import { writeOnce } from './apply/worker/idempotency-keys.ts';
+import { checkRules, predates, supports, unversioned } from '../../../command-version.ts';
+import type { CopyMark, SingleCommand, TransactionCommand, Write } from '../../../commands.ts';
+import { inStoredWording } from '../../legacy/error-wording.ts';
+import { isPacked, packResult, packResults } from '../../../packed.ts';
+import { noRows, type SqlResult } from '../../../results.ts';
+import { packOutcome, readScript, type Script, writeScriptSql } from '../../../script.ts';
+import { hasSecureSeed } from '../../../seed.ts';
+import { usualSettings } from '../../../settings.ts';
+import { type Batch, type Part, partsOf } from '../batch-parts.ts';
+import { Connection } from '../../sqlite/connection.ts';
+import { DivergenceCheck } from '../../integrity/worker/divergence-check.ts';
+import type { ComparisonStatus } from '../../integrity/comparison-commands.ts';
+import { FullComparison } from '../../integrity/worker/full-comparison.ts';
+import { Executor } from './executor.ts';
+import { FaultRecovery } from './fault-recovery.ts';
+import { writeOnce } from './idempotency-keys.ts';
 import {
   metaValue,
   openInternalTables,
   refuseOlderReleases,
   setMetaValue,
-} from './sqlite/internal-schema.ts';
-import { full, isCorrupt, isFull } from './sqlite/node-failures.ts';
-import type { PageChecksums } from './integrity/worker/page-checksums.ts';
-import { Rehearsal, type Rehearsed } from './transactions/worker/rehearsal.ts';
-import { Speculation } from './transactions/worker/speculation.ts';
-import { vacuum, vacuumSql } from './apply/vacuum.ts';
-import { WalFile } from './integrity/worker/wal-file.ts';
+} from '../../sqlite/internal-schema.ts';
+import { full, isCorrupt, isFull } from '../../sqlite/node-failures.ts';
+import type { PageChecksums } from '../../integrity/worker/page-checksums.ts';
+import { Rehearsal, type Rehearsed } from '../../transactions/worker/rehearsal.ts';
+import { Speculation } from '../../transactions/worker/speculation.ts';
+import { vacuum, vacuumSql } from '../vacuum.ts';
+import { WalFile } from '../../integrity/worker/wal-file.ts';
 
 type Entry = Batch['entries'][number];
 type SessionChange = Batch['sessions'][number];

@@ -1,6 +1,6 @@
 /** Refuses a statement whose compilation would exhaust the node. SQLite needs about 100 bytes for each token, and cannot be given a budget. */
 import { sqlTokens } from '@cluster/transactions/thread';
-import { SqliteError } from './sqlite-error.ts';
+import { SqliteError } from '../clients/sqlite-error.ts';
 
 const tokensMax = 1_000_000;
 /** SQLite compiles the rows of an `INSERT` one by one. With this weight, any passes that fits into a Raft log entry by default. */

@@ -13,7 +13,7 @@ import {
   type ServerLimits,
   stalledMaxMs,
   stallMs,
-} from './server-limits.ts';
+} from './limits.ts';
 
 /** What a client may send before it has authenticated. A token in an HTTP header has the same limit. */
 const helloBytesMax = 16 * 1024;

@@ -11,7 +11,7 @@ import { bytesOf } from '../sqlite/rows.ts';
 import { HttpError } from './http-error.ts';
 import type { Lease } from './memory-budget.ts';
 import type { QuerySlots } from './query-slots.ts';
-import { SqliteError } from './sqlite-error.ts';
+import { SqliteError } from '../clients/sqlite-error.ts';
 
 export const responseBytesMax = 256 * 1024 * 1024;
 /** The memory of a value in a response, in addition to its data. */

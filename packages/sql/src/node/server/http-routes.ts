@@ -1,7 +1,7 @@
 /** The HTTP endpoints of Hrana, and the forwarding of a request to the node that keeps its stream. */
 import { ClusterError } from '@cluster/core';
 import * as z from 'zod';
-import type { SqlCluster } from './cluster.ts';
+import type { SqlCluster } from '../clients/cluster.ts';
 import { errorOf } from './hrana.ts';
 import { batchRequest, cursorRequest, executeRequest, pipelineRequest } from './hrana-requests.ts';
 import { HttpError, invalidRequest } from './http-error.ts';

@@ -7,16 +7,16 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { Shares } from '@cluster/core';
-import { hostOf, type SqlCluster } from './cluster.ts';
+import { hostOf, type SqlCluster } from '../clients/cluster.ts';
 import {
   Connection,
   type ConnectionOptions,
   type ConnectionState,
   newConnectionState,
-} from './connection.ts';
+} from '../clients/connection.ts';
 import { HranaStream } from './hrana.ts';
 import { HttpError } from './http-error.ts';
-import type { Flag } from './pragmas.ts';
+import type { Flag } from '../clients/pragmas.ts';
 import { StoredSql } from './stored-sql.ts';
 
 /** How long a stream may wait for its next request. */

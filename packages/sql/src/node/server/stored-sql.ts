@@ -1,7 +1,7 @@
 /** The SQL strings that Hrana clients store, and refer to by ID. */
 import type { Shares } from '@cluster/core';
 import type { Batch, HranaRequest, StreamRequest, Text } from './hrana-requests.ts';
-import { SqliteError } from './sqlite-error.ts';
+import { SqliteError } from '../clients/sqlite-error.ts';
 import { withCheckedSize } from './statement-size.ts';
 
 /** The cost of storing a SQL string, in addition to its characters. */

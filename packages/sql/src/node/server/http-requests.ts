@@ -13,7 +13,7 @@ import {
   type ServerLimits,
   stalledMaxMs,
   stallMs,
-} from './server-limits.ts';
+} from './limits.ts';
 import { shuttingDown, type Streams } from './streams.ts';
 import type { Tokens } from './tokens.ts';
 

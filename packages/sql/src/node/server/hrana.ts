@@ -12,12 +12,12 @@ import {
   type ControlStatement,
   controlStatement,
 } from '../sqlite/control-statements.ts';
-import { type BoundStatement, type GivenValue, numbered, parameterNames, WholeReal } from './bind.ts';
-import type { Connection } from './connection.ts';
+import { type BoundStatement, type GivenValue, numbered, parameterNames, WholeReal } from '../clients/bind.ts';
+import type { Connection } from '../clients/connection.ts';
 import type { Batch, Condition, HranaRequest, HranaStatement, HranaValue } from './hrana-requests.ts';
 import { LazyList } from './json-output.ts';
 import { isQuery, type ResponseLimit, valueOverheadBytes } from './response-limit.ts';
-import { SqliteError } from './sqlite-error.ts';
+import { SqliteError } from '../clients/sqlite-error.ts';
 import type { StoredSql } from './stored-sql.ts';
 
 type Answer =
