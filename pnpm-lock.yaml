@@ -1000,9 +1000,6 @@ importers:
       '@cluster/transport':
         specifier: workspace:^
         version: link:../../packages/transport
-      '@photostructure/sqlite':
-        specifier: 'catalog:'
-        version: 2.6.0
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2

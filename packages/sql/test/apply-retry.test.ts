@@ -1,16 +1,15 @@
 import { ClusterError, type Outcome } from '@cluster/core';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { withApplyRetry } from '../src/node/apply/apply-retry.ts';
+import { fakeableClock } from './support/ports.ts';
 
 const warned = vi.fn();
 beforeEach(() => {
   vi.useFakeTimers();
   warned.mockClear();
-  vi.spyOn(process, 'emitWarning').mockImplementation(warned);
 });
 afterEach(() => {
   vi.useRealTimers();
-  vi.restoreAllMocks();
 });
 
 const full = new ClusterError({
@@ -30,6 +29,7 @@ function copy(attemptsThatFail: number, { isAlone = true, mayPass = true, isShor
   };
   withApplyRetry<string>(
     {
+      ports: { clock: fakeableClock, warn: warned },
       work: (done) =>
         done(
           ++seen.attempts > attemptsThatFail ? { ok: true, value: 'applied' } : { ok: false, error: full },

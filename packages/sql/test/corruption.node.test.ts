@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { expect, it } from 'vitest';
 import { stageSnapshot } from '../src/node/snapshots/snapshot-install.ts';
 import { balance, bytesOf, imageOf, isCorrupt, storedReplicas } from './support/stored-replica.ts';
+import { ports } from './support/ports.ts';
 
 const { replicaIn, withAccount } = storedReplicas();
 
@@ -64,7 +65,7 @@ it.each(['before it has begun', 'after the checksums were replaced'])(
     await replica.write('CREATE TABLE old (a)');
     await replica.database.released();
     writeFileSync(`${path}-corrupt`, '');
-    await stageSnapshot(path, 1, await healthy.take(), async (step) => step());
+    await stageSnapshot(path, 1, await healthy.take(), async (step) => step(), ports);
     if (when.startsWith('after')) renameSync(`${path}.installing-checksums`, `${path}-checksums`);
     expect(await replica.rows(balance)).toEqual([['balance=1000']]);
     expect(replica.reasons).toEqual([]);

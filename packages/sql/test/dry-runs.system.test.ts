@@ -7,6 +7,8 @@ import { DryRunWorker } from '../src/node/admission/worker/dry-run-worker.ts';
 import { DryRuns } from '../src/node/admission/dry-runs.ts';
 import { initialCounters, type Script } from '../src/script.ts';
 import { Replica } from './support/replica.ts';
+import { ports } from './support/ports.ts';
+import { startProcess } from '../src/node/threads/system-threads.ts';
 
 let folder = '';
 let replica: Replica;
@@ -91,7 +93,7 @@ it.each([
 ])('a dry run precedes %s', (sql) => expect(reader.isProportional(sql)).toBe(false));
 
 it('a dry run changes nothing and blocks nothing', () => {
-  const trial = new DryRunWorker(replica.path);
+  const trial = new DryRunWorker(replica.path, ports);
   for (const sql of [
     'DELETE FROM t',
     'UPDATE t SET a = 9 WHERE rowid = 1 RETURNING a',
@@ -104,7 +106,7 @@ it('a dry run changes nothing and blocks nothing', () => {
 });
 
 it('a dry run on views does not vouch for a statement that it could not run in full', () => {
-  const ran = (sql: string): boolean => new DryRunWorker(replica.path).run({ sql, params: [] });
+  const ran = (sql: string): boolean => new DryRunWorker(replica.path, ports).run({ sql, params: [] });
   expect(ran('UPDATE t SET a = (SELECT count(*) FROM t a, t b)')).toBe(true);
   expect(ran('UPDATE main.names SET n = (SELECT count(*) FROM t a, t b)')).toBe(false);
   expect(
@@ -122,7 +124,8 @@ describe('a write', () => {
   /** @param answers of the reader thread: whether the work of a SQL string is proportional to the data. */
   const trials = (answers: boolean[]): DryRuns =>
     new DryRuns({
-      program: new URL('../src/node/worker.ts', import.meta.url),
+      ports,
+      startProcess: (data) => startProcess(new URL('../src/node/worker.ts', import.meta.url), data),
       path: replica.path,
       timeMaxMs: 1000,
       exclusively: (work) => work(),

@@ -7,6 +7,7 @@ import { Connection } from '../src/node/sqlite/connection.ts';
 import type { SqlResult } from '../src/results.ts';
 import { parseStatements, type Statement } from '../src/statements.ts';
 import { entry, Replica, write } from './support/replica.ts';
+import { ports } from './support/ports.ts';
 
 let folder = '';
 let replica: Replica;
@@ -313,7 +314,7 @@ describe('replicas are equal, whether they apply a log in one batch, entry by en
 });
 
 it('a disk error is not a statement result, since other replicas have applied the write', () => {
-  const connection = new Connection(join(folder, 'full.db'), 'write');
+  const connection = new Connection(join(folder, 'full.db'), 'write', ports);
   const execute = (sql: string): SqlResult =>
     connection.execute(parseStatements(sql)[0] as Statement, [], 1000);
   execute('CREATE TABLE t AS SELECT 1 AS a');

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Connection } from '../src/node/sqlite/connection.ts';
 import { parseStatements, type Statement } from '../src/statements.ts';
+import { ports } from './support/ports.ts';
 
 let folder = '';
 let writer: Connection;
@@ -11,8 +12,8 @@ let reader: Connection;
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'explain-'));
-  writer = new Connection(join(folder, 'data.db'), 'write');
-  reader = new Connection(join(folder, 'data.db'), 'query');
+  writer = new Connection(join(folder, 'data.db'), 'write', ports);
+  reader = new Connection(join(folder, 'data.db'), 'query', ports);
 });
 
 afterEach(() => {

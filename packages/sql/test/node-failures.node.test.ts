@@ -7,6 +7,7 @@ import { DiskSpace } from '../src/node/apply/disk-space.ts';
 import { DatabaseFile } from '../src/node/sqlite/driver.ts';
 import { isNodeFailure } from '../src/node/sqlite/node-failures.ts';
 import { entry, Replica } from './support/replica.ts';
+import { ports } from './support/ports.ts';
 
 let folder = '';
 let replica: Replica;
@@ -121,9 +122,9 @@ it('a table without free rowids gives a result, also on a disk with little space
 });
 
 it('a file system that does not report its free space does not block writes', () => {
-  expect(new DiskSpace(join(folder, 'absent')).isUsedUp).toBe(false);
+  expect(new DiskSpace(join(folder, 'absent'), ports).isUsedUp).toBe(false);
   vi.spyOn(DiskSpace.prototype, 'freeBytes', 'get').mockReturnValue(15 * mebibyte);
-  expect(new DiskSpace(folder).isUsedUp).toBe(true);
+  expect(new DiskSpace(folder, ports).isUsedUp).toBe(true);
 });
 
 it('a write is not applied again when the disk is full after it', () => {

@@ -7,8 +7,9 @@ import { sqlite } from '../src/node/database.ts';
 import { packWrite, unpack } from '../src/packed.ts';
 import type { SqlResult, SqlSuccess } from '../src/results.ts';
 import { initialCounters, packScript, readOutcome, type SqlStep, writeScriptSql } from '../src/script.ts';
-import { newSeed } from '../src/node/transactions/new-seed.ts';
+import { timeAndSeed } from '../src/node/transactions/new-seed.ts';
 import { entry, Replica } from './support/replica.ts';
+import { ports } from './support/ports.ts';
 
 let directory = '';
 let replica: Replica;
@@ -61,7 +62,7 @@ it('a script with a 128-bit seed fails, as in older releases, until the log has 
 });
 
 it('a packed write keeps a number where older releases expect the seed, so that they reach the version check', () => {
-  const write = { rules: 4, sql: 'SELECT 1', params: [], atMs, seed: newSeed(4) };
+  const write = { rules: 4, sql: 'SELECT 1', params: [], atMs, seed: timeAndSeed(ports, 4).seed };
   expect((unpack(packWrite(write)) as unknown[]).slice(1, 6)).toEqual([4, 'SELECT 1', [], atMs, 0]);
   expect(readCommand(packWrite(write))).toEqual(write);
 });

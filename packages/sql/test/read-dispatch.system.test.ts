@@ -7,6 +7,7 @@ import { Reader } from '../src/node/reads/worker/read-worker.ts';
 import { ReadDispatch } from '../src/node/reads/read-dispatch.ts';
 import { Replica } from './support/replica.ts';
 import { programOfSources } from './support/worker-program.ts';
+import { systemPorts } from '../src/node/system-ports.ts';
 
 let folder = '';
 let replica: Replica;
@@ -46,7 +47,7 @@ it.each([
 });
 
 it('endless queries do not block others, and end with their callers', async () => {
-  const reading = new ReadDispatch(programOfSources(folder), replica.path);
+  const reading = new ReadDispatch(systemPorts(programOfSources(folder)), replica.path);
   const query = (sql: string, caller: string, signal?: AbortSignal): ReturnType<ReadDispatch['query']> =>
     reading.query({ sql, params: [] }, 1000, caller, signal);
   try {

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Reply, Request } from '../src/node/threads/messages.ts';
 import { ReadPool } from '../src/node/reads/read-pool.ts';
 import type { ThreadPort } from '../src/node/threads/thread.ts';
+import { fakeableClock } from './support/ports.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -29,7 +30,7 @@ async function run(tookMs: number): Promise<{ threads: number; totalMs: number }
   const readers = new ReadPool(() => {
     threads++;
     return threadOf(tookMs);
-  });
+  }, fakeableClock);
   const startMs = performance.now();
   const query = async (): Promise<void> => {
     const thread = await readers.take();
@@ -67,7 +68,7 @@ test('a query gets the error of a thread that cannot start, and the next query a
       if (event === 'error') setTimeout(() => listener(new Error('no memory') as never), 10);
     };
     return { ...port, on };
-  });
+  }, fakeableClock);
   const query = async (): Promise<boolean> => {
     const thread = await readers.take();
     return new Promise((resolve) =>
@@ -89,7 +90,7 @@ test('ends further threads once they are idle, and replaces a retired one', asyn
     const port = threadOf(0);
     calls.push('start');
     return { ...port, postMessage: (request) => (calls.push(request.call), port.postMessage(request)) };
-  });
+  }, fakeableClock);
   const count = (): number =>
     calls.filter((call) => call === 'start').length - calls.filter((call) => call === 'close').length;
   const taking = Promise.all([readers.take(), readers.take(), readers.take()]);

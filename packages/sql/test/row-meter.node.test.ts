@@ -11,6 +11,7 @@ import { ShortReads } from '../src/node/reads/short-reads.ts';
 import { SnapshotWorker } from '../src/node/transactions/worker/snapshot-worker.ts';
 import { mayBeLong, type SqlResult } from '../src/results.ts';
 import { entry, Replica } from './support/replica.ts';
+import { ports } from './support/ports.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'sql-row-meter-'));
 let replica: Replica;
@@ -33,7 +34,7 @@ beforeAll(() => {
     ANALYZE`;
   replica.apply([entry(1, { sql, params: [], rules: introducedIn.scripts })]);
   [thread, plain] = [new Reader(replica.path, true), new Reader(replica.path)];
-  snapshots = new SnapshotWorker(replica.path);
+  snapshots = new SnapshotWorker(replica.path, ports);
 });
 afterAll(() => {
   for (const open of [thread, plain, snapshots, replica.engine]) open.close();
@@ -108,7 +109,7 @@ describe.each(Object.entries(places))('in %s', (_place, run) => {
 });
 
 it('the main thread runs the joins of ORMs, and no endless query', async () => {
-  const reads = new ShortReads(replica.path);
+  const reads = new ShortReads(replica.path, ports);
   const rowsOf = async (sql: string): Promise<unknown> =>
     (await reads.read({ sql, params: [] }, 1e6, true))?.rows;
   for (const sql of cheap.slice(0, 2)) expect(expected(sql)).toMatchObject({ rows: await rowsOf(sql) });

@@ -3,18 +3,16 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { SqlValue } from '@cluster/transactions';
 import { ShortReads, type ShortResult } from '../src/node/reads/short-reads.ts';
 import { Replica } from './support/replica.ts';
+import { ports } from './support/ports.ts';
 
 let folder = '';
 let replica: Replica;
 let reads: ShortReads;
 beforeAll(() => {
-  // After a read from the disk, threads would read for a while.
-  const usage = process.resourceUsage();
-  vi.spyOn(process, 'resourceUsage').mockReturnValue(usage);
   folder = mkdtempSync(join(tmpdir(), 'sql-short-reads-'));
   replica = new Replica(join(folder, 'data.db'));
   replica.run(`
@@ -23,18 +21,17 @@ beforeAll(() => {
     CREATE TABLE names (name TEXT PRIMARY KEY, id) WITHOUT ROWID; INSERT INTO names VALUES ('ann', 5);
     CREATE TABLE large (id INTEGER PRIMARY KEY, value); INSERT INTO large VALUES (1, zeroblob(100000));
     CREATE VIRTUAL TABLE texts USING fts5 (text)`);
-  reads = new ShortReads(replica.path);
+  reads = new ShortReads(replica.path, { ...ports, clock, diskReads: () => 0 });
 });
 /** Each reading of the clock takes this long. */
 let tickMs = 0;
 let nowMs = 0;
+const clock = { ...ports.clock, nowMs: () => (nowMs += tickMs) };
 beforeEach(() => {
   tickMs = 0;
   reads.endSnapshot();
-  vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += tickMs));
 });
 afterAll(() => {
-  vi.restoreAllMocks();
   reads.close();
   replica.engine.close();
   rmSync(folder, { recursive: true });

@@ -11,6 +11,7 @@ import { pack } from '../src/packed.ts';
 import type { SqlResult } from '../src/results.ts';
 import { initialCounters, packScript, readOutcome, type Script, writeScriptSql } from '../src/script.ts';
 import { entry, Replica } from './support/replica.ts';
+import { ports } from './support/ports.ts';
 
 let folder = '';
 let own: Replica;
@@ -147,7 +148,7 @@ it.each([
 });
 
 it('read transactions on the same data share a snapshot, and only the oldest of too many is lost', () => {
-  const snapshots = new SnapshotWorker(own.path);
+  const snapshots = new SnapshotWorker(own.path, ports);
   const step = { kind: 'sql', sql: 'SELECT count(*) FROM log', params: [] } as const;
   const count = (transaction: number): SqlResult =>
     snapshots.read(transaction, step, initialCounters, 100, false).result;

@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { Connection } from '../src/node/sqlite/connection.ts';
 import { Replica } from './support/replica.ts';
+import { ports } from './support/ports.ts';
 
 const mebibyte = 1024 * 1024;
 
 it('the WAL file shrinks when its readers are done, and a write does not wait long for them', () => {
   const folder = mkdtempSync(join(tmpdir(), 'sql-write-ahead-'));
   const replica = new Replica(join(folder, 'a.db'));
-  const reader = new Connection(replica.path, 'query');
+  const reader = new Connection(replica.path, 'query', ports);
   const bytes = (): number => statSync(`${replica.path}-wal`).size;
   try {
     replica.run('CREATE TABLE t (a); INSERT INTO t VALUES (1), (2)');

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { ReaderCalls } from '../src/node/threads/messages.ts';
 import { type PooledWorker, WorkerPool } from '../src/node/threads/worker-pool.ts';
+import { ports } from './support/ports.ts';
 
 const port = {
   postMessage: () => undefined,
@@ -10,7 +11,7 @@ const port = {
 };
 
 it("heavy work leaves a worker for the same caller's light work, and is not starved", async () => {
-  const places = new WorkerPool<ReaderCalls>(() => port, 8, 6);
+  const places = new WorkerPool<ReaderCalls>(() => port, ports.backgroundClock, 8, 6);
   const taken: string[] = [];
   const take = async (name: string): Promise<PooledWorker<ReaderCalls>> => {
     const place = await places.take('caller', undefined, name.startsWith('heavy'));

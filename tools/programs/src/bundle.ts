@@ -71,18 +71,23 @@ export async function bundle<Name extends string>({
 
 const driver = '@photostructure/sqlite';
 
+/** For `outside`: the native SQLite binding, which cannot be bundled. @param binding its directory. */
+export const sqliteDriver = (
+  binding = dirname(createRequire(import.meta.url).resolve(`${driver}/package.json`)),
+): Readonly<Record<string, string>> => ({ [driver]: join(binding, 'dist/index.mjs') });
+
 /**
  * Bundles programs that use `@cluster/sql`, with its worker under the name at which a database looks for it.
  * @param binding the directory of the native SQLite binding, which stays outside the bundle.
  */
 export async function bundleWithSql<Name extends string>(
   options: BundleOptions<Name>,
-  binding = dirname(createRequire(import.meta.url).resolve(`${driver}/package.json`)),
+  binding?: string,
 ): Promise<Readonly<Record<Name | 'worker', string>>> {
   const bundled = await bundle<Name | 'worker'>({
     ...options,
     programs: { ...options.programs, worker: join(import.meta.dirname, 'sql-worker.ts') },
-    outside: { [driver]: join(binding, 'dist/index.mjs') },
+    outside: sqliteDriver(binding),
   });
   const worker = join(options.outdir, 'worker.js');
   renameSync(bundled.worker, worker);

@@ -1,5 +1,5 @@
 /** @packageDocumentation Child processes of the tools: bundling from current or released sources, free ports, and supervision. */
-export { bundle, type BundleOptions, bundleWithSql, type OtherCheckout } from './bundle.ts';
+export { bundle, type BundleOptions, bundleWithSql, sqliteDriver, type OtherCheckout } from './bundle.ts';
 export { etcdMembers } from './etcd.ts';
 export { freePorts } from './free-ports.ts';
 export { ProcessGroup, type Program } from './process-group.ts';

@@ -1,8 +1,9 @@
 /** The command version of one replica: see command-version.ts. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import type { Clock } from '@cluster/core';
 import type { DatabaseRules } from '@cluster/transactions';
 import { type Feature, newestRules, supports } from '../command-version.ts';
 import { outdated } from '../settings.ts';
+import { sleep } from './ports.ts';
 
 /** A new cluster agrees on its command version within this time. */
 const agreementMs = 1500;
@@ -58,8 +59,8 @@ export class ActiveVersion {
   }
 
   /** Waits until the cluster has agreed on the newest version, but only in the first moments: a mixed cluster will not. */
-  async agreed(): Promise<void> {
-    this.#agreementDueMs ??= performance.now() + agreementMs;
-    while (!this.isNewest && performance.now() < this.#agreementDueMs) await sleep(pollMs);
+  async agreed(clock: Clock): Promise<void> {
+    this.#agreementDueMs ??= clock.nowMs() + agreementMs;
+    while (!this.isNewest && clock.nowMs() < this.#agreementDueMs) await sleep(clock, pollMs);
   }
 }

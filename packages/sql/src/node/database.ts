@@ -1,7 +1,6 @@
 /** The manager's `Database` port on SQLite, with one writer thread and a pool of readers. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { BlockCopier, type ClusterError, type Done, toPromise } from '@cluster/core';
+import { type ClusterError, type Done, toPromise } from '@cluster/core';
 import type {
   Database,
   DatabaseLoad,
@@ -13,7 +12,6 @@ import type {
   SqlValue,
   StateImages,
   StateMachine,
-  Statement,
   StatementResult,
   WriteAdmission,
   WriteSharing,
@@ -25,51 +23,40 @@ import {
   withNumbers,
 } from '@cluster/transactions/database';
 import { calls } from '../arguments.ts';
-import { introducedIn } from '../command-version.ts';
-import { encodeCommand, type Write } from '../commands.ts';
 import { sqliteDefaults } from '../defaults.ts';
 import { accepted, diskFull, waiting } from '../errors.ts';
-import { mayShareEntry, packShared, packWrite, readResult, splitResults } from '../packed.ts';
+import { packShared, readResult, splitResults } from '../packed.ts';
 import type { SqlColumn } from '../results.ts';
-import {
-  initialCounters,
-  packOutcome,
-  readScript,
-  type Script,
-  scriptKind,
-  settingsOf,
-  writeScriptSql,
-} from '../script.ts';
-import { hasSecureSeed } from '../seed.ts';
-import { type Settings, takeSettings } from '../settings.ts';
-import { checkClockIndexes } from '../clock-indexes.ts';
-import { checkCount, checkDeferredKeys, parseStatements } from '../statements.ts';
+import { initialCounters, packOutcome, readScript, type Script, scriptKind } from '../script.ts';
+import { takeSettings } from '../settings.ts';
+import { parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
 import { ActiveVersion } from './active-version.ts';
+import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';
+import { withApplyRetry } from './apply/apply-retry.ts';
 import type { Batch } from './apply/batch-parts.ts';
-import { BlockChecksums, endOfBlock } from './integrity/block-checksums.ts';
-import { serveGateways } from './clients/gateway-service.ts';
-import { ShellService } from './shell/shell-service.ts';
-import { savepointStatement } from './sqlite/control-statements.ts';
 import { DiskPause } from './apply/disk-pause.ts';
 import { DiskSpace } from './apply/disk-space.ts';
-import type { Applied, ApplyOptions } from './apply/worker/engine.ts';
-import { inCurrentWording } from './legacy/error-wording.ts';
-import { LocalReplica, localReplicas, timeAndSeed } from './transactions/local-replica.ts';
-import { suggestsCorruption } from './sqlite/node-failures.ts';
-import type { Rehearsed } from './transactions/worker/rehearsal.ts';
-import { remainingChanges } from './transactions/savepoints.ts';
-import { Snapshots } from './snapshots/snapshots.ts';
-import type { WriterCalls } from './threads/messages.ts';
-import { withApplyRetry } from './apply/apply-retry.ts';
-import type { ReaderThread } from './reads/read-pool.ts';
-import { type Open, ReplicaFiles } from './files/replica-files.ts';
-import { settle } from './threads/settle.ts';
-import type { ShortResult } from './reads/short-reads.ts';
-import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';
 import { LongWork } from './apply/long-work.ts';
-import { isVacuum, vacuumSettings, vacuumSql } from './apply/vacuum.ts';
 import { checkVacuumSpace } from './apply/vacuum-space.ts';
+import { isVacuum } from './apply/vacuum.ts';
+import type { Applied } from './apply/worker/engine.ts';
+import { serveGateways } from './clients/gateway-service.ts';
+import { type Open, ReplicaFiles } from './files/replica-files.ts';
+import { BlockChecksums, endOfBlock } from './integrity/block-checksums.ts';
+import { inCurrentWording } from './legacy/error-wording.ts';
+import type { SqlPorts } from './ports.ts';
+import type { ReaderThread } from './reads/read-pool.ts';
+import type { ShortResult } from './reads/short-reads.ts';
+import { ShellService } from './shell/shell-service.ts';
+import { Snapshots } from './snapshots/snapshots.ts';
+import { suggestsCorruption } from './sqlite/node-failures.ts';
+import { systemPorts } from './system-ports.ts';
+import type { WriterCalls } from './threads/messages.ts';
+import { WriterQueue } from './threads/writer-queue.ts';
+import { LocalReplica, localReplicas } from './transactions/local-replica.ts';
+import { twoPhaseCommit } from './transactions/two-phase-commit.ts';
+import { WriteEncoder } from './write-encoder.ts';
 
 /** The data directory and the limits of a database. */
 export interface SqliteOptions {
@@ -111,15 +98,6 @@ const lockFactor = 10;
 const needsNewestRules =
   /\b(?:alter\s+table|virtual\s+table|deferred|last_insert_rowid|random|randomblob|utc)\b/i;
 
-/** The worker script; null if it is not beside this module, i.e. in a bundle and in sources. */
-function defaultProgram(): URL | null {
-  // A bundler that writes CommonJS may leave it out.
-  const here = import.meta.url as string | undefined;
-  if (here === undefined) return null;
-  const program = new URL('./worker.js', here);
-  return existsSync(program) ? program : null;
-}
-
 /**
  * A replicated SQLite database: `create({ database: sqlite({ dir: 'data/sql' }) })`. It opens and closes with its manager.
  */
@@ -133,17 +111,6 @@ export function sqlite(options: SqliteOptions): SqliteDatabase {
  */
 const withOwnBuffer = (bytes: Uint8Array): Uint8Array =>
   bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
-
-/** A statement of a transaction, with its time and seed. */
-const exact = (statement: Statement): Write =>
-  savepointStatement(statement.sql) === null ? { ...statement, ...withExactValues(statement) } : statement;
-
-/** The statements of a two-phase commit transaction, for a dry run. */
-const scriptOf = (statements: readonly Write[]): Script => ({
-  steps: statements.map((statement) => savepointStatement(statement.sql) ?? { kind: 'sql', ...statement }),
-  counters: initialCounters,
-  foreignKeys: 'on',
-});
 
 /** A SQL string with its settings, for a dry run. */
 function scriptOfString(text: string, params: readonly SqlValue[]): Script {
@@ -163,38 +130,21 @@ export class SqliteDatabase implements Database {
   readonly logDir: string;
   /** The files whose size the metrics report. */
   readonly monitoredFiles: readonly string[];
+  readonly transactions: DatabaseTransactions;
   readonly #dir: string;
   readonly #resultBytesMax: number;
-  readonly #program: URL | null;
-  readonly #applying: ApplyOptions;
+  readonly #ports: SqlPorts;
   readonly #snapshots: Snapshots;
-  /** Null without a script for child processes: then writes get no dry run. */
+  /** Null without child processes: then writes get no dry run. */
   readonly #dryRuns: DryRuns | null;
   readonly #local: LocalReplica;
   readonly #longWork: LongWork;
   readonly #files: ReplicaFiles;
   readonly #checksums: BlockChecksums;
-  #writerCalls = 0;
-  /** Calls to the writer thread that wait while a dry run has the write lock of the file; null: none has. */
-  #pausedCalls: (() => void)[] | null = null;
-  #lastPause: Promise<unknown> = Promise.resolve();
-  #schemaEpoch = 0;
-  /** Statements of two-phase commit transactions whose run time was checked. */
-  readonly #admitted = new WeakSet<Statement>();
-  /** Errors of statements that have rolled back their transaction. */
-  readonly #rollbacks = new WeakSet<object>();
-  /** The statements of a transaction that are still applied in the writer thread. */
-  #rehearsed: {
-    readonly statements: readonly Statement[];
-    readonly results: readonly StatementResult[];
-  } | null = null;
+  readonly #writer: WriterQueue;
+  readonly #encoder: WriteEncoder;
   readonly #version = new ActiveVersion();
-  /**
-   * Commands that may share an entry are recognised by their backing buffers. Tracking each command would slow down the garbage
-   * collector.
-   */
-  readonly #sharableBuffers = new WeakSet<ArrayBufferLike>();
-  readonly #sharable = new BlockCopier();
+  #schemaEpoch = 0;
   #hasAppliedElsewhere: (index: number) => Promise<boolean> = () => Promise.resolve(false);
   readonly #disk: DiskSpace;
   readonly #pause: DiskPause;
@@ -203,7 +153,10 @@ export class SqliteDatabase implements Database {
   #lockOutcomes: readonly LockOutcome[] = [];
 
   /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
-  constructor(options: SqliteOptions) {
+  constructor(options: SqliteOptions);
+  /** @internal */
+  constructor(options: SqliteOptions, ports: SqlPorts);
+  constructor(options: SqliteOptions, given?: SqlPorts) {
     calls.check('sqlite', { options }, options);
     const {
       dir,
@@ -212,49 +165,54 @@ export class SqliteDatabase implements Database {
       skipEntries = [],
       lightFirst = sqliteDefaults.lightFirst,
       scrubBytesPerSecond = sqliteDefaults.scrubBytesPerSecond,
-      worker = defaultProgram(),
     } = options;
-    this.#applying = { skipEntries, currentEntry: new SharedArrayBuffer(8) };
+    const ports = (this.#ports = given ?? systemPorts(options.worker));
+    const { startProcess } = ports;
+    const applying = { skipEntries, currentEntry: new SharedArrayBuffer(8) };
     this.#dir = dir;
-    this.#disk = new DiskSpace(dir);
-    this.#pause = new DiskPause(dir);
+    this.#disk = new DiskSpace(dir, ports);
+    this.#pause = new DiskPause(dir, ports.clock);
     this.logDir = join(dir, 'log');
     this.#resultBytesMax = resultBytesMax;
-    this.#program = worker;
     const path = join(dir, fileName);
     this.monitoredFiles = [path, `${path}-wal`];
     this.#files = new ReplicaFiles({
       path,
-      program: worker,
-      applying: this.#applying,
+      ports,
+      applying,
       lightFirst,
       scrubBytesPerSecond,
       onClosing: () => this.#local.closed(),
     });
     this.#checksums = new BlockChecksums(this.#files);
+    this.#writer = new WriterQueue(this.#files);
+    this.#encoder = new WriteEncoder(ports, this.#version, this.#checksums);
     this.#dryRuns =
-      worker &&
+      startProcess &&
       new DryRuns({
-        program: worker,
+        ports,
+        startProcess,
         path,
         timeMaxMs,
         read: (ask) => this.#read(ask),
-        exclusively: (work) => this.#exclusively(work),
+        exclusively: (work) => this.#writer.exclusively(work),
       });
     this.#longWork = new LongWork({
+      ports,
       dir,
-      currentEntry: this.#applying.currentEntry,
-      apply: (batch, mayDefer, done) => this.#write(mayDefer ? 'applyOrDefer' : 'apply', [batch], done),
+      currentEntry: applying.currentEntry,
+      apply: (batch, mayDefer, done) => this.#writer.call(mayDefer ? 'applyOrDefer' : 'apply', [batch], done),
       transactionMaxMs: () => lockFactor * (this.#dryRuns?.migrationMaxMs ?? Infinity),
     });
     this.#local = new LocalReplica({
+      ports,
       longWork: this.#longWork,
       resultBytesMax,
       // A late call of a transaction must not open the files again.
       callWriter: (name, args, done) =>
         this.#open === null
           ? done({ ok: false, error: this.#files.unavailable })
-          : this.#write(name, args, done),
+          : this.#writer.call(name, args, done),
       reads: () =>
         this.#open === null ? Promise.reject(this.#files.unavailable) : Promise.resolve(this.#open.reading),
       dryRuns: this.#dryRuns,
@@ -264,10 +222,20 @@ export class SqliteDatabase implements Database {
     });
     localReplicas.set(this, this.#local);
     this.#snapshots = new Snapshots({
+      ports,
       path,
       files: this.#files,
       pause: this.#pause,
-      replace: (index) => this.#replace(index),
+      // A dry run may have the write lock of the old file.
+      replace: (index) => this.#writer.whenResumed(() => this.#replace(index)),
+    });
+    this.transactions = twoPhaseCommit({
+      ports,
+      version: this.#version,
+      writer: this.#writer,
+      dryRuns: this.#dryRuns,
+      holder: () => this.#open?.writer.holder ?? null,
+      lockOutcomes: () => this.#lockOutcomes,
     });
   }
 
@@ -303,33 +271,14 @@ export class SqliteDatabase implements Database {
 
   /** @throws ClusterError `SQL_NODES_OUTDATED`, `SQL_NOT_ALLOWED`, and those of {@link withExactValues} */
   encodeWrite(text: string, params: readonly SqlValue[] = []): Uint8Array {
-    return this.#encodeWrite(text, params);
+    return this.#encoder.encode(text, params);
   }
 
   /** @throws ClusterError `SQL_NODES_OUTDATED` while a node of an older release would ignore the key, and those of `encodeWrite` */
   async encodeIdempotentWrite(text: string, params: readonly SqlValue[], key: string): Promise<Uint8Array> {
     await this.#versionAgreed();
     this.#version.require('idempotencyKeys');
-    return this.#encodeWrite(text, params, key);
-  }
-
-  #encodeWrite(text: string, params: readonly SqlValue[], key?: string): Uint8Array {
-    if (scriptKind(text) !== null) {
-      this.#version.require('scripts');
-      return this.#encode({ sql: writeScriptSql, params }, settingsOf(readScript(params)), true, key);
-    }
-    if (isVacuum(text)) {
-      this.#version.require('vacuum');
-      checkCount([], params);
-      return this.#encode({ sql: vacuumSql, params }, vacuumSettings, false, key);
-    }
-    const { sql, settings } = takeSettings(text);
-    const statement = withExactValues({ sql, params });
-    checkClockIndexes(parseStatements(sql));
-    if (!this.#version.supports('deferredKeys')) checkDeferredKeys(parseStatements(sql));
-    if (settings !== null)
-      this.#version.require(settings.keysUnchecked === true ? 'uncheckedKeys' : 'settings');
-    return this.#encode(statement, settings, mayShareEntry(sql), key);
+    return this.#encoder.encode(text, params, key);
   }
 
   /** @throws ClusterError `SQL_REJECTED`, `SQL_RESULT_TOO_LARGE` */
@@ -428,14 +377,14 @@ export class SqliteDatabase implements Database {
   readonly rules: DatabaseRules = this.#version.port;
 
   readonly sharing: WriteSharing = {
-    mayShare: (command) => this.#sharableBuffers.has(command.buffer),
+    mayShare: (command) => this.#encoder.mayShare(command),
     join: packShared,
     split: splitResults,
   };
 
   readonly stateMachine: StateMachine = {
     restore: (done) =>
-      this.#write('restore', [], (outcome) => {
+      this.#writer.call('restore', [], (outcome) => {
         if (!outcome.ok) return done(outcome);
         const { comparison, ...restored } = outcome.value;
         this.#version.restored(restored.rules);
@@ -446,6 +395,7 @@ export class SqliteDatabase implements Database {
     apply: (batch, done) =>
       withApplyRetry<Applied>(
         {
+          ports: this.#ports,
           work: (tried) => this.#apply(batch, tried),
           mayPass: () => this.#open?.writer.hasFailed === false,
           isShortage: (error) => this.#pause.report(error),
@@ -463,33 +413,6 @@ export class SqliteDatabase implements Database {
       ),
     images: this.#images(),
     onCorruption: (listener) => this.#files.corruption.listen(listener),
-  };
-
-  readonly transactions: DatabaseTransactions = {
-    accept: (statement) => {
-      if (savepointStatement(statement.sql) !== null) return statement;
-      checkClockIndexes(parseStatements(statement.sql));
-      return { ...withExactValues(statement), ...timeAndSeed(this.#version.current) };
-    },
-    rehearse: (statements, done) => void settle(this.#rehearse(statements), done),
-    isRollback: (error) => this.#rollbacks.has(error),
-    encode: (transaction) =>
-      encodeCommand({
-        // Installing a snapshot may have lowered the version since the statements were accepted.
-        rules:
-          transaction.kind === 'prepare' && transaction.statements.some(hasSecureSeed)
-            ? Math.max(this.#version.current, introducedIn.secureSeeds)
-            : this.#version.current,
-        transaction:
-          transaction.kind === 'finish'
-            ? transaction
-            : {
-                ...transaction,
-                statements: remainingChanges(transaction.statements).map(exact),
-              },
-      }),
-    holder: () => this.#open?.writer.holder ?? null,
-    lockOutcomes: () => this.#lockOutcomes,
   };
 
   /** @returns a ClusterError `SQL_WRITES_WAIT` or `SQL_DISK_FULL` while writes would block, or fill the disk */
@@ -529,7 +452,7 @@ export class SqliteDatabase implements Database {
   }
 
   #images(): StateImages {
-    const flush = (done: Done<void>): void => this.#callWriter('flush', [], done);
+    const flush = (done: Done<void>): void => this.#writer.callNow('flush', [], done);
     const mayFlush = (): boolean => this.#version.hasApplied('compactionWithoutSnapshot');
     return {
       take: (done) => this.#snapshots.take(done),
@@ -546,43 +469,16 @@ export class SqliteDatabase implements Database {
 
   /** Switches to the snapshot that has been received. */
   async #replace(index: number): Promise<void> {
-    // A dry run has the write lock of the old file.
-    while (this.#pausedCalls !== null) await this.#lastPause;
     this.#checksums.clear();
     await this.#files.replace();
     // The snapshot may come from a different cluster.
     this.#dryRuns?.schemaChanged();
     const { comparison, rules } = await toPromise<ReturnType<WriterCalls['installed']>>((done) =>
-      this.#write('installed', [index], done),
+      this.#writer.call('installed', [index], done),
     );
     this.#checksums.engine.comparison = comparison;
     this.#local.applied(['write']);
     this.#version.restored(rules);
-  }
-
-  #encode(statement: Statement, settings: Settings | null, mayShare: boolean, key?: string): Uint8Array {
-    const mark = this.#checksums.takeMark();
-    const copy = mark === null ? {} : { copy: mark };
-    const { atMs, seed } = timeAndSeed(this.#version.current);
-    const ruled = {
-      rules: this.#version.current,
-      sql: statement.sql,
-      params: statement.params,
-      atMs,
-      seed,
-      ...copy,
-    };
-    // Releases without packed writes would skip them. They stop at the first versioned command, which is never packed.
-    if (settings !== null || key !== undefined || !this.#version.hasApplied('packedWrites'))
-      return encodeCommand({
-        ...ruled,
-        ...(settings && { settings }),
-        ...(key !== undefined && { idempotencyKey: key }),
-      });
-    if (!mayShare) return packWrite(ruled);
-    const command = packWrite(ruled, (bytes) => this.#sharable.copy(bytes));
-    if (command.byteOffset === 0) this.#sharableBuffers.add(command.buffer);
-    return command;
   }
 
   #admitScript(script: Script, call: DryRunCall): Promise<void> | undefined {
@@ -597,56 +493,7 @@ export class SqliteDatabase implements Database {
   }
 
   #versionAgreed(): Promise<void> {
-    return this.#program === null ? Promise.resolve() : this.#version.agreed();
-  }
-
-  /** Continues the last call, if this one begins with its statements and the writer thread has had no other call since. */
-  async #rehearse(statements: readonly Statement[]): Promise<readonly StatementResult[]> {
-    const last = this.#rehearsed;
-    const isNext = last !== null && last.statements.every((statement, at) => statement === statements[at]);
-    const earlier = isNext ? last.results : [];
-    const further = statements.slice(earlier.length).map(exact);
-    const newest = statements.at(-1);
-    const isAdmitted = this.#dryRuns === null || newest === undefined || this.#admitted.has(newest);
-    const answer = toPromise<Rehearsed>((done) =>
-      this.#write('rehearse', [further, this.#version.current, isNext, isAdmitted], done),
-    );
-    const call = this.#writerCalls;
-    const { results, isOpen, isRolledBack } = await answer;
-    const done = [...earlier, ...results.filter(({ ok }) => ok).map(accepted)];
-    if (isOpen && call === this.#writerCalls)
-      this.#rehearsed = { statements: statements.slice(0, done.length), results: done };
-    if (newest !== undefined) this.#admitted.add(newest);
-    if (newest !== undefined && results.some((result) => !result.ok && result.mayBeLong === true)) {
-      await this.#dryRuns?.runLast(
-        scriptOf([...remainingChanges(statements.slice(0, -1)), newest].map(exact)),
-      );
-      return this.#rehearse(statements);
-    }
-    try {
-      for (const result of results) accepted(result);
-    } catch (error) {
-      if (isRolledBack) this.#rollbacks.add(error as ClusterError);
-      throw error;
-    }
-    return done;
-  }
-
-  #exclusively(work: () => Promise<void>): Promise<void> {
-    const run = async (): Promise<void> => {
-      const suspended = toPromise<void>((done) => this.#write('suspend', [], done));
-      const paused: (() => void)[] = (this.#pausedCalls = []);
-      try {
-        await suspended;
-        await work();
-      } finally {
-        this.#pausedCalls = null;
-        for (const call of paused) call();
-      }
-    };
-    const pause = this.#lastPause.then(run);
-    this.#lastPause = pause.catch(() => undefined);
-    return pause;
+    return this.#ports.startProcess === null ? Promise.resolve() : this.#version.agreed(this.#ports.clock);
   }
 
   #handleApplied(applied: Applied): void {
@@ -664,37 +511,12 @@ export class SqliteDatabase implements Database {
     const isNew = this.#obstacle === null;
     this.#obstacle = cause && waiting(cause, this.#longWork.currentEntry);
     if (isNew && this.#obstacle !== null)
-      process.emitWarning(`${this.#obstacle.message} ${this.#obstacle.advice}`, { code: 'SQL_WRITES_WAIT' });
+      this.#ports.warn(`${this.#obstacle.message} ${this.#obstacle.advice}`, 'SQL_WRITES_WAIT');
   }
 
   #apply(batch: Batch, done: Done<Applied>): void {
     const entries = batch.entries.map((entry) => ({ ...entry, command: withOwnBuffer(entry.command) }));
     this.#longWork.apply({ ...batch, entries }, done);
-  }
-
-  #write<Name extends keyof WriterCalls>(
-    name: Name,
-    args: Parameters<WriterCalls[Name]>,
-    done: Done<ReturnType<WriterCalls[Name]>>,
-  ): void {
-    this.#writerCalls++;
-    this.#rehearsed = null;
-    if (this.#pausedCalls === null) this.#callWriter(name, args, done);
-    else this.#pausedCalls.push(() => this.#callWriter(name, args, done));
-  }
-
-  #callWriter<Name extends keyof WriterCalls>(
-    name: Name,
-    args: Parameters<WriterCalls[Name]>,
-    done: Done<ReturnType<WriterCalls[Name]>>,
-  ): void {
-    const open = this.#open;
-    if (open !== null) return open.writer.call(name, args as never, done as never);
-    const answer = async (): Promise<ReturnType<WriterCalls[Name]>> => {
-      const { writer } = await this.#files.ready();
-      return toPromise((settled) => writer.call(name, args as never, settled as never));
-    };
-    void settle(answer(), done);
   }
 
   async #read<T>(ask: (thread: ReaderThread, done: Done<T>) => void): Promise<T> {

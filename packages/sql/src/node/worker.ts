@@ -3,6 +3,7 @@ import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { useGate } from './threads/exit-gate.ts';
 import type { Reply, Request, ThreadData } from './threads/messages.ts';
 import { serve } from './threads/worker/serve.ts';
+import { systemWorkerPorts } from './threads/worker/system-worker-ports.ts';
 
 if (parentPort !== null) {
   const port = parentPort;
@@ -29,12 +30,11 @@ interface Port {
 }
 
 function run(data: ThreadData, { send, onRequest, close }: Port): void {
-  const take = serve(data, send);
-  const answer = async (request: Request): Promise<void> => {
-    await take(request);
+  const handle = serve(data, systemWorkerPorts);
+  onRequest((request) => {
+    send(handle(request));
     if (request.call === 'close') close();
-  };
-  onRequest((request) => void answer(request));
+  });
 }
 
 /** A process inside a statement does not notice that its parent has died, and would run forever. A watchdog thread does. */

@@ -8,12 +8,10 @@
  * 2. The statements really run, and are rolled back. That blocks the writer, so it gets `writeTimeMaxMs` only.
  * 3. They run on a copy of the database, if their limit is higher. That blocks nothing, and costs disk space.
  */
-import { randomUUID } from 'node:crypto';
 import { mkdirSync, rmSync, statSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ClusterError, type Done, onAbort, throwIfAborted, toPromise } from '@cluster/core';
+import { ClusterError, type Done, onAbort, throwIfAborted, type TimerHandle, toPromise } from '@cluster/core';
 import type { WriteAdmission } from '@cluster/transactions';
 import type { Script, SqlStep } from '../../script.ts';
 import { isSchemaChange, parseStatements } from '../../statements.ts';
@@ -23,7 +21,8 @@ import { isMigration } from '../import/migration-table.ts';
 import type { ReaderThread } from '../reads/read-pool.ts';
 import { withFewRows } from '../sqlite/plans.ts';
 import { WorkerPool } from '../threads/worker-pool.ts';
-import { startProcess, type Thread } from '../threads/thread.ts';
+import type { Thread } from '../threads/thread.ts';
+import { randomId, type SqlPorts } from '../ports.ts';
 
 /** New statistics change the plan. */
 const verdictTtlMs = 60_000;
@@ -43,7 +42,8 @@ const migrationFactor = 12;
 const watchMs = 100;
 
 export interface DryRunsOptions {
-  readonly program: URL;
+  readonly ports: SqlPorts;
+  readonly startProcess: NonNullable<SqlPorts['startProcess']>;
   readonly path: string;
   readonly timeMaxMs: number;
   readonly read: <T>(ask: (thread: ReaderThread, done: Done<T>) => void) => Promise<T>;
@@ -76,9 +76,13 @@ export class DryRuns {
 
   constructor(options: DryRunsOptions) {
     this.#options = options;
-    const { program, path } = options;
+    const { ports, startProcess, path } = options;
     this.#copiesDir = join(dirname(path), 'dry-runs');
-    this.#processes = new WorkerPool(() => startProcess(program, { purpose: 'dryRun', path }), processesMax);
+    this.#processes = new WorkerPool(
+      () => startProcess({ purpose: 'dryRun', path }),
+      ports.backgroundClock,
+      processesMax,
+    );
   }
 
   /** The limit of a dry run in a transaction that changes the schema. */
@@ -189,7 +193,7 @@ export class DryRuns {
     const isKept = text.length <= keptLength && !changesSchema(sql);
     if (isProportional !== true || !isKept || schemaChanges !== this.#schemaChanges) return isProportional;
     if (this.#proportional.size >= verdictsMax) this.#proportional.clear();
-    this.#proportional.set(text, performance.now() + verdictTtlMs);
+    this.#proportional.set(text, this.#options.ports.clock.nowMs() + verdictTtlMs);
     return true;
   }
 
@@ -203,7 +207,7 @@ export class DryRuns {
   }
 
   #isKnown(text: string): boolean {
-    return (this.#proportional.get(text) ?? 0) > performance.now();
+    return (this.#proportional.get(text) ?? 0) > this.#options.ports.clock.nowMs();
   }
 
   /** @throws NeedsCopy */
@@ -230,7 +234,8 @@ export class DryRuns {
   }
 
   async #runOnCopy(script: Script, limitMs: number, call: DryRunCall): Promise<void> {
-    const dir = join(this.#copiesDir, randomUUID());
+    const { files, random } = this.#options.ports;
+    const dir = join(this.#copiesDir, randomId(random));
     const copy = join(dir, 'data.db');
     try {
       await this.#inProcess(call, async (thread, limited) => {
@@ -242,7 +247,7 @@ export class DryRuns {
         if (hasEnded === null) throw tooLong(limitMs);
       });
     } finally {
-      await rm(dir, { recursive: true, force: true, maxRetries: 5 });
+      await files.rm(dir, { recursive: true, force: true, maxRetries: 5 });
     }
   }
 
@@ -250,23 +255,28 @@ export class DryRuns {
     { caller, admission }: DryRunCall,
     work: (thread: Thread<DryRunCalls>, limited: Limited) => Promise<void>,
   ): Promise<void> {
+    const { ports } = this.#options;
     const signal = admission?.signal;
     const { thread, leave } = await this.#processes.take(caller, signal);
     admission?.started?.();
     const limited: Limited = async (timeMaxMs, call) => {
-      const dueMs = performance.now() + timeMaxMs;
+      const dueMs = ports.clock.nowMs() + timeMaxMs;
       // An endless statement may also fill a disk, with rows or with the temporary file of a sort.
-      const disks = [dirname(this.#options.path), tmpdir()].map((dir) => new DiskSpace(dir));
+      const disks = [dirname(this.#options.path), tmpdir()].map((dir) => new DiskSpace(dir, ports));
       const floors = disks.map(({ freeBytes }) => freeBytes / 4);
       const isOver = (): boolean =>
-        performance.now() >= dueMs || disks.some(({ freeBytes }, at) => freeBytes < (floors[at] ?? 0));
-      const timer = setInterval(() => isOver() && thread.kill(), Math.min(watchMs, timeMaxMs));
+        ports.clock.nowMs() >= dueMs || disks.some(({ freeBytes }, at) => freeBytes < (floors[at] ?? 0));
+      const watch = (): TimerHandle =>
+        ports.clock.setTimer(Math.min(watchMs, timeMaxMs), () =>
+          isOver() ? thread.kill() : (timer = watch()),
+        );
+      let timer = watch();
       const stopListening = onAbort(signal, () => thread.kill());
       const result = await toPromise(call).then(
         (value) => ({ value }),
         () => null,
       );
-      clearInterval(timer);
+      timer.cancel();
       stopListening();
       throwIfAborted(signal);
       return result;

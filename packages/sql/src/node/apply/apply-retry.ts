@@ -5,11 +5,13 @@
  * entries, so that the cluster continues without it. If no replica can apply them, all keep retrying, because otherwise all would stop.
  */
 import type { ClusterError, Done, Outcome } from '@cluster/core';
+import type { SqlPorts } from '../ports.ts';
 
 const pauseMs = 1000;
 const attemptsMax = 3;
 
 export interface ApplyRetryOptions<T> {
+  readonly ports: Pick<SqlPorts, 'clock' | 'warn'>;
   readonly work: (done: Done<T>) => void;
   /** Whether the work can succeed later. */
   readonly mayPass: () => boolean;
@@ -21,7 +23,7 @@ export interface ApplyRetryOptions<T> {
 }
 
 export function withApplyRetry<T>(
-  { work, mayPass, isShortage, hasSucceededElsewhere, onObstacle }: ApplyRetryOptions<T>,
+  { ports, work, mayPass, isShortage, hasSucceededElsewhere, onObstacle }: ApplyRetryOptions<T>,
   done: Done<T>,
 ): void {
   let attemptsLeft = attemptsMax;
@@ -35,16 +37,14 @@ export function withApplyRetry<T>(
     work((outcome) => {
       if (outcome.ok || !mayPass()) return end(outcome);
       if (++failures === 1)
-        process.emitWarning(`${outcome.error.message} It is retried every second.`, {
-          code: outcome.error.code,
-        });
+        ports.warn(`${outcome.error.message} It is retried every second.`, outcome.error.code);
       const decide = async (): Promise<void> => {
         const othersCan = await hasSucceededElsewhere();
         // At first, the other replicas may only be lagging.
         onObstacle(othersCan || failures === 1 ? null : outcome.error);
         if (!isShortage(outcome.error) && othersCan) attemptsLeft--;
         if (attemptsLeft === 0) end(outcome);
-        else setTimeout(() => (mayPass() ? attempt() : end(outcome)), pauseMs);
+        else ports.clock.setTimer(pauseMs, () => (mayPass() ? attempt() : end(outcome)));
       };
       void decide();
     });

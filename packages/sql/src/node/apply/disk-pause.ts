@@ -1,7 +1,7 @@
 /** Tracks whether this replica is paused for lack of disk space or file descriptors. It resumes by itself. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { type ClusterError, describeError, diskError } from '@cluster/core';
+import { type Clock, type ClusterError, describeError, diskError } from '@cluster/core';
 import { full } from '../sqlite/node-failures.ts';
+import { sleep } from '../ports.ts';
 
 const retryMs = 500;
 
@@ -9,11 +9,13 @@ type Listener = (error: ClusterError | null, isPaused?: boolean) => void;
 
 export class DiskPause {
   readonly #dir: string;
+  readonly #clock: Clock;
   readonly #listeners = new Set<Listener>();
   #error: ClusterError | null = null;
   #isUsedUp = false;
 
-  constructor(dir: string) {
+  constructor(dir: string, clock: Clock) {
+    this.#clock = clock;
     this.#dir = dir;
   }
 
@@ -54,7 +56,7 @@ export class DiskPause {
         } catch (error) {
           if (!this.report(error) || !isOpen()) throw error;
         }
-        await sleep(retryMs);
+        await sleep(this.#clock, retryMs);
       }
     } finally {
       this.report(null);

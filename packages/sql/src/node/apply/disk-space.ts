@@ -2,7 +2,7 @@
  * Monitors free space on the database's disk. The Raft log is usually on the same disk, and stops when it cannot write. So the last
  * mebibytes are reserved for it, and no write fills the disk repeatedly.
  */
-import { statfsSync } from 'node:fs';
+import type { WorkerPorts } from '../ports.ts';
 import { full, isFull } from '../sqlite/node-failures.ts';
 
 const mebibyte = 1024 * 1024;
@@ -14,20 +14,22 @@ const tooLargeMs = 60_000;
 
 export class DiskSpace {
   readonly #directory: string;
+  readonly #ports: WorkerPorts;
   /** The batch that did not fit, by its last log index, and the free space at that time. */
   #tooLarge = { lastIndex: -1, freeBytes: 0, untilMs: 0 };
   #isUsedUp = false;
   #nextPollMs = 0;
 
-  constructor(folder: string) {
-    this.#directory = folder;
+  constructor(directory: string, ports: WorkerPorts) {
+    this.#directory = directory;
+    this.#ports = ports;
   }
 
   /** Whether only the space reserved for the Raft log is left. */
   get isUsedUp(): boolean {
-    if (performance.now() >= this.#nextPollMs) {
+    if (this.#ports.clock.nowMs() >= this.#nextPollMs) {
       this.#isUsedUp = this.freeBytes < reservedBytes;
-      this.#nextPollMs = performance.now() + pollMs;
+      this.#nextPollMs = this.#ports.clock.nowMs() + pollMs;
     }
     return this.#isUsedUp;
   }
@@ -44,23 +46,22 @@ export class DiskSpace {
 
   /** To be called when the batch that did not fit is rolled back. */
   noteTooLarge(lastIndex: number): void {
-    this.#tooLarge = { lastIndex, freeBytes: this.freeBytes, untilMs: performance.now() + tooLargeMs };
+    this.#tooLarge = {
+      lastIndex,
+      freeBytes: this.freeBytes,
+      untilMs: this.#ports.clock.nowMs() + tooLargeMs,
+    };
   }
 
   /** Whether the batch did not fit, and there is no more space than then. */
   isTooLarge(lastIndex: number): boolean {
     const { lastIndex: index, freeBytes, untilMs } = this.#tooLarge;
-    return lastIndex === index && performance.now() < untilMs && this.freeBytes < freeBytes + mebibyte;
+    return (
+      lastIndex === index && this.#ports.clock.nowMs() < untilMs && this.freeBytes < freeBytes + mebibyte
+    );
   }
 
   get freeBytes(): number {
-    try {
-      const { blocks, bavail, bsize } = statfsSync(this.#directory);
-      // A tmpfs without a limit, and many FUSE file systems, report no size.
-      return blocks === 0 ? Infinity : bavail * bsize;
-    } catch {
-      // Some file systems do not report free space. SQLite then reports a full disk itself.
-      return Infinity;
-    }
+    return this.#ports.freeBytes(this.#directory);
   }
 }

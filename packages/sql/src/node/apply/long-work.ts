@@ -4,12 +4,13 @@
  * Applying entries rolls a transaction's statements back, and they run again with its next one. So entries wait for a long transaction, which also
  * keeps the database lock, until it commits or has been idle for as long as a lock normally lasts.
  */
-import type { Done } from '@cluster/core';
+import type { Clock, Done } from '@cluster/core';
 import type { DatabaseLoad } from '@cluster/transactions';
 import { readCommand } from '../../commands.ts';
 import { type Batch, changesSchema } from './batch-parts.ts';
 import type { Applied } from './worker/engine.ts';
 import { longTransactionMs } from '../threads/messages.ts';
+import type { SqlPorts } from '../ports.ts';
 
 const idleMaxMs = 2000;
 const deferMs = 20;
@@ -17,6 +18,7 @@ const deferMs = 20;
 const slowMs = 10_000;
 
 export interface LongWorkOptions {
+  readonly ports: SqlPorts;
   readonly dir: string;
   /** See `ApplyOptions`. */
   readonly currentEntry: SharedArrayBuffer;
@@ -40,6 +42,7 @@ interface Execution {
 
 export class LongWork {
   readonly #options: LongWorkOptions;
+  readonly #clock: Clock;
   readonly #currentEntry: Float64Array;
   #batch: { readonly batch: Batch; readonly sinceMs: number; isSent: boolean } | null = null;
   /** The transaction that has used the writer last, or an earlier one that is long. */
@@ -47,6 +50,7 @@ export class LongWork {
 
   constructor(options: LongWorkOptions) {
     this.#options = options;
+    this.#clock = options.ports.clock;
     this.#currentEntry = new Float64Array(options.currentEntry);
   }
 
@@ -59,13 +63,13 @@ export class LongWork {
     if (this.#batch === null) return undefined;
     const { batch, sinceMs } = this.#batch;
     const index = Math.max(this.currentEntry, batch.entries[0]?.index ?? batch.lastIndex);
-    return { index, elapsedMs: performance.now() - sinceMs };
+    return { index, elapsedMs: this.#clock.nowMs() - sinceMs };
   }
 
   get hasLongTransaction(): boolean {
     const execution = this.#execution;
     if (execution === null) return false;
-    const nowMs = performance.now();
+    const nowMs = this.#clock.nowMs();
     const isLong = this.busyMs(execution.transaction) >= longTransactionMs && nowMs < execution.expiresMs;
     return isLong && nowMs - execution.beganMs < this.#options.transactionMaxMs();
   }
@@ -74,23 +78,23 @@ export class LongWork {
   busyMs(transaction: number): number {
     if (this.#execution?.transaction !== transaction) return 0;
     const { busyMs, runningMs } = this.#execution;
-    return busyMs + (runningMs === null ? 0 : performance.now() - runningMs);
+    return busyMs + (runningMs === null ? 0 : this.#clock.nowMs() - runningMs);
   }
 
   apply(batch: Batch, done: Done<Applied>): void {
-    const current = { batch, sinceMs: performance.now(), isSent: false };
+    const current = { batch, sinceMs: this.#clock.nowMs(), isSent: false };
     this.#batch = current;
-    const slow = setTimeout(() => this.#warn(batch), slowMs).unref();
+    const slow = this.#options.ports.backgroundClock.setTimer(slowMs, () => this.#warn(batch));
     const send = (mayDefer: boolean): void => {
       if (this.#execution?.isCommitting === false && this.hasLongTransaction)
-        return void setTimeout(send, deferMs, false);
+        return void this.#clock.setTimer(deferMs, () => send(false));
       current.isSent = true;
       this.#options.apply(batch, mayDefer, (outcome) => {
         current.isSent = false;
         if (this.#execution?.expiresMs === Infinity && !this.#execution.isCommitting)
-          this.#execution.runningMs ??= performance.now();
+          this.#execution.runningMs ??= this.#clock.nowMs();
         if (outcome.ok && outcome.value === null) return send(false);
-        clearTimeout(slow);
+        slow.cancel();
         this.#batch = null;
         (done as Done<Applied | null>)(outcome);
       });
@@ -104,7 +108,7 @@ export class LongWork {
    * @returns a function for its end.
    */
   executing(transaction: number, forMs = Infinity): (isCommitting: boolean) => void {
-    const nowMs = performance.now();
+    const nowMs = this.#clock.nowMs();
     if (this.#execution?.transaction !== transaction) {
       if (this.hasLongTransaction) return () => undefined;
       this.#execution = {
@@ -121,7 +125,7 @@ export class LongWork {
     execution.expiresMs = nowMs + forMs;
     execution.isCommitting = false;
     return (isCommitting) => {
-      const endMs = performance.now();
+      const endMs = this.#clock.nowMs();
       execution.busyMs += endMs - (execution.runningMs ?? endMs);
       execution.runningMs = null;
       execution.expiresMs = isCommitting ? Infinity : endMs + idleMaxMs;
@@ -134,7 +138,7 @@ export class LongWork {
   }
 
   #warn({ entries }: Batch): void {
-    const { dir } = this.#options;
+    const { dir, ports } = this.#options;
     const seconds = slowMs / 1000;
     const entry = entries.find(({ index }) => index === this.currentEntry);
     const running = `in Raft log entry ${entry?.index} of ${dir} has run for ${seconds} s, and blocks other writes.`;
@@ -143,6 +147,6 @@ export class LongWork {
       message = changesSchema(readCommand(entry.command))
         ? `The schema migration or VACUUM ${running} Let it finish: after a restart, it would run again from its start.`
         : `The write ${running} That is normal for a large table. Only if it never ends, stop all nodes, and start them with \`skipEntries: [${entry.index}]\`.`;
-    process.emitWarning(message, { code: 'SQL_WRITE_TOO_LONG' });
+    ports.warn(message, 'SQL_WRITE_TOO_LONG');
   }
 }

@@ -1,6 +1,5 @@
 /** How all SQL connections of one manager reach the cluster: scripts, the local replica and the database lock. */
 import { type Clock, ClusterError, complete } from '@cluster/core';
-import { systemClock } from '@cluster/core/node';
 import { type QueryResult, transactionsError } from '@cluster/transactions';
 import {
   type DatabaseHost,
@@ -26,6 +25,8 @@ import { ScriptSupport } from '../legacy/script-support.ts';
 import { type LocalReplica, localReplicas } from '../transactions/local-replica.ts';
 import { whenUpToDate } from '../import/migrate.ts';
 import { Gateway } from './gateway.ts';
+import { sleep, type SqlPorts } from '../ports.ts';
+import { systemPorts } from '../system-ports.ts';
 
 /** Which writes a read sees; see `QueryOptions.consistency` of the manager. */
 export type ReadConsistency = 'linearizable' | 'read-your-writes' | 'stale';
@@ -55,6 +56,8 @@ const accesses = new WeakMap<SqlCluster, ClusterAccess>();
 /** The state that all SQL connections of one manager share. */
 export class ClusterAccess {
   readonly cluster: SqlCluster;
+  /** Those of the manager's database, if that is ours. */
+  readonly ports: SqlPorts;
   readonly clock: Clock;
   readonly transactions: InteractiveTransactions;
   readonly spans: DatabaseSpans | undefined;
@@ -62,19 +65,19 @@ export class ClusterAccess {
   readonly #scripts: ScriptSupport;
   #replicaSeenMs = -Infinity;
 
-  /** @param clock counts only in the first call for a cluster. */
-  static of(cluster: SqlCluster, clock: Clock = systemClock): ClusterAccess {
+  static of(cluster: SqlCluster): ClusterAccess {
     let access = accesses.get(cluster);
-    if (access === undefined) accesses.set(cluster, (access = new ClusterAccess(cluster, clock)));
+    if (access === undefined) accesses.set(cluster, (access = new ClusterAccess(cluster)));
     return access;
   }
 
-  private constructor(cluster: SqlCluster, clock: Clock) {
+  private constructor(cluster: SqlCluster) {
+    const local = localReplicas.get(cluster.database as object);
     this.cluster = cluster;
-    this.clock = clock;
-    this.#local = localReplicas.get(cluster.database as object);
-    this.#scripts = new ScriptSupport(cluster, this.#local, clock);
-    const local = this.#local;
+    this.#local = local;
+    this.ports = local?.ports ?? systemPorts(null);
+    const clock = (this.clock = this.ports.clock);
+    this.#scripts = new ScriptSupport(cluster, local, clock);
     this.spans = local?.host?.spans;
     this.transactions = new InteractiveTransactions({
       nodeId: cluster.nodeId ?? '',
@@ -115,7 +118,7 @@ export class ClusterAccess {
   /** What a node without a replica uses instead; null in a mixed cluster. */
   async gateway(): Promise<Gateway | null> {
     const host = this.#local?.host ?? null;
-    return host !== null && (await this.supportsScripts()) ? new Gateway(host, this.clock) : null;
+    return host !== null && (await this.supportsScripts()) ? new Gateway(host, this.ports) : null;
   }
 
   /** Resolves when this node's replica has applied every write that was acknowledged before. */
@@ -171,7 +174,11 @@ export class ClusterAccess {
     const [sql, params] = [scriptSql('write', labelOf(script)), [packScript(script)]];
     const send = (): Promise<QueryResult> => this.query(sql, { params });
     // A gateway may reach a node that has not learned the new command version yet.
-    return (this.#local?.supportsScripts === true ? send() : whenUpToDate(send)).then(outcomeOf);
+    return (
+      this.#local?.supportsScripts === true
+        ? send()
+        : whenUpToDate(send, (delayMs) => sleep(this.clock, delayMs))
+    ).then(outcomeOf);
   }
 
   /** Writes the script of an interactive transaction. */

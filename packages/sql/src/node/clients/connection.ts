@@ -40,7 +40,6 @@ import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
 import { isRead, isWrite, type OpenTransaction } from './open-transaction.ts';
 import { defaultFlags, type Flags, meaningOf } from './pragmas.ts';
-import type { ResponseLimit } from '../server/response-limit.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
 import { checkCommands } from './syntax-errors.ts';
 import { LocalTransaction } from './transaction.ts';
@@ -81,6 +80,14 @@ export const newConnectionState = (): ConnectionState => ({
   counters: initialCounters,
   flags: { ...defaultFlags },
 });
+
+/** Limits the total size of the results of a batch. */
+export interface ResultLimit {
+  readonly isReached: boolean;
+  count(result: SqlSuccess): void;
+  /** Executes a statement and counts its result. */
+  run(sql: string, execute: () => Promise<SqlSuccess>): Promise<SqlSuccess>;
+}
 
 export class Connection {
   /** Whose connection it is; null: it has all permissions. */
@@ -133,11 +140,7 @@ export class Connection {
   }
 
   /** Runs the statements as one transaction. */
-  batch(
-    statements: readonly BoundStatement[],
-    mode: BeginMode,
-    limit?: ResponseLimit,
-  ): Promise<BatchOutcome> {
+  batch(statements: readonly BoundStatement[], mode: BeginMode, limit?: ResultLimit): Promise<BatchOutcome> {
     let outcome: BatchOutcome | undefined;
     const work = async (): Promise<BatchOutcome> => {
       outcome = await this.#batch(statements, mode, limit);
@@ -361,7 +364,7 @@ export class Connection {
   async #batch(
     statements: readonly BoundStatement[],
     mode: BeginMode,
-    limit?: ResponseLimit,
+    limit?: ResultLimit,
   ): Promise<BatchOutcome> {
     const isRebuild = !this.state.flags.foreign_keys && statements.some(({ sql }) => dropsTable(sql));
     const asScript =

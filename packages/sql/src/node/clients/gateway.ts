@@ -2,8 +2,7 @@
  * Interactive transactions at a node without a replica. Each runs as a `LocalTransaction` on one replica, the leader's if possible, and this node
  * forwards its calls: see `gateway-service.ts`.
  */
-import { randomUUID } from 'node:crypto';
-import { type Clock, ClusterError, describeError } from '@cluster/core';
+import { ClusterError, describeError } from '@cluster/core';
 import { transactionsError } from '@cluster/transactions';
 import type { DatabaseHost } from '@cluster/transactions/database';
 import { noRows, type SqlColumn, type SqlSuccess } from '../../results.ts';
@@ -17,6 +16,7 @@ import {
 } from './gateway-wire.ts';
 import { isWrite, type OpenTransaction, type TransactionOptions } from './open-transaction.ts';
 import { SqliteError } from './sqlite-error.ts';
+import { randomId, sleep, type SqlPorts } from '../ports.ts';
 
 /** The replica enforces the time limits of a transaction, and a call fails as soon as the connection to it is lost. */
 const callTimeoutMs = 24 * 60 * 60 * 1000;
@@ -28,11 +28,11 @@ const call = async (host: DatabaseHost, nodeId: string, request: GatewayRequest)
 
 export class Gateway {
   readonly #host: DatabaseHost;
-  readonly #clock: Clock;
+  readonly #ports: SqlPorts;
 
-  constructor(host: DatabaseHost, clock: Clock) {
+  constructor(host: DatabaseHost, ports: SqlPorts) {
     this.#host = host;
-    this.#clock = clock;
+    this.#ports = ports;
   }
 
   /** @throws SqliteError */
@@ -42,7 +42,7 @@ export class Gateway {
     // An attempt without a response may have begun a transaction, which then times out.
     let id = '';
     const { nodeId } = await this.#askAny(() => {
-      id = randomUUID();
+      id = randomId(this.#ports.random);
       return { type: 'begin', id, script, isImmediate, client, timeoutMs };
     });
     return new ForwardedTransaction(this.#host, nodeId, id, state, isImmediate);
@@ -55,7 +55,7 @@ export class Gateway {
 
   /** Tries the replicas in sequence, until one responds. */
   async #askAny(request: () => GatewayRequest): Promise<GatewayResponse & { readonly nodeId: string }> {
-    const [host, clock] = [this.#host, this.#clock];
+    const [host, clock] = [this.#host, this.#ports.clock];
     let cause: unknown;
     const failed = (error: unknown): null => ((cause = error), null);
     for (const dueMs = clock.nowMs() + searchMs.max; clock.nowMs() < dueMs;) {
@@ -64,7 +64,7 @@ export class Gateway {
         if (response !== null && response.isUnavailable !== true)
           return { ...withoutError(response), nodeId };
       }
-      await new Promise<void>((resolve) => void clock.setTimer(searchMs.pause, resolve));
+      await sleep(clock, searchMs.pause);
     }
     throw new SqliteError('SQLITE_BUSY', `no replica was available for ${searchMs.max} ms`, { cause });
   }

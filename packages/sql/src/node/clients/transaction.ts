@@ -10,7 +10,8 @@ import type { InteractiveTransaction } from '@cluster/transactions/database';
 import { accepted } from '../../errors.ts';
 import { noRows, type SqlFailure, type SqlSuccess } from '../../results.ts';
 import type { Counters, Script, SqlStep, Step } from '../../script.ts';
-import { type LocalReplica, timeAndSeed } from '../transactions/local-replica.ts';
+import type { LocalReplica } from '../transactions/local-replica.ts';
+import { timeAndSeed } from '../transactions/new-seed.ts';
 import { toSeen } from '../transactions/seen-results.ts';
 import type { Sealed, SeenStep, SpeculationCall } from '../transactions/worker/speculation.ts';
 import type { ClusterAccess } from './cluster.ts';
@@ -135,7 +136,7 @@ export class LocalTransaction implements OpenTransaction {
   }
 
   #stamped(step: SqlStep): SqlStep {
-    return { ...step, ...timeAndSeed(this.#replica.rules), mayFail: true };
+    return { ...step, ...timeAndSeed(this.#replica.ports, this.#replica.rules), mayFail: true };
   }
 
   get #signal(): AbortSignal {

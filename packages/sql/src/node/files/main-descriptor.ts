@@ -6,7 +6,7 @@
  * a process has one descriptor per file, and closes it when all its users have been collected.
  */
 import { type BigIntStats, constants, statSync } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import type { Files, OpenFile } from '../ports.ts';
 
 const byFile = new Map<string, MainDescriptor>();
 const keyOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;
@@ -16,21 +16,21 @@ export class MainDescriptor {
     if (--descriptor.#users === 0) void descriptor.#close();
   });
 
-  readonly handle: FileHandle;
+  readonly handle: OpenFile;
   readonly #key: string;
   #users = 0;
 
-  private constructor(handle: FileHandle, key: string) {
+  private constructor(handle: OpenFile, key: string) {
     this.handle = handle;
     this.#key = key;
   }
 
   /** Creates the file if it is missing. The caller must have locked the directory, and call {@link keepFor} before it awaits anything else. */
-  static async open(path: string): Promise<MainDescriptor> {
+  static async open(path: string, files: Files): Promise<MainDescriptor> {
     const found = statSync(path, { bigint: true, throwIfNoEntry: false });
     const known = found && byFile.get(keyOf(found));
     if (known !== undefined) return known;
-    const handle = await open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+    const handle = await files.open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
     const stats = await handle.stat({ bigint: true });
     const descriptor = new MainDescriptor(handle, keyOf(stats));
     byFile.set(descriptor.#key, descriptor);
@@ -46,7 +46,7 @@ export class MainDescriptor {
 
   /** Frees the disk space of a deleted file, which closed connections would keep until they are collected. */
   async discardIfDeleted(): Promise<void> {
-    if ((await this.handle.stat()).nlink === 0) await this.handle.truncate(0);
+    if ((await this.handle.stat({ bigint: true })).nlink === 0n) await this.handle.truncate(0);
   }
 
   async #close(): Promise<void> {

@@ -2,7 +2,7 @@
 import { chmodSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ClusterError, describeError, toPromise } from '@cluster/core';
-import { type FolderLock, lockFolder } from '@cluster/core/node';
+import type { FolderLock } from '@cluster/core/node';
 import { Corruption } from '../integrity/corruption.ts';
 import type { ApplyOptions } from '../apply/worker/engine.ts';
 import { MainDescriptor } from './main-descriptor.ts';
@@ -10,7 +10,8 @@ import type { Reply, WriterCalls } from '../threads/messages.ts';
 import { ReadDispatch } from '../reads/read-dispatch.ts';
 import { type ScrubCounters, Scrubber } from '../integrity/scrubber.ts';
 import { finishInstall, removeSnapshotFiles } from '../snapshots/snapshot-install.ts';
-import { failed, startThread, Thread, type ThreadPort } from '../threads/thread.ts';
+import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
+import type { SqlPorts } from '../ports.ts';
 
 /** The open parts of the database while a node runs. */
 export interface Open {
@@ -23,7 +24,7 @@ export interface Open {
 export interface ReplicaFilesOptions {
   /** The database file. */
   readonly path: string;
-  readonly program: URL | null;
+  readonly ports: SqlPorts;
   readonly applying: ApplyOptions;
   readonly lightFirst: boolean;
   readonly scrubBytesPerSecond: number;
@@ -92,8 +93,11 @@ export class ReplicaFiles {
   }
 
   async #lockDirectory(): Promise<FolderLock> {
-    const { path } = this.#options;
-    const lock = await lockFolder(dirname(path), { name: 'sql', owner: `process ${process.pid}` });
+    const { path, ports } = this.#options;
+    const lock = await ports.files.lockFolder(dirname(path), {
+      name: 'sql',
+      owner: `process ${process.pid}`,
+    });
     try {
       removeSnapshotFiles(path);
       return lock;
@@ -118,25 +122,31 @@ export class ReplicaFiles {
   }
 
   async #openFiles(): Promise<Open> {
-    const { path, program, applying, lightFirst, scrubBytesPerSecond: bytesPerSecond } = this.#options;
-    if (await finishInstall(path)) {
+    const { path, ports, applying, lightFirst, scrubBytesPerSecond: bytesPerSecond } = this.#options;
+    if (await finishInstall(path, ports.files)) {
       this.corruption.forget();
       await this.#main?.discardIfDeleted().catch(() => undefined);
     }
     this.corruption.load();
     this.corruption.check();
-    const main = (this.#main = await MainDescriptor.open(path));
+    const main = (this.#main = await MainDescriptor.open(path, ports.files));
     const data = { purpose: 'write', path, applying, descriptor: main.handle.fd } as const;
-    const writer = main.keepFor(new Thread<WriterCalls>(this.#guarded(startThread(program, data))));
+    const writer = main.keepFor(new Thread<WriterCalls>(this.#guarded(ports.startThread(data))));
     try {
       // SQLite gives its other files the same permissions. Only the owner may change them.
       if (statSync(path).uid === process.getuid?.()) chmodSync(path, 0o600);
       // Two threads that create a file concurrently conflict.
       await toPromise<void>((done) => writer.call('start', [], done));
-      const reading = main.keepFor(new ReadDispatch(program, path, lightFirst, this.#guarded));
+      const reading = main.keepFor(new ReadDispatch(ports, path, lightFirst, this.#guarded));
       const checkStructure = (): Promise<void> =>
         reading.run((thread, done) => thread.call('checkStructure', [], done));
-      const scrubber = new Scrubber({ writer, bytesPerSecond, counters: this.counters, checkStructure });
+      const scrubber = new Scrubber({
+        ports,
+        writer,
+        bytesPerSecond,
+        counters: this.counters,
+        checkStructure,
+      });
       return { writer, reading, scrubber, main };
     } catch (error) {
       await writer.close();

@@ -227,14 +227,17 @@ function isBeginOrCommit(sql: string): boolean {
  * Retries a write while the cluster agrees on the command version that it needs.
  * @throws ClusterError `SQL_NODES_OUTDATED`, or the error of the write
  */
-export async function whenUpToDate<T>(write: () => Promise<T>): Promise<T> {
+export async function whenUpToDate<T>(
+  write: () => Promise<T>,
+  pause: (delayMs: number) => Promise<void> = sleep,
+): Promise<T> {
   for (let waitedMs = 0; ; waitedMs += retryMs) {
     try {
       return await write();
     } catch (error) {
       if (!isOutdated(error)) throw error;
       if (waitedMs >= upgradeWaitMs) throw outdated();
-      await sleep(retryMs);
+      await pause(retryMs);
     }
   }
 }

@@ -1,6 +1,6 @@
 /** Verifies the pages of the database in the background. Each step is a short call to the writer thread, so writes continue in between. */
-import { toPromise } from '@cluster/core';
-import { systemWallClock } from '@cluster/core/node';
+import { type TimerHandle, toPromise } from '@cluster/core';
+import type { SqlPorts } from '../ports.ts';
 import type { WriterCalls } from '../threads/messages.ts';
 import { chunkBytes } from '../files/pages.ts';
 import type { Thread } from '../threads/thread.ts';
@@ -16,6 +16,7 @@ export interface ScrubCounters {
 }
 
 export interface ScrubberOptions {
+  readonly ports: SqlPorts;
   readonly writer: Thread<WriterCalls>;
   /** 0: only on demand. */
   readonly bytesPerSecond: number;
@@ -26,15 +27,16 @@ export interface ScrubberOptions {
 
 export class Scrubber {
   readonly #options: ScrubberOptions;
-  readonly #budget = new VerificationBudget();
-  #timer: NodeJS.Timeout | undefined;
+  readonly #budget: VerificationBudget;
+  #timer: TimerHandle | undefined;
   #isStopped = false;
   #verifying: Promise<void> | null = null;
 
   /** To be created when the writer thread has verified the database at startup. */
   constructor(options: ScrubberOptions) {
     this.#options = options;
-    options.counters.lastScrubAtMs = systemWallClock.nowMs();
+    this.#budget = new VerificationBudget(options.ports.clock);
+    options.counters.lastScrubAtMs = options.ports.wallClock.nowMs();
     if (options.bytesPerSecond > 0) this.#schedule(1, pauseMs);
   }
 
@@ -60,11 +62,11 @@ export class Scrubber {
 
   stop(): void {
     this.#isStopped = true;
-    clearTimeout(this.#timer);
+    this.#timer?.cancel();
   }
 
   #schedule(page: number, delayMs: number): void {
-    const { bytesPerSecond } = this.#options;
+    const { bytesPerSecond, ports } = this.#options;
     const bytes = Math.min(chunkBytes, bytesPerSecond);
     const step = async (): Promise<void> => {
       // After an error, such as a lack of file descriptors, the pass starts again.
@@ -72,17 +74,17 @@ export class Scrubber {
       if (next === null) this.#schedule(1, pauseMs);
       else this.#schedule(next, (1000 * bytes) / bytesPerSecond);
     };
-    if (!this.#isStopped) this.#timer = setTimeout(() => void step(), delayMs).unref();
+    if (!this.#isStopped) this.#timer = ports.backgroundClock.setTimer(delayMs, () => void step());
   }
 
   /** @returns the next page; null at the end. */
   async #step(page: number, bytes: number): Promise<number | null> {
-    const { writer, counters } = this.#options;
+    const { writer, counters, ports } = this.#options;
     const { pages, isLast } = await toPromise<ReturnType<WriterCalls['scrub']>>((done) =>
       writer.call('scrub', [page, bytes], done),
     );
     counters.pagesVerified += pages;
-    if (isLast) counters.lastScrubAtMs = systemWallClock.nowMs();
+    if (isLast) counters.lastScrubAtMs = ports.wallClock.nowMs();
     return isLast ? null : page + pages;
   }
 }

@@ -44,7 +44,7 @@ export async function beginEmulated(
 ): Promise<OpenTransaction> {
   const { cluster } = access;
   if (foreignKeys !== 'on') return new Rebuild(access);
-  const queue = queues.get(cluster) ?? new TransactionQueue();
+  const queue = queues.get(cluster) ?? new TransactionQueue(access.ports.backgroundClock);
   queues.set(cluster, queue);
   const leaveQueue = isImmediate ? await queue.enter(client) : null;
   try {

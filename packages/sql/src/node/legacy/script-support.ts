@@ -2,6 +2,7 @@
 import { type Clock, ClusterError } from '@cluster/core';
 import { initialCounters, packScript, scriptSql } from '../../script.ts';
 import type { LocalReplica } from '../transactions/local-replica.ts';
+import { sleep } from '../ports.ts';
 
 /** A new cluster agrees on its command version within `firstMs`, so the first statements wait for that. Later, a mixed cluster is asked again rarely. */
 const probeMs = { first: 1500, pause: 25, again: 1000 };
@@ -53,7 +54,7 @@ export class ScriptSupport {
       this.#hasScripts = failure === null || this.#local?.supportsScripts === true;
       const isStopped = ClusterError.is(failure) && /^MANAGER_(?:STOPPED|NOT_RUNNING)$/.test(failure.code);
       if (this.#hasScripts || isStopped || clock.nowMs() >= dueMs) break;
-      await new Promise<void>((resolve) => void clock.setTimer(probeMs.pause, resolve));
+      await sleep(clock, probeMs.pause);
     }
     this.#probedMs = clock.nowMs();
     this.#probe = null;

@@ -2,17 +2,19 @@
  * The queue of one node's two-phase commit write transactions. Their clients have seen results, so the cluster cannot retry them, and a conflict would
  * be the client's error. The first in the queue takes the database lock. If it stays first for too long, the next one starts, and only risks a conflict.
  */
-import { FairQueue } from '@cluster/core';
+import { type Clock, FairQueue, type TimerHandle } from '@cluster/core';
 import { SqliteError } from '../clients/sqlite-error.ts';
 
 export class TransactionQueue {
+  readonly #clock: Clock;
   readonly #firstMs: number;
   readonly #waitMaxMs: number;
   readonly #waiting = new FairQueue<() => void>();
   #isTaken = false;
 
   /** @param waitMaxMs how long a transaction waits at most. */
-  constructor(firstMs = 2000, waitMaxMs = 30_000) {
+  constructor(clock: Clock, firstMs = 2000, waitMaxMs = 30_000) {
+    this.#clock = clock;
     this.#firstMs = firstMs;
     this.#waitMaxMs = waitMaxMs;
   }
@@ -25,26 +27,26 @@ export class TransactionQueue {
   async enter(client: string | null = null): Promise<() => void> {
     const caller = client ?? '';
     await new Promise<void>((resolve, reject) => {
-      const timeout = setTimeout(() => {
+      const timeout = this.#clock.setTimer(this.#waitMaxMs, () => {
         this.#waiting.remove(caller, begin);
         reject(new SqliteError('SQLITE_BUSY', 'database is locked'));
-      }, this.#waitMaxMs).unref();
+      });
       const begin = (): void => {
-        clearTimeout(timeout);
+        timeout.cancel();
         resolve();
       };
       this.#waiting.push(caller, begin);
       this.#next();
     });
-    let timer: NodeJS.Timeout | null = null;
+    let timer: TimerHandle | null = null;
     const leave = (): void => {
       if (timer === null) return;
-      clearTimeout(timer);
+      timer.cancel();
       timer = null;
       this.#isTaken = false;
       this.#next();
     };
-    timer = setTimeout(leave, this.#firstMs).unref();
+    timer = this.#clock.setTimer(this.#firstMs, leave);
     return leave;
   }
 

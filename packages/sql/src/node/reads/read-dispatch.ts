@@ -4,7 +4,7 @@
  * Point reads run on the main thread. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated. So threads run only
  * queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller cancels.
  */
-import { type Done, onAbort, StatementTimes, toPromise } from '@cluster/core';
+import { type Clock, type Done, onAbort, StatementTimes, toPromise } from '@cluster/core';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { accepted } from '../../errors.ts';
 import type { SqlColumn, SqlResult } from '../../results.ts';
@@ -13,7 +13,8 @@ import type { ReaderCalls, SnapshotCalls } from '../threads/messages.ts';
 import { type PooledWorker, WorkerPool } from '../threads/worker-pool.ts';
 import { ReadPool, type ReaderThread } from './read-pool.ts';
 import { ShortReads, type ShortResult } from './short-reads.ts';
-import { startProcess, startThread, Thread, type ThreadPort } from '../threads/thread.ts';
+import { Thread, type ThreadPort } from '../threads/thread.ts';
+import type { SqlPorts } from '../ports.ts';
 
 /** Processes for queries that may take long, and threads for results that are read in pages. One caller gets half of them. */
 const processesMax = 8;
@@ -35,10 +36,11 @@ const isLarge = ({ sql, params }: Statement): boolean =>
 type Ask<T> = (thread: ReaderThread, done: Done<T>) => void;
 
 export class ReadDispatch {
+  readonly #clock: Clock;
   readonly #short: ShortReads;
   readonly #readers: ReadPool;
   readonly #downloads: WorkerPool<ReaderCalls>;
-  /** Null without a script for child processes: then all queries run in this thread. */
+  /** Null without child processes: then threads run all queries. */
   readonly #processes: WorkerPool<ReaderCalls> | null;
   readonly #startSnapshots: () => Thread<SnapshotCalls>;
   /** Started by the first read transaction. */
@@ -48,23 +50,26 @@ export class ReadDispatch {
 
   /** @param guard is applied to every thread and process. */
   constructor(
-    program: URL | null,
+    ports: SqlPorts,
     path: string,
     lightFirst = false,
     guard = (port: ThreadPort): ThreadPort => port,
   ) {
     const data = { purpose: 'query', path } as const;
-    this.#short = new ShortReads(path);
-    const isOnlyForShort = program !== null;
-    const start = (): ThreadPort => guard(startThread(program, { ...data, isOnlyForShort }));
-    this.#readers = new ReadPool(start);
+    const { backgroundClock, startProcess } = ports;
+    this.#clock = ports.clock;
+    this.#short = new ShortReads(path, ports);
+    const isOnlyForShort = startProcess !== null;
+    const start = (): ThreadPort => guard(ports.startThread({ ...data, isOnlyForShort }));
+    this.#readers = new ReadPool(start, backgroundClock);
     this.#readers.prepare();
-    this.#startSnapshots = () => new Thread(guard(startThread(program, { purpose: 'snapshot', path })));
-    this.#downloads = new WorkerPool(start, downloadsMax);
+    this.#startSnapshots = () => new Thread(guard(ports.startThread({ purpose: 'snapshot', path })));
+    this.#downloads = new WorkerPool(start, backgroundClock, downloadsMax);
     this.#processes =
-      program &&
+      startProcess &&
       new WorkerPool(
-        () => guard(startProcess(program, data)),
+        () => guard(startProcess(data)),
+        backgroundClock,
         processesMax,
         lightFirst ? heavyMax : processesMax,
       );
@@ -132,13 +137,13 @@ export class ReadDispatch {
     const result = await this.run(ask, caller, signal, isLarge(query));
     if (this.#processes === null || !mayBeLong(result)) return result;
     const place = await this.#processes.take(caller, signal, this.#times.isHeavy(query.sql));
-    const startMs = performance.now();
+    const startMs = this.#clock.nowMs();
     const stopWaiting = onAbort(signal, () => place.thread.kill());
     try {
       return await toPromise<SqlResult>((done) => ask(place.thread, done));
     } finally {
       stopWaiting();
-      this.#times.add(query.sql, performance.now() - startMs);
+      this.#times.add(query.sql, this.#clock.nowMs() - startMs);
       place.leave();
     }
   }

@@ -1,5 +1,14 @@
 /** The pool of threads for short queries: usually one, and more while queries have to wait. */
-import { aborted, type ClusterError, type Done, FairQueue, onAbort, toPromise } from '@cluster/core';
+import {
+  aborted,
+  type Clock,
+  type ClusterError,
+  type Done,
+  FairQueue,
+  onAbort,
+  type TimerHandle,
+  toPromise,
+} from '@cluster/core';
 import type { ReaderCalls } from '../threads/messages.ts';
 import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
 
@@ -22,6 +31,7 @@ interface Waiting {
 
 export class ReadPool {
   readonly #start: () => ThreadPort;
+  readonly #clock: Clock;
   readonly #idle: ReaderThread[] = [];
   readonly #all = new Set<ReaderThread>();
   /** Queries without a thread. Callers are served round-robin. */
@@ -32,14 +42,17 @@ export class ReadPool {
   #starting = 0;
   /** When the latest thread became ready. */
   #readyMs = 0;
-  #growTimer: NodeJS.Timeout | null = null;
-  #shrinkTimer: NodeJS.Timeout | undefined;
+  #growTimer: TimerHandle | null = null;
+  #shrinkTimer: TimerHandle | null = null;
+  /** When several threads were last busy at the same time. */
+  #busyMs = -Infinity;
   /** The threads that are ending. */
   readonly #retiring = new Set<Promise<unknown>>();
   #isClosed = false;
 
-  constructor(start: () => ThreadPort) {
+  constructor(start: () => ThreadPort, clock: Clock) {
     this.#start = start;
+    this.#clock = clock;
   }
 
   /** Starts the first thread, so that no query has to wait for it. */
@@ -53,14 +66,14 @@ export class ReadPool {
 
   /** How long no query was served while others had to wait. */
   get stuckMs(): number {
-    return this.#stuckSinceMs === null ? 0 : performance.now() - this.#stuckSinceMs;
+    return this.#stuckSinceMs === null ? 0 : this.#clock.nowMs() - this.#stuckSinceMs;
   }
 
   /** Waits for the running queries, and refuses new ones. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    if (this.#growTimer !== null) clearTimeout(this.#growTimer);
-    clearTimeout(this.#shrinkTimer);
+    this.#growTimer?.cancel();
+    this.#shrinkTimer?.cancel();
     for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift())
       next.done({ ok: false, error: closed() });
     await Promise.all([...this.#retiring, ...[...this.#all].map((thread) => thread.close())]);
@@ -75,11 +88,11 @@ export class ReadPool {
   take(caller = '', signal?: AbortSignal): Promise<ReaderThread> {
     if (this.#isClosed) return Promise.reject(closed());
     const idle = this.#idle.pop();
-    if (this.#idle.length === 0 && this.#all.size - this.#starting > 1) this.#shrinkTimer?.refresh();
+    if (this.#idle.length === 0 && this.#all.size - this.#starting > 1) this.#busyMs = this.#clock.nowMs();
     if (idle !== undefined) return Promise.resolve(idle);
     return toPromise((done) => {
       const waiting: Waiting = {
-        sinceMs: performance.now(),
+        sinceMs: this.#clock.nowMs(),
         done: (outcome) => {
           stopWaiting();
           done(outcome);
@@ -92,7 +105,7 @@ export class ReadPool {
           done({ ok: false, error: aborted(signal as AbortSignal, { retry: 'safe' }) });
       });
       if (this.#all.size === 0) this.#add();
-      this.#growTimer ??= setTimeout(this.#grow, growAfterMs);
+      this.#growTimer ??= this.#clock.setTimer(growAfterMs, this.#grow);
     });
   }
 
@@ -109,7 +122,7 @@ export class ReadPool {
       this.#idle.push(thread);
       return;
     }
-    if (this.#waiting.size > 0) this.#stuckSinceMs = performance.now();
+    if (this.#waiting.size > 0) this.#stuckSinceMs = this.#clock.nowMs();
     next.done({ ok: true, value: thread });
   }
 
@@ -122,22 +135,24 @@ export class ReadPool {
   }
 
   readonly #shrink = (): void => {
-    this.#shrinkTimer = undefined;
+    const leftMs = this.#busyMs + shrinkAfterMs - this.#clock.nowMs();
+    this.#shrinkTimer = leftMs > 0 ? this.#clock.setTimer(leftMs, this.#shrink) : null;
+    if (leftMs > 0) return;
     // The thread that has been idle for longest comes first.
     while (this.#all.size > 1 && this.#idle.length > 1) this.retire(this.#idle.shift() as ReaderThread);
-    if (this.#all.size > 1) this.#shrinkTimer = setTimeout(this.#shrink, shrinkAfterMs).unref();
+    if (this.#all.size > 1) this.#shrinkTimer = this.#clock.setTimer(shrinkAfterMs, this.#shrink);
   };
 
   /** Starts a thread, which serves the first waiting query when it is ready. */
   #add(): void {
     const thread: ReaderThread = new Thread(this.#start());
     this.#all.add(thread);
-    if (this.#all.size > 1) this.#shrinkTimer ??= setTimeout(this.#shrink, shrinkAfterMs).unref();
+    if (this.#all.size > 1) this.#shrinkTimer ??= this.#clock.setTimer(shrinkAfterMs, this.#shrink);
     this.#starting++;
     // This call does nothing. Its response shows that the thread is ready.
     thread.call('stop', [], () => {
       this.#starting--;
-      this.#readyMs = performance.now();
+      this.#readyMs = this.#clock.nowMs();
       // The query gets the error from the failed thread.
       if (thread.hasFailed) this.#waiting.shift()?.done({ ok: true, value: thread });
       this.giveBack(thread);
@@ -149,9 +164,12 @@ export class ReadPool {
     this.#growTimer = null;
     if (this.#waiting.size === 0 || this.#all.size >= threadsMax) return;
     const oldestMs = Math.min(...[...this.#waiting.heads()].map(({ sinceMs }) => sinceMs));
-    const waitedMs = performance.now() - Math.max(oldestMs, this.#readyMs);
+    const waitedMs = this.#clock.nowMs() - Math.max(oldestMs, this.#readyMs);
     const isDue = this.#starting === 0 && waitedMs >= growAfterMs;
     if (isDue) this.#add();
-    this.#growTimer = setTimeout(this.#grow, isDue ? growAfterMs : Math.max(1, growAfterMs - waitedMs));
+    this.#growTimer = this.#clock.setTimer(
+      isDue ? growAfterMs : Math.max(1, growAfterMs - waitedMs),
+      this.#grow,
+    );
   };
 }

@@ -7,6 +7,7 @@
  * All reads of one event loop turn share a snapshot, which halves their cost. It ends before the event loop continues, and when a write is applied. So a
  * read always sees the writes that this process knows of.
  */
+import type { Clock } from '@cluster/core';
 import type { Statement, StatementResult } from '@cluster/transactions';
 import type { SqlColumn, SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
@@ -18,6 +19,7 @@ import { withoutInternalTables } from '../sqlite/internal-tables.ts';
 import { compilesAtOnce } from '../sqlite/plans.ts';
 import { RowMeter } from '../sqlite/row-meter.ts';
 import { RowCollector } from '../sqlite/rows.ts';
+import type { SqlPorts } from '../ports.ts';
 
 /** Results that always arrive immediately would starve timers and sockets. */
 const turnMs = 1;
@@ -41,8 +43,6 @@ const waitingMax = 256;
  * for the disk at most a tenth of the time.
  */
 const slowMs = 5;
-/** How often this process has read from a disk, and not from its cache. */
-const diskReads = (): number => process.resourceUsage().fsRead;
 
 /** Null: the query has to run elsewhere. */
 export type ShortResult = (StatementResult & Pick<SqlSuccess, 'types'>) | null;
@@ -57,6 +57,7 @@ interface ShortQuery {
 }
 
 export class ShortReads {
+  readonly #ports: SqlPorts;
   readonly #connection: Connection;
   readonly #meter: RowMeter;
   readonly #version: PreparedStatement;
@@ -67,11 +68,13 @@ export class ShortReads {
   #beganMs: number | null = null;
   #pausedUntilMs = 0;
   /** As of the last slow event loop turn: on a busy machine, a turn can be slow without disk reads. */
-  #diskReads = diskReads();
+  #diskReads: number;
   #waiting: (() => void)[] = [];
 
-  constructor(path: string) {
-    this.#connection = new Connection(path, 'query', valueBytesMax);
+  constructor(path: string, ports: SqlPorts) {
+    this.#ports = ports;
+    this.#diskReads = ports.diskReads();
+    this.#connection = new Connection(path, 'query', ports, valueBytesMax);
     // Never waits for a lock.
     this.#connection.database.exec('PRAGMA busy_timeout = 0');
     this.#version = this.#connection.database.prepare('PRAGMA schema_version');
@@ -79,25 +82,27 @@ export class ShortReads {
   }
 
   read(query: Statement, resultBytesMax: number, isTyped = false): ShortResult | Promise<ShortResult> {
-    const nowMs = performance.now();
+    const nowMs = this.#ports.clock.nowMs();
     if (this.#beganMs !== null && nowMs > this.#beganMs + turnMs)
       return this.#inNextTurn(query, resultBytesMax, isTyped);
     return this.#ifShort(query.sql, nowMs, (short) => {
       if (short.skipsLeft-- > 0) return null;
       // Compiling a new query does not count.
-      const dueMs = performance.now() + timeMaxMs;
+      const dueMs = this.#ports.clock.nowMs() + timeMaxMs;
       this.#meter.start(visitsMax, timeMaxMs);
       try {
-        return run(short, query, { resultBytesMax, isTyped, dueMs });
+        return run(short, query, { resultBytesMax, isTyped, dueMs }, this.#ports.clock);
       } finally {
-        if (this.#meter.hasStopped || performance.now() > dueMs) short.skipsLeft = skipsAfterExcess;
+        if (this.#meter.hasStopped || this.#ports.clock.nowMs() > dueMs) short.skipsLeft = skipsAfterExcess;
       }
     });
   }
 
   /** Null: a worker thread has to determine them. */
   columnsOf(sql: string): readonly SqlColumn[] | null {
-    return this.#ifShort(sql, performance.now(), ({ columns }) => columns.map((column) => ({ ...column })));
+    return this.#ifShort(sql, this.#ports.clock.nowMs(), ({ columns }) =>
+      columns.map((column) => ({ ...column })),
+    );
   }
 
   /** The last entry in the file, which every later read sees, and the size of its pages in use. Null while the file is locked. */
@@ -136,7 +141,7 @@ export class ShortReads {
     this.#connection.run('BEGIN');
     this.#beganMs = nowMs;
     // Runs at the end of this event loop turn.
-    process.nextTick(this.endSnapshot);
+    this.#ports.afterCallback(this.endSnapshot);
     const [version] = this.#version.first() ?? [];
     if (version === this.#knownVersion) return;
     this.#known.clear();
@@ -150,11 +155,11 @@ export class ShortReads {
     if (this.#beganMs === null) return;
     // After SQLITE_CORRUPT, COMMIT would fail too, and nothing catches an error here.
     if (this.#connection.database.isTransaction) this.#connection.run('ROLLBACK');
-    const nowMs = performance.now();
+    const nowMs = this.#ports.clock.nowMs();
     const tookMs = nowMs - this.#beganMs;
     this.#beganMs = null;
     if (tookMs < slowMs) return;
-    const reads = diskReads();
+    const reads = this.#ports.diskReads();
     if (reads > this.#diskReads) this.#pausedUntilMs = nowMs + 10 * tookMs;
     this.#diskReads = reads;
   };
@@ -189,7 +194,7 @@ export class ShortReads {
   #inNextTurn(query: Statement, resultBytesMax: number, isTyped: boolean): Promise<ShortResult> | null {
     if (this.#waiting.length >= waitingMax) return null;
     return new Promise((resolve) => {
-      if (this.#waiting.length === 0) setImmediate(this.#serveWaiting);
+      if (this.#waiting.length === 0) this.#ports.afterTurn(this.#serveWaiting);
       this.#waiting.push(() => resolve(this.read(query, resultBytesMax, isTyped)));
     });
   }
@@ -205,12 +210,13 @@ function run(
   { statement, columns, isWhole }: ShortQuery,
   { params }: Statement,
   { resultBytesMax, isTyped, dueMs }: { resultBytesMax: number; isTyped: boolean; dueMs: number },
+  clock: Clock,
 ): ShortResult {
   const values = params.map(bound);
   const collector = new RowCollector(resultBytesMax, isTyped);
   const rows = isWhole ? statement.all(values) : statement.rows(values);
   for (const row of rows) {
-    const isLate = !isWhole && performance.now() > dueMs;
+    const isLate = !isWhole && clock.nowMs() > dueMs;
     if (isLate || collector.rows.length === rowsMax || !collector.add(row)) return null;
   }
   return {

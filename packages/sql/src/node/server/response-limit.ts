@@ -12,6 +12,7 @@ import { HttpError } from './http-error.ts';
 import type { Lease } from './memory-budget.ts';
 import type { QuerySlots } from './query-slots.ts';
 import { SqliteError } from '../clients/sqlite-error.ts';
+import type { ResultLimit } from '../clients/connection.ts';
 
 export const responseBytesMax = 256 * 1024 * 1024;
 /** The memory of a value in a response, in addition to its data. */
@@ -27,7 +28,7 @@ export function isQuery(sql: string): boolean {
   }
 }
 
-export class ResponseLimit {
+export class ResponseLimit implements ResultLimit {
   readonly lease: Lease;
   readonly #slots: QuerySlots | undefined;
   #bytes = 0;

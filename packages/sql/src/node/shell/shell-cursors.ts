@@ -1,16 +1,16 @@
 /** Describes the queries of `cluster sql`, and serves their results in pages. A cursor reads one snapshot, and has no size limit. */
-import { randomUUID } from 'node:crypto';
-import { ClusterError, failureOf, refusalFor } from '@cluster/core';
+import { ClusterError, failureOf, refusalFor, type TimerHandle } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import { ClusterAccess, type SqlCluster } from '../clients/cluster.ts';
 import { bytesOf } from '../sqlite/rows.ts';
 import type { CursorRequest, CursorResponse } from './shell-wire.ts';
+import { randomId, type SqlPorts } from '../ports.ts';
 
 interface Cursor {
   readonly client: string | null;
   readonly rows: AsyncIterator<readonly SqlValue[]>;
-  readonly timer: NodeJS.Timeout;
+  timer?: TimerHandle;
 }
 
 const pageBytes = 512 * 1024;
@@ -19,9 +19,11 @@ const idleMaxMs = 120_000;
 
 export class ShellCursors {
   readonly #cluster: SqlCluster;
+  readonly #ports: SqlPorts;
   readonly #open = new Map<string, Cursor>();
 
-  constructor(cluster: SqlCluster) {
+  constructor(cluster: SqlCluster, ports: SqlPorts) {
+    this.#ports = ports;
     this.#cluster = cluster;
   }
 
@@ -53,14 +55,14 @@ export class ShellCursors {
   }
 
   #begin(sql: string, client: string | null): string {
-    const [id, rows] = [randomUUID(), this.#cluster.rows?.(sql)[Symbol.asyncIterator]()];
-    if (rows !== undefined)
-      this.#open.set(id, { client, rows, timer: setTimeout(() => this.#close(id), idleMaxMs).unref() });
+    const [id, rows] = [randomId(this.#ports.random), this.#cluster.rows?.(sql)[Symbol.asyncIterator]()];
+    if (rows !== undefined) this.#open.set(id, { client, rows });
     return id;
   }
 
   async #page(id: string, cursor: Cursor): Promise<CursorResponse> {
-    cursor.timer.refresh();
+    cursor.timer?.cancel();
+    cursor.timer = this.#ports.backgroundClock.setTimer(idleMaxMs, () => this.#close(id));
     const rows: (readonly SqlValue[])[] = [];
     let bytes = 0;
     try {
@@ -81,7 +83,7 @@ export class ShellCursors {
   #close(id: string): void {
     const cursor = this.#open.get(id);
     this.#open.delete(id);
-    clearTimeout(cursor?.timer);
+    cursor?.timer?.cancel();
     cursor?.rows.return?.().catch(() => undefined);
   }
 }

@@ -1,10 +1,9 @@
 /** Runs the statements of `cluster sql` that need a connection: transactions and PRAGMAs. See `shell-connection.ts`. */
-import { randomUUID } from 'node:crypto';
-import { ClusterError, failureOf, Shares } from '@cluster/core';
+import { type Clock, ClusterError, failureOf, Shares, type TimerHandle } from '@cluster/core';
 import { transactionsError } from '@cluster/transactions';
 import type { DatabaseHost } from '@cluster/transactions/database';
 import { errorOf } from '../../errors.ts';
-import type { SqlCluster } from '../clients/cluster.ts';
+import { ClusterAccess, type SqlCluster } from '../clients/cluster.ts';
 import { Connection } from '../clients/connection.ts';
 import { SqliteError } from '../clients/sqlite-error.ts';
 import { bytesOf, plainValue } from '../sqlite/rows.ts';
@@ -17,6 +16,7 @@ import {
   type ShellResponse,
   type ShellResult,
 } from './shell-wire.ts';
+import { randomId, type SqlPorts } from '../ports.ts';
 
 /** A person types more slowly than a program. Other writers need not wait: an idle transaction loses the write lock. */
 const transactionMaxMs = 60_000;
@@ -32,10 +32,11 @@ const services = new WeakMap<DatabaseHost, ShellService>();
 
 export class ShellService {
   readonly #cluster: SqlCluster;
+  readonly #ports: SqlPorts;
   readonly #cursors: ShellCursors;
   readonly #shares = new Shares(connectionsMax);
   /** The connections with an open transaction, between their requests. */
-  readonly #idle = new Map<string, { readonly connection: Connection; readonly timer: NodeJS.Timeout }>();
+  readonly #idle = new Map<string, { readonly connection: Connection; readonly timer: TimerHandle }>();
 
   static of(host: DatabaseHost | null): ShellService {
     if (host === null) throw new Error('The database has no manager.');
@@ -46,7 +47,8 @@ export class ShellService {
 
   private constructor(cluster: SqlCluster) {
     this.#cluster = cluster;
-    this.#cursors = new ShellCursors(cluster);
+    this.#ports = ClusterAccess.of(cluster).ports;
+    this.#cursors = new ShellCursors(cluster, this.#ports);
   }
 
   /** @param client whose permissions apply; null: all. */
@@ -75,10 +77,10 @@ export class ShellService {
       );
       return { state: ends ? { ...state, transaction: null } : state, results: [], failure };
     }
-    const outcome = await run(connection, statements);
+    const outcome = await run(connection, statements, this.#ports.clock);
     const transaction = connection.isAutocommit
       ? null
-      : this.#keep(connection, state.transaction ?? randomUUID());
+      : this.#keep(connection, state.transaction ?? randomId(this.#ports.random));
     if (transaction === null) this.#shares.remove(client ?? '');
     return { ...outcome, state: { ...connection.state, transaction } };
   }
@@ -94,7 +96,7 @@ export class ShellService {
   #take(id: string, client: string | null): Connection | null {
     const found = this.#idle.get(id);
     if (found === undefined || found.connection.client !== client) return null;
-    clearTimeout(found.timer);
+    found.timer.cancel();
     this.#idle.delete(id);
     return found.connection;
   }
@@ -105,7 +107,7 @@ export class ShellService {
       this.#shares.remove(connection.client ?? '');
       connection.close().catch(() => undefined);
     };
-    this.#idle.set(id, { connection, timer: setTimeout(expire, idleMaxMs).unref() });
+    this.#idle.set(id, { connection, timer: this.#ports.backgroundClock.setTimer(idleMaxMs, expire) });
     return id;
   }
 }
@@ -113,9 +115,10 @@ export class ShellService {
 async function run(
   connection: Connection,
   statements: readonly string[],
+  clock: Clock,
 ): Promise<Omit<ShellResponse, 'state'>> {
   const results: ShellResult[] = [];
-  const dueMs = performance.now() + responseMax.ms;
+  const dueMs = clock.nowMs() + responseMax.ms;
   let bytes = 0;
   try {
     for (const sql of statements) {
@@ -123,7 +126,7 @@ async function run(
       results.push({ columns, rows: rows.map((row) => row.map(plainValue)), rowsAffected });
       for (const row of rows) bytes += bytesOf(row);
       // In autocommit mode, the shell may not need a connection for the rest.
-      if (connection.isAutocommit || bytes >= responseMax.bytes || performance.now() >= dueMs) break;
+      if (connection.isAutocommit || bytes >= responseMax.bytes || clock.nowMs() >= dueMs) break;
     }
     return { results, failure: null };
   } catch (error) {

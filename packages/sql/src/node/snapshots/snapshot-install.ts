@@ -1,9 +1,7 @@
 /** Replaces the database by a snapshot: one copy, and then a rename. The old files may be corrupt or missing. */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
-import { open, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { toPromise } from '@cluster/core';
-import { renameDurably } from '@cluster/core/node';
 import type { StateImages } from '@cluster/transactions';
 import { DiskSpace } from '../apply/disk-space.ts';
 import { checksumFileOf, encodeChecksums } from '../integrity/checksum-file.ts';
@@ -20,6 +18,7 @@ import {
   setJournalMode,
 } from '../files/pages.ts';
 import { failed } from '../threads/thread.ts';
+import type { Files, SqlPorts } from '../ports.ts';
 
 export type ByteSource = Parameters<StateImages['install']>[1];
 
@@ -41,25 +40,27 @@ export async function stageSnapshot(
   index: number,
   source: ByteSource,
   retry: Retry,
+  ports: SqlPorts,
 ): Promise<void> {
+  const { files } = ports;
   const received = `${path}.image-new`;
   try {
-    const checksums = await receive(received, source, retry);
+    const checksums = await receive(received, source, retry, ports);
     const version = await retry(() => checkpointedVersionOf(received));
     if (version.appliedIndex > index)
       throw failed(`a snapshot for Raft log entry ${index} contains the later entry ${version.appliedIndex}`);
     const encoded = encodeChecksums({ ...checksums, version });
-    await retry(() => writeFile(checksumFileOf(received), encoded, { mode: 0o600, flush: true }));
+    await retry(() => files.writeFile(checksumFileOf(received), encoded, { mode: 0o600, flush: true }));
   } catch (error) {
-    await Promise.all([received, checksumFileOf(received)].map((file) => rm(file, { force: true })));
+    await Promise.all([received, checksumFileOf(received)].map((file) => files.rm(file, { force: true })));
     throw error;
   }
-  await renameDurably(checksumFileOf(received), checksumFileOf(stagedOf(path)));
-  await renameDurably(received, stagedOf(path));
+  await files.renameDurably(checksumFileOf(received), checksumFileOf(stagedOf(path)));
+  await files.renameDurably(received, stagedOf(path));
 }
 
 /** Replaces the closed database by the staged snapshot. After a crash it can run again. @returns whether there was one. */
-export async function finishInstall(path: string): Promise<boolean> {
+export async function finishInstall(path: string, files: Files): Promise<boolean> {
   const staged = stagedOf(path);
   if (!existsSync(staged)) return false;
   try {
@@ -71,8 +72,9 @@ export async function finishInstall(path: string): Promise<boolean> {
     return true;
   }
   // This also makes the removals durable: the old WAL must never be applied to the new file.
-  if (existsSync(checksumFileOf(staged))) await renameDurably(checksumFileOf(staged), checksumFileOf(path));
-  await renameDurably(staged, path);
+  if (existsSync(checksumFileOf(staged)))
+    await files.renameDurably(checksumFileOf(staged), checksumFileOf(path));
+  await files.renameDurably(staged, path);
   return true;
 }
 
@@ -100,11 +102,12 @@ async function receive(
   path: string,
   source: ByteSource,
   retry: Retry,
+  ports: SqlPorts,
 ): Promise<{ pageBytes: number; ofPages: number[] }> {
   const ofPages: number[] = [];
   let [pageBytes, chunks] = [0, 0];
-  const disk = new DiskSpace(dirname(path));
-  const file = await retry(() => open(path, 'w', 0o600));
+  const disk = new DiskSpace(dirname(path), ports);
+  const file = await retry(() => ports.files.open(path, 'w', 0o600));
   try {
     for await (const chunk of wholeChunks(source)) {
       if (chunks === 0 && chunk.length >= headerBytes) {

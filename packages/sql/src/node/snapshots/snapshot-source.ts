@@ -4,18 +4,18 @@
  * Every page is verified against its checksum at the time of the snapshot. A page that differs has been overwritten since, and the writer thread has
  * then kept a copy; see `pin` of `page-checksums.ts`. The stream is a SQLite file.
  */
-import type { FileHandle } from 'node:fs/promises';
 import type { Done } from '@cluster/core';
 import { FreeSpace } from './free-space.ts';
 import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
 import { checksumOf, chunkBytes, noChecksum, pagesIn, setJournalMode } from '../files/pages.ts';
 import { settle } from '../threads/settle.ts';
 import { failed } from '../threads/thread.ts';
+import type { OpenFile } from '../ports.ts';
 
 export interface SnapshotSourceOptions extends PinnedPages {
-  readonly main: FileHandle;
+  readonly main: OpenFile;
   /** The pages that were overwritten. */
-  readonly copies: FileHandle;
+  readonly copies: OpenFile;
   /** @throws ClusterError if the replica is corrupt or closed */
   readonly check: () => void;
   /** Finds out whether the replica is corrupt. */
@@ -59,7 +59,7 @@ export class SnapshotSource {
 
   async #read(first: number, count: number): Promise<Buffer> {
     const { main, copies, checksums, pageBytes, check, verify } = this.#options;
-    const read = async (file: FileHandle): Promise<Buffer> =>
+    const read = async (file: OpenFile): Promise<Buffer> =>
       (await file.read(Buffer.alloc(count * pageBytes), 0, count * pageBytes, (first - 1) * pageBytes))
         .buffer;
     const chunk = await read(main).catch(async (error: unknown) => {

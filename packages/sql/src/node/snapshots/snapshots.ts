@@ -1,5 +1,4 @@
 /** Raft snapshots: the whole database as a SQLite file, for a replica that lags or is corrupt, and for backups. */
-import { open, rm } from 'node:fs/promises';
 import { type Done, toPromise } from '@cluster/core';
 import type { DiskPause } from '../apply/disk-pause.ts';
 import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
@@ -7,8 +6,10 @@ import type { ReplicaFiles } from '../files/replica-files.ts';
 import { settle } from '../threads/settle.ts';
 import { type ByteSource, stageSnapshot } from './snapshot-install.ts';
 import { SnapshotSource } from './snapshot-source.ts';
+import type { SqlPorts } from '../ports.ts';
 
 export interface SnapshotsOptions {
+  readonly ports: SqlPorts;
   /** The database file. */
   readonly path: string;
   readonly files: ReplicaFiles;
@@ -34,14 +35,14 @@ export class Snapshots {
   }
 
   async #take(): Promise<ByteSource> {
-    const { files } = this.#options;
+    const { files, ports } = this.#options;
     const opened = await files.ready();
     const { writer, main, scrubber } = opened;
     const path = `${this.#options.path}.image-${++this.#taken}`;
     const unpin = (): void => writer.call('unpin', [path], () => undefined);
     try {
       const pinned = await toPromise<PinnedPages>((done) => writer.call('pin', [path], done));
-      const copies = await open(path);
+      const copies = await ports.files.open(path);
       return new SnapshotSource({
         ...pinned,
         main: main.handle,
@@ -60,15 +61,15 @@ export class Snapshots {
       throw error;
     } finally {
       // The descriptors keep it. If this fails, the next start removes it.
-      await rm(path, { force: true }).catch(() => undefined);
+      await ports.files.rm(path, { force: true }).catch(() => undefined);
     }
   }
 
   async #install(index: number, image: ByteSource): Promise<void> {
-    const { path, files, pause, replace } = this.#options;
+    const { path, files, pause, ports, replace } = this.#options;
     try {
       await files.lock();
-      await stageSnapshot(path, index, image, (step) => pause.retry(step, () => files.isLocked));
+      await stageSnapshot(path, index, image, (step) => pause.retry(step, () => files.isLocked), ports);
     } finally {
       image.close();
     }

@@ -5,6 +5,7 @@
  * row once, and an earlier loop has paid for that row. A loop over a temporary list, as for `IN`, may run again for each row of another, so the sizes
  * of these lists are multiplied, and limited. An unknown operation fails the proof.
  */
+// oxlint-disable-next-line no-restricted-imports -- It only hides a function name from users' statements, and changes no result.
 import { randomBytes } from 'node:crypto';
 import type { Operation } from './plans.ts';
 

@@ -17,7 +17,7 @@ import {
 } from './authorizer.ts';
 import {
   codes,
-  DatabaseFile,
+  type DatabaseFile,
   generalError,
   isSqliteError,
   type PreparedStatement,
@@ -34,6 +34,7 @@ import {
 } from './plans.ts';
 import { largestRowId, quotedName, rowIdOf } from './row-ids.ts';
 import { plainValue, RowCollector } from './rows.ts';
+import type { WorkerPorts } from '../ports.ts';
 
 const preparedMax = 256;
 /** Longer statements are rarely repeated, so they are not cached. */
@@ -84,6 +85,7 @@ const noEffects = (): Effects => ({
 
 export class Connection {
   readonly database: DatabaseFile;
+  readonly ports: WorkerPorts;
   output: Output = 'plain';
   /** The state of the client's connection. A value is missing until a statement sets it, unless the client has a connection. */
   counters: Partial<Counters> = {};
@@ -115,9 +117,10 @@ export class Connection {
   #isForErrors = false;
   #rules = newestRules;
 
-  constructor(path: string, purpose: 'write' | 'query', longestValue = valueBytesMax) {
+  constructor(path: string, purpose: 'write' | 'query', ports: WorkerPorts, longestValue = valueBytesMax) {
+    this.ports = ports;
     this.#isWriter = purpose === 'write';
-    this.database = new DatabaseFile(path, { timeout: 60_000 });
+    this.database = ports.connect(path);
     // The Raft log provides durability: after a crash, missing writes are applied again.
     this.database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;');
     if (purpose === 'query') this.database.exec('PRAGMA query_only = ON;');

@@ -40,9 +40,15 @@ export const isSqliteError = (error: unknown): boolean =>
 /** An open database file. */
 export class DatabaseFile {
   readonly #database: Database;
+  /** The driver keeps a function for as long as any statement exists, and a function may keep statements. It gets them through this map. */
+  readonly #functions = new Map<string, SqlFunction>();
 
   constructor(path: string, options: { readonly readOnly?: boolean; readonly timeout?: number } = {}) {
     this.#database = new DatabaseSync(path, options);
+  }
+
+  get isOpen(): boolean {
+    return this.#database.isOpen;
   }
 
   get isTransaction(): boolean {
@@ -85,7 +91,7 @@ export class DatabaseFile {
   /** @param isPure whether equal arguments always give the same result, so that indexes may use it. */
   define(name: string, call: SqlFunction, isPure: boolean): void {
     const options = { varargs: true, useBigIntArguments: true, deterministic: isPure };
-    this.#database.function(name, options, call);
+    this.#database.function(name, options, callIn(this.#functions.set(name, call), name));
   }
 
   /** Replaces the database in another file by this one, in one transaction. */
@@ -96,9 +102,15 @@ export class DatabaseFile {
   close(): void {
     // The driver would keep the authorizer, and with it the whole connection, in memory for ever.
     this.#database.setAuthorizer(null);
+    this.#functions.clear();
     this.#database.close();
   }
 }
+
+const callIn =
+  (functions: ReadonlyMap<string, SqlFunction>, name: string): SqlFunction =>
+  (...args) =>
+    (functions.get(name) as SqlFunction)(...args);
 
 /** A compiled statement. Integers in its rows are bigints. */
 export class PreparedStatement {

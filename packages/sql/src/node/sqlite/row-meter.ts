@@ -43,7 +43,7 @@ export class RowMeter {
   constructor(connection: Connection) {
     this.#connection = connection;
     const visit = (): number => {
-      if (this.#dueMs !== Infinity && performance.now() > this.#dueMs) this.#visitsLeft = 0;
+      if (this.#dueMs !== Infinity && connection.ports.clock.nowMs() > this.#dueMs) this.#visitsLeft = 0;
       if (--this.#visitsLeft < 0) throw new Error('the query visits too many rows');
       return 1;
     };
@@ -58,7 +58,7 @@ export class RowMeter {
   /** Sets the limits of the next query. */
   start(visitsMax: number, timeMaxMs = Infinity): void {
     this.#visitsLeft = visitsMax;
-    this.#dueMs = timeMaxMs === Infinity ? Infinity : performance.now() + timeMaxMs;
+    this.#dueMs = timeMaxMs === Infinity ? Infinity : this.#connection.ports.clock.nowMs() + timeMaxMs;
   }
 
   /**

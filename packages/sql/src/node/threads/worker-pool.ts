@@ -1,5 +1,5 @@
 /** A pool of threads or processes for long-running work. Each serves one caller at a time and starts on demand. Callers get fair shares of the pool. */
-import { aborted, FairQueue, onAbort, Shares } from '@cluster/core';
+import { aborted, type Clock, FairQueue, onAbort, Shares, type TimerHandle } from '@cluster/core';
 import type { Calls } from './messages.ts';
 import { failed, Thread, type ThreadPort } from './thread.ts';
 
@@ -18,20 +18,23 @@ interface Waiting {
 
 export class WorkerPool<C extends Calls> {
   readonly #start: () => ThreadPort;
+  readonly #clock: Clock;
   readonly #shares: Shares;
   /** Heavy work must also fit within these shares. */
   readonly #heavyShares: Shares;
-  readonly #idle = new Map<Thread<C>, NodeJS.Timeout>();
+  readonly #idle = new Map<Thread<C>, TimerHandle>();
   readonly #all = new Set<Thread<C>>();
   readonly #waiting = new FairQueue<Waiting>();
   readonly #heavyWaiting = new FairQueue<Waiting>();
   #isClosed = false;
 
   /**
+   * @param clock ends idle workers.
    * @param max for all callers together; one alone gets half of them.
    * @param heavyMax for heavy work.
    */
-  constructor(start: () => ThreadPort, max: number, heavyMax: number = max) {
+  constructor(start: () => ThreadPort, clock: Clock, max: number, heavyMax: number = max) {
+    this.#clock = clock;
     this.#start = start;
     this.#shares = new Shares(max);
     this.#heavyShares = new Shares(heavyMax);
@@ -70,14 +73,18 @@ export class WorkerPool<C extends Calls> {
       this.#all.add(thread);
       return thread;
     }
-    clearTimeout(this.#idle.get(idle));
+    this.#idle.get(idle)?.cancel();
     this.#idle.delete(idle);
     return idle;
   }
 
   #leave(thread: Thread<C>, caller: string, isHeavy: boolean): void {
     if (thread.hasFailed || this.#isClosed) void this.#end(thread);
-    else this.#idle.set(thread, setTimeout(() => void this.#end(thread), idleMs).unref());
+    else
+      this.#idle.set(
+        thread,
+        this.#clock.setTimer(idleMs, () => void this.#end(thread)),
+      );
     this.#add(caller, isHeavy, -1);
     // Heavy work comes first: there is always a worker that it may not take.
     const next = (): Waiting | undefined =>
@@ -104,7 +111,7 @@ export class WorkerPool<C extends Calls> {
   }
 
   #end(thread: Thread<C>): Promise<void> {
-    clearTimeout(this.#idle.get(thread));
+    this.#idle.get(thread)?.cancel();
     this.#idle.delete(thread);
     this.#all.delete(thread);
     return thread.end();

@@ -1,29 +1,22 @@
 /** What interactive transactions need from the replica on this node: its writer thread, read snapshots and dry runs. */
-import { type Done, toPromise } from '@cluster/core';
-import { systemRandom, systemWallClock } from '@cluster/core/node';
+import { toPromise } from '@cluster/core';
 import type { DatabaseHost, LockOutcome } from '@cluster/transactions/database';
 import type { SqlColumn, SqlResult } from '../../results.ts';
 import { type Counters, packScript, type Script, scriptSql, type SqlStep, type Step } from '../../script.ts';
-import type { Seed } from '../../seed.ts';
-import { newSeed } from './new-seed.ts';
+import type { SqlPorts } from '../ports.ts';
 import type { DryRuns } from '../admission/dry-runs.ts';
 import type { LongWork } from '../apply/long-work.ts';
-import type { WriterCalls } from '../threads/messages.ts';
+import type { CallWriter } from '../threads/writer-queue.ts';
 import type { ReadDispatch } from '../reads/read-dispatch.ts';
 import type { Sealed, Speculated, SpeculationCall } from './worker/speculation.ts';
 
-export type CallWriter = <Name extends keyof WriterCalls>(
-  name: Name,
-  args: Parameters<WriterCalls[Name]>,
-  done: Done<ReturnType<WriterCalls[Name]>>,
-) => void;
-
 export interface LocalReplicaParts {
+  readonly ports: SqlPorts;
   readonly resultBytesMax: number;
   readonly callWriter: CallWriter;
   /** @throws ClusterError when the database is closed. */
   readonly reads: () => Promise<ReadDispatch>;
-  /** Null without a program for child processes: then nothing can be stopped, and every statement is admitted. */
+  /** Null without child processes: then nothing can be stopped, and every statement is admitted. */
   readonly dryRuns: DryRuns | null;
   readonly longWork: LongWork;
   /** Whether it is open, and the cluster has reached the command version of scripts. */
@@ -32,12 +25,6 @@ export interface LocalReplicaParts {
   readonly rules: () => number;
   readonly lockHolder: () => string | null;
 }
-
-/** The time and the random seed for a statement that is accepted now. @param rules the command version in use. */
-export const timeAndSeed = (rules: number): { readonly atMs: number; readonly seed: Seed } => ({
-  atMs: systemWallClock.nowMs(),
-  seed: newSeed(rules),
-});
 
 /** This node's replica, as interactive transactions use it. */
 export class LocalReplica {
@@ -56,6 +43,10 @@ export class LocalReplica {
 
   constructor(parts: LocalReplicaParts) {
     this.#parts = parts;
+  }
+
+  get ports(): SqlPorts {
+    return this.#parts.ports;
   }
 
   get resultBytesMax(): number {
@@ -148,8 +139,9 @@ export class LocalReplica {
   }
 
   async seal(call: SpeculationCall, lock: string): Promise<Sealed> {
+    const { random } = this.ports;
     // 52 random bits.
-    const id = -1 - (systemRandom.u32() * 2 ** 20 + (systemRandom.u32() >>> 12));
+    const id = -1 - (random.u32() * 2 ** 20 + (random.u32() >>> 12));
     this.#unseal(call.transaction);
     this.#sealed.set(call.transaction, id);
     this.#sealedIds.add(id);

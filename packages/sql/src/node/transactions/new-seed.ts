@@ -1,19 +1,17 @@
-import { randomFillSync } from 'node:crypto';
 import { supports } from '../../command-version.ts';
 import type { Seed } from '../../seed.ts';
+import type { SqlPorts } from '../ports.ts';
 
-const seedBytes = 16;
-/** One system call serves many writes. */
-const pool = Buffer.alloc(256 * seedBytes);
-let used = pool.length;
+const secureSeed = Buffer.alloc(16);
 
-/** A new seed for a command of this version. */
-export function newSeed(rules: number): Seed {
-  if (used === pool.length) {
-    randomFillSync(pool);
-    used = 0;
-  }
-  const at = used;
-  used += seedBytes;
-  return supports(rules, 'secureSeeds') ? pool.toString('base64url', at, used) : pool.readUInt32LE(at);
+/** The time and the random seed for a statement that is accepted now. @param rules the command version in use. */
+export function timeAndSeed(
+  { random, wallClock }: Pick<SqlPorts, 'random' | 'wallClock'>,
+  rules: number,
+): { readonly atMs: number; readonly seed: Seed } {
+  const atMs = wallClock.nowMs();
+  if (!supports(rules, 'secureSeeds')) return { atMs, seed: random.u32() };
+  // `random.bytes` would make a system call for each write.
+  for (let at = 0; at < secureSeed.length; at += 4) secureSeed.writeUInt32LE(random.u32(), at);
+  return { atMs, seed: secureSeed.toString('base64url') };
 }

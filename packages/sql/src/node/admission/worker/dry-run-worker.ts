@@ -20,6 +20,7 @@ import { codes, DatabaseFile } from '../../sqlite/driver.ts';
 import { Executor } from '../../apply/worker/executor.ts';
 import type { DryRunCalls } from '../../threads/messages.ts';
 import { quotedName } from '../../sqlite/row-ids.ts';
+import type { WorkerPorts } from '../../ports.ts';
 
 const changes = new Map([
   [codes.SQLITE_INSERT, 'INSERT'],
@@ -42,8 +43,10 @@ const tableOfQuery = /^(CREATE\s+TABLE\s[^(]+?\sAS\s)([^]+)$/i;
 
 export class DryRunWorker implements DryRunCalls {
   readonly #path: string;
+  readonly #ports: WorkerPorts;
 
-  constructor(path: string) {
+  constructor(path: string, ports: WorkerPorts) {
+    this.#ports = ports;
     this.#path = path;
   }
 
@@ -83,7 +86,7 @@ export class DryRunWorker implements DryRunCalls {
   }
 
   replay({ steps, counters, foreignKeys }: Script, copy?: string): void {
-    const executor = new Executor(new Connection(copy ?? this.#path, 'write'));
+    const executor = new Executor(new Connection(copy ?? this.#path, 'write', this.#ports));
     const { connection } = executor;
     try {
       if (copy !== undefined) {
@@ -98,7 +101,8 @@ export class DryRunWorker implements DryRunCalls {
       connection.begin();
       const options = { output: 'typed', resultBytesMax: valueBytesMax, readsLocally: true } as const;
       // After `OR ROLLBACK`, a further step would commit by itself.
-      for (const step of steps) if (executor.isOpen) executor.step(step, options, { atMs: Date.now() });
+      for (const step of steps)
+        if (executor.isOpen) executor.step(step, options, { atMs: this.#ports.wallClock.nowMs() });
     } finally {
       connection.rollback();
       executor.close();

@@ -7,7 +7,7 @@ import { Executor, replayOptions } from '../../apply/worker/executor.ts';
 
 /** Whether the work of each statement is proportional to the data, under the schema that the earlier ones leave. */
 export function areProportionalInOrder(source: Connection, statements: readonly Statement[]): boolean {
-  const executor = new Executor(new Connection(':memory:', 'write'));
+  const executor = new Executor(new Connection(':memory:', 'write', source.ports));
   const { connection } = executor;
   try {
     copySchema(source, connection);

@@ -39,6 +39,8 @@ import { Rehearsal, type Rehearsed } from '../../transactions/worker/rehearsal.t
 import { Speculation } from '../../transactions/worker/speculation.ts';
 import { vacuum, vacuumSql } from '../vacuum.ts';
 import { WalFile } from '../../integrity/worker/wal-file.ts';
+import type { WorkerPorts } from '../../ports.ts';
+import { systemWorkerPorts } from '../../threads/worker/system-worker-ports.ts';
 
 type Entry = Batch['entries'][number];
 type SessionChange = Batch['sessions'][number];
@@ -126,11 +128,12 @@ export class SqlEngine {
     path: string,
     { skipEntries, currentEntry }: ApplyOptions = { skipEntries: [], currentEntry: new SharedArrayBuffer(8) },
     pageChecksums?: PageChecksums,
+    ports: WorkerPorts = systemWorkerPorts,
   ) {
     this.#skipped = new Set(skipEntries);
     this.#currentEntry = new Float64Array(currentEntry);
     mkdirSync(dirname(path), { recursive: true });
-    this.#connection = new Connection(path, 'write');
+    this.#connection = new Connection(path, 'write', ports);
     this.#executor = new Executor(this.#connection);
     this.#rehearsal = new Rehearsal(this.#executor);
     this.#speculation = new Speculation(
@@ -138,7 +141,7 @@ export class SqlEngine {
       () => this.#version,
       () => this.#rules,
     );
-    this.wal = new WalFile(this.#connection.database, path, pageChecksums);
+    this.wal = new WalFile(this.#connection.database, path, ports.clock, pageChecksums);
     this.#faults = new FaultRecovery(this.#connection, this.wal, path);
     this.#comparison = new FullComparison(this.#connection);
     openInternalTables(this.#connection);

@@ -22,7 +22,7 @@ export class FaultRecovery {
 
   /** @param path of the database file. */
   constructor(connection: Connection, wal: WalFile, path: string) {
-    this.disk = new DiskSpace(dirname(path));
+    this.disk = new DiskSpace(dirname(path), connection.ports);
     this.#connection = connection;
     this.#wal = wal;
     this.#path = path;

@@ -7,17 +7,21 @@ import { type HolderMark, longTransactionMs, type WriterCalls } from '../../thre
 import { type PinnedPages, PageChecksums } from '../../integrity/worker/page-checksums.ts';
 import { sampleRows } from '../../integrity/worker/row-scan.ts';
 import { VerificationBudget } from '../../integrity/verification-budget.ts';
+import type { WorkerPorts } from '../../ports.ts';
 
 export class Writer implements WriterCalls {
   readonly #file: MainFile;
   readonly #applying: ApplyOptions | undefined;
-  readonly #budget = new VerificationBudget();
+  readonly #ports: WorkerPorts;
+  readonly #budget: VerificationBudget;
   /** Null before `start`, and after `close`. */
   #open: { readonly engine: SqlEngine; readonly checksums: PageChecksums } | null = null;
   /** The work that the next batch rolls back. */
   #speculatedMs = 0;
 
-  constructor(file: MainFile, applying?: ApplyOptions) {
+  constructor(file: MainFile, applying: ApplyOptions | undefined, ports: WorkerPorts) {
+    this.#ports = ports;
+    this.#budget = new VerificationBudget(ports.clock);
     this.#file = file;
     this.#applying = applying;
   }
@@ -29,7 +33,10 @@ export class Writer implements WriterCalls {
 
   start(): void {
     const checksums = new PageChecksums(this.#file);
-    this.#open = { checksums, engine: new SqlEngine(this.#file.path, this.#applying, checksums) };
+    this.#open = {
+      checksums,
+      engine: new SqlEngine(this.#file.path, this.#applying, checksums, this.#ports),
+    };
     this.#engine.wal.truncate(0);
   }
 
@@ -51,9 +58,9 @@ export class Writer implements WriterCalls {
   }
 
   speculate(...call: Parameters<WriterCalls['speculate']>): ReturnType<WriterCalls['speculate']> {
-    const startMs = performance.now();
+    const startMs = this.#ports.clock.nowMs();
     const speculated = this.#engine.speculate((speculation) => speculation.execute(...call));
-    this.#speculatedMs += performance.now() - startMs;
+    this.#speculatedMs += this.#ports.clock.nowMs() - startMs;
     return speculated;
   }
 
@@ -85,7 +92,7 @@ export class Writer implements WriterCalls {
   }
 
   sample(cursor: string): ReturnType<WriterCalls['sample']> {
-    return sampleRows(this.#file.path, cursor);
+    return sampleRows(this.#file.path, cursor, this.#ports);
   }
 
   pin(path: string): PinnedPages {

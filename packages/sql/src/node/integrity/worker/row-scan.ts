@@ -6,6 +6,7 @@ import { reserved } from '../../sqlite/authorizer.ts';
 import { Connection } from '../../sqlite/connection.ts';
 import { isNodeFailure } from '../../sqlite/node-failures.ts';
 import { quotedName, rowIdOf } from '../../sqlite/row-ids.ts';
+import type { WorkerPorts } from '../../ports.ts';
 
 const rowsPerStep = 256;
 const bytesPerStep = 256 * 1024;
@@ -28,12 +29,12 @@ export const firstTable = { at_table: '', after_row: 0 } as const;
  * Checksums the committed rows after a cursor, on a connection of its own.
  * @returns null if the cursor, which comes from a peer, is invalid, or the file cannot be read now.
  */
-export function sampleRows(path: string, cursor: string): DataSample | null {
+export function sampleRows(path: string, cursor: string, ports: WorkerPorts): DataSample | null {
   let connection: Connection | undefined;
   try {
     const position = cursor === '' ? firstTable : (unpackPlain(Buffer.from(cursor, 'base64')) as Scan);
     const scan: Scan = { at_table: position.at_table, after_row: position.after_row, sum: 0 };
-    connection = new Connection(path, 'query');
+    connection = new Connection(path, 'query', ports);
     for (let step = 0; step === 0 || (step < stepsPerSample && scan.at_table !== ''); step++)
       scanRows(connection, scan);
     const { sum: checksum, ...next } = scan;

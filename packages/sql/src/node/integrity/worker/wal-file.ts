@@ -9,6 +9,7 @@ import type { DatabaseFile, PreparedStatement } from '../../sqlite/driver.ts';
 import { isNodeFailure, isSystemError } from '../../sqlite/node-failures.ts';
 import type { PageChecksums } from './page-checksums.ts';
 import { walBytes } from './wal-frames.ts';
+import type { WorkerPorts } from '../../ports.ts';
 
 const bytesMax = 16 * 1024 * 1024;
 /** Each checkpoint flushes several files, and most pages have changed again by the next. These frames fit into `bytesMax`. */
@@ -23,6 +24,7 @@ const ageMaxMs = 10_000;
 export class WalFile {
   readonly #database: DatabaseFile;
   readonly #path: string;
+  readonly #clock: WorkerPorts['clock'];
   readonly #checksums: PageChecksums | undefined;
   readonly #progress: PreparedStatement;
   #frames = 0;
@@ -32,7 +34,8 @@ export class WalFile {
   #nextBytes = bytesMax;
   #checkedMs = 0;
 
-  constructor(database: DatabaseFile, path: string, checksums?: PageChecksums) {
+  constructor(database: DatabaseFile, path: string, clock: WorkerPorts['clock'], checksums?: PageChecksums) {
+    this.#clock = clock;
     this.#database = database;
     this.#path = `${path}-wal`;
     this.#checksums = checksums;
@@ -51,7 +54,7 @@ export class WalFile {
 
   /** Runs a checkpoint if one is due. To be called outside a transaction. */
   shorten(): void {
-    const nowMs = performance.now();
+    const nowMs = this.#clock.nowMs();
     if (nowMs - this.#checkedMs >= everyMs) {
       this.#checkedMs = nowMs;
       if (this.#bytes >= this.#nextBytes) return this.truncate();
@@ -67,7 +70,7 @@ export class WalFile {
 
   /** Empties the WAL if there has been no checkpoint for a while, and nothing blocks it. */
   truncateIfOld(): void {
-    const isOld = performance.now() - this.#checkpointMs >= ageMaxMs;
+    const isOld = this.#clock.nowMs() - this.#checkpointMs >= ageMaxMs;
     if (isOld && !this.#database.isTransaction && this.#bytes > 0) this.truncate(0);
   }
 
@@ -80,7 +83,7 @@ export class WalFile {
 
   /** Where the disk is full, the files stay as they are. @throws CorruptFile */
   #checkpoint(mode: 'PASSIVE' | 'TRUNCATE', waitMs: number): void {
-    this.#checkpointMs = performance.now();
+    this.#checkpointMs = this.#clock.nowMs();
     this.#framesAtCheckpoint = this.#frames;
     this.#database.exec(`PRAGMA busy_timeout = ${waitMs}`);
     try {

@@ -13,6 +13,8 @@ import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
 import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf, plainValue } from '../../sqlite/rows.ts';
 import { areProportionalInOrder } from '../../admission/worker/schema-simulation.ts';
+import type { WorkerPorts } from '../../ports.ts';
+import { systemWorkerPorts } from '../../threads/worker/system-worker-ports.ts';
 
 const pageBytes = 256 * 1024;
 /** A file of this size can still be scanned quickly. */
@@ -43,10 +45,10 @@ export class Reader implements ReaderCalls {
   readonly #verdicts = new Map<string, Verdict>();
   #verdictsAsOf = { sinceMs: 0, schema: 0 };
 
-  constructor(path: string, isOnlyForShort = false) {
+  constructor(path: string, isOnlyForShort = false, ports: WorkerPorts = systemWorkerPorts) {
     this.#path = path;
     this.#isOnlyForShort = isOnlyForShort;
-    this.#connection = new Connection(path, 'query');
+    this.#connection = new Connection(path, 'query', ports);
     this.#meter = new RowMeter(this.#connection);
   }
 
@@ -241,7 +243,7 @@ export class Reader implements ReaderCalls {
 
   /** Forgets the verdicts if they may be outdated. */
   #checkSchema(): void {
-    const nowMs = performance.now();
+    const nowMs = this.#connection.ports.clock.nowMs();
     const [{ schema_version: schema = 0 } = {}] = this.#connection.all<{ schema_version?: number }>(
       'PRAGMA schema_version',
     );

@@ -7,25 +7,21 @@ import { Reader } from '../../reads/worker/read-worker.ts';
 import { DryRunWorker } from '../../admission/worker/dry-run-worker.ts';
 import { SnapshotWorker } from '../../transactions/worker/snapshot-worker.ts';
 import { Writer } from '../../apply/worker/writer.ts';
+import type { WorkerPorts } from '../../ports.ts';
 
-const open = ({
-  purpose,
-  path,
-  applying,
-  descriptor = -1,
-  isOnlyForShort,
-}: ThreadData): Writer | Reader | SnapshotWorker | DryRunWorker => {
-  if (purpose === 'snapshot') return new SnapshotWorker(path);
-  if (purpose === 'write') return new Writer({ path, descriptor }, applying);
-  return purpose === 'query' ? new Reader(path, isOnlyForShort) : new DryRunWorker(path);
-};
+function open(data: ThreadData, ports: WorkerPorts): Writer | Reader | SnapshotWorker | DryRunWorker {
+  const { purpose, path, applying, descriptor = -1, isOnlyForShort } = data;
+  if (purpose === 'snapshot') return new SnapshotWorker(path, ports);
+  if (purpose === 'write') return new Writer({ path, descriptor }, applying, ports);
+  return purpose === 'query' ? new Reader(path, isOnlyForShort, ports) : new DryRunWorker(path, ports);
+}
 
-/** @returns a function that takes requests. */
-export function serve(data: ThreadData, answer: (reply: Reply) => void): (request: Request) => Promise<void> {
+/** @returns a function that handles a request. */
+export function serve(data: ThreadData, ports: WorkerPorts): (request: Request) => Reply {
   let thread: ReturnType<typeof open> | undefined;
   // The first request opens the file, so that its reply tells if that is corrupt.
   const run = ({ call, args }: Request): unknown => {
-    if (call !== 'close') thread ??= open(data);
+    if (call !== 'close') thread ??= open(data, ports);
     return (thread as Record<string, (...given: readonly unknown[]) => unknown> | undefined)?.[call]?.(
       ...args,
     );
@@ -51,7 +47,5 @@ export function serve(data: ThreadData, answer: (reply: Reply) => void): (reques
       };
     }
   };
-  // Without a worker thread, the caller must not be called back before it has returned.
-  let last = Promise.resolve();
-  return (request) => (last = last.then(() => answer(insideGate(() => reply(request)))));
+  return (request) => insideGate(() => reply(request));
 }

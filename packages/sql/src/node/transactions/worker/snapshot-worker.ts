@@ -3,6 +3,7 @@ import type { SqlFailure, SqlResult } from '../../../results.ts';
 import type { Counters, SqlStep } from '../../../script.ts';
 import type { SnapshotCalls } from '../../threads/messages.ts';
 import { Reader } from '../../reads/worker/read-worker.ts';
+import type { WorkerPorts } from '../../ports.ts';
 
 /** Each takes two file descriptors. Beyond this number, the oldest is closed. */
 const snapshotsMax = 128;
@@ -23,12 +24,14 @@ interface Snapshot {
 
 export class SnapshotWorker implements SnapshotCalls {
   readonly #path: string;
+  readonly #ports: WorkerPorts;
   readonly #byTransaction = new Map<number, Snapshot>();
   /** Oldest first. */
   readonly #open: Snapshot[] = [];
   readonly #idle: Reader[] = [];
 
-  constructor(path: string) {
+  constructor(path: string, ports: WorkerPorts) {
+    this.#ports = ports;
     this.#path = path;
   }
 
@@ -59,7 +62,7 @@ export class SnapshotWorker implements SnapshotCalls {
   }
 
   #begin(transaction: number): Snapshot {
-    const reader = this.#idle.pop() ?? new Reader(this.#path);
+    const reader = this.#idle.pop() ?? new Reader(this.#path, false, this.#ports);
     const [newest, fresh] = [this.#open.at(-1), { reader, version: reader.beginSnapshot(), transactions: 0 }];
     // Version 0 stands for all data before the first command of version 3.
     const snapshot = newest?.version === fresh.version && fresh.version !== 0 ? newest : fresh;

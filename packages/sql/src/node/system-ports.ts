@@ -1,0 +1,31 @@
+/** The ports of a database on Node. */
+import { existsSync } from 'node:fs';
+import { open, rm, writeFile } from 'node:fs/promises';
+import { lockFolder, makeSystemClock, renameDurably, systemClock, systemRandom } from '@cluster/core/node';
+import type { SqlPorts } from './ports.ts';
+import { startProcess, startThread } from './threads/system-threads.ts';
+import { systemWorkerPorts } from './threads/worker/system-worker-ports.ts';
+
+/** The worker script; null if it is not beside this module, i.e. in a bundle and in sources. */
+function defaultProgram(): URL | null {
+  // A bundler that writes CommonJS may leave it out.
+  const here = import.meta.url as string | undefined;
+  if (here === undefined) return null;
+  const program = new URL('./worker.js', here);
+  return existsSync(program) ? program : null;
+}
+
+/** @param program the script of threads and processes. With null, their calls run in this thread. */
+export const systemPorts = (program: URL | null = defaultProgram()): SqlPorts => ({
+  ...systemWorkerPorts,
+  clock: systemClock,
+  backgroundClock: makeSystemClock({ unref: true }),
+  random: systemRandom,
+  files: { open, rm, writeFile, renameDurably, lockFolder },
+  startThread: (data) => startThread(program, data),
+  startProcess: program && ((data) => startProcess(program, data)),
+  afterCallback: (run) => process.nextTick(run),
+  afterTurn: (run) => void setImmediate(run),
+  diskReads: () => process.resourceUsage().fsRead,
+  warn: (message, code) => process.emitWarning(message, { code }),
+});

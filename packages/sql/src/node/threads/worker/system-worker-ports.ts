@@ -1,0 +1,21 @@
+/** The ports of a worker thread on Node. They avoid `@cluster/core/node`, of which each thread would load a copy. */
+import { statfsSync } from 'node:fs';
+import { performance } from 'node:perf_hooks';
+import type { WorkerPorts } from '../../ports.ts';
+import { DatabaseFile } from '../../sqlite/driver.ts';
+
+export const systemWorkerPorts: WorkerPorts = {
+  clock: { nowMs: () => performance.now() },
+  wallClock: { nowMs: () => Date.now() },
+  connect: (path) => new DatabaseFile(path, { timeout: 60_000 }),
+  freeBytes: (directory) => {
+    try {
+      const { blocks, bavail, bsize } = statfsSync(directory);
+      // A tmpfs without a limit, and many FUSE file systems, report no size.
+      return blocks === 0 ? Infinity : bavail * bsize;
+    } catch {
+      // Some file systems do not report free space. SQLite then reports a full disk itself.
+      return Infinity;
+    }
+  },
+};
