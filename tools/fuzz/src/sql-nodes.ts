@@ -1,75 +1,130 @@
 /** Simulated nodes with real SQLite databases. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
-import { type ClusterError, toPromise } from '@cluster/core';
+import { type ClusterError, Prng, toPromise } from '@cluster/core';
 import { simulatedManager } from '@cluster/manager/simulated';
-import type { World } from '@cluster/sim';
-import type { SqliteDatabase } from '@cluster/sql';
-import { ClusterAccess } from '@cluster/sql/internal';
-import { releasedVersion, today } from './targets/sql-version.ts';
+import { nemesis, type NodePorts, type OwnWorld, type World } from '@cluster/sim';
+import { SqliteDatabase } from '@cluster/sql';
+import { SimulatedPorts } from '@cluster/sql/internal';
+import { releasedVersion } from './targets/sql-version.ts';
 
 export type Manager = ReturnType<typeof simulatedManager>;
 
 export const voters = ['n1', 'n2', 'n3'];
 
-/** Closing aborts the open transactions. The promises of a simulated crashed node then continue, and may open the files again. */
-async function release(database: SqliteDatabase | undefined): Promise<void> {
-  await database?.released();
-  await setImmediate();
-  await database?.released();
-}
-
 export class SqlNodes {
   readonly managers = new Map<string, Manager>();
   readonly databases = new Map<string, SqliteDatabase>();
-  /** The nodes whose database is that of the last release. */
+  /** The nodes whose next database is that of an old release. */
   readonly old = new Set<string>();
   readonly #world: World;
+  readonly #names: readonly string[];
   readonly #skipsEntries: boolean;
   readonly #folder = mkdtempSync(join(tmpdir(), 'sql-world-'));
+  /** The open databases of the old release, which has no ports. */
+  readonly #released = new Map<string, SqliteDatabase>();
+  readonly #ports = new Map<string, SimulatedPorts>();
 
   /** @param names those that are not {@link voters} are gateways. @param skipsEntries an injected bug of n1. */
-  constructor(world: World, names: readonly string[], skipsEntries = false) {
-    this.#skipsEntries = skipsEntries;
+  constructor(world: World, names: readonly string[], skipsEntries: boolean) {
     this.#world = world;
-    for (const name of names)
-      world.spawn(
-        name,
-        (ports) => {
-          const seeds = names.map((other) => `${world.addressOf(other)}:7946`);
-          const database = this.databases.get(name) as SqliteDatabase;
-          const manager = simulatedManager(ports, { database, config: { voters, join: seeds } });
-          this.managers.set(name, manager);
-          ClusterAccess.of(manager, ports.clock);
-          manager.start().catch((error: ClusterError) => world.fail('a node starts', error.line));
-          return {};
-        },
-        { down: true },
-      );
+    this.#names = names;
+    this.#skipsEntries = skipsEntries;
+    for (const name of names) world.spawn(name, (ports) => this.#boot(ports), { down: true });
   }
 
-  /** Virtual time stands still while the files are opened. */
   async start(name: string): Promise<void> {
     // At its end, the nemesis restarts all nodes that are down.
     if (this.#world.isUp(name)) this.#world.crash(name);
-    await release(this.databases.get(name));
-    const version = (this.old.has(name) ? await releasedVersion() : null) ?? today;
-    const skips = this.#skipsEntries && name === 'n1';
-    const skipped = skips ? { skipEntries: Array.from({ length: 20 }, (_, at) => 10 + at) } : {};
-    const database = version.sqlite({ dir: join(this.#folder, name), worker: null, ...skipped });
-    await toPromise((done) => database.stateMachine.restore(done));
-    // Read barriers send this query. The database's own fast path would depend on real time.
-    Object.assign(database, {
-      readNow: (sql: string) => (sql === 'SELECT 1' ? { columns: ['1'], rows: [[1]] } : null),
-    });
-    this.databases.set(name, database);
+    await this.#released.get(name)?.released();
+    this.#released.delete(name);
+    const version = this.old.has(name) ? await releasedVersion() : null;
+    if (version !== null) {
+      const database = version.sqlite({ ...this.#optionsOf(name), worker: null });
+      // Virtual time stands still while it opens its files.
+      await toPromise((done) => database.stateMachine.restore(done));
+      this.#released.set(name, database);
+    }
     this.#world.restart(name);
   }
 
+  /** Schedules faults of the network and the disks. Crashes are left to the caller, since {@link start} may have to wait. */
+  disturb(durationMs: number, everyMs: number): void {
+    const world = this.#world;
+    const weights = { crash: 0, crashAtDisk: 0, crashTwice: 0, blackout: 0 };
+    const script = nemesis(world.prng, {
+      nodes: this.#names,
+      durationMs,
+      everyMs,
+      lastsMaxMs: 2000,
+      weights,
+    });
+    world.schedule(script.map((fault) => ({ ...fault, atMs: fault.atMs + world.nowMs })));
+  }
+
   async close(): Promise<void> {
-    for (const database of this.databases.values()) await release(database);
+    for (const ports of this.#ports.values()) ports.dispose();
+    for (const database of this.#released.values()) await database.released();
     rmSync(this.#folder, { recursive: true });
   }
+
+  #boot(ports: NodePorts): object {
+    const world = this.#world;
+    const database = this.#released.get(ports.name) ?? this.#open(ports);
+    const seeds = this.#names.map((other) => `${world.addressOf(other)}:7946`);
+    const manager = simulatedManager(ports, { database, config: { voters, join: seeds } });
+    this.databases.set(ports.name, database);
+    this.managers.set(ports.name, manager);
+    manager.start().catch((error: ClusterError) => world.fail('a node starts', error.line));
+    return {};
+  }
+
+  #open({ name, clock, wallClock, seed }: NodePorts): SqliteDatabase {
+    const options = this.#optionsOf(name);
+    const crashed = this.#ports.get(name);
+    if (crashed !== undefined) {
+      // Closing its connections would checkpoint the files, which a crash does not.
+      const copy = `${options.dir}.crashed`;
+      mkdirSync(options.dir, { recursive: true });
+      cpSync(options.dir, copy, { recursive: true, filter: (path) => !path.endsWith('-shm') });
+      crashed.dispose();
+      rmSync(options.dir, { recursive: true });
+      renameSync(copy, options.dir);
+    }
+    const entropy = Prng.fromSeed(seed, 'entropy');
+    const ports = new SimulatedPorts({
+      clock,
+      wallClock,
+      entropy,
+      isDiskFull: () => false,
+      warn: () => undefined,
+    });
+    this.#ports.set(name, ports);
+    return new SqliteDatabase(options, ports);
+  }
+
+  #optionsOf(name: string): { readonly dir: string; readonly skipEntries: readonly number[] } {
+    const skipped = this.#skipsEntries && name === 'n1' ? 20 : 0;
+    return {
+      dir: join(this.#folder, name),
+      skipEntries: Array.from({ length: skipped }, (_, at) => 10 + at),
+    };
+  }
 }
+
+/** Runs a scenario on new nodes, and removes their files afterwards. */
+export const onSqlNodes =
+  (
+    names: readonly string[],
+    run: (world: World, nodes: SqlNodes) => Promise<void>,
+    skipsEntries = false,
+  ): OwnWorld['run'] =>
+  async (world) => {
+    const nodes = new SqlNodes(world, names, skipsEntries);
+    try {
+      await run(world, nodes);
+    } finally {
+      await nodes.close();
+    }
+  };

@@ -6,10 +6,10 @@
  * it needs files and the history of the repository.
  */
 import { ClusterError } from '@cluster/core';
-import { nemesis, type OwnWorld, type World } from '@cluster/sim';
+import type { OwnWorld, World } from '@cluster/sim';
 import { libsqlClient } from '@cluster/sql';
 import { newestRules } from '@cluster/sql/internal';
-import { type Manager, SqlNodes, voters as names } from './sql-nodes.ts';
+import { type Manager, onSqlNodes, type SqlNodes, voters as names } from './sql-nodes.ts';
 import { releasedVersion } from './targets/sql-version.ts';
 
 /** Injected bugs, which the checks must find. */
@@ -136,15 +136,7 @@ async function run(world: World, nodes: SqlNodes, bug?: SqlWorldBug): Promise<vo
     if (world.nowMs < endMs) world.after(prng.chance(0.4) ? 0 : prng.exponential(200), begin);
   };
   begin();
-  const weights = { crash: 0, crashAtDisk: 0, crashTwice: 0, blackout: 0 };
-  const script = nemesis(prng, {
-    nodes: names,
-    durationMs: faultsMs,
-    everyMs: 5000,
-    lastsMaxMs: 2000,
-    weights,
-  });
-  world.schedule(script.map((fault) => ({ ...fault, atMs: fault.atMs + world.nowMs })));
+  nodes.disturb(faultsMs, 5000);
   while (world.nowMs < endMs) {
     await world.pass(prng.exponential(5000));
     const name = prng.pick(names) ?? '';
@@ -160,21 +152,14 @@ async function run(world: World, nodes: SqlNodes, bug?: SqlWorldBug): Promise<vo
   for (const manager of nodes.managers.values())
     await world.settle(manager.query('DELETE FROM transfers WHERE 0', { timeoutMs: calmMs }), calmMs + 1);
   await world.pass(1000);
-  const problem = await problemOf(nodes, told);
+  const problem = await world.settle(problemOf(nodes, told));
   if (problem !== null) world.fail('the copies are equal, with each transfer whole or not at all', problem);
 }
 
 export const sqlWorld = (bug?: SqlWorldBug): OwnWorld => ({
   name: 'sql',
   mustHappen: ['transactionsCommitted', 'transfersFailed', 'programsDied', 'crashes'],
-  run: async (world) => {
-    const nodes = new SqlNodes(world, names, bug === 'entriesSkipped');
-    try {
-      await run(world, nodes, bug);
-    } finally {
-      await nodes.close();
-    }
-  },
+  run: onSqlNodes(names, (world, nodes) => run(world, nodes, bug), bug === 'entriesSkipped'),
 });
 
 export default sqlWorld();

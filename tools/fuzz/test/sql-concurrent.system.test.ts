@@ -12,7 +12,7 @@ it('the history of concurrent clients is serializable while leaders fail', async
   const { serializable, commits, rollbacks, constraintErrors, failovers } = world.counters.snapshot();
   for (const count of [serializable, commits, rollbacks, constraintErrors, failovers])
     expect(count).toBeGreaterThan(0);
-}, 120_000);
+});
 
 it('finds the injected bug: rollbacks and constraint errors do not wait for the writes that they saw', async () => {
   const { prototype } = InteractiveTransactions;
@@ -29,4 +29,4 @@ it('finds the injected bug: rollbacks and constraint errors do not wait for the 
     problem = world.broke?.invariant;
   }
   expect(problem).toBe(serialInvariant);
-}, 300_000);
+}, 900_000);

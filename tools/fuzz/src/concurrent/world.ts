@@ -2,8 +2,8 @@
  * Concurrent connections at three voters and a gateway, while leaders crash and the network fails. What the clients saw must fit one serial order on
  * plain SQLite. Run it with `pnpm sim ./tools/fuzz/src/concurrent/world.ts --seeds 1..100`.
  */
-import { nemesis, type OwnWorld, type World } from '@cluster/sim';
-import { type Manager, SqlNodes, voters } from '../sql-nodes.ts';
+import type { OwnWorld, World } from '@cluster/sim';
+import { type Manager, onSqlNodes, type SqlNodes, voters } from '../sql-nodes.ts';
 import { Client, History } from './clients.ts';
 import { checkSerialOrder } from './serial-order.ts';
 import { schema, tables } from './workload.ts';
@@ -39,16 +39,7 @@ async function run(world: World, nodes: SqlNodes): Promise<void> {
       void clientAt(name).run(endMs, thinkMs);
   };
   for (const name of names) startClients(name);
-  // A crashed node needs its database opened again, which the nemesis cannot do.
-  const weights = { crash: 0, crashAtDisk: 0, crashTwice: 0, blackout: 0 };
-  const script = nemesis(prng, {
-    nodes: names,
-    durationMs: faultsMs,
-    everyMs: 3000,
-    lastsMaxMs: 2000,
-    weights,
-  });
-  world.schedule(script.map((fault) => ({ ...fault, atMs: fault.atMs + world.nowMs })));
+  nodes.disturb(faultsMs, 3000);
   while (world.nowMs < endMs) {
     await world.pass(500 + prng.exponential(2500));
     const leader = voters.find((name) => nodes.managers.get(name)?.leadership.isLeader === true);
@@ -84,17 +75,6 @@ const mustHappen = [
   'unknownOutcomes',
 ];
 
-const concurrentSqlWorld: OwnWorld = {
-  name: 'sql-concurrent',
-  mustHappen,
-  run: async (world) => {
-    const nodes = new SqlNodes(world, names);
-    try {
-      await run(world, nodes);
-    } finally {
-      await nodes.close();
-    }
-  },
-};
+const concurrentSqlWorld: OwnWorld = { name: 'sql-concurrent', mustHappen, run: onSqlNodes(names, run) };
 
 export default concurrentSqlWorld;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { MessageCodec, withNumbers } from '@cluster/manager/internal';
-import { bundle, historyHas, packagesOf } from '@cluster/programs';
+import { bundle, historyHas, packagesOf, sqliteDriver } from '@cluster/programs';
 import { migrate, sqlite } from '@cluster/sql';
 import { Reader, SqlEngine } from '@cluster/sql/internal';
 
@@ -36,12 +36,13 @@ async function load(): Promise<SqlVersion | null> {
   try {
     const packages = await packagesOf(released, folder);
     const sources = ['sql/src/node.ts', 'sql/src/node/internal.ts', 'manager/src/internal.ts'];
-    const engine = '@photostructure/sqlite';
-    const installed = createRequire(join(packages, 'sql/src/node.ts')).resolve(`${engine}/package.json`);
+    const driver = createRequire(join(packages, 'sql/src/node.ts')).resolve(
+      '@photostructure/sqlite/package.json',
+    );
     const programs = await bundle({
       programs: Object.fromEntries(sources.map((source, i) => [`part-${i}`, join(packages, source)])),
       outdir: join(folder, 'bundled'),
-      outside: { [engine]: join(dirname(installed), 'dist/index.mjs') },
+      outside: sqliteDriver(dirname(driver)),
     });
     const parts = Object.values(programs).map(
       (path) => import(/* @vite-ignore */ pathToFileURL(path).href) as Promise<object>,

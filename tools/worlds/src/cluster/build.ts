@@ -1,10 +1,9 @@
 /** Bundles the simulation with the production sources, their simulated host, and optionally a planted bug. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { bundle, type BundleOptions } from '@cluster/programs';
+import { bundle, type BundleOptions, sqliteDriver } from '@cluster/programs';
 import type * as program from './program.ts';
 
 export type ClusterProgram = typeof program;
@@ -23,17 +22,15 @@ export interface BuildOptions extends Pick<BundleOptions<string>, 'packagesOf'> 
 
 type Plugin = NonNullable<BundleOptions<string>['plugins']>[number];
 
-const driver = '@photostructure/sqlite';
 const source = (name: string): string => fileURLToPath(new URL(`../../src/cluster/${name}`, import.meta.url));
 
-/** For the production files whose paths match: the imports to replace, each by a module of `host/`. */
+/** The `cluster` command and `ClusterClient.connect()` bind Node's sockets and clocks. For their files: the imports to replace, each by a module of `host/`. */
 const substitutes: readonly (readonly [RegExp, Readonly<Record<string, string>>])[] = [
   [
-    /packages\/(?:cli|manager|raft|sql)\/src/,
+    /packages\/(?:cli|manager|raft)\/src/,
     { '@cluster/core/node': 'core-node', 'node:crypto': 'crypto', 'node:timers/promises': 'timers-promises' },
   ],
-  [/packages\/sql\/src/, { 'node:fs': 'fs', 'node:fs/promises': 'fs-promises', [driver]: 'sqlite' }],
-  [/packages\/cli\/src/, { '@cluster/manager/node': 'manager-node', '@cluster/sql': 'sql' }],
+  [/packages\/cli\/src/, { '@cluster/manager/node': 'manager-node' }],
   [/commands\/restart\.ts$/, { 'node:child_process': 'child-process' }],
   [/manager\/src\/node\/backup-file\.ts$/, { 'node:fs/promises': 'fs-promises' }],
   [
@@ -60,7 +57,6 @@ const adminCommandsExported: Patch = {
 const simulatedHost: Plugin = {
   name: 'simulated-host',
   setup: (build) => {
-    const installed = dirname(createRequire(import.meta.url).resolve(`${driver}/package.json`));
     // The commands import their code lazily, which must not read a file in virtual time.
     build.initialOptions.splitting = false;
     const filter = new RegExp(
@@ -71,9 +67,7 @@ const simulatedHost: Plugin = {
       const substitute = substitutes.find(([files, modules]) => files.test(from) && path in modules)?.[1][
         path
       ];
-      if (substitute !== undefined) return { path: source(`host/${substitute}.ts`) };
-      // The native driver is loaded from where it is installed.
-      return path === driver ? { path: join(installed, 'dist/index.mjs'), external: true } : null;
+      return substitute === undefined ? null : { path: source(`host/${substitute}.ts`) };
     });
   },
 };
@@ -115,6 +109,7 @@ export async function buildOnSimulatedHost<Program>(
       programs: { cluster: entry },
       outdir,
       packagesOf,
+      outside: sqliteDriver(),
       inject: [source('host/globals.ts')],
       plugins: [simulatedHost, patching([adminCommandsExported, ...patches])],
     });

@@ -156,7 +156,6 @@ export class Deployment {
 
   dispose(): void {
     for (const { process } of this.machines.values()) process?.dispose();
-    for (const connection of this.shell.connections) connection.dispose();
     rmSync(this.#root, { recursive: true, force: true });
   }
 

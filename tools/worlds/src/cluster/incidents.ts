@@ -1,8 +1,8 @@
 /** Faults that last longer than those of the nemesis, or lose data. Each strikes a healthy cluster, within what the guides promise to survive. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DatabaseSync } from '@photostructure/sqlite';
 import type { Prng } from '@cluster/core';
+import { DatabaseFile } from '@cluster/sql/internal';
 import { restoreTo, takeBackup } from './disaster-recovery.ts';
 import { invariants } from './invariants.ts';
 import { type Machine, namesOf } from './machine.ts';
@@ -45,7 +45,7 @@ const loseDisk: Procedure = async (operator) => {
 function corruptRow(path: string, prng: Prng, isInspected: boolean): void {
   if (!existsSync(path)) return;
   if (isInspected) {
-    const connection = new DatabaseSync(path);
+    const connection = new DatabaseFile(path);
     connection.exec('SELECT count(*) FROM sqlite_schema');
     connection.close();
   }

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import type { ManagerConfigInput } from '@cluster/manager';
 import { simulatedManager } from '@cluster/manager/simulated';
 import type { NodePorts, World } from '@cluster/sim';
-import { sqlite, type SqliteDatabase } from '@cluster/sql';
+import { SqliteDatabase } from '@cluster/sql';
+import { SimulatedPorts } from '@cluster/sql/internal';
 import { countingCalls } from './api-coverage.ts';
 import { Process } from './process.ts';
 import { errorText } from './result.ts';
@@ -54,6 +55,7 @@ export class NodeProcess extends Process<Manager> {
   readonly databases = new Map<number, SqliteDatabase>();
   /** How long the main database needs to take a snapshot. */
   snapshotDelayMs = 0;
+  readonly #sqlPorts = new SimulatedPorts(this);
 
   constructor(world: World, ports: NodePorts, options: ProcessOptions) {
     super(world, ports);
@@ -62,12 +64,21 @@ export class NodeProcess extends Process<Manager> {
     this.clock.setTimer(0, () => void this.#run(ports).catch((error) => options.onExit(errorText(error))));
   }
 
-  override warn(message: string): void {
+  isDiskFull(): boolean {
+    return this.world.diskOf(this.name).full;
+  }
+
+  warn(message: string): void {
     this.options.log('warn', message.replaceAll(this.options.directory, ''));
   }
 
+  /** Releases what the process has left open. */
+  dispose(): void {
+    this.#sqlPorts.dispose();
+  }
+
   #open({ group, name }: DatabaseName): SqliteDatabase {
-    const database = sqlite({ dir: join(this.options.directory, name), worker: null });
+    const database = new SqliteDatabase({ dir: join(this.options.directory, name) }, this.#sqlPorts);
     this.databases.set(group, database);
     const { images } = database.stateMachine;
     if (group !== 0 || images === undefined) return database;

@@ -9,7 +9,6 @@ export class Process<Api> implements Host {
   readonly clock: NodePorts['clock'];
   readonly wallClock: NodePorts['wallClock'];
   readonly entropy: Prng;
-  readonly connections: Host['connections'] = new Set();
   /** Its program has called `leave()` or `stop()`. */
   isStopping = false;
   /** Its machine has booted again. */
@@ -35,12 +34,6 @@ export class Process<Api> implements Host {
     return this.started;
   }
 
-  isDiskFull(): boolean {
-    return this.world.diskOf(this.name).full;
-  }
-
-  warn(_message: string): void {}
-
   sleep(durationMs: number): Promise<void> {
     return new Promise((resolve) => void this.clock.setTimer(durationMs, resolve));
   }
@@ -65,11 +58,5 @@ export class Process<Api> implements Host {
       };
       this.clock.setTimer(0, () => void run());
     });
-  }
-
-  /** Releases what the process has left open. */
-  dispose(): void {
-    for (const connection of this.connections) connection.dispose();
-    this.connections.clear();
   }
 }

@@ -24,7 +24,6 @@ export class Shell implements Host, ShellFacility {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly entropy: Prng;
-  readonly connections: Host['connections'] = new Set();
   readonly shell: ShellFacility = this;
   restartNode: ShellFacility['restartNode'] = async () => undefined;
   readonly #deployment: Deployment;
@@ -77,13 +76,5 @@ export class Shell implements Host, ShellFacility {
 
   later(run: () => void): void {
     this.clock.setTimer(0, run);
-  }
-
-  isDiskFull(): boolean {
-    return false;
-  }
-
-  warn(message: string): void {
-    this.#deployment.note(message);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The simulated host of the code that has no ports: `@cluster/sql`, `ClusterClient.connect()` and the `cluster` command call Node's timers, clocks,
- * entropy, sockets and files directly. `build.ts` replaces those by the modules of this directory, so that code runs unchanged in virtual time.
+ * The simulated host of the code that has no ports: `ClusterClient.connect()` and the `cluster` command call Node's timers, clocks, entropy and
+ * sockets directly. `build.ts` replaces those by the modules of this directory, so that this code runs unchanged in virtual time.
  *
  * All promises settle between two events, so the code that runs always belongs to the process of the latest event.
  */
@@ -31,26 +31,15 @@ export interface Host {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly entropy: Prng;
-  /** The SQLite connections of the process, which are closed after its end. */
-  readonly connections: Set<{ dispose(): void }>;
   readonly network?: NetworkFacility;
   readonly shell?: ShellFacility;
-  isDiskFull(): boolean;
-  warn(message: string): void;
 }
 
 /** A host on which no time passes, for modules while they load. */
 export function idleHost(): Host {
   const clock = { nowMs: () => 0, setTimer: () => ({ cancel: () => undefined }) };
   const entropy = Prng.fromSeed(0, 'idle');
-  return {
-    clock,
-    wallClock: clock,
-    entropy,
-    connections: new Set(),
-    isDiskFull: () => false,
-    warn: () => undefined,
-  };
+  return { clock, wallClock: clock, entropy };
 }
 
 const loading = idleHost();

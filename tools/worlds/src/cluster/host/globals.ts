@@ -20,16 +20,6 @@ class Timeout {
     this.#handle.cancel();
   }
 
-  refresh(): this {
-    this.close();
-    this.#handle = this.#arm();
-    return this;
-  }
-
-  ref(): this {
-    return this;
-  }
-
   unref(): this {
     return this;
   }
@@ -45,8 +35,6 @@ export const clearTimeout = (timeout: Timeout | null | undefined): void => timeo
 
 const monotonicMs = (): number => ambient.host().clock.nowMs();
 const wallMs = (): number => Math.floor(ambient.host().wallClock.nowMs());
-const emitWarning = (message: string): void => ambient.host().warn(message);
-const resourceUsage = (): { readonly fsRead: number } => ({ fsRead: 0 });
 const random = (): number => ambient.host().entropy.float();
 /** A simulated command must not catch the signals of the real process. */
 const once = (): object => ({ once });
@@ -56,9 +44,7 @@ export {
   random as 'Math.random',
   clearTimeout as clearImmediate,
   clearTimeout as clearInterval,
-  emitWarning as 'process.emitWarning',
   monotonicMs as 'performance.now',
-  resourceUsage as 'process.resourceUsage',
   setImmediate as 'process.nextTick',
   wallMs as 'Date.now',
 };

@@ -15,6 +15,9 @@ export const createTableSql = 'CREATE TABLE IF NOT EXISTS lists (key INTEGER, el
 export const elementPrefix = 'el-';
 
 const appendSql = 'INSERT INTO lists VALUES (?, ?)';
+/** Its plan does not bound its run time, so it gets a dry run. */
+const recursiveAppendSql =
+  'WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 3) INSERT INTO lists SELECT ?, ? FROM n WHERE i = 3';
 const readSql = 'SELECT element FROM lists WHERE key = ? ORDER BY rowid';
 const scanSql = 'SELECT key, element FROM lists ORDER BY rowid';
 const keysPerDatabase = 3;
@@ -60,7 +63,7 @@ async function runStep(
   if (appends) {
     const element = `${elementPrefix}${id}.${steps.length}`;
     steps.push(['append', key, element]);
-    await execute(appendSql, [key, element], database);
+    await execute(prng.chance(0.05) ? recursiveAppendSql : appendSql, [key, element], database);
   } else {
     const { rows } = await execute(readSql, [key], database);
     steps.push(['read', key, rows.map((row) => String(row[0]))]);
