@@ -36,7 +36,11 @@ const projects = [
     include: files('.node.test.ts'),
     setupFiles: [tool('test-setup/fixed-seed.ts'), tool('test-setup/event-loop-clock.ts')],
   },
-  ...['system', 'night'].map((name) => ({ name, include: files(`.${name}.test.ts`) })),
+  ...['system', 'night'].map((name) => ({
+    name,
+    include: files(`.${name}.test.ts`),
+    setupFiles: [tool('test-setup/fixed-seed.ts')],
+  })),
 ];
 
 export default defineConfig(({ mode }) => ({

@@ -17,6 +17,8 @@ export interface CheckStep {
   readonly name: string;
   readonly what: string;
   readonly fix: string;
+  /** It compiles the whole repository, so it runs with the system tests instead of the fast ones. */
+  readonly isSlow?: true;
   /** @param cache whether turbo may skip unchanged tasks. */
   run(root: string, cache: boolean): Promise<SubprocessResult>;
 }
@@ -70,6 +72,7 @@ export const checkSteps: readonly CheckStep[] = [
   },
   {
     name: 'lint',
+    isSlow: true,
     what: 'lint rules, import cycles, and purity of the protocol cores',
     fix: 'pnpm run lint --fix',
     // One process for the whole repository: the packages' own `lint` scripts each load the types of their dependencies again.
@@ -77,6 +80,7 @@ export const checkSteps: readonly CheckStep[] = [
   },
   {
     name: 'types',
+    isSlow: true,
     what: 'types of sources, tests and configuration',
     fix: 'pnpm run build',
     run: (root, cache) => runTurbo(root, ['typecheck', '--output-logs=errors-only'], { cache }),
@@ -95,6 +99,7 @@ export const checkSteps: readonly CheckStep[] = [
   },
   {
     name: 'api',
+    isSlow: true,
     what: `the public API matches the reports in ${apiReport.folder}/`,
     fix: 'pnpm diagrams, then review the changed reports: a removed or changed line can break released programs',
     async run(root) {

@@ -9,6 +9,7 @@ import {
   noCounts,
   randomSeedsVariable,
 } from './counts.ts';
+import { checkSteps } from './steps.ts';
 import { runProgram, type SubprocessResult, toolPath } from './subprocess.ts';
 import { workspaceRoot } from './workspace.ts';
 
@@ -18,6 +19,12 @@ const projects = {
   system: ['system'],
   all: ['unit', 'node', 'system', 'night'],
 } as const;
+
+/** The checks that each suite begins with. */
+const checksOf = (suite: keyof typeof projects): string[] =>
+  checkSteps
+    .filter(({ isSlow = false }) => suite === 'all' || isSlow === (suite === 'system'))
+    .map(({ name }) => name);
 
 /** `minimal` prints only the failures, with the console output of the tests that failed. */
 const briefOptions = [
@@ -48,18 +55,18 @@ export interface TestOptions extends Omit<CheckOptions, 'only'> {
 }
 
 /**
- * Runs the checks and then the tests, and ends with the count line: each step of the check and each test counts once.
+ * Runs the checks and then the tests of a suite, and ends with the count line: each step of the check and each test counts once.
  * A failing step does not keep the tests from running. All packages share one vitest process, because separate ones would each transform
  * and import the packages below them again, which takes as long as the tests.
  */
 export async function runTests(options: TestOptions = {}): Promise<Counts> {
   const { root = workspaceRoot(), print = printLine, cache = true } = options;
+  const { files = [], name, update = false, durations, suite = 'regular' } = options;
   let counts = noCounts;
   if (options.check !== false) {
-    for (const { ok } of await runCheck({ root, print, cache }))
+    for (const { ok } of await runCheck({ root, print, cache, only: checksOf(suite) }))
       counts = addCounts(counts, { ...noCounts, [ok ? 'passed' : 'failed']: 1 });
   }
-  const { files = [], name, update = false, durations, suite = 'regular' } = options;
   const selection = [...files, ...(name === undefined ? [] : ['-t', name]), ...(update ? ['-u'] : [])];
   const isBrief = suite === 'regular' && selection.length === 0;
   const result = await runProgram(

@@ -62,12 +62,24 @@ describe('test', () => {
   });
 
   it('counts each step of the check, and runs the tests after a failing step too', async () => {
-    const { last, printed } = await run({ passing: passing.replace(';', '') }, {});
+    const { last, printed } = await run({ passing: passing.replace(';', '') }, { suite: 'all' });
     expect(printed).toContain('FAILED  format');
     // A workspace that is clean but for that passes every other step.
     for (const { name } of checkSteps.filter((step) => step.name !== 'format'))
       expect(printed).toContain(`ok      ${name}`);
     expect(last).toBe(`${checkSteps.length} passed, 1 failed`);
+  });
+
+  it('runs each step of the check in exactly one of the two suites of CI', async () => {
+    const [fast, system] = [
+      await run({ passing }, {}),
+      await run({ 'passing.system': passing }, { suite: 'system' }),
+    ];
+    const stepsOf = (printed: string): string[] => printed.match(/(?<=^ok +)[a-z]+(?=: )/gm) ?? [];
+    expect(stepsOf(system.printed)).toEqual(['lint', 'types', 'api']);
+    expect([...stepsOf(fast.printed), ...stepsOf(system.printed)].toSorted()).toEqual(
+      checkSteps.map(({ name }) => name).toSorted(),
+    );
   });
 
   it('writes the duration of each file, slowest first', async () => {

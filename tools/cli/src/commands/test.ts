@@ -15,7 +15,7 @@ interface Options {
 
 export const testCommand: MakeCommand = ({ out, err }, done) =>
   new Command('test')
-    .description('run the checks, and the tests of every package')
+    .description('run the fast checks, and the fast tests of every package')
     .argument('[files...]', 'run only test files whose path contains one of these')
     .option('-t, --name <pattern>', 'run only tests whose name matches this regular expression')
     .option('-u, --update', 'update recorded stories and snapshots')
@@ -23,7 +23,7 @@ export const testCommand: MakeCommand = ({ out, err }, done) =>
     .option('--no-cache', 'check unchanged packages too')
     .option(
       '--system',
-      'run only the system tests: real clusters, browsers, other programs and packed installs',
+      'run the linter, the type checker and the system tests instead: real clusters, browsers, other programs and packed installs',
     )
     .option('--all', 'include the system tests, and the slow tests that `night` runs')
     .option('--durations <file>', 'write the duration of each test file as JSON, slowest first')
@@ -33,7 +33,7 @@ export const testCommand: MakeCommand = ({ out, err }, done) =>
         const { runTests } = await import('@cluster/check');
         const counts = await runTests({
           files,
-          check: check && !system,
+          check: check && !(system && files.length > 0),
           suite: system ? 'system' : all || files.length > 0 ? 'all' : 'regular',
           cache,
           ...(durations === undefined ? {} : { durations: resolve(durations) }),
