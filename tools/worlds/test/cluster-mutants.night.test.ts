@@ -20,6 +20,9 @@ const recordedSeeds: Readonly<Record<string, number>> = {
   seedNotRedialed: 9,
   neverStartsOver: 43,
   usedClusterStartsOver: 9,
+  indexesReused: 86,
+  foundersGuessed: 4060,
+  shardsNotRecovered: 38,
 };
 const runsMax = 40;
 

@@ -150,15 +150,18 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     needs: (plan) => startsWith(plan, 'restoreTwice'),
   },
   foundersGuessed: {
-    name: 'each node derives the founders of the control store from its own settings',
+    name: 'each node derives the founders of the control store from its own view',
     patches: [
       { file: 'replication/raft-groups.ts', find: 'isEmpty ? ofEmptyLog : derived', replace: 'derived' },
+      prepend(
+        'replication/raft-groups.ts',
+        '#derivedVoters',
+        'if (this.#voters?.length === 0) return data.status().voters',
+      ),
     ],
-    breaks: Object.values(invariants),
+    breaks: [invariants.oneHolder, invariants.runsOnce],
     needs: (plan) =>
-      (startsWith(plan, 'resetControlStore') || startsWith(plan, 'addShard')) &&
-      plan.form === 'grown' &&
-      plan.voters === 3,
+      startsWith(plan, 'resetControlStore') && plan.form === 'grown' && plan.workloads.includes('locks'),
   },
   shardsNotRecovered: {
     name: '`cluster recover` drops the shards',
