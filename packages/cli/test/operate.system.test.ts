@@ -53,7 +53,7 @@ it('`add` makes a node a voter, and `remove` takes its vote away', async () => {
   expect(await added).toEqual({
     code: 0,
     out: 'b has caught up and is a voter\n',
-    err: 'b is not a member yet: start it with --join\n',
+    err: 'waiting for b to join: check that it is running with --join\n',
   });
   const { out } = await cluster('status', '--json', '--data', dataOf('b'));
   const status = JSON.parse(out) as ClusterStatus;

@@ -132,7 +132,8 @@ export const managerErrors = {
   },
   MANAGER_NODE_UNKNOWN: {
     fault: 'caller',
-    advice: 'Check the spelling: `cluster status` lists the nodes. No state changed.',
+    advice:
+      'Check the spelling: `cluster status` lists the nodes. A node that the leader has already replaced needs no removal. No state changed.',
   },
   MANAGER_NOT_VOTER: {
     fault: 'caller',
@@ -154,7 +155,7 @@ export const managerErrors = {
   MANAGER_CHANGE_UNFINISHED: {
     fault: 'environment',
     advice:
-      'The change may still commit. Repeat the call to keep waiting, or call removeNode() to cancel an addition. Check that a majority of the voters is up, and that the new node is running with `voters: []`.',
+      'The change may still commit. Repeat the call to keep waiting, or cancel an addition with removeNode() or `cluster remove`. Check that a majority of the voters is up, and that the new node is running with `voters: { expect }` or `voters: []`.',
     retry: 'safe',
   },
   MANAGER_ROSTER_CHANGED: {

@@ -1,7 +1,7 @@
 /** Derives the readiness of a node from the state of its components. */
 import type { ClusterError } from '@cluster/core';
 import type { VoterReport } from '../messaging/control-schemas.ts';
-import { dataGroupName, type PeerReport, replicaIn } from '../replication/fault-tolerance.ts';
+import { dataGroupName, groupLabel, type PeerReport, replicaIn } from '../replication/fault-tolerance.ts';
 import { leaderlessMsMax } from '../replication/voter-reports.ts';
 import { describeDiskProblem, type DiskProblem } from '../base/disk-problem.ts';
 import type { LogStatus } from '../replication/ports.ts';
@@ -328,7 +328,7 @@ function voteChecks({ log, logFailure, nodeId, reports, voters }: HealthInput): 
   const problems = own.replicas.flatMap(({ group, state }) =>
     replicaProblems[state] === null || (group === dataGroupName && isDescribed && state !== 'unverified')
       ? []
-      : `${group} ${replicaProblems[state]}`,
+      : `${groupLabel(group)} ${replicaProblems[state]}`,
   );
   if (problems.length === 0) return [];
   const detail = `this node cannot vote yet: its replica of ${problems.join(', ')}`;

@@ -1,5 +1,6 @@
 /** The failure tolerance for operators: writes and locks need a majority of the voters in every Raft group. */
 import {
+  groupLabel,
   majorityOf,
   marginOf,
   type PeerReport,
@@ -116,7 +117,7 @@ function repairAdvice(
     (id) => !weakest.available.includes(id),
   );
   if (unable.length === 0) return null;
-  return `${unable.join(', ')} cannot vote in Raft group ${weakest.group} yet. Wait until \`cluster status\` shows them as ready, or follow its advice.`;
+  return `${unable.join(', ')} cannot vote in ${groupLabel(weakest.group)} yet. Wait until all voters are ready.`;
 }
 
 function growthAdvice(

@@ -19,6 +19,10 @@ export const dataGroupName = 'data';
 /** The name of the data group or a shard in reports. */
 export const groupName = (group: number): string => (group === dataGroup ? dataGroupName : `shard ${group}`);
 
+/** A group of a report, as messages name it. */
+export const groupLabel = (name: string): string =>
+  name === 'records' ? 'the control store' : `Raft group ${name}`;
+
 export const majorityOf = ({ voters }: Pick<VoterSet, 'voters'>): number => Math.floor(voters.length / 2) + 1;
 
 /** How many more voters may fail once these nodes have stopped. Negative: that many are missing for a quorum. */

@@ -13,7 +13,7 @@ export const onNode = (command: Command): Command =>
   command
     .option(
       '--data <directory>',
-      'data directory of a local node (default: CLUSTER_DATA_DIR, or ./cluster-data)',
+      'data directory of a local node (environment variable: CLUSTER_DATA_DIR)',
       localDataDir(),
     )
     .option('--json', 'print one line of JSON');
@@ -119,7 +119,7 @@ async function untilMember(id: string, data: string, timeout: number, say: Conte
       await askRunning(data, '/status', undefined, { timeoutMs: responseMs }),
     ) as ClusterStatus;
     if (nodes.some((node) => node.id === id && node.health !== null)) return;
-    if (waitedMs === 0) say(line`${id} is not a member yet: start it with --join`);
+    if (waitedMs === 0) say(line`waiting for ${id} to join: check that it is running with --join`);
     await setTimeout(pollMs);
   }
 }

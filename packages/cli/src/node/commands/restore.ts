@@ -39,7 +39,7 @@ export const restoreCommand: MakeCommand = ({ out, err }, done) =>
         for (const { groupId, index, takenAt } of logs)
           out(line`Raft group ${groupId}: restored up to entry ${index}, backed up on ${takenAt}`);
         out(
-          line`Start ${nodeId} on ${dataDir} with --voters ${voters.join(',')} --bootstrap never and an empty database: it is rebuilt from the Raft log.`,
+          line`Start ${nodeId} on ${dataDir} with --bootstrap never, and with --voters-expect or --voters ${voters.join(',')}. If its database is in another directory, empty that directory: the database is rebuilt from the Raft log.`,
         );
       }
       done(0);
