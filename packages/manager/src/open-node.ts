@@ -42,6 +42,7 @@ import { messengerComponent } from './messaging/transport-adapter.ts';
 import { announceAddresses } from './membership/announce-addresses.ts';
 import type { NodePorts, ProtocolPorts } from './node-ports.ts';
 import { openCoordination } from './coordination/open-coordination.ts';
+import { waitForOldLeases } from './coordination/old-leases.ts';
 import { decodeClaim } from './bootstrap/log-claim.ts';
 import { openLocalLogs } from './bootstrap/open-local-logs.ts';
 import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
@@ -204,6 +205,7 @@ async function openNode(
       folder,
       foundings,
       channel: raftChannel(transport, isFar),
+      beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
       onError,
     });
     for (const log of opened.values()) closers.push(() => log.stop());

@@ -63,6 +63,8 @@ export interface LogsOptions {
   /** The initial voters of a data log that is still empty. Empty: it waits to be added. Null: the node hosts no groups. */
   readonly voters: readonly string[] | null;
   readonly channel: RaftChannel;
+  /** Awaited before a restored or recovered data log starts, until its new cluster has committed a log ID. */
+  readonly beforeRestoredStart?: () => Promise<void>;
   readonly onError: (error: unknown) => void;
 }
 
@@ -105,7 +107,11 @@ function fromTerm(storage: RaftPorts['storage'], term: number): RaftPorts['stora
 async function readAhead(
   storage: RaftPorts['storage'],
   groupId: number,
-): Promise<{ readonly isEmpty: boolean; readonly storage: RaftPorts['storage'] }> {
+): Promise<{
+  readonly isEmpty: boolean;
+  readonly isRestored: boolean;
+  readonly storage: RaftPorts['storage'];
+}> {
   let read: Outcome<RecoveredLog> | null = await new Promise<Outcome<RecoveredLog>>((done) =>
     storage.recover(groupId, done),
   );
@@ -115,6 +121,7 @@ async function readAhead(
       log !== null &&
       log.base.index + log.entries.length === 0 &&
       (log.loss ?? log.storage?.loss) === undefined,
+    isRestored: log?.storage?.origin !== undefined && log.storage.log === 0,
     storage: {
       recover: (_groupId, done) => {
         // The entries must not stay in memory.
@@ -309,11 +316,12 @@ export class Logs {
     const ignored = settings.commandBytesMax === undefined ? ['wal'] : ['wal', 'messageBytesMax'];
     const given = Object.entries(dataLogSettings(config)).filter(([name]) => !ignored.includes(name));
     const isData = groupId === dataGroup;
-    const { isEmpty, storage } = await readAhead(
+    const { isEmpty, isRestored, storage } = await readAhead(
       fromTerm(folder.ports.storage, isData ? this.#firstTerm : 0),
       groupId,
     );
     if (isData) this.#cofounders = isEmpty ? ofEmptyLog : [];
+    if (isData && isRestored) await this.#options.beforeRestoredStart?.();
     const raft = await Raft.start(
       { ...Object.fromEntries(given), ...settings, nodeId, voters: [...(isEmpty ? ofEmptyLog : derived)] },
       {
