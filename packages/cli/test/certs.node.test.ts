@@ -44,6 +44,12 @@ it('creates a CA once, dated, and signs with it later', async () => {
     expect(new X509Certificate(read(name)).verify(new X509Certificate(authority).publicKey)).toBe(true);
 });
 
+it('ends every file with a newline, so that `cat` can join them', async () => {
+  await certs('--nodes', 'a');
+  for (const name of ['authority.crt', 'authority.key', 'a.crt', 'a.key'])
+    expect(read(name), name).toMatch(/-----\n$/);
+});
+
 it('never replaces a CA, whatever the directory contains and whatever a node is called', async () => {
   await certs();
   const [authority, gossip] = [read('authority.crt'), read('gossip.key')];

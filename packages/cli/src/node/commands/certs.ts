@@ -122,8 +122,11 @@ function checkDate(path: string, pem: string): void {
   });
 }
 
+/** Without a final newline, files that are joined with `cat` are not valid PEM. */
+const pemFile = (pem: string): string => `${pem.trimEnd()}\n`;
+
 async function save(folder: string, name: string, { cert, key }: CertificateAndKey): Promise<void> {
-  await writeFile(join(folder, `${name}.crt`), cert, { mode: 0o600 });
+  await writeFile(join(folder, `${name}.crt`), pemFile(cert), { mode: 0o600 });
   await writeFile(join(folder, `${name}.key`), key, { mode: 0o600 });
 }
 
@@ -131,7 +134,7 @@ async function save(folder: string, name: string, { cert, key }: CertificateAndK
 async function saveAuthority(folder: string, { cert, key }: CertificateAndKey): Promise<void> {
   for (const [name, text] of [
     ['authority.key', key],
-    ['authority.crt', cert],
+    ['authority.crt', pemFile(cert)],
   ] as const) {
     if (await writeNew(join(folder, name), text)) continue;
     throw new ClusterError({
