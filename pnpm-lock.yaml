@@ -919,6 +919,9 @@ importers:
       '@cluster/nemesis':
         specifier: workspace:^
         version: link:../nemesis
+      '@cluster/programs':
+        specifier: workspace:^
+        version: link:../programs
       '@cluster/raft':
         specifier: workspace:^
         version: link:../../packages/raft
