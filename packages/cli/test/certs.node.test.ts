@@ -47,7 +47,7 @@ it('creates a CA once, dated, and signs with it later', async () => {
 it('ends every file with a newline, so that `cat` can join them', async () => {
   await certs('--nodes', 'a');
   for (const name of ['authority.crt', 'authority.key', 'a.crt', 'a.key'])
-    expect(read(name), name).toMatch(/-----\n$/);
+    expect(read(name)).toMatch(/-----\n$/);
 });
 
 it('never replaces a CA, whatever the directory contains and whatever a node is called', async () => {

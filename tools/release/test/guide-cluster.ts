@@ -34,6 +34,11 @@ case $1 in kill) signal=KILL;; *) signal=TERM;; esac
 if running; then kill -$signal $(cat pid); while running; do sleep 0.1; done; fi
 case $1 in *start) sh -c "exec $(cat unit)" >> log 2>&1 < /dev/null & echo $! > pid;; esac`;
 
+function expectReady(status: string, ids: readonly string[]): void {
+  expect(status).toContain('writes survive the loss of any one voter');
+  expect(status.match(/^\w+(?= .*(?:leader|voter) +yes)/gm)?.toSorted()).toEqual(ids.toSorted());
+}
+
 export class GuideCluster {
   readonly hosts: Hosts;
   /** The hosts that are in use. Each runs the node of the same name. */
@@ -111,8 +116,7 @@ export class GuideCluster {
     return vi
       .waitFor(async () => {
         const status = await this.run('n3', `cluster status --data ${data}`);
-        expect(status).toContain('writes survive the loss of any one voter');
-        expect(status.match(/^\w+(?= .*(?:leader|voter) +yes)/gm)?.toSorted()).toEqual(this.ids.toSorted());
+        expectReady(status, this.ids);
         return status;
       }, patiently)
       .catch((cause: unknown) => {
@@ -127,7 +131,8 @@ export class GuideCluster {
     const before = pids();
     await this.run('n1', `${commandsOf('upgrade', 'Restart the nodes')[0]} --soak 0`);
     const status = await this.untilReady();
-    expect(pids().filter((pid) => before.includes(pid))).toEqual([]);
+    if (pids().some((pid) => before.includes(pid)))
+      throw new Error('The rolling restart has skipped a node.');
     return status;
   }
 

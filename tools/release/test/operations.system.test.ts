@@ -51,6 +51,7 @@ describe.skipIf(lacksNamespaces)('the operations guides', { timeout: 400_000 }, 
   it('restart one node at a time, to set `--bootstrap never`', async () => {
     await cluster.onAll("printf ' --bootstrap never' >> unit");
     await cluster.restart();
+    await expectTowns('Bern');
   });
 
   it('replace a machine', async () => {

@@ -17,10 +17,8 @@ async function install(filesOf: (id: string) => Readonly<Record<string, string>>
       const before = reloads(host);
       for (const [name, source] of Object.entries(filesOf(id)))
         cluster.copy('client', source, host, `${directory}/${name}`);
-      await vi.waitFor(
-        () => expect(reloads(host), cluster.read(host, 'log')).toBeGreaterThan(before),
-        patiently,
-      );
+      if (host !== 'client') await cluster.run(host, 'kill -HUP $(cat pid)');
+      await vi.waitUntil(() => reloads(host) > before, patiently);
     }),
   );
   await expectWrites(cluster, ['n1']);

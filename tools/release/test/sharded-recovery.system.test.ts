@@ -58,14 +58,17 @@ async function call(id: string, name: string, argument: string): Promise<unknown
   return JSON.parse(await text(socket));
 }
 
-/** Inserts a town into both databases in one transaction. */
-async function addTown(id: string, name: string): Promise<void> {
-  expect(await call(id, 'write', `INSERT INTO towns VALUES ('${name}')`)).toBeNull();
+/** Runs a statement in both databases in one transaction. */
+async function write(id: string, sql: string): Promise<void> {
+  expect(await call(id, 'write', sql)).toBeNull();
 }
+
+const addTown = (id: string, name: string): Promise<void> =>
+  write(id, `INSERT INTO towns VALUES ('${name}')`);
 
 async function expectTowns(...names: readonly string[]): Promise<void> {
   for (const id of cluster.ids)
-    expect(await call(id, 'read', 'SELECT name FROM towns'), id).toEqual([names, names]);
+    expect(await call(id, 'read', 'SELECT name FROM towns')).toEqual([names, names]);
 }
 
 /** The lock must be free, get a higher fencing token than ever before, and have the same holder on all nodes. */
@@ -73,7 +76,7 @@ async function takeLock(holder: string): Promise<void> {
   const token = await call(holder, 'acquire', 'job');
   expect(token).toBeGreaterThan(lastToken);
   lastToken = token as number;
-  for (const id of cluster.ids) expect(await call(id, 'holder', 'job'), id).toBe(holder);
+  for (const id of cluster.ids) expect(await call(id, 'holder', 'job')).toBe(holder);
 }
 
 describe.skipIf(lacksNamespaces)(
@@ -90,7 +93,7 @@ describe.skipIf(lacksNamespaces)(
         );
       }
       await cluster.deploy();
-      expect(await call('n1', 'write', 'CREATE TABLE towns (name TEXT)')).toBeNull();
+      await write('n1', 'CREATE TABLE towns (name TEXT)');
       await addTown('n1', 'Bern');
       await takeLock('n1');
     }, packTimeoutMs);
@@ -124,7 +127,7 @@ describe.skipIf(lacksNamespaces)(
       await cluster.onAll('systemctl kill cluster');
       expect(await cluster.recover()).toContain('Not recovered: held or awaited locks (1).');
       await takeLock('n1');
-      for (const key of ['sunday', 'tuesday']) expect(await call('n2', 'once', key), key).toBe(false);
+      for (const key of ['sunday', 'tuesday']) expect(await call('n2', 'once', key)).toBe(false);
       await addTown('n2', 'Riga');
       await expectTowns('Bern', 'Oslo', 'Rome', 'Riga');
     });
