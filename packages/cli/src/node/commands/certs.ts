@@ -69,7 +69,12 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
       for (const [i, id] of [...nodeIds, ...clientIds].entries())
         await save(folder, id, issued[i] as CertificateAndKey);
       await writeNew(join(folder, 'gossip.key'), `${randomBytes(32).toString('base64')}\n`);
-      err(line`the CA, ${issued.length} certificates and gossip.key are in ${folder}`);
+      const count = issued.length === 1 ? '1 certificate' : `${issued.length} certificates`;
+      err(
+        known === null
+          ? line`the CA, ${count} and gossip.key are in ${folder}`
+          : line`issued ${count} in ${folder}, with the existing CA`,
+      );
       done(0);
     });
 
