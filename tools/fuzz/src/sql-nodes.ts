@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { type ClusterError, Prng, toPromise } from '@cluster/core';
 import { simulatedManager } from '@cluster/manager/simulated';
 import { nemesis, type NodePorts, type OwnWorld, type World } from '@cluster/sim';
-import { SqliteDatabase } from '@cluster/sql';
-import { SimulatedPorts } from '@cluster/sql/internal';
+import type { SqliteDatabase } from '@cluster/sql';
+import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
 import { releasedVersion } from './targets/sql-version.ts';
 
 export type Manager = ReturnType<typeof simulatedManager>;
@@ -101,7 +101,7 @@ export class SqlNodes {
       warn: () => undefined,
     });
     this.#ports.set(name, ports);
-    return new SqliteDatabase(options, ports);
+    return sqliteOn(ports, options);
   }
 
   #optionsOf(name: string): { readonly dir: string; readonly skipEntries: readonly number[] } {

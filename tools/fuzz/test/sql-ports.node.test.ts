@@ -4,8 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Prng, toPromise } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
-import { SqliteDatabase } from '@cluster/sql';
-import { SimulatedPorts } from '@cluster/sql/internal';
+import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
 import { expect, it } from 'vitest';
 
 /** Applies an insert on the writer thread while a reader thread counts the rows. @returns what happened, in order and with its time. */
@@ -19,7 +18,7 @@ async function race(seed: number): Promise<{ order: string[]; timesMs: number[] 
     isDiskFull: () => false,
     warn: () => undefined,
   });
-  const database = new SqliteDatabase({ dir }, ports);
+  const database = sqliteOn(ports, { dir });
   const apply = (index: number, sql: string): Promise<unknown> => {
     const entries = [{ index, term: 1, command: database.encodeWrite(sql), session: null }];
     return toPromise((done) =>

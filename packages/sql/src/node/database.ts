@@ -105,6 +105,16 @@ export function sqlite(options: SqliteOptions): SqliteDatabase {
   return new SqliteDatabase(options);
 }
 
+/** The ports are not a parameter of the constructor, which would make them part of the public API. */
+const givenPorts = new WeakMap<SqliteOptions, SqlPorts>();
+
+/** As {@link sqlite}, on other ports than Node's. */
+export function sqliteOn(ports: SqlPorts, options: Omit<SqliteOptions, 'worker'>): SqliteDatabase {
+  const own = { ...options };
+  givenPorts.set(own, ports);
+  return new SqliteDatabase(own);
+}
+
 /**
  * Commands are views into a larger buffer that the node has received or read from its log. Posting one to a thread would copy the
  * whole buffer.
@@ -153,10 +163,7 @@ export class SqliteDatabase implements Database {
   #lockOutcomes: readonly LockOutcome[] = [];
 
   /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
-  constructor(options: SqliteOptions);
-  /** @internal */
-  constructor(options: SqliteOptions, ports: SqlPorts);
-  constructor(options: SqliteOptions, given?: SqlPorts) {
+  constructor(options: SqliteOptions) {
     calls.check('sqlite', { options }, options);
     const {
       dir,
@@ -166,7 +173,7 @@ export class SqliteDatabase implements Database {
       lightFirst = sqliteDefaults.lightFirst,
       scrubBytesPerSecond = sqliteDefaults.scrubBytesPerSecond,
     } = options;
-    const ports = (this.#ports = given ?? systemPorts(options.worker));
+    const ports = (this.#ports = givenPorts.get(options) ?? systemPorts(options.worker));
     const { startProcess } = ports;
     const applying = { skipEntries, currentEntry: new SharedArrayBuffer(8) };
     this.#dir = dir;

@@ -8,6 +8,7 @@ export { isPacked, packWrite } from '../packed.ts';
 export type { Querying } from './import/migrate.ts';
 export type { SqlResult } from '../results.ts';
 export { DatabaseFile, resultCodeOf } from './sqlite/driver.ts';
+export { sqliteOn } from './database.ts';
 export { simulatedFiles, type SimulatedHost, SimulatedPorts } from './simulated-ports.ts';
 export { ClusterAccess } from './clients/cluster.ts';
 export { Executor } from './apply/worker/executor.ts';

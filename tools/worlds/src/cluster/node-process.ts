@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import type { ManagerConfigInput } from '@cluster/manager';
 import { simulatedManager } from '@cluster/manager/simulated';
 import type { NodePorts, World } from '@cluster/sim';
-import { SqliteDatabase } from '@cluster/sql';
-import { SimulatedPorts } from '@cluster/sql/internal';
+import type { SqliteDatabase } from '@cluster/sql';
+import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
 import { countingCalls } from './api-coverage.ts';
 import { Process } from './process.ts';
 import { errorText } from './result.ts';
@@ -78,7 +78,7 @@ export class NodeProcess extends Process<Manager> {
   }
 
   #open({ group, name }: DatabaseName): SqliteDatabase {
-    const database = new SqliteDatabase({ dir: join(this.options.directory, name) }, this.#sqlPorts);
+    const database = sqliteOn(this.#sqlPorts, { dir: join(this.options.directory, name) });
     this.databases.set(group, database);
     const { images } = database.stateMachine;
     if (group !== 0 || images === undefined) return database;
