@@ -2,10 +2,11 @@
  * `bench sql`: writes and reads of a replicated database. Beside them run SQLite alone, dqlite, PostgreSQL, and the version in another
  * checkout. All of them flush each write to disk, and each node is a process of its own.
  */
+import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { bundleWithSql, hasCommand } from '@cluster/programs';
+import { bundleWithSql, hasCommand, type OtherCheckout } from '@cluster/programs';
 import { startManagers } from '../manager/sessions.ts';
 import { inTurn } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
@@ -122,7 +123,7 @@ export async function benchSql(
       (await bundleWithSql({
         outdir: join(place.folder, 'before-programs'),
         programs,
-        packagesOf: otherCheckout(beside, 'tools/demo'),
+        packagesOf: checkoutWithServer(beside),
       }));
     const postgres = postgresBin === null ? null : await startPostgres(place, postgresBin);
     try {
@@ -163,6 +164,14 @@ export async function benchSql(
       await postgres?.stop();
     }
   }, folder);
+}
+
+/** @throws RangeError for a version before 0.3: the node program needs the HTTP server and the libSQL client. */
+function checkoutWithServer(folder: string): OtherCheckout {
+  const checkout = otherCheckout(folder, 'tools/demo');
+  if (!readFileSync(join(checkout.root, 'packages/sql/package.json'), 'utf8').includes('"./server"'))
+    throw new RangeError(`bench sql compares with 0.3 or later: ${folder} has no @cluster/sql/server`);
+  return checkout;
 }
 
 /** Runs one case for all contenders in turn. */
