@@ -4,6 +4,9 @@
  */
 import { type Measurement, summarize } from './statistics.ts';
 
+/** Receives progress messages. */
+export type Say = (line: string) => void;
+
 export interface Contender {
   /** Handles that many events; state carries over from call to call. */
   run(events: number): void;
@@ -19,6 +22,63 @@ const batch = 256;
 /** Rotates the order from round to round. */
 export const inTurn = <T>(contenders: readonly T[], round: number): T[] =>
   contenders.map((_, i) => contenders[(i + round) % contenders.length] as T);
+
+/**
+ * Runs every contender once per round, in rotating order.
+ * @param afterRound gets the number of the round, from 1, and its result for each contender.
+ * @returns the results of all rounds, by contender.
+ */
+export async function inRounds<Sample>(
+  names: readonly string[],
+  rounds: number,
+  run: (name: string) => Promise<Sample>,
+  afterRound?: (round: number, results: readonly (readonly [string, Sample])[]) => void,
+): Promise<Record<string, Sample[]>> {
+  const samples = Object.fromEntries(names.map((name) => [name, [] as Sample[]]));
+  for (let round = 0; round < rounds; round++) {
+    for (const name of inTurn(names, round)) samples[name]?.push(await run(name));
+    afterRound?.(
+      round + 1,
+      names.map((name) => [name, samples[name]?.at(-1) as Sample]),
+    );
+  }
+  return samples;
+}
+
+export interface Throughput {
+  readonly done: number;
+  readonly perSecond: number;
+}
+
+/** For {@link inRounds}: reports the throughput of each contender. */
+export const sayRates =
+  (say: Say, label: string) =>
+  (round: number, results: Iterable<readonly [string, Pick<Throughput, 'perSecond'>]>): void => {
+    const rates = Array.from(results, ([name, { perSecond }]) => `${name} ${perSecond.toFixed(0)}/s`);
+    say(`${label}, round ${round}: ${rates.join(', ')}`);
+  };
+
+/**
+ * Closed-loop clients: each starts its next operation when the previous one has ended. A timer ends the run, because reading the clock
+ * for each operation would slow the fastest contender most. So `operate` must wait for I/O.
+ */
+export async function closedLoop(
+  clients: number,
+  runMs: number,
+  operate: (client: number) => Promise<unknown>,
+): Promise<Throughput> {
+  const startMs = performance.now();
+  const run = { done: 0, isOver: false };
+  setTimeout(() => (run.isOver = true), runMs);
+  const client = async (_: unknown, at: number): Promise<void> => {
+    do {
+      await operate(at);
+      run.done++;
+    } while (!run.isOver);
+  };
+  await Promise.all(Array.from({ length: clients }, client));
+  return { done: run.done, perSecond: (run.done * 1000) / (performance.now() - startMs) };
+}
 
 /** Microseconds of CPU time per event, by contender. One warm-up round is discarded. */
 export function measure(

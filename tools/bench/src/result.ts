@@ -1,5 +1,12 @@
 /** A benchmark's result: the same shape for all, as a table for people and as one line of JSON for programs. */
-import { type Interval, pairedRatio, quartiles, type Ratio, summarize } from './statistics.ts';
+import {
+  type Interval,
+  medianInterval,
+  pairedRatio,
+  quartiles,
+  type Ratio,
+  summarize,
+} from './statistics.ts';
 
 export interface BenchRow {
   readonly case: string;
@@ -40,23 +47,46 @@ export interface BenchResult {
   readonly expectations?: readonly Expectation[];
 }
 
-/** A row without a baseline. By default less is better, there are no peers, and there was one run. */
+/** What one part of a benchmark adds to its result. */
+export interface Measured {
+  readonly rows: readonly BenchRow[];
+  readonly expectations?: readonly Expectation[];
+}
+
+export const combined = (parts: readonly Measured[]): Required<Measured> => ({
+  rows: parts.flatMap(({ rows }) => rows),
+  expectations: parts.flatMap(({ expectations = [] }) => expectations),
+});
+
+type RowDetails = Partial<Pick<BenchRow, 'higherIsBetter' | 'limit' | 'peers' | 'spread'>>;
+
+/** A row whose figures were not measured in pairs. By default less is better, there is no baseline or peer, and there was one run. */
 export const plainRow = (
   name: string,
   unit: string,
   ours: number,
-  more: Partial<Pick<BenchRow, 'higherIsBetter' | 'peers' | 'spread'>> = {},
+  { higherIsBetter = false, limit = null, peers = {}, spread = 0 }: RowDetails = {},
 ): BenchRow => ({
   case: name,
   unit,
-  higherIsBetter: false,
+  higherIsBetter,
   ours,
-  limit: null,
-  peers: {},
-  ratioToLimit: null,
-  spread: 0,
-  ...more,
+  limit,
+  peers,
+  ratioToLimit: limit === null ? null : ratioToLimit(ours, limit, higherIsBetter),
+  spread,
 });
+
+/** A {@link plainRow} with the median and the spread of several runs. */
+export function medianRow(
+  name: string,
+  unit: string,
+  runs: readonly number[],
+  details?: RowDetails,
+): BenchRow {
+  const { median, spread } = summarize(runs);
+  return plainRow(name, unit, median, { ...details, spread });
+}
 
 /** All runs of one case. */
 export interface CaseRuns {
@@ -91,6 +121,71 @@ export function pairedRow({ ours, limit, peers = {}, interval = quartiles, ...na
     spread,
   };
 }
+
+/** A figure that each run yields, and the row that reports it. */
+export interface Figure<Sample> {
+  readonly case: string;
+  readonly unit: string;
+  readonly higherIsBetter: boolean;
+  /** Undefined for a contender that does not have this figure. */
+  readonly read: (sample: Sample) => number | undefined;
+}
+
+/** A figure of which more is better. */
+export const rate = <Sample>(name: string, unit: string, read: Figure<Sample>['read']): Figure<Sample> => ({
+  case: name,
+  unit,
+  higherIsBetter: true,
+  read,
+});
+
+/** A figure of which less is better. */
+export const cost = <Sample>(name: string, unit: string, read: Figure<Sample>['read']): Figure<Sample> => ({
+  ...rate(name, unit, read),
+  higherIsBetter: false,
+});
+
+/** The runs of each contender, one for each round. */
+export type Samples<Sample> = Readonly<Record<string, readonly Sample[]>>;
+
+/**
+ * A row for each figure, which compares `ours` with the baseline round by round. All other contenders are peers.
+ * @param baseline the name of a contender. `before` is another checkout, whose ratio gets a confidence interval.
+ */
+export function comparedRows<Sample>(
+  { ours = [], ...others }: Samples<Sample>,
+  baseline: string,
+  figures: readonly Figure<Sample>[],
+): BenchRow[] {
+  return figures.map(({ read, ...names }) => {
+    const valuesOf = (runs: readonly Sample[]): number[] => runs.flatMap((run) => read(run) ?? []);
+    const measured = Object.entries(others)
+      .map(([name, runs]) => [name, valuesOf(runs)] as const)
+      .filter(([, values]) => values.length > 0);
+    const { [baseline]: limit = [], ...peers } = Object.fromEntries(measured);
+    const interval = baseline === 'before' ? medianInterval : quartiles;
+    return pairedRow({ ...names, ours: valuesOf(ours), limit, peers, interval });
+  });
+}
+
+/** The notes of a result, and its headings if the baseline is another checkout. */
+export function annotations(
+  rows: readonly BenchRow[],
+  notes: readonly string[],
+  beside: string | undefined,
+): Pick<BenchResult, 'limitName' | 'notes'> {
+  if (beside !== undefined) return { limitName: 'before', notes: [...notes, slowerThanBefore(rows)] };
+  return notes.length === 0 ? {} : { notes };
+}
+
+/** The note about a peer that is not installed. @throws Error in CI, which has to install it. */
+export function skippedPeer(peer: string, program = peer): string {
+  const why = `${program} is not installed here`;
+  if (process.env['CI'] !== undefined) throw new Error(`The peer ${peer} is missing: ${why}.`);
+  return `1 peer skipped: ${peer}, because ${why}.`;
+}
+
+export const clientsOf = (count: number): string => `${count} ${count === 1 ? 'client' : 'clients'}`;
 
 /** The rows that are slower than in the other checkout. @param rows with the confidence interval of the median. */
 export function slowerThanBefore(rows: readonly BenchRow[]): string {

@@ -61,6 +61,10 @@ export const medianInterval: Interval = (sorted) => {
   return [sorted[first] ?? Number.NaN, sorted[count - 1 - first] ?? Number.NaN];
 };
 
+export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+export const mean = (values: readonly number[]): number => sum(values) / values.length;
+
 export const ascending = (values: readonly number[]): number[] => values.toSorted((a, b) => a - b);
 
 /** Interpolates linearly between neighbouring values. */

@@ -50,10 +50,10 @@ describe('the rows of bench raft', () => {
     const samples: RaftSamples = new Map(
       ['put 1', 'read 1', 'first'].flatMap((load) => [
         [`ours ${load}`, [result(90), result(300), result(200)]],
-        [`beside ${load}`, [result(100), result(200), result(200)]],
+        [`before ${load}`, [result(100), result(200), result(200)]],
       ]),
     );
-    const [puts, ...others] = loadRows(samples, [1], 'new servers', 'beside');
+    const [puts, ...others] = loadRows(samples, [1], 'new servers', 'before');
     expect(puts).toMatchObject({ ours: 200, limit: 200, ratioToLimit: 1, peers: {} });
     // With three runs, the median's confidence interval is their whole range.
     expect(puts?.ratioInterval).toEqual([0.9, 1.5]);

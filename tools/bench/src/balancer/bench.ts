@@ -7,7 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Balancer } from '@cluster/balancer';
-import type { BenchResult, BenchRow, Expectation } from '../result.ts';
+import type { Say } from '../measure.ts';
+import { type BenchResult, type BenchRow, combined, type Expectation, plainRow } from '../result.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
 import { compare, type Comparison, withGossip, withoutReports } from './comparison.ts';
 import { compareHedging } from './hedging.ts';
@@ -71,7 +72,7 @@ const ratioMax = 1.2;
 /** Load reports must not make latency worse, beyond the noise between two runs. */
 const reportRatioMax = 1.05;
 
-export function benchBalancer(options: BalancerBenchOptions, say: (line: string) => void): BenchResult {
+export function benchBalancer(options: BalancerBenchOptions, say: Say): BenchResult {
   say('the cost of a pick');
   // Measured first: the simulation exposes the JIT to other types of clocks and outcomes, which a program with one balancer does not
   // have.
@@ -99,13 +100,13 @@ export function benchBalancer(options: BalancerBenchOptions, say: (line: string)
       servers: '4 workers each, lognormal service times of 10 ms; as many routers as servers',
       balancer: 'defaults',
     },
-    rows: [
-      ...comparisons.map(rowOf),
-      ...hedging.rows,
-      ...lowRates.rows,
-      ...learning.flatMap(({ rows }) => rows),
-      ...picks,
-    ],
+    ...combined([
+      { rows: comparisons.map(rowOf), expectations: expectationsOf(comparisons) },
+      hedging,
+      lowRates,
+      ...learning,
+      { rows: picks },
+    ]),
     notes: [
       `As a picture: ${picture}`,
       'baseline: the oracle, which knows every queue, speed and fault at the moment it chooses.',
@@ -113,12 +114,6 @@ export function benchBalancer(options: BalancerBenchOptions, say: (line: string)
         ({ name, summary }) => `${name}: ${summary}.`,
       ),
       ...learning.map(({ note }) => note),
-    ],
-    expectations: [
-      ...expectationsOf(comparisons),
-      ...hedging.expectations,
-      ...lowRates.expectations,
-      ...learning.flatMap((one) => one.expectations),
     ],
   };
 }
@@ -130,16 +125,11 @@ function rowOf(comparison: Comparison): BenchRow {
     [withGossip.name]: comparison.withGossip,
     ...comparison.rivals,
   };
-  return {
-    case: `${scenario.name}, ${servers} servers at ${load * 100}%: p99`,
-    unit: 'ms',
-    higherIsBetter: false,
-    ours: own.p99Ms,
+  return plainRow(`${scenario.name}, ${servers} servers at ${load * 100}%: p99`, 'ms', own.p99Ms, {
     limit: limit.p99Ms,
     peers: Object.fromEntries(Object.entries(peers).map(([name, { p99Ms }]) => [name, p99Ms])),
-    ratioToLimit: limit.p99Ms / own.p99Ms,
     spread: own.spread,
-  };
+  });
 }
 
 export const geometricMean = (values: readonly number[]): number =>

@@ -1,5 +1,6 @@
 /** The benefit of hedged requests when responses hang, and their cost when none does. */
-import type { BenchRow, Expectation } from '../result.ts';
+import { type Measured, plainRow } from '../result.ts';
+import { mean } from '../statistics.ts';
 import { type Scenario, scenarios } from './scenarios.ts';
 import { type Result, simulate } from './simulation.ts';
 import { oracle } from './strategies/oracle.ts';
@@ -25,28 +26,20 @@ const [plain, hedged] = [ours('adaptive'), ours('adaptive', {}, 'answers', 'hedg
 // The usual rule: hedge a request as soon as it exceeds the percentile. The cost limit is the same.
 const soon = ours('adaptive', { hedging: { times: 1 } }, 'answers', 'soon', true);
 
-export interface HedgingComparison {
-  readonly rows: readonly BenchRow[];
-  readonly expectations: readonly Expectation[];
-}
-
-export function compareHedging(seeds: readonly number[], queries: number): HedgingComparison {
+export function compareHedging(seeds: readonly number[], queries: number): Measured {
   const measured = pools.map((pool) => measure(pool, seeds, queries));
   const said = measured.map(({ without, own }) => `${own.toFixed(0)} instead of ${without.toFixed(0)} ms`);
   const costs = measured.map(({ cost }) => cost);
   const healthy = measured.map((one) => one.healthy / one.healthyWithout);
   const percent = (share: number): string => `${(share * 100).toFixed(1)}%`;
   return {
-    rows: measured.map(({ pool: { servers, load }, own, limit, without, after }) => ({
-      case: `every fifth answer of one server hangs, ${servers} servers at ${load * 100}%: p99.9 with hedged requests`,
-      unit: 'ms',
-      higherIsBetter: false,
-      ours: own,
-      limit,
-      peers: { 'without them': without, [afterPercentile]: after },
-      ratioToLimit: limit / own,
-      spread: 0,
-    })),
+    rows: measured.map(({ pool: { servers, load }, own, limit, without, after }) => {
+      const name = `every fifth answer of one server hangs, ${servers} servers at ${load * 100}%: p99.9 with hedged requests`;
+      return plainRow(name, 'ms', own, {
+        limit,
+        peers: { 'without them': without, [afterPercentile]: after },
+      });
+    }),
     expectations: [
       {
         what: `where one server hangs, hedged requests at least halve the p99.9 (${said.join(', ')})`,
@@ -69,7 +62,7 @@ function measure(pool: Pool, seeds: readonly number[], queries: number) {
   const run = (name: string, strategy: typeof oracle): ((of: keyof Result) => number) => {
     const scenario = scenarios.find((one) => one.name === name) as Scenario;
     const results = seeds.map((seed) => simulate({ scenario, strategy, ...pool, seed, durationMs }));
-    return (of) => results.reduce((sum, result) => sum + result[of], 0) / results.length;
+    return (of) => mean(results.map((result) => result[of]));
   };
   const ofHedged = run('gray', hedged);
   return {

@@ -1,7 +1,7 @@
 /** What adaptive gains from seeing the SQL text, compared with adaptive without it, or with that of another checkout. */
 import type { Balancer } from '@cluster/balancer';
 import { type BenchRow, type Expectation, plainRow } from '../result.ts';
-import { summarize } from '../statistics.ts';
+import { sum, summarize } from '../statistics.ts';
 import { simulate } from './simulation.ts';
 import { statementScenarios } from './statements.ts';
 import { ours } from './strategies/ours.ts';
@@ -58,5 +58,3 @@ export function compareLearning(
     ],
   };
 }
-
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);

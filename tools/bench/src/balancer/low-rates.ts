@@ -3,7 +3,7 @@
  * slightly, as real ones do.
  */
 import { Prng } from '@cluster/core';
-import type { BenchRow, Expectation } from '../result.ts';
+import { type Measured, plainRow } from '../result.ts';
 import { EventQueue } from './event-queue.ts';
 import { meanServiceMs, Pool, workers } from './pool.ts';
 import type { Router, Strategy } from './router.ts';
@@ -32,10 +32,7 @@ interface LowRate {
 
 const rivals: readonly Strategy[] = [c3, peakEwma, leastConnections];
 
-export function measureLowRates(seeds: readonly number[]): {
-  readonly rows: readonly BenchRow[];
-  readonly expectations: readonly Expectation[];
-} {
+export function measureLowRates(seeds: readonly number[]): Measured {
   const measured = requestsPerSecond.map((rate) => {
     const worst = (strategy: Strategy): LowRate => {
       const runs = seeds.map((seed) => run(strategy, rate, seed));
@@ -50,40 +47,25 @@ export function measureLowRates(seeds: readonly number[]): {
       rivals: rivals.map((one) => [one.name, worst(one)] as const),
     };
   });
-  const rowOf = (
-    { rate, own, rivals: others }: (typeof measured)[number],
-    what: keyof LowRate,
-    row: Pick<BenchRow, 'unit' | 'higherIsBetter' | 'limit'> & {
-      readonly name: string;
-      readonly per: number;
-    },
-  ): BenchRow => {
-    const { name, per, limit, ...rest } = row;
-    const value = own[what] / per;
-    return {
-      ...rest,
-      case: `${name}, ${serviceMs.length} servers at ${rate} requests a second`,
-      ours: value,
-      limit,
-      peers: Object.fromEntries(others.map(([rival, result]) => [rival, result[what] / per])),
-      ratioToLimit: limit === null ? null : value / limit,
-      spread: 0,
-    };
-  };
-  const share = { name: 'share of the least used server', unit: '%', higherIsBetter: true, per: 0.01 };
-  const pause = {
-    name: 'longest pause of a server after one error',
-    unit: 's',
-    higherIsBetter: false,
-    per: 1000,
-  };
+  const rows = measured.flatMap(({ rate, own, rivals: others }) => {
+    const where = `${serviceMs.length} servers at ${rate} requests a second`;
+    const peersOf = (read: (result: LowRate) => number): Record<string, number> =>
+      Object.fromEntries(others.map(([rival, result]) => [rival, read(result)]));
+    return [
+      plainRow(`share of the least used server, ${where}`, '%', own.leastShare * 100, {
+        higherIsBetter: true,
+        limit: 100 / serviceMs.length,
+        peers: peersOf(({ leastShare }) => leastShare * 100),
+      }),
+      plainRow(`longest pause of a server after one error, ${where}`, 's', own.pauseMs / 1000, {
+        peers: peersOf(({ pauseMs }) => pauseMs / 1000),
+      }),
+    ];
+  });
   const shares = measured.map(({ own }) => `${(own.leastShare * 100).toFixed(0)}%`).join(', ');
   const pauses = measured.map(({ own }) => `${(own.pauseMs / 1000).toFixed(1)} s`).join(', ');
   return {
-    rows: measured.flatMap((one) => [
-      rowOf(one, 'leastShare', { ...share, limit: 100 / serviceMs.length }),
-      rowOf(one, 'pauseMs', { ...pause, limit: null }),
-    ]),
+    rows,
     expectations: [
       {
         what: `at low load, every server gets at least half of its fair share (${shares})`,

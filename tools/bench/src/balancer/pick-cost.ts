@@ -5,8 +5,8 @@
 import { Balancer } from '@cluster/balancer';
 import { systemClock } from '@cluster/core/node';
 import { type Contender, measure, type MeasureOptions } from '../measure.ts';
-import type { BenchRow } from '../result.ts';
-import { summarize } from '../statistics.ts';
+import { type BenchRow, plainRow } from '../result.ts';
+import { type Measurement, summarize } from '../statistics.ts';
 
 const sizes = [10, 100, 1000];
 /** With SQL text, as the manager picks. */
@@ -28,17 +28,7 @@ function measureMemory(): BenchRow {
       }
     },
   });
-  const own = bytesPerEvent(balancer);
-  return {
-    case: 'memory allocated per pick and outcome',
-    unit: 'bytes',
-    higherIsBetter: false,
-    ours: own,
-    limit,
-    peers: {},
-    ratioToLimit: limit / own,
-    spread: 0,
-  };
+  return plainRow('memory allocated per pick and outcome', 'bytes', bytesPerEvent(balancer), { limit });
 }
 
 /** The median of many short runs: a GC distorts the runs in which it occurs. */
@@ -54,30 +44,18 @@ function bytesPerEvent(contender: Contender): number {
 }
 
 function measureTime(options: MeasureOptions): BenchRow[] {
+  const cases = [
+    ...sizes.map((size) => ({ size, isTold: false, name: `${size} endpoints` })),
+    ...toldSizes.map((size) => ({ size, isTold: true, name: `${size} endpoints, with statement text` })),
+  ];
   const contenders = new Map<string, Contender>();
-  for (const size of sizes) {
-    contenders.set(`ours ${size}`, balancerOf(size));
-    contenders.set(`limit ${size}`, bareScan(size));
-  }
-  for (const size of toldSizes) {
-    contenders.set(`ours ${size} told`, balancerOf(size, true));
-    contenders.set(`limit ${size} told`, bareScan(size));
-  }
+  for (const { size, isTold, name } of cases)
+    contenders.set(`ours ${name}`, balancerOf(size, isTold)).set(`limit ${name}`, bareScan(size));
   const measured = measure(contenders, options);
-  return [...sizes.map(String), ...toldSizes.map((size) => `${size} told`)].map((name) => {
-    const own = measured.get(`ours ${name}`) as { median: number; spread: number };
-    const limit = measured.get(`limit ${name}`) as { median: number };
-    const size = name.replace(' told', '');
-    return {
-      case: `a pick and its outcome, ${size} endpoints${name === size ? '' : ', with statement text'}`,
-      unit: 'µs',
-      higherIsBetter: false,
-      ours: own.median,
-      limit: limit.median,
-      peers: {},
-      ratioToLimit: limit.median / own.median,
-      spread: own.spread,
-    };
+  return cases.map(({ name }) => {
+    const { median, spread } = measured.get(`ours ${name}`) as Measurement;
+    const { median: limit } = measured.get(`limit ${name}`) as Measurement;
+    return plainRow(`a pick and its outcome, ${name}`, 'µs', median, { limit, spread });
   });
 }
 

@@ -146,7 +146,4 @@ serveParent({
     ),
   broadcast,
   settledBytes,
-  stopAll: async () => {
-    await Promise.all([...managers.values()].map((manager) => manager.stop()));
-  },
 });

@@ -1,14 +1,14 @@
 /** CPU and memory of an idle node in a cluster of three: with the defaults, and with quiescence disabled. */
-import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { bundle, freePorts, hasCommand } from '@cluster/programs';
-import type { Remote } from '../process/remote.ts';
+import { freePorts, hasCommand } from '@cluster/programs';
+import type { Say } from '../measure.ts';
+import { type Remote, totalOf } from '../process/remote.ts';
+import { type Usage, usageOf } from '../process/usage.ts';
 import { Workplace } from '../process/workplace.ts';
 import { serverNames } from '../raft/clusters.ts';
-import { type BenchRow, pairedRow } from '../result.ts';
-import { type Usage, usageOf } from '../swim/pool.ts';
-import { type SessionsBenchOptions, startManagers } from './sessions.ts';
+import { comparedRows, cost, type Measured } from '../result.ts';
+import type { ManagerBenchOptions } from './options.ts';
+import { startManagerProcesses } from './processes.ts';
 
 /** Before the first round, V8 releases the memory used at startup. That may take more than a minute. */
 const settlingRuns = 30;
@@ -28,70 +28,56 @@ const packageEntries = Object.fromEntries(
     'sessions',
     'transactions',
     'manager',
-  ].map((name) => [name, join(import.meta.dirname, '../../../../packages', name, 'src/index.ts')]),
+  ].map((name) => [name, `../../../packages/${name}/src/index.ts`]),
 );
 
-export function idleRows(
-  { rounds, runMs, folder }: SessionsBenchOptions,
-  say: (line: string) => void,
-): Promise<{ readonly rows: readonly BenchRow[]; readonly expectations: readonly [] }> {
+/** Of one node, in one round. */
+interface IdleCost {
+  readonly cpuPercent: number;
+  readonly mebibytes: number;
+}
+
+export function idleRows({ rounds, runMs, folder }: ManagerBenchOptions, say: Say): Promise<Measured> {
   return Workplace.use(async (place) => {
-    const source = (name: string): string => join(import.meta.dirname, name);
-    const outdir = (name: string): string => join(place.folder, name);
-    const { node } = await bundle({
-      programs: { node: source('session-program.ts'), ...packageEntries },
-      outdir: outdir('programs'),
-    });
-    const three = (program: string): Remote[] =>
-      serverNames.map((id) => place.start(id, program, [], { core: null }));
-    const managers = async (name: string, rests: boolean): Promise<readonly Remote[]> => {
-      await mkdir(outdir(name));
-      return startManagers(three(node), name, outdir(name), rests ? {} : { raft: { rests } });
-    };
+    const { node } = await place.bundle({ node: 'manager/session-program.ts', ...packageEntries });
     const clusters = {
-      'idle node': await managers('usual', true),
-      'idle node, no quiescence': await managers('awake', false),
+      'idle node': await startManagerProcesses(place, node),
+      'idle node, no quiescence': await startManagerProcesses(place, node, serverNames, {
+        raft: { rests: false },
+      }),
     };
     const agents =
       process.platform === 'linux' && hasCommand('serf', 'version') ? await startSerf(place) : null;
     say(`idle nodes, ${((settlingRuns + rounds * roundRuns) * runMs) / 1000} s`);
     await sleep(settlingRuns * runMs);
-    const watch = async (read: () => Promise<Usage>): Promise<Record<'shares' | 'mebibytes', number[]>> => {
-      const [shares, mebibytes]: [number[], number[]] = [[], []];
-      for (let round = 0, before = await read(); round < rounds; round++) {
+    const watch = async (read: () => Promise<Usage>): Promise<IdleCost[]> => {
+      const costs: IdleCost[] = [];
+      for (let before = await read(); costs.length < rounds;) {
         const startMs = performance.now();
         await sleep(roundRuns * runMs);
         const now = await read();
-        shares.push((100 * (now.cpuMs - before.cpuMs)) / now.members / (performance.now() - startMs));
-        mebibytes.push(now.residentKib / now.members / 1024);
+        costs.push({
+          cpuPercent: (100 * (now.cpuMs - before.cpuMs)) / now.members / (performance.now() - startMs),
+          mebibytes: now.residentKib / now.members / 1024,
+        });
         before = now;
       }
-      return { shares, mebibytes };
+      return costs;
     };
     const watchingSerf = agents && watch(() => usageOf(agents, agents.length));
-    const rows = Object.entries(clusters).map(async ([name, nodes]) => {
+    const rows = Object.entries(clusters).map(async ([name, { nodes }]) => {
       const [ours, serf] = await Promise.all([watch(() => askUsage(nodes)), watchingSerf]);
-      const row = (what: string, unit: string, figure: keyof typeof ours): BenchRow =>
-        pairedRow({
-          case: `${name}: ${what}`,
-          unit,
-          higherIsBetter: false,
-          ours: ours[figure],
-          limit: [],
-          peers: serf === null ? {} : { Serf: serf[figure] },
-        });
-      return [row('CPU', '% of a core', 'shares'), row('memory', 'MiB', 'mebibytes')];
+      return comparedRows({ ours, Serf: serf ?? [] }, 'none', [
+        cost(`${name}: CPU`, '% of a core', ({ cpuPercent }) => cpuPercent),
+        cost(`${name}: memory`, 'MiB', ({ mebibytes }) => mebibytes),
+      ]);
     });
-    return { rows: (await Promise.all(rows)).flat(), expectations: [] };
+    return { rows: (await Promise.all(rows)).flat() };
   }, folder);
 }
 
 async function askUsage(nodes: readonly Remote[]): Promise<Usage> {
-  const sumOf = async (figure: string): Promise<number> => {
-    const figures = await Promise.all(nodes.map((node) => node.call<number>(figure)));
-    return figures.reduce((sum, one) => sum + one, 0);
-  };
-  const [cpuUs, bytes] = await Promise.all([sumOf('cpuUs'), sumOf('memory')]);
+  const [cpuUs, bytes] = await Promise.all([totalOf(nodes, 'cpuUs'), totalOf(nodes, 'rss')]);
   return { cpuMs: cpuUs / 1000, residentKib: bytes / 1024, members: nodes.length };
 }
 
@@ -108,8 +94,6 @@ async function startSerf(place: Workplace): Promise<readonly number[]> {
       `-retry-join=${addresses[0]}`,
       '-retry-interval=1s',
     ];
-    return place.startForeign(`serf ${name}`, 'serf', args, (error) => {
-      throw error;
-    }).pid;
+    return place.startForeign(`serf ${name}`, ['serf', ...args]).pid;
   });
 }

@@ -3,16 +3,11 @@
  * local networks. The node stops without notice and its sockets close, as when a process is killed.
  */
 import type { ClusterNetworkManager } from '@cluster/manager/node';
-import { type BenchRow, type Expectation, plainRow } from '../result.ts';
-import { summarize } from '../statistics.ts';
+import type { Say } from '../measure.ts';
+import { type BenchRow, type Measured, medianRow } from '../result.ts';
 import { startManagers } from './cluster.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
-
-export interface SessionFailoverOptions {
-  /** Nodes killed per setting, each in a separate cluster. */
-  readonly kills: number;
-  readonly folder: string;
-}
+import type { ManagerBenchOptions } from './options.ts';
 
 const leases = [
   { name: 'defaults', lifeTtlMs: 4000 },
@@ -22,9 +17,9 @@ const sessions = 60;
 const timeoutMs = 30_000;
 
 export async function sessionFailoverRows(
-  { kills, folder }: SessionFailoverOptions,
-  say: (line: string) => void,
-): Promise<{ readonly rows: readonly BenchRow[]; readonly expectations: readonly Expectation[] }> {
+  { kills, folder }: ManagerBenchOptions,
+  say: Say,
+): Promise<Measured> {
   const rows: BenchRow[] = [];
   let isRight = true;
   for (const { name, lifeTtlMs } of leases) {
@@ -36,8 +31,7 @@ export async function sessionFailoverRows(
       say(`sessions of a dead node, ${name}: answered after ${waitMs.toFixed(0)} ms`);
     }
     if (waits.length === 0) continue;
-    const { median, spread } = summarize(waits);
-    rows.push(plainRow(`longest wait for a session of a dead node, ${name}`, 'ms', median, { spread }));
+    rows.push(medianRow(`longest wait for a session of a dead node, ${name}`, 'ms', waits));
   }
   return { rows, expectations: [{ what: 'no session lost a request with its node', held: isRight }] };
 }

@@ -5,14 +5,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
-import { type BenchRow, type Expectation, plainRow } from '../result.ts';
+import type { Say } from '../measure.ts';
+import { type Measured, plainRow } from '../result.ts';
 import { startManagers } from './cluster.ts';
 import { openCounter, stateBytes } from './counter-session.ts';
-
-export interface SessionMemoryOptions {
-  readonly sessions: number;
-  readonly folder: string;
-}
+import type { ManagerBenchOptions } from './options.ts';
 
 const nodes = 5;
 const openedAtOnce = 512;
@@ -21,9 +18,9 @@ const toldEvery = 100_000;
 const warmUp = 2000;
 
 export async function sessionMemoryRows(
-  { sessions, folder }: SessionMemoryOptions,
-  say: (line: string) => void,
-): Promise<{ readonly rows: readonly BenchRow[]; readonly expectations: readonly Expectation[] }> {
+  { sessions, folder }: ManagerBenchOptions,
+  say: Say,
+): Promise<Measured> {
   await using cluster = await startManagers(folder, () => ({}), nodes);
   for (const node of cluster.nodes) node.sessions.serve(openCounter);
   const request = new Uint8Array(stateBytes);

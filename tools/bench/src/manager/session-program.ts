@@ -3,6 +3,7 @@ import { type Address, formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager, type CreateOptions } from '@cluster/manager/node';
 import { startAndJoin } from '@cluster/programs/child';
 import { type NodeTransport, type StartOptions, startTransport } from '@cluster/transport/node';
+import { closedLoop, type Throughput } from '../measure.ts';
 import { serveParent } from '../process/remote.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 
@@ -29,9 +30,7 @@ export interface RunOrder {
   readonly to: string;
 }
 
-export interface RunFigures {
-  readonly done: number;
-  readonly tookMs: number;
+export interface RunFigures extends Throughput {
   /** Every session has run every request of this process once. */
   readonly isRight: boolean;
 }
@@ -89,25 +88,14 @@ const works: Readonly<Record<Work, (client: number, to: string) => Promise<void>
 };
 
 async function run({ work, inFlight, runMs, to }: RunOrder): Promise<RunFigures> {
-  const startMs = performance.now();
-  let done = 0;
-  const over = { isDue: false };
-  setTimeout(() => (over.isDue = true), runMs);
-  const client = async (_: unknown, at: number): Promise<void> => {
-    do {
-      await works[work](at, to);
-      done++;
-    } while (!over.isDue);
-  };
-  await Promise.all(Array.from({ length: inFlight }, client));
-  return { done, tookMs: performance.now() - startMs, isRight };
+  const throughput = await closedLoop(inFlight, runMs, (client) => works[work](client, to));
+  return { ...throughput, isRight };
 }
 
 serveParent({
   startManager,
   startPlain,
   run,
-  memory: () => process.memoryUsage.rss(),
   serve: () => running(manager).sessions.serve(openCounter),
   waitForLeader: () => running(manager).leadership.waitForLeader({ timeoutMs }),
 });

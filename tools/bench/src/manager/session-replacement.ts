@@ -5,7 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
-import { type BenchRow, type Expectation, plainRow } from '../result.ts';
+import type { Say } from '../measure.ts';
+import { type BenchRow, type Measured, plainRow } from '../result.ts';
 import { ascending, quantile } from '../statistics.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 
@@ -14,9 +15,7 @@ const servers = 3;
 const sessions = 200;
 const timeoutMs = 30_000;
 
-export async function sessionReplacementRows(
-  say: (line: string) => void,
-): Promise<{ readonly rows: readonly BenchRow[]; readonly expectations: readonly Expectation[] }> {
+export async function sessionReplacementRows(say: Say): Promise<Measured> {
   const nodes = new Set<ClusterNetworkManager>();
   const start = async (nodeId: string): Promise<ClusterNetworkManager> => {
     const node = await ClusterNetworkManager.create({ nodeId, voters, logger: silentLogger });

@@ -12,25 +12,16 @@
  * - The CPU time of the busiest node. It limits the rate when every node has its own core.
  * - The CPU time of all nodes, which is the total cost of a call.
  */
-import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Address } from '@cluster/core';
-import { bundle } from '@cluster/programs';
 import { Credentials } from '@cluster/programs/cluster';
-import type { Remote } from '../process/remote.ts';
-import { inShortTurns } from '../measure.ts';
+import { inShortTurns, type Say, sayRates } from '../measure.ts';
+import { callAll, profiled, type Remote } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
-import { type BenchRow, type Expectation, pairedRow } from '../result.ts';
-import type { ManagerOrder, RunFigures, RunOrder, TransportOrder, Work } from './session-program.ts';
-
-export interface SessionsBenchOptions {
-  readonly rounds: number;
-  readonly runMs: number;
-  readonly folder: string;
-  /** The directory for CPU profiles of all processes. Default: no profiles. */
-  readonly profile?: string;
-}
+import { type BenchRow, comparedRows, cost, type Measured, rate } from '../result.ts';
+import { sum } from '../statistics.ts';
+import type { ManagerBenchOptions } from './options.ts';
+import { startManagerProcesses } from './processes.ts';
+import type { RunFigures, RunOrder, TransportOrder, Work } from './session-program.ts';
 
 interface Sample {
   readonly perSecond: number;
@@ -54,82 +45,54 @@ const contenderNames = ['requests', 'messages', 'calls', 'callsFromOutside'] as 
 type ContenderName = (typeof contenderNames)[number];
 
 export function sessionRows(
-  { rounds, runMs, folder, profile }: SessionsBenchOptions,
-  say: (line: string) => void,
-): Promise<{ readonly rows: readonly BenchRow[]; readonly expectations: readonly Expectation[] }> {
+  { rounds, runMs, folder, profile }: ManagerBenchOptions,
+  say: Say,
+): Promise<Measured> {
   return Workplace.use(async (place) => {
-    const { node } = await bundle({
-      programs: { node: fileURLToPath(new URL('./session-program.ts', import.meta.url)) },
-      outdir: join(place.folder, 'programs'),
-    });
-    const start = (name: string): Remote => place.start(name, node, [], { core: null });
-    const example = await startManagers(['one', 'two'].map(start), 'example', place.folder);
-    await serveSessions(example);
-    const apart = await startManagers(['caller', 'owner1', 'owner2'].map(start), 'apart', place.folder);
-    await serveSessions(apart.slice(1));
+    const { node } = await place.bundle({ node: 'manager/session-program.ts' });
+    const managers = async (...ids: readonly string[]): Promise<readonly Remote[]> =>
+      (await startManagerProcesses(place, node, ids)).nodes;
+    const example = await managers('one', 'two');
+    await callAll(example, 'serve');
+    const apart = await managers('caller', 'owner1', 'owner2');
+    await callAll(apart.slice(1), 'serve');
+    const plain = await startPlain(['client', 'server'].map((name) => place.start(name, node)));
     const contenders: Readonly<Record<ContenderName, Contender>> = {
-      requests: { nodes: await startPlain(['client', 'server'].map(start)), work: 'request' },
-      messages: {
-        nodes: await startManagers(['from', 'to'].map(start), 'messages', place.folder),
-        work: 'message',
-      },
+      requests: { nodes: plain, work: 'request' },
+      messages: { nodes: await managers('from', 'to'), work: 'message' },
       calls: { nodes: example, work: 'session' },
       callsFromOutside: { nodes: apart, work: 'session' },
     };
     let isRight = true;
-    const run = async ({ nodes, work }: Contender, forMs = runMs): Promise<Sample> => {
+    const run = async (name: ContenderName, forMs: number): Promise<Sample> => {
+      const { nodes, work } = contenders[name];
       const [caller, to] = nodes as [Remote, Remote];
       const order: RunOrder = { work, inFlight, runMs: forMs, to: to.name };
-      const before = await usedUs(nodes);
-      const { done, tookMs, isRight: isRunRight } = await caller.call<RunFigures>('run', order);
-      const after = await usedUs(nodes);
+      const before = await callAll<number>(nodes, 'cpuUs');
+      const { done, perSecond, isRight: isRunRight } = await caller.call<RunFigures>('run', order);
+      const after = await callAll<number>(nodes, 'cpuUs');
       isRight &&= isRunRight;
       const used = after.map((us, i) => (us - (before[i] as number)) / done);
-      return {
-        perSecond: (done * 1000) / tookMs,
-        busiestUs: Math.max(...used),
-        allUs: used.reduce((sum, us) => sum + us, 0),
-      };
+      return { perSecond, busiestUs: Math.max(...used), allUs: sum(used) };
     };
     // The first runs warm up the processes. The compiler takes some seconds.
-    for (const name of contenderNames) await run(contenders[name], 2 * runMs);
-    if (profile !== undefined) await writeProfiles(profile, contenders, run);
-    const samples: Readonly<Record<ContenderName, Sample[]>> = {
-      requests: [],
-      messages: [],
-      calls: [],
-      callsFromOutside: [],
-    };
-    for (let round = 0; round < rounds; round++) {
-      const means = await inShortTurns(contenderNames, turns, (name) => run(contenders[name], runMs / turns));
-      for (const [name, mean] of means) samples[name].push(mean);
-      const [requests, messages, calls, outside] = contenderNames.map((name) =>
-        samples[name].at(-1)?.perSecond.toFixed(0),
-      );
-      say(
-        `session calls, round ${round + 1}: ${calls}/s, from outside ${outside}/s; bare requests ${requests}/s, sendMessage ${messages}/s`,
-      );
+    for (const name of contenderNames) await run(name, 2 * runMs);
+    for (const name of profile === undefined ? [] : contenderNames)
+      await profiled(contenders[name].nodes, profile, name, () => run(name, runMs));
+    const results: ReadonlyMap<ContenderName, Sample>[] = [];
+    for (let round = 1; round <= rounds; round++) {
+      const means = await inShortTurns(contenderNames, turns, (name) => run(name, runMs / turns));
+      results.push(means);
+      sayRates(say, 'session calls')(round, means);
     }
+    const samplesOf = (name: ContenderName): Sample[] => results.map((means) => means.get(name) as Sample);
     const rowsOf = (name: ContenderName, what: string): readonly BenchRow[] => {
-      const row = (
-        figure: string,
-        unit: string,
-        higherIsBetter: boolean,
-        read: (one: Sample) => number,
-      ): BenchRow =>
-        pairedRow({
-          case: `${what}, ${figure}; baseline: transport requests`,
-          unit,
-          higherIsBetter,
-          ours: samples[name].map(read),
-          limit: samples.requests.map(read),
-          peers: {},
-        });
-      return [
-        row('throughput', '/s', true, ({ perSecond }) => perSecond),
-        row('CPU of the busiest node per call', 'µs', false, ({ busiestUs }) => busiestUs),
-        row('CPU of all nodes per call', 'µs', false, ({ allUs }) => allUs),
-      ];
+      const label = (figure: string): string => `${what}, ${figure}; baseline: transport requests`;
+      return comparedRows({ ours: samplesOf(name), requests: samplesOf('requests') }, 'requests', [
+        rate(label('throughput'), '/s', ({ perSecond }) => perSecond),
+        cost(label('CPU of the busiest node per call'), 'µs', ({ busiestUs }) => busiestUs),
+        cost(label('CPU of all nodes per call'), 'µs', ({ allUs }) => allUs),
+      ]);
     };
     return {
       rows: [
@@ -141,54 +104,6 @@ export function sessionRows(
     };
   }, folder);
 }
-
-/** Writes a CPU profile of each process, for each kind of work. */
-async function writeProfiles(
-  folder: string,
-  contenders: Readonly<Record<ContenderName, Contender>>,
-  run: (contender: Contender) => Promise<unknown>,
-): Promise<void> {
-  await mkdir(folder, { recursive: true });
-  for (const name of contenderNames) {
-    const { nodes } = contenders[name];
-    await Promise.all(nodes.map((node) => node.call('startProfile')));
-    await run(contenders[name]);
-    await Promise.all(
-      nodes.map((node) => node.call('stopProfile', join(folder, `${name}-${node.name}.cpuprofile`))),
-    );
-  }
-}
-
-const usedUs = (nodes: readonly Remote[]): Promise<number[]> =>
-  Promise.all(nodes.map((node) => node.call<number>('cpuUs')));
-
-/** Starts voters with durable logs. */
-export async function startManagers(
-  nodes: readonly Remote[],
-  clusterName: string,
-  folder: string,
-  settings: Pick<ManagerOrder['options'], 'raft'> = {},
-  credentials = new Credentials(clusterName),
-): Promise<readonly Remote[]> {
-  const voters = nodes.map(({ name }) => name);
-  const seeds: string[] = [];
-  for (const node of nodes) {
-    const options = {
-      ...(await credentials.node(node.name)),
-      voters,
-      dataDir: join(folder, node.name),
-      ...settings,
-    };
-    const order: ManagerOrder = { options, seeds };
-    seeds.push(await node.call<string>('startManager', order));
-  }
-  await Promise.all(nodes.map((node) => node.call('waitForLeader')));
-  return nodes;
-}
-
-const serveSessions = async (nodes: readonly Remote[]): Promise<void> => {
-  await Promise.all(nodes.map((node) => node.call('serve')));
-};
 
 /** Starts a transport that sends requests, and one that echoes them. */
 async function startPlain(nodes: readonly Remote[]): Promise<readonly Remote[]> {

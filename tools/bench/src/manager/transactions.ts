@@ -1,17 +1,11 @@
-/** Transactions over two shards, interleaved with single writes to one of them on the same cluster. */
+/** Transactions over two shards, interleaved with single writes to one of them on the same cluster. Each client has its own counters. */
 import type { ClusterNetworkManager } from '@cluster/manager/node';
-import type { BenchRow, Expectation } from '../result.ts';
-import { pairedRatio, summarize } from '../statistics.ts';
+import { closedLoop, inRounds, type Say, sayRates } from '../measure.ts';
+import { type BenchRow, clientsOf, comparedRows, cost, type Measured, rate } from '../result.ts';
+import { sum } from '../statistics.ts';
 import { startManagers } from './cluster.ts';
 import { countersDatabase } from './counters-database.ts';
-
-export interface TransactionsBenchOptions {
-  readonly rounds: number;
-  /** Concurrent callers; each has its own counters. */
-  readonly clients: readonly number[];
-  readonly runMs: number;
-  readonly folder: string;
-}
+import type { ManagerBenchOptions } from './options.ts';
 
 interface Sample {
   readonly perSecond: number;
@@ -26,9 +20,9 @@ const shards = [
 const timeoutMs = 30_000;
 
 export async function transactionRows(
-  { rounds, clients, runMs, folder }: TransactionsBenchOptions,
-  say: (line: string) => void,
-): Promise<{ readonly rows: readonly BenchRow[]; readonly expectations: readonly Expectation[] }> {
+  { rounds, clients, runMs, folder }: ManagerBenchOptions,
+  say: Say,
+): Promise<Measured> {
   const databases = () => ({ shards: shards.map((shard) => ({ ...shard, database: countersDatabase() })) });
   await using cluster = await startManagers(folder, databases);
   const { nodes, flushes } = cluster;
@@ -48,52 +42,26 @@ export async function transactionRows(
     transactions++;
   };
   const run = async (work: typeof write, count: number): Promise<Sample> => {
-    const startMs = performance.now();
     const before = flushes();
-    let done = 0;
-    const client = async (_: unknown, i: number): Promise<void> => {
-      const node = nodes[i % nodes.length] as ClusterNetworkManager;
-      while (performance.now() - startMs < runMs) {
-        await work(node, i);
-        done++;
-      }
-    };
-    await Promise.all(Array.from({ length: count }, client));
-    const perSecond = (done * 1000) / (performance.now() - startMs);
-    return { perSecond, flushes: (flushes() - before) / nodes.length / Math.max(1, done) };
+    const nodeOf = (client: number): ClusterNetworkManager =>
+      nodes[client % nodes.length] as ClusterNetworkManager;
+    const { done, perSecond } = await closedLoop(count, runMs, (client) => work(nodeOf(client), client));
+    return { perSecond, flushes: (flushes() - before) / nodes.length / done };
   };
   await run(move, 2);
   const rows: BenchRow[] = [];
   for (const count of clients) {
-    const [ours, limit]: [Sample[], Sample[]] = [[], []];
-    for (let round = 0; round < rounds; round++) {
-      limit.push(await run(write, count));
-      ours.push(await run(move, count));
-      say(
-        `transactions, ${count} at once, round ${round + 1}: ${(ours.at(-1)?.perSecond ?? 0).toFixed(0)}/s`,
-      );
-    }
-    const who = `${count} ${count === 1 ? 'client' : 'clients'}`;
+    const who = clientsOf(count);
+    const runOne = (name: string): Promise<Sample> => run(name === 'ours' ? move : write, count);
+    const samples = await inRounds(['writes', 'ours'], rounds, runOne, sayRates(say, `transactions, ${who}`));
     rows.push(
-      row(
-        `transactions over two shards, ${who}; baseline: single writes`,
-        '/s',
-        true,
-        ours,
-        limit,
-        ({ perSecond }) => perSecond,
-      ),
-      row(
-        `flushes per node and transaction, ${who}`,
-        'flushes',
-        false,
-        ours,
-        limit,
-        (sample) => sample.flushes,
-      ),
+      ...comparedRows(samples, 'writes', [
+        rate(`transactions over two shards, ${who}; baseline: single writes`, '/s', (one) => one.perSecond),
+        cost(`flushes per node and transaction, ${who}`, 'flushes', (one) => one.flushes),
+      ]),
     );
   }
-  const sum = async (group: number): Promise<number> => {
+  const movedIn = async (group: number): Promise<number> => {
     const values = Array.from({ length: Math.max(...clients, 2) }, async (_, i) => {
       const { rows: found } = await (nodes[0] as ClusterNetworkManager).read(`GET moved${i}`, {
         group,
@@ -101,9 +69,9 @@ export async function transactionRows(
       });
       return Number(found[0]?.[0]);
     });
-    return (await Promise.all(values)).reduce((a, b) => a + b, 0);
+    return sum(await Promise.all(values));
   };
-  const [left, right] = [await sum(3), await sum(4)];
+  const [left, right] = [await movedIn(3), await movedIn(4)];
   return {
     rows,
     expectations: [
@@ -112,28 +80,5 @@ export async function transactionRows(
         held: left === transactions && right === -transactions,
       },
     ],
-  };
-}
-
-function row(
-  name: string,
-  unit: string,
-  higherIsBetter: boolean,
-  ours: readonly Sample[],
-  limit: readonly Sample[],
-  read: (sample: Sample) => number,
-): BenchRow {
-  const ratio = pairedRatio(ours.map(read), limit.map(read), higherIsBetter);
-  const { median, spread } = summarize(ours.map(read));
-  return {
-    case: name,
-    unit,
-    higherIsBetter,
-    ours: median,
-    limit: summarize(limit.map(read)).median,
-    peers: {},
-    ratioToLimit: ratio.median,
-    ratioInterval: ratio.interval,
-    spread,
   };
 }

@@ -1,5 +1,8 @@
 /** Calls to a process that this one has started, over its IPC channel. */
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Child } from '@cluster/programs';
+import { sum } from '../statistics.ts';
 import { startProfile, stopProfile } from './profile.ts';
 
 interface Call {
@@ -45,15 +48,6 @@ export class Remote {
     });
   }
 
-  /** Runs something while this process writes a CPU profile of itself; without a file it just runs. */
-  async profiled<T>(file: string | null, run: () => Promise<T>): Promise<T> {
-    if (file === null) return await run();
-    await this.call('startProfile');
-    const result = await run();
-    await this.call('stopProfile', file);
-    return result;
-  }
-
   get pid(): number {
     return this.#child.pid;
   }
@@ -76,12 +70,43 @@ export class Remote {
   }
 }
 
+export const callAll = <T>(remotes: Iterable<Remote>, method: string, argument?: unknown): Promise<T[]> =>
+  Promise.all(Array.from(remotes, (remote) => remote.call<T>(method, argument)));
+
+/** The sum of a figure that each process reports, such as `cpuUs`. */
+export const totalOf = async (remotes: Iterable<Remote>, method: string): Promise<number> =>
+  sum(await callAll<number>(remotes, method));
+
+/** Ends our processes or those of a peer. */
+export async function killAll(
+  processes: Iterable<{ kill(signal: 'SIGKILL'): Promise<void> }>,
+): Promise<void> {
+  await Promise.all(Array.from(processes, (one) => one.kill('SIGKILL')));
+}
+
+/** Runs something while each process writes a CPU profile to `<directory>/<label>-<its name>.cpuprofile`; without a directory it just runs. */
+export async function profiled<T>(
+  remotes: readonly Remote[],
+  directory: string | undefined,
+  label: string,
+  run: () => Promise<T>,
+): Promise<T> {
+  if (directory === undefined) return await run();
+  await callAll(remotes, 'startProfile');
+  const result = await run();
+  await mkdir(directory, { recursive: true });
+  for (const remote of remotes)
+    await remote.call('stopProfile', join(directory, `${label}-${remote.name}.cpuprofile`));
+  return result;
+}
+
 export type Methods = Readonly<Record<string, (argument: never) => unknown>>;
 
-/** Methods that every process serves. `cpuUs`: its CPU time so far. */
+/** Methods that every process serves. `cpuUs`: its CPU time so far. `rss`: its resident memory, in bytes. */
 const common: Methods = {
   startProfile,
   stopProfile,
+  rss: (): number => process.memoryUsage.rss(),
   cpuUs: (): number => {
     const { user, system } = process.cpuUsage();
     return user + system;

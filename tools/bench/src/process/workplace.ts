@@ -1,28 +1,36 @@
 /** A benchmark's temporary directory and child processes. Both are removed at the end, also after Ctrl-C. */
+import { mkdir } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import {
+  bundle,
+  bundleWithSql,
   hasCommand,
   interruptedCode,
+  type OtherCheckout,
   type RunContext,
   type Supervisor,
   withRunContext,
 } from '@cluster/programs';
 import { Remote } from './remote.ts';
 
-export interface StartOptions {
-  /** The core to pin it to; null: not pinned. */
-  readonly core: number | null;
-  readonly nodeFlags?: readonly string[];
-  readonly env?: Readonly<Record<string, string>>;
+interface Placement {
+  /** The core to pin it to. Default: not pinned. */
+  readonly core?: number;
   /** A wrapper command, e.g. to enter a network namespace; it must exec the program. */
-  readonly prefix?: readonly string[];
+  readonly prefix?: readonly string[] | undefined;
 }
 
-export interface ForeignOptions {
-  readonly prefix?: readonly string[];
-  /** The core to pin it to; null: not pinned. */
-  readonly core?: number | null;
+export interface StartOptions extends Placement {
+  readonly args?: readonly string[];
+  readonly nodeFlags?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+export interface ForeignOptions extends Placement {
   /** Receives each line of its standard output. */
   readonly onLine?: (line: string) => void;
+  /** Called when it exits unexpectedly. Default: the error is thrown, and ends this process. */
+  readonly onDeath?: (error: Error) => void;
 }
 
 /** A process that is not ours: etcd, nats-server. */
@@ -33,12 +41,16 @@ export interface Foreign {
 
 export class Workplace {
   readonly folder: string;
+  /** Adds a synchronous step to the cleanup, which runs after the child processes have been killed. */
+  readonly defer: RunContext['defer'];
   readonly #supervisor: Supervisor;
   /** Pinning each process to a core needs two cores and taskset. */
   readonly #canPin = hasCommand('taskset', '-c', '0,1', 'true');
+  #directories = 0;
 
-  private constructor({ folder, processes, signal }: RunContext) {
+  private constructor({ folder, processes, signal, defer }: RunContext) {
     this.folder = folder;
+    this.defer = defer;
     this.#supervisor = processes;
     signal.addEventListener('abort', () => process.exit(interruptedCode));
   }
@@ -52,31 +64,54 @@ export class Workplace {
     return this.#canPin;
   }
 
+  /** Creates a new directory. @param subdirectories are created in it, for the owner only. */
+  async directory(name: string, subdirectories: readonly string[] = []): Promise<string> {
+    const directory = join(this.folder, `${name}-${this.#directories++}`);
+    await mkdir(directory);
+    for (const one of subdirectories) await mkdir(join(directory, one), { mode: 0o700 });
+    return directory;
+  }
+
+  /**
+   * @param sources absolute, or relative to `tools/bench/src`.
+   * @returns the path of each bundled program.
+   */
+  async bundle<Name extends string>(
+    sources: Readonly<Record<Name, string>>,
+    {
+      packagesOf,
+      withSql = false,
+    }: { readonly packagesOf?: OtherCheckout | undefined; readonly withSql?: boolean } = {},
+  ): Promise<Readonly<Record<Name, string>>> {
+    const programs: Record<Name, string> = { ...sources };
+    for (const name in programs) programs[name] = resolve(import.meta.dirname, '..', sources[name]);
+    const options = { programs, packagesOf, outdir: await this.directory('programs') };
+    return withSql ? bundleWithSql(options) : bundle(options);
+  }
+
   /** Starts one of our programs, which serves calls over IPC. */
-  start(name: string, program: string, args: readonly string[], options: StartOptions): Remote {
-    const { core, nodeFlags = [], env, prefix = [] } = options;
+  start(name: string, program: string, options: StartOptions = {}): Remote {
+    const { args = [], nodeFlags = [], env } = options;
     return new Remote(
       this.#supervisor.startNode(name, [...nodeFlags, program, ...args], {
-        prefix: this.#pin(core, prefix),
+        prefix: this.#prefixOf(options),
         env,
         onLine: (line) => console.log(line),
       }),
     );
   }
 
-  /** Starts a third-party program. @param onDeath called when it exits unexpectedly. */
-  startForeign(
-    name: string,
-    command: string,
-    args: readonly string[],
-    onDeath: (error: Error) => void,
-    { prefix = [], core = null, onLine }: ForeignOptions = {},
-  ): Foreign {
-    const child = this.#supervisor.start(name, [command, ...args], {
-      prefix: this.#pin(core, prefix),
+  /** Starts a third-party program. */
+  startForeign(name: string, command: readonly string[], options: ForeignOptions = {}): Foreign {
+    const { onLine, onDeath } = options;
+    const child = this.#supervisor.start(name, command, {
+      prefix: this.#prefixOf(options),
       cwd: this.folder,
       onLine,
-      onFailure: (description) => onDeath(new Error(description)),
+      onFailure: (description) => {
+        if (onDeath === undefined) throw new Error(description);
+        onDeath(new Error(description));
+      },
     });
     return {
       pid: child.pid,
@@ -87,12 +122,7 @@ export class Workplace {
     };
   }
 
-  #pin(core: number | null, prefix: readonly string[]): readonly string[] {
-    return core === null || !this.#canPin ? prefix : ['taskset', '-c', String(core), ...prefix];
-  }
-
-  /** Resolves when all child processes have exited. The directory stays. */
-  killAll(): Promise<void> {
-    return this.#supervisor.killAll();
+  #prefixOf({ core, prefix = [] }: Placement): readonly string[] {
+    return core === undefined || !this.#canPin ? prefix : ['taskset', '-c', String(core), ...prefix];
   }
 }

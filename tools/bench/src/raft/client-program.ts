@@ -11,9 +11,8 @@ export interface RaftLoad {
   readonly kind: 'put' | 'read';
   readonly clients: number;
   readonly valueBytes: number;
-  /** Measurement starts after this time, and after `warmOperations` operations unless they take too long. */
-  readonly warmMs: number;
-  /** Default: 0. */
+  /** Measurement starts after this time, and after `warmOperations` operations unless they take too long. Default: 0. */
+  readonly warmMs?: number;
   readonly warmOperations?: number;
   readonly runMs: number;
   /** Default: 100. */
@@ -48,7 +47,7 @@ function run({
   clients,
   valueBytes,
   keysPerClient = usualKeys,
-  warmMs,
+  warmMs = 0,
   warmOperations = 0,
   runMs,
 }: RaftLoad): Promise<RaftLoadResult> {

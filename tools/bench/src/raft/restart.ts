@@ -3,47 +3,33 @@
  * fresh process.
  */
 import { join } from 'node:path';
+import type { Say } from '../measure.ts';
+import { profiled } from '../process/remote.ts';
 import type { Workplace } from '../process/workplace.ts';
-import type { BenchRow } from '../result.ts';
-import { summarize } from '../statistics.ts';
+import { type BenchRow, type Measured, medianRow } from '../result.ts';
 import type { Filling, Restarted } from './lone-program.ts';
-
-export interface RestartOptions {
-  readonly place: Workplace;
-  readonly program: string;
-  /** Where the log is. */
-  readonly dataDir: string;
-  readonly entries: number;
-  readonly valueBytes: number;
-  readonly trials: number;
-  readonly say: (line: string) => void;
-  /** Where CPU profiles of the starts go. */
-  readonly profile?: string | undefined;
-}
+import type { RaftBenchOptions } from './options.ts';
 
 // As many as share a flush when a server is busy.
 const clients = 64;
 
-export async function measureRestart({
-  place,
-  program,
-  dataDir,
-  entries,
-  valueBytes,
-  trials,
-  say,
-  profile,
-}: RestartOptions): Promise<readonly Restarted[]> {
-  const begin = (): ReturnType<Workplace['start']> => place.start('alone', program, [], { core: null });
+export async function measureRestart(
+  place: Workplace,
+  program: string,
+  { restart: entries, rounds: trials, valueBytes, profile }: RaftBenchOptions,
+  say: Say,
+): Promise<Measured> {
+  const dataDir = join(await place.directory('alone', ['log']), 'log');
   say(`restart: writing ${entries} entries`);
-  const filler = begin();
+  const filler = place.start('alone', program);
   await filler.call('fill', { dataDir, entries, valueBytes, clients } satisfies Filling);
   await filler.kill();
   const results: Restarted[] = [];
   for (let trial = 0; trial < trials; trial++) {
-    const starter = begin();
-    const file = profile === undefined ? null : join(profile, `raft-restart-${trial}.cpuprofile`);
-    const result = await starter.profiled(file, () => starter.call<Restarted>('restart', dataDir));
+    const starter = place.start('alone', program);
+    const result = await profiled([starter], profile, `raft-restart-${trial}`, () =>
+      starter.call<Restarted>('restart', dataDir),
+    );
     await starter.kill();
     if (result.entries < entries)
       throw new Error(`${entries} entries were acknowledged, and ${result.entries} came back`);
@@ -52,19 +38,16 @@ export async function measureRestart({
     );
     results.push(result);
   }
-  return results;
-}
-
-export function restartRows(results: readonly Restarted[], entries: number): BenchRow[] {
-  const row = (name: string, read: (result: Restarted) => number): BenchRow => {
-    const { median, spread } = summarize(results.map(read));
-    const common = { unit: 'ms', higherIsBetter: false, limit: null, peers: {}, ratioToLimit: null };
-    return { case: `restart with ${entries} entries, ${name}`, ours: median, spread, ...common };
+  const row = (name: string, figure: keyof Restarted): BenchRow => {
+    const times = results.map((result) => result[figure]);
+    return medianRow(`restart with ${entries} entries, ${name}`, 'ms', times);
   };
-  return [
-    row('log read', ({ startedMs }) => startedMs),
-    row('log read, CPU', ({ startedCpuMs }) => startedCpuMs),
-    row('leads, all applied', ({ servesMs }) => servesMs),
-    row('leads, all applied, CPU', ({ servesCpuMs }) => servesCpuMs),
-  ];
+  return {
+    rows: [
+      row('log read', 'startedMs'),
+      row('log read, CPU', 'startedCpuMs'),
+      row('leads, all applied', 'servesMs'),
+      row('leads, all applied, CPU', 'servesCpuMs'),
+    ],
+  };
 }

@@ -1,5 +1,14 @@
-import { type BenchRow, type Expectation, pairedRow, plainRow } from '../result.ts';
-import { ascending, medianInterval, quantile, quartiles, summarize } from '../statistics.ts';
+import {
+  type BenchRow,
+  clientsOf,
+  comparedRows,
+  cost,
+  type Expectation,
+  type Figure,
+  plainRow,
+  rate,
+} from '../result.ts';
+import { ascending, quantile, summarize } from '../statistics.ts';
 import type { RaftLoadResult } from './client-program.ts';
 import { type PutPeerName, putPeerNames } from './peers/all.ts';
 
@@ -8,8 +17,8 @@ export interface RaftRunResult extends RaftLoadResult {
   readonly cpuUs: number;
 }
 
-/** `beside`: our servers from another checkout. */
-export type StoreName = 'ours' | 'bare' | 'etcd' | 'beside' | PutPeerName;
+/** `before`: our servers from another checkout. */
+export type StoreName = 'ours' | 'bare' | 'etcd' | 'before' | PutPeerName;
 
 /** By `store kind clients`, or `store first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
@@ -18,20 +27,14 @@ export type RaftSamples = Map<string, RaftRunResult[]>;
 export type Loss = 'killed' | 'silent';
 export type FailoverTimes = ReadonlyMap<Loss, ReadonlyMap<StoreName, readonly number[]>>;
 
-interface Figure {
-  readonly name: string;
-  readonly unit: string;
-  readonly higherIsBetter: boolean;
-  readonly read: (result: RaftRunResult) => number;
-}
+const throughput = (name: string, unit: string): Figure<RaftRunResult> =>
+  rate(name, `${unit}/s`, ({ perSecond }) => perSecond);
 
-const clientsOf = (count: number): string => `${count} ${count === 1 ? 'client' : 'clients'}`;
-
-const figures = (unit: string): readonly Figure[] => [
-  { name: '', unit: `${unit}/s`, higherIsBetter: true, read: ({ perSecond }) => perSecond },
-  { name: ', p50', unit: 'ms', higherIsBetter: false, read: ({ p50Ms }) => p50Ms },
-  { name: ', p99', unit: 'ms', higherIsBetter: false, read: ({ p99Ms }) => p99Ms },
-  { name: ', CPU of all servers', unit: 'µs', higherIsBetter: false, read: ({ cpuUs }) => cpuUs },
+const figures = (name: string, unit: string): readonly Figure<RaftRunResult>[] => [
+  throughput(name, unit),
+  cost(`${name}, p50`, 'ms', ({ p50Ms }) => p50Ms),
+  cost(`${name}, p99`, 'ms', ({ p99Ms }) => p99Ms),
+  cost(`${name}, CPU of all servers`, 'µs', ({ cpuUs }) => cpuUs),
 ];
 
 /**
@@ -44,26 +47,15 @@ export function loadRows(
   firstCase: string,
   limitName: StoreName,
 ): BenchRow[] {
-  const row = (what: string, key: string, figure: Figure): BenchRow => {
-    const { name, unit, higherIsBetter, read } = figure;
-    const of = (store: StoreName): number[] => (samples.get(`${store} ${key}`) ?? []).map(read);
-    const peers = (['etcd', ...putPeerNames] as const).filter((peer) => of(peer).length > 0);
-    return pairedRow({
-      case: what + name,
-      unit,
-      higherIsBetter,
-      ours: of('ours'),
-      limit: of(limitName),
-      peers: Object.fromEntries(peers.map((peer) => [peer, of(peer)])),
-      interval: limitName === 'beside' ? medianInterval : quartiles,
-    });
+  const stores = ['ours', limitName, 'etcd', ...putPeerNames];
+  const rows = (key: string, shown: readonly Figure<RaftRunResult>[]): BenchRow[] => {
+    const byStore = Object.fromEntries(stores.map((store) => [store, samples.get(`${store} ${key}`) ?? []]));
+    return comparedRows(byStore, limitName, shown);
   };
   const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] =>
-    clients.flatMap((count) =>
-      figures(`${kind}s`).map((figure) => row(`${what}, ${clientsOf(count)}`, `${kind} ${count}`, figure)),
-    );
-  const rate = figures('puts')[0] as Figure;
-  return [...rowsOf('put', 'puts'), row(firstCase, 'first', rate), ...rowsOf('read', 'linearizable reads')];
+    clients.flatMap((count) => rows(`${kind} ${count}`, figures(`${what}, ${clientsOf(count)}`, `${kind}s`)));
+  const first = rows('first', [throughput(firstCase, 'puts')]);
+  return [...rowsOf('put', 'puts'), ...first, ...rowsOf('read', 'linearizable reads')];
 }
 
 /** Applies only to ours, not to the other contenders. */

@@ -4,6 +4,7 @@ import type { Raft, RaftChannel, RaftStatus } from '@cluster/raft';
 import { startTransport } from '@cluster/transport/node';
 import type { Transport } from '@cluster/transport';
 import type { Address } from '@cluster/core';
+import { closedLoop } from '../measure.ts';
 import { serveParent } from '../process/remote.ts';
 import type { Place } from '../transport/contender.ts';
 import { KeyValues } from './key-value.ts';
@@ -19,11 +20,6 @@ export interface JoinOptions {
   readonly dataDir: string;
   /** Overrides of the defaults. */
   readonly settings: Readonly<Record<string, number>>;
-}
-
-export interface ProposeOrder {
-  readonly inFlight: number;
-  readonly runMs: number;
 }
 
 const commandBytes = 100;
@@ -69,19 +65,8 @@ serveParent({
     transport.handle(requestTypes.put, put);
     transport.handle(requestTypes.read, read);
   },
-  /** Writes from this process, without clients. @returns writes per second. */
-  propose: async ({ inFlight, runMs }: ProposeOrder): Promise<number> => {
-    const startMs = performance.now();
-    let done = 0;
-    const client = async (): Promise<void> => {
-      do {
-        await raft.propose(new Uint8Array(commandBytes));
-        done++;
-      } while (performance.now() - startMs < runMs);
-    };
-    await Promise.all(Array.from({ length: inFlight }, client));
-    return (done * 1000) / (performance.now() - startMs);
-  },
+  /** Writes from this process, without clients. */
+  propose: ({ inFlight, runMs }: { readonly inFlight: number; readonly runMs: number }) =>
+    closedLoop(inFlight, runMs, () => raft.propose(new Uint8Array(commandBytes))),
   status: (): RaftStatus => raft.status(),
-  memory: (): number => process.memoryUsage.rss(),
 });

@@ -1,64 +1,51 @@
 /** Sustained full load without faults: no election may start, however busy the CPUs are. */
-import { type BenchRow, type Expectation, plainRow } from '../result.ts';
-import { summarize } from '../statistics.ts';
+import type { Say } from '../measure.ts';
+import { type Measured, medianRow, plainRow } from '../result.ts';
 import type { RaftLoadResult } from './client-program.ts';
-
-export interface SteadyRun {
-  readonly minutes: number;
-  readonly clients: number;
-  readonly termBefore: number;
-  readonly termAfter: number;
-  readonly slices: readonly RaftLoadResult[];
-}
-
-export interface SteadyOptions {
-  readonly minutes: number;
-  readonly clients: number;
-  readonly load: (runMs: number) => Promise<RaftLoadResult>;
-  /** The highest term that any server has seen: each election starts a new one. */
-  readonly term: () => Promise<number>;
-  readonly say: (line: string) => void;
-}
+import type { RaftClient } from './client.ts';
+import type { OurCluster } from './clusters.ts';
+import type { RaftBenchOptions } from './options.ts';
 
 const sliceMs = 20_000;
 
-export async function keepLoaded({ minutes, clients, load, term, say }: SteadyOptions): Promise<SteadyRun> {
-  const termBefore = await term();
+export async function measureSteady(
+  cluster: OurCluster,
+  client: RaftClient,
+  options: RaftBenchOptions,
+  say: Say,
+): Promise<Measured> {
+  const { steady: minutes, valueBytes, warmMs } = options;
+  const clients = Math.max(...options.clients);
+  const load = {
+    store: 'ours',
+    server: await cluster.leader(),
+    kind: 'put',
+    clients,
+    valueBytes,
+    warmMs,
+  } as const;
+  const termBefore = await cluster.term();
   const slices: RaftLoadResult[] = [];
   for (let leftMs = minutes * 60_000; leftMs > 0; leftMs -= sliceMs) {
-    const slice = await load(Math.min(leftMs, sliceMs));
+    const slice = await client.run({ ...load, runMs: Math.min(leftMs, sliceMs) });
     slices.push(slice);
     say(
-      `${Math.round(leftMs / 1000)} s of full load left: ${Math.round(slice.perSecond)} puts/s, term ${await term()}`,
+      `${Math.round(leftMs / 1000)} s of full load left: ${Math.round(slice.perSecond)} puts/s, term ${await cluster.term()}`,
     );
   }
-  return { minutes, clients, termBefore, termAfter: await term(), slices };
-}
-
-export function steadyRows({ minutes, clients, termBefore, termAfter, slices }: SteadyRun): BenchRow[] {
-  const row = (name: string, unit: string, higherIsBetter: boolean, values: readonly number[]): BenchRow => {
-    const { median, spread } = summarize(values);
-    const what = `${minutes} min of puts, ${clients} clients${name}`;
-    return plainRow(what, unit, median, { higherIsBetter, spread });
+  // Each election starts a new term.
+  const elections = (await cluster.term()) - termBefore;
+  const name = `${minutes} min of puts, ${clients} clients`;
+  const all = (figure: keyof RaftLoadResult): number[] => slices.map((slice) => slice[figure]);
+  return {
+    rows: [
+      medianRow(name, 'puts/s', all('perSecond'), { higherIsBetter: true }),
+      medianRow(`${name}, p99`, 'ms', all('p99Ms')),
+      plainRow(`${name}, elections`, 'elections', elections),
+    ],
+    expectations: [
+      { what: 'no election under full load', held: elections === 0 },
+      { what: 'every put was accepted', held: slices.every(({ failed }) => failed === 0) },
+    ],
   };
-  return [
-    row(
-      '',
-      'puts/s',
-      true,
-      slices.map(({ perSecond }) => perSecond),
-    ),
-    row(
-      ', p99',
-      'ms',
-      false,
-      slices.map(({ p99Ms }) => p99Ms),
-    ),
-    row(', elections', 'elections', false, [termAfter - termBefore]),
-  ];
 }
-
-export const steadyExpectations = ({ termBefore, termAfter, slices }: SteadyRun): Expectation[] => [
-  { what: 'no election under full load', held: termAfter === termBefore },
-  { what: 'every put was accepted', held: slices.every(({ failed }) => failed === 0) },
-];

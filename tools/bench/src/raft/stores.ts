@@ -98,7 +98,7 @@ async function openEtcd({ servers }: StoreOptions): Promise<Store> {
   };
 }
 
-async function openBare({ kind, place, servers }: StoreOptions): Promise<Store> {
+async function openBare({ place, servers }: StoreOptions): Promise<Store> {
   const waiting = new Map<number, Done>();
   const [address] = Object.values(servers) as [Address];
   const link = await rawTls.connect(place, address, (bytes) => {
@@ -109,8 +109,7 @@ async function openBare({ kind, place, servers }: StoreOptions): Promise<Store> 
   let ids = 0;
   return {
     put: (_server, key, value, done) => {
-      if (kind === 'bare') waiting.set(++ids, done);
-      else void tell(done, new Promise((resolve) => void waiting.set(++ids, resolve)));
+      waiting.set(++ids, done);
       const put = putCommand(key, value, bareHeadBytes);
       put.writeUInt32LE(ids, 0);
       put.writeUInt32LE(put.length - bareHeadBytes, 4);

@@ -4,13 +4,12 @@
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { bundleWithSql, freePorts, hasCommand } from '@cluster/programs';
-import { Credentials } from '@cluster/programs/cluster';
-import { startManagers } from '../manager/sessions.ts';
-import { inTurn } from '../measure.ts';
-import type { Remote } from '../process/remote.ts';
+import { freePorts, hasCommand } from '@cluster/programs';
+import { startManagerProcesses } from '../manager/processes.ts';
+import { inRounds, type Say } from '../measure.ts';
+import { callAll, type Remote } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
-import { type BenchResult, type BenchRow, pairedRow } from '../result.ts';
+import { type BenchResult, comparedRows, cost } from '../result.ts';
 import type { LoadOrder, LoadRun } from './client-program.ts';
 
 export interface RoutingBenchOptions extends LoadOrder {
@@ -22,52 +21,33 @@ export interface RoutingBenchOptions extends LoadOrder {
 export const routingDefaults: RoutingBenchOptions = { rounds: 3, runMs: 4000, perSecond: 300, stallMs: 30 };
 export const routingQuick: RoutingBenchOptions = { ...routingDefaults, rounds: 1, runMs: 500 };
 
-const clusterName = 'routing';
 const haproxy = 'HAProxy leastconn';
 
-export async function benchRouting(
-  options: RoutingBenchOptions,
-  say: (line: string) => void = () => undefined,
-): Promise<BenchResult> {
+export async function benchRouting(options: RoutingBenchOptions, say: Say): Promise<BenchResult> {
   const { rounds, runMs, perSecond, stallMs } = options;
   const hasHaproxy = hasCommand('haproxy', '-v');
   return Workplace.use(async (place) => {
-    const programs = await bundleWithSql({
-      outdir: join(place.folder, 'programs'),
-      programs: {
-        node: join(import.meta.dirname, '../sql/node-program.ts'),
-        client: join(import.meta.dirname, 'client-program.ts'),
-      },
-    });
-    const credentials = new Credentials(clusterName);
-    const nodes = ['n1', 'n2', 'n3'].map((id) => place.start(id, programs.node, [], { core: null }));
-    await startManagers(nodes, clusterName, place.folder, {}, credentials);
-    const leaderId = await (nodes[0] as Remote).call<string>('waitForLeader');
-    const follower = nodes.find(({ name }) => name !== leaderId) as Remote;
-    const askAll = (method: string, argument?: unknown): Promise<string[]> =>
-      Promise.all(nodes.map((node) => node.call<string>(method, argument)));
+    const sources = { node: 'sql/node-program.ts', client: 'routing/client-program.ts' };
+    const programs = await place.bundle(sources, { withSql: true });
+    const { nodes, leader, credentials } = await startManagerProcesses(place, programs.node);
+    const follower = nodes.find((node) => node !== leader) as Remote;
     await follower.call('query', 'CREATE TABLE squares (id INTEGER PRIMARY KEY, square INTEGER)');
     await follower.call(
       'query',
       `INSERT INTO squares SELECT key, key * key FROM json_each('[${Array(1000).fill(0).join()}]')`,
     );
     // Every replica has the rows before the stale reads begin.
-    await askAll('query', 'SELECT count(*) FROM squares');
-    const [urls, seeds] = [await askAll('serve', { consistency: 'stale' }), await askAll('transportAddress')];
+    await callAll(nodes, 'query', 'SELECT count(*) FROM squares');
+    const urls = await callAll<string>(nodes, 'serve', { consistency: 'stale' });
+    const seeds = await callAll<string>(nodes, 'transportAddress');
 
-    const clients: Remote[] = [];
+    const clients = new Map<string, Remote>();
     const startClient = (name: string, method: string, argument: unknown): Promise<void> => {
-      const client = place.start(name, programs.client, [], { core: null });
-      clients.push(client);
+      const client = place.start(name, programs.client);
+      clients.set(name, client);
       return client.call(method, argument);
     };
-    const proxyFailures: Error[] = [];
-    if (hasHaproxy)
-      await startClient(
-        haproxy,
-        'useHttp',
-        await startHaproxy(place, urls, (error) => proxyFailures.push(error)),
-      );
+    if (hasHaproxy) await startClient(haproxy, 'useHttp', await startHaproxy(place, urls));
     for (const strategy of ['adaptive', 'round-robin']) {
       await startClient(strategy, 'connect', {
         ...(await credentials.client(strategy)),
@@ -78,23 +58,23 @@ export async function benchRouting(
 
     await follower.call('slowDown', stallMs);
     // The warm-up compiles the hot code, and lets the clients find the slow node.
-    await Promise.all(clients.map((client) => client.call('run', { perSecond, runMs })));
-    const runs = new Map(clients.map(({ name }) => [name, [] as LoadRun[]]));
-    for (let round = 0; round < rounds; round++) {
-      for (const client of inTurn(clients, round)) {
-        const run = await client.call<LoadRun>('run', { perSecond, runMs });
-        runs.get(client.name)?.push(run);
-        say(`round ${round + 1}, ${client.name}: p99 ${run.p99Ms.toFixed(1)} ms, ${run.failed} failed`);
-      }
-    }
-    if (proxyFailures.length > 0) throw proxyFailures[0] as Error;
+    await callAll(clients.values(), 'run', { perSecond, runMs });
+    const runs = await inRounds([...clients.keys()], rounds, async (name) => {
+      const run = await (clients.get(name) as Remote).call<LoadRun>('run', { perSecond, runMs });
+      say(`${name}: p99 ${run.p99Ms.toFixed(1)} ms, ${run.failed} failed`);
+      return run;
+    });
+    const { adaptive: ours = [], ...others } = runs;
     return {
       name: 'routing',
       config: { ...options, nodes: nodes.length },
       limitName: 'round-robin',
-      rows: [rowOf('p99', 'p99Ms', runs), rowOf('median', 'p50Ms', runs)],
+      rows: comparedRows({ ours, ...others }, 'round-robin', [
+        cost('read with one slow node of three, p99', 'ms', ({ p99Ms }) => p99Ms),
+        cost('read with one slow node of three, median', 'ms', ({ p50Ms }) => p50Ms),
+      ]),
       notes: hasHaproxy ? [] : ['HAProxy is not installed, and was skipped.'],
-      expectations: [...runs].map(([name, all]) => ({
+      expectations: Object.entries(runs).map(([name, all]) => ({
         what: `every read through ${name} returned its row`,
         held: all.every(({ failed }) => failed === 0),
       })),
@@ -102,28 +82,8 @@ export async function benchRouting(
   });
 }
 
-function rowOf(
-  name: string,
-  figure: 'p50Ms' | 'p99Ms',
-  runs: ReadonlyMap<string, readonly LoadRun[]>,
-): BenchRow {
-  const valuesOf = (contender: string): number[] => runs.get(contender)?.map((run) => run[figure]) ?? [];
-  return pairedRow({
-    case: `read with one slow node of three, ${name}`,
-    unit: 'ms',
-    higherIsBetter: false,
-    ours: valuesOf('adaptive'),
-    limit: valuesOf('round-robin'),
-    peers: runs.has(haproxy) ? { [haproxy]: valuesOf(haproxy) } : {},
-  });
-}
-
 /** Balances each request separately, over persistent connections. @returns its address. */
-async function startHaproxy(
-  place: Workplace,
-  nodes: readonly string[],
-  onDeath: (error: Error) => void,
-): Promise<string> {
+async function startHaproxy(place: Workplace, nodes: readonly string[]): Promise<string> {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const config = [
     'global',
@@ -138,6 +98,6 @@ async function startHaproxy(
   ];
   const file = join(place.folder, 'haproxy.cfg');
   await writeFile(file, `${config.join('\n')}\n`);
-  place.startForeign('haproxy', 'haproxy', ['-db', '-f', file], onDeath);
+  place.startForeign('haproxy', ['haproxy', '-db', '-f', file]);
   return address;
 }

@@ -3,8 +3,16 @@
  * deaths, so they are the same on any machine.
  */
 import { parseSwimConfig } from '@cluster/swim';
-import { type BenchResult, type BenchRow, type Expectation, plainRow } from '../result.ts';
-import { quantile } from '../statistics.ts';
+import type { Say } from '../measure.ts';
+import {
+  type BenchResult,
+  type BenchRow,
+  combined,
+  type Expectation,
+  type Measured,
+  plainRow,
+} from '../result.ts';
+import { mean, quantile, sum } from '../statistics.ts';
 import {
   type Experiment,
   falsePositives,
@@ -77,45 +85,31 @@ const changesMin = 12;
 // What Lifeguard's authors found.
 const fewerTimes = 50;
 
-interface PoolFigures {
-  readonly size: number;
-  readonly expectedPeriods: number;
-  readonly meanPeriods: number;
-  /** Standard error of the mean, as a share of it. */
-  readonly error: number;
-  readonly packets: number;
-  /** 99th percentile, over all changes and members. */
-  readonly rounds: number;
-}
-
-export function benchSim(options: SimBenchOptions, say: (line: string) => void): BenchResult {
-  const figures = options.sizes.map((size) => {
+export function benchSim(options: SimBenchOptions, say: Say): BenchResult {
+  const pools = options.sizes.map((size) => {
     say(`${size} members`);
     return measurePool(size, options);
   });
-  const slow = options.slow === null ? null : measureSlow(options.slow, say);
-  const halfCut = measureHalfCut(options, say);
+  const parts: Measured[] = [...pools];
+  if (pools.length > 0) {
+    const packets = pools.map((pool) => pool.packets);
+    const what = 'a member of a large pool sends no more packets per period than one of a small pool';
+    const held = Math.max(...packets) <= Math.min(...packets) * (1 + packetsTolerance);
+    parts.push({ rows: [], expectations: [{ what, held }] });
+  }
+  if (options.slow !== null) parts.push(measureSlow(options.slow, say));
+  parts.push(measureHalfCut(options, say));
   return {
     name: 'sim',
     config: { ...options, network: 'one-way delay 1 ms on average, nothing lost', swim: 'defaults' },
-    rows: [...figures.flatMap(rowsOf), ...(slow?.rows ?? []), ...halfCut.rows],
+    ...combined(parts),
     notes: [
       `baseline: derived for this schedule of probes; e/(e - 1): the mean time to the first detection by the paper, which counts from the choice of the dead member and not from its death.`,
-    ],
-    expectations: [
-      ...(figures.length === 0 ? [] : expectationsOf(figures)),
-      ...(slow?.expectations ?? []),
-      ...halfCut.expectations,
     ],
   };
 }
 
-interface Measured {
-  readonly rows: readonly BenchRow[];
-  readonly expectations: readonly Expectation[];
-}
-
-function measureSlow(slow: Experiment, say: (line: string) => void): Measured {
+function measureSlow(slow: Experiment, say: Say): Measured {
   const deaths = Object.fromEntries(
     (Object.keys(variants) as Variant[]).map((variant) => {
       say(`slow members: ${variant}`);
@@ -144,8 +138,7 @@ const lifeguardExpectation = ({ SWIM, Lifeguard }: Deaths): Expectation => ({
   held: SWIM.atHealthy >= fewerTimes && Lifeguard.atHealthy <= SWIM.atHealthy / fewerTimes,
 });
 
-function measureHalfCut({ seed, halfCut }: SimBenchOptions, say: (line: string) => void): Measured {
-  const common = { higherIsBetter: false, limit: null, ratioToLimit: null, spread: 0 };
+function measureHalfCut({ seed, halfCut }: SimBenchOptions, say: Say): Measured {
   const rows: BenchRow[] = [];
   const expectations: Expectation[] = [];
   for (const size of halfCut.troubles.length === 0 ? [] : halfCut.sizes) {
@@ -155,7 +148,7 @@ function measureHalfCut({ seed, halfCut }: SimBenchOptions, say: (line: string) 
         wrongDeaths(seed, size, halfCut, trouble, config);
       const [ours, memberlist] = [count(rules.ours), count(rules.memberlist)];
       const what = `${troubledOf(size, halfCut)} of ${size} asymmetrically partitioned (${trouble}): healthy ones declared dead`;
-      rows.push({ ...common, case: what, unit: 'deaths told', ours, peers: { memberlist } });
+      rows.push(plainRow(what, 'deaths told', ours, { peers: { memberlist } }));
       return ours;
     });
     expectations.push({
@@ -170,7 +163,7 @@ function measureHalfCut({ seed, halfCut }: SimBenchOptions, say: (line: string) 
     meanBurialSeconds(seed, size, halfCut.deaths, config);
   const [ours, atOnce] = [seconds({}), seconds({ deathNeedsSuspicion: false })];
   const peers = { 'deaths believed at once': atOnce };
-  rows.push({ ...common, case: `${size} members: failure detected by all, mean`, unit: 's', ours, peers });
+  rows.push(plainRow(`${size} members: failure detected by all, mean`, 's', ours, { peers }));
   expectations.push({
     what: `of ${size} members, a real death is known to all as soon as if each were believed at once, within ${burialTolerance * 100}%`,
     held: ours <= atOnce * (1 + burialTolerance),
@@ -178,7 +171,10 @@ function measureHalfCut({ seed, halfCut }: SimBenchOptions, say: (line: string) 
   return { rows, expectations };
 }
 
-function measurePool(size: number, { seed, kills, sightings }: SimBenchOptions): PoolFigures {
+function measurePool(
+  size: number,
+  { seed, kills, sightings }: SimBenchOptions,
+): Measured & { readonly packets: number } {
   const { probePeriodMs, gossipPeriodMs } = parseSwimConfig({ name: 'any' });
   // Pool formation is not measured here.
   const pool = new SwimPool({ seed, size, formed: true });
@@ -186,74 +182,34 @@ function measurePool(size: number, { seed, kills, sightings }: SimBenchOptions):
   const changes = Math.max(changesMin, Math.ceil(sightings / (size - 1)));
   const rounds = quantile(disseminations(pool, changes, gossipPeriodMs), 0.99);
   const periods = detections(pool, kills, probePeriodMs);
-  const meanPeriods = periods.reduce((sum, one) => sum + one, 0) / periods.length;
-  const variance = periods.reduce((sum, one) => sum + (one - meanPeriods) ** 2, 0) / (periods.length - 1);
-  const error = Math.sqrt(variance / periods.length) / meanPeriods;
+  const meanPeriods = mean(periods);
+  const variance = sum(periods.map((one) => (one - meanPeriods) ** 2)) / (periods.length - 1);
+  const standardError = Math.sqrt(variance / periods.length);
+  const expected = expectedPeriods(size, dyingTogether(size));
+  const roundsMax = 3 * Math.log2(size);
   return {
-    size,
-    expectedPeriods: expectedPeriods(size, dyingTogether(size)),
-    meanPeriods,
-    error,
     packets,
-    rounds,
-  };
-}
-
-const roundsMax = (size: number): number => 3 * Math.log2(size);
-
-function rowsOf({
-  size,
-  expectedPeriods: expected,
-  meanPeriods,
-  error,
-  packets,
-  rounds,
-}: PoolFigures): BenchRow[] {
-  const common = { higherIsBetter: false, limit: null, peers: {}, ratioToLimit: null, spread: 0 };
-  return [
-    {
-      ...common,
-      case: `${size} members: death to first suspicion, mean`,
-      unit: 'periods',
-      ours: meanPeriods,
-      limit: expected,
-      peers: { 'e/(e - 1)': paperPeriods },
-      ratioToLimit: expected / meanPeriods,
-      // Half of it is displayed, as the error of the mean.
-      spread: 2 * error,
-    },
-    {
-      ...common,
-      case: `${size} members: packets sent by a member`,
-      unit: 'packets per period',
-      ours: packets,
-    },
-    {
-      ...common,
-      case: `${size} members: a change known to all, 99th percentile`,
-      unit: 'gossip rounds',
-      ours: rounds,
-      peers: { '3 log2 n': roundsMax(size) },
-    },
-  ];
-}
-
-function expectationsOf(figures: readonly PoolFigures[]): Expectation[] {
-  const packets = figures.map((pool) => pool.packets);
-  return [
-    ...figures.flatMap(({ size, expectedPeriods: expected, meanPeriods, rounds }) => [
+    rows: [
+      plainRow(`${size} members: death to first suspicion, mean`, 'periods', meanPeriods, {
+        limit: expected,
+        peers: { 'e/(e - 1)': paperPeriods },
+        // Half of it is displayed, as the error of the mean.
+        spread: (2 * standardError) / meanPeriods,
+      }),
+      plainRow(`${size} members: packets sent by a member`, 'packets per period', packets),
+      plainRow(`${size} members: a change known to all, 99th percentile`, 'gossip rounds', rounds, {
+        peers: { '3 log2 n': roundsMax },
+      }),
+    ],
+    expectations: [
       {
         what: `of ${size} members, a death is suspected after the mean time derived, within ${detectionTolerance * 100}%`,
         held: Math.abs(meanPeriods / expected - 1) <= detectionTolerance,
       },
       {
         what: `of ${size} members, 99% hear of a change within 3 log2 n gossip rounds`,
-        held: rounds <= roundsMax(size),
+        held: rounds <= roundsMax,
       },
-    ]),
-    {
-      what: 'a member of a large pool sends no more packets per period than one of a small pool',
-      held: Math.max(...packets) <= Math.min(...packets) * (1 + packetsTolerance),
-    },
-  ];
+    ],
+  };
 }

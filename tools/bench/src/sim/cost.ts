@@ -7,8 +7,7 @@
  * with the square of the pool size and is most of the work of such a run.
  */
 import { availableParallelism } from 'node:os';
-import { fileURLToPath } from 'node:url';
-import { bundle } from '@cluster/programs';
+import type { Say } from '../measure.ts';
 import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, plainRow } from '../result.ts';
 import type { PoolCost, PoolRun } from './pool-program.ts';
@@ -61,10 +60,7 @@ const settleSeconds = 60;
 export const recordBytes = (size: number, held: readonly [number, number, number]): number =>
   (held[0] - 2 * held[1] + held[2]) / (2 * size * size);
 
-export async function benchSimCost(
-  options: SimCostOptions,
-  say: (line: string) => void,
-): Promise<BenchResult> {
+export async function benchSimCost(options: SimCostOptions, say: Say): Promise<BenchResult> {
   const { seed, long, formed, standing, recordSize } = options;
   const record = { formed: false, eventful: false, virtualSeconds: settleSeconds };
   const runs = {
@@ -76,19 +72,12 @@ export async function benchSimCost(
     thrice: { ...record, size: 3 * recordSize },
   };
   const costs = await Workplace.use(async (place) => {
-    const { pool } = await bundle({
-      programs: { pool: fileURLToPath(new URL('pool-program.ts', import.meta.url)) },
-      outdir: place.folder,
-    });
+    const { pool } = await place.bundle({ pool: 'sim/pool-program.ts' });
     const cost = async (run: Omit<PoolRun, 'seed'>): Promise<PoolCost> => {
       say(named(run));
       const nodeFlags = ['--expose-gc', `--max-old-space-size=${options.heapBytesMax / 1024 ** 2}`];
-      const process = place.start('pool', pool, [], { core: null, nodeFlags });
-      try {
-        return await process.call<PoolCost>('run', { seed, ...run } satisfies PoolRun);
-      } finally {
-        await process.kill();
-      }
+      const process = place.start('pool', pool, { nodeFlags });
+      return process.call<PoolCost>('run', { seed, ...run } satisfies PoolRun).finally(() => process.kill());
     };
     return {
       long: await cost(runs.long),

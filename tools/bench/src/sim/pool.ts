@@ -1,6 +1,6 @@
 /** A SWIM pool of any size in the simulator: members as shipped, over datagrams and streams, on a quiet network. */
 import { MetricsRegistry } from '@cluster/core';
-import { type NetworkOptions, type NodePorts, World } from '@cluster/sim';
+import { type NodePorts, World } from '@cluster/sim';
 import { type MemberHappening, parseSwimConfig } from '@cluster/swim';
 import { SwimEngine } from '@cluster/swim/internal';
 
@@ -12,7 +12,6 @@ export interface PoolOptions {
   readonly size: number;
   /** The members' configuration, apart from name and address. */
   readonly config?: Omit<Parameters<typeof parseSwimConfig>[0], 'name' | 'bind'>;
-  readonly network?: NetworkOptions;
   /**
    * All members know each other at the start, as in a converged pool. Default: false: members join through the first one, and have
    * yet to learn of each other.
@@ -33,7 +32,7 @@ export class SwimPool {
 
   constructor(options: PoolOptions) {
     this.#options = options;
-    this.world = new World({ seed: options.seed, network: options.network ?? {} });
+    this.world = new World({ seed: options.seed, network: {} });
     this.names = Array.from({ length: options.size }, (_, i) => `n${i + 1}`);
     const { formed = false } = options;
     for (const name of this.names) this.world.spawn(name, (ports) => this.#boot(ports, formed));

@@ -3,17 +3,25 @@
  * checkout. All of them flush each write to disk, and each node is a process of its own.
  */
 import { readFileSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { bundleWithSql, hasCommand, type OtherCheckout } from '@cluster/programs';
-import { startManagers } from '../manager/sessions.ts';
-import { inTurn } from '../measure.ts';
+import { hasCommand, type OtherCheckout } from '@cluster/programs';
+import { startManagerProcesses } from '../manager/processes.ts';
+import { inRounds, type Say, sayRates } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
-import type { Remote } from '../process/remote.ts';
+import { callAll, profiled, type Remote, totalOf } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
-import { type BenchResult, type BenchRow, pairedRow, slowerThanBefore } from '../result.ts';
-import { medianInterval, quartiles } from '../statistics.ts';
+import {
+  annotations,
+  type BenchResult,
+  type BenchRow,
+  clientsOf,
+  comparedRows,
+  cost,
+  type Figure,
+  rate,
+} from '../result.ts';
+import { sum } from '../statistics.ts';
 import { writeToDqlite } from './dqlite.ts';
 import type { SqlRun, SqlRunOrder, SqlWork } from './load.ts';
 import { findPostgres, startPostgres } from './postgres.ts';
@@ -21,7 +29,6 @@ import { findPostgres, startPostgres } from './postgres.ts';
 export interface SqlBenchOptions {
   readonly rounds: number;
   readonly runMs: number;
-  /** Some of {@link sqlCases}. */
   readonly cases: readonly string[];
   /** Numbers of clients, in place of those of each case. */
   readonly clients?: readonly number[];
@@ -66,8 +73,12 @@ const allCases: Readonly<Record<string, Case>> = {
   },
 };
 
-export const sqlCases: readonly string[] = Object.keys(allCases);
-export const sqlDefaults: SqlBenchOptions = { rounds: 5, runMs: 2000, cases: sqlCases, folder: tmpdir() };
+export const sqlDefaults: SqlBenchOptions = {
+  rounds: 5,
+  runMs: 2000,
+  cases: Object.keys(allCases),
+  folder: tmpdir(),
+};
 export const sqlQuick: SqlBenchOptions = { ...sqlDefaults, rounds: 1, runMs: 500 };
 
 const warmUpRuns = 10;
@@ -86,13 +97,9 @@ interface Sample extends Pick<SqlRun, 'perSecond'>, Partial<Pick<SqlRun, 'lateMs
 
 type Order = SqlRunOrder & Pick<Case, 'at'>;
 type Run = (order: Order) => Promise<Sample>;
-/** By contender, one for each round. */
-type Samples = Record<string, Sample[]>;
+type StartHttpClients = (url: string) => Promise<Remote>;
 
-export async function benchSql(
-  options: SqlBenchOptions,
-  say: (line: string) => void = () => undefined,
-): Promise<BenchResult> {
+export async function benchSql(options: SqlBenchOptions, say: Say): Promise<BenchResult> {
   const { runMs, folder, beside, profile } = options;
   const cases = Object.entries(allCases).flatMap(([name, one]) => (options.cases.includes(name) ? one : []));
   const isNeeded = (peer: string): boolean =>
@@ -103,35 +110,25 @@ export async function benchSql(
     postgresBin === null && isNeeded('PostgreSQL')
       ? ['PostgreSQL is skipped: `pg_config` names no installed server.']
       : [];
-  if (profile !== undefined) await mkdir(profile, { recursive: true });
+  const packagesOf = beside === undefined ? null : checkoutWithServer(beside);
   return Workplace.use(async (place) => {
-    const own = await bundleWithSql({
-      outdir: join(place.folder, 'programs'),
-      programs: { ...programs, client: clientProgram },
-    });
+    const node = 'sql/node-program.ts';
+    const own = await place.bundle({ node, client: 'sql/client-program.ts' }, { withSql: true });
+    const older = packagesOf && (await place.bundle({ node }, { withSql: true, packagesOf }));
     const startClients = async (method: string, url: string): Promise<Remote> => {
-      const clients = place.start('clients', own.client, [], { core: null });
+      const clients = place.start('clients', own.client);
       await clients.call(method, url);
       return clients;
     };
-    const startHttpClients = (url: string): Promise<Remote> => startClients('connectHttp', url);
-    const start = (name: string, bundled: Programs): Promise<Cluster> =>
-      startCluster(place, name, bundled, profile, startHttpClients);
-    const ours = await start('ours', own);
-    const older =
-      beside &&
-      (await bundleWithSql({
-        outdir: join(place.folder, 'before-programs'),
-        programs,
-        packagesOf: checkoutWithServer(beside),
-      }));
+    const startHttpClients: StartHttpClients = (url) => startClients('connectHttp', url);
+    const ours = await startCluster(place, 'ours', own.node, profile, startHttpClients);
     const postgres = postgresBin === null ? null : await startPostgres(place, postgresBin);
     try {
       const postgresClients = postgres && (await startClients('connectPostgres', postgres.url));
       const contenders: Readonly<Record<string, Run>> = {
         ours: ours.run,
         ...(older
-          ? { before: (await start('before', older)).run }
+          ? { before: (await startCluster(place, 'before', older.node, profile, startHttpClients)).run }
           : { SQLite: await startPlain(place, own.node, startHttpClients) }),
         ...(hasDqlite && {
           dqlite: async () => ({ perSecond: await writeToDqlite(place, valueBytes, runMs) }),
@@ -156,9 +153,8 @@ export async function benchSql(
         name: 'sql',
         config: { ...options, nodes: 3 },
         rows,
-        notes: beside === undefined ? notes : [...notes, slowerThanBefore(rows)],
         expectations: [{ what: 'the TPC-B balances agree on all nodes', held: await ours.isBalanced() }],
-        ...(beside !== undefined && { limitName: 'before' }),
+        ...annotations(rows, notes, beside),
       };
     } finally {
       await postgres?.stop();
@@ -180,72 +176,25 @@ async function compare(
   { title, work, at }: Case,
   clients: number,
   { rounds, runMs, beside }: SqlBenchOptions,
-  say: (line: string) => void,
+  say: Say,
 ): Promise<readonly BenchRow[]> {
-  const label = `${title}, ${clients === 1 ? '1 client' : `${clients} clients`}`;
+  const label = `${title}, ${clientsOf(clients)}`;
   const order: Order = { work, clients, runMs, ...(at && { at }) };
   const all = Object.keys(contenders).filter((name) => worksOf[name]?.includes(work) ?? true);
-  const samples: Samples = Object.fromEntries(all.map((name) => [name, []]));
-  // The first round warms up the processes.
-  for (let round = -1; round < rounds; round++) {
-    for (const name of inTurn(all, round + 1)) {
-      const result = await (contenders[name] as Run)(order);
-      if (round >= 0) samples[name]?.push(result);
-    }
-    const rates = all.map((name) => `${name} ${samples[name]?.at(-1)?.perSecond.toFixed(0)}/s`);
-    if (round >= 0) say(`${label}, round ${round + 1}: ${rates.join(', ')}`);
-  }
-  return rowsOf(label, work, samples, beside === undefined ? 'SQLite' : 'before');
+  const run = (name: string): Promise<Sample> => (contenders[name] as Run)(order);
+  // An extra round warms up the processes.
+  await inRounds(all, 1, run);
+  const samples = await inRounds(all, rounds, run, sayRates(say, label));
+  const figures: Figure<Sample>[] = [
+    rate(label, '/s', ({ perSecond }) => perSecond),
+    cost(`${label}, p50`, 'ms', ({ p50Ms }) => p50Ms),
+    cost(`${label}, p99`, 'ms', ({ p99Ms }) => p99Ms),
+    cost(`${label}, CPU of all nodes`, 'µs', ({ cpuUs }) => cpuUs),
+  ];
+  if (work === 'insert') figures.push(cost(`${label}, timers late, p99`, 'ms', ({ lateMs }) => lateMs));
+  if (work === 'transaction') figures.push(cost(`${label}, log entries`, 'each', ({ entries }) => entries));
+  return comparedRows(samples, beside === undefined ? 'SQLite' : 'before', figures);
 }
-
-interface Figure {
-  readonly name: string;
-  readonly unit: string;
-  readonly higherIsBetter: boolean;
-  /** The only work that has this figure. */
-  readonly only?: SqlWork;
-  readonly read: (sample: Sample) => number | undefined;
-}
-
-const figures: readonly Figure[] = [
-  { name: '', unit: '/s', higherIsBetter: true, read: ({ perSecond }) => perSecond },
-  { name: ', p50', unit: 'ms', higherIsBetter: false, read: ({ p50Ms }) => p50Ms },
-  { name: ', p99', unit: 'ms', higherIsBetter: false, read: ({ p99Ms }) => p99Ms },
-  { name: ', CPU of all nodes', unit: 'µs', higherIsBetter: false, read: ({ cpuUs }) => cpuUs },
-  {
-    name: ', timers late, p99',
-    unit: 'ms',
-    higherIsBetter: false,
-    read: ({ lateMs }) => lateMs,
-    only: 'insert',
-  },
-  {
-    name: ', log entries',
-    unit: 'each',
-    higherIsBetter: false,
-    read: ({ entries }) => entries,
-    only: 'transaction',
-  },
-];
-
-const rowsOf = (label: string, work: SqlWork, samples: Samples, limitName: string): readonly BenchRow[] =>
-  figures
-    .filter(({ only = work }) => only === work)
-    .map(({ name, read, unit, higherIsBetter }) => {
-      const { ours = [], [limitName]: limit = [], ...others } = samples;
-      const valuesOf = (runs: readonly Sample[]): number[] =>
-        runs.map(read).filter((value) => value !== undefined);
-      const peers = Object.entries(others).map(([peer, runs]) => [peer, valuesOf(runs)] as const);
-      return pairedRow({
-        case: label + name,
-        unit,
-        higherIsBetter,
-        ours: valuesOf(ours),
-        limit: valuesOf(limit),
-        peers: Object.fromEntries(peers.filter(([, values]) => values.length > 0)),
-        interval: limitName === 'before' ? medianInterval : quartiles,
-      });
-    });
 
 /** Divides the clients among some processes. */
 async function measured(
@@ -253,11 +202,8 @@ async function measured(
   at: readonly Remote[],
   order: SqlRunOrder,
 ): Promise<Required<Sample>> {
-  const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
-  const usedUs = async (): Promise<number> =>
-    sum(await Promise.all(nodes.map((node) => node.call<number>('cpuUs'))));
   const appliedIndex = (): Promise<number> => (nodes[0] as Remote).call<number>('appliedIndex');
-  const [beforeUs, indexBefore] = [await usedUs(), await appliedIndex()];
+  const [beforeUs, indexBefore] = [await totalOf(nodes, 'cpuUs'), await appliedIndex()];
   const runs = await Promise.all(
     at.slice(0, order.clients).map((one, place) =>
       one.call<SqlRun>('run', {
@@ -274,14 +220,10 @@ async function measured(
     lateMs: worst('lateMs'),
     p50Ms: worst('p50Ms'),
     p99Ms: worst('p99Ms'),
-    cpuUs: ((await usedUs()) - beforeUs) / done,
+    cpuUs: ((await totalOf(nodes, 'cpuUs')) - beforeUs) / done,
     entries: ((await appliedIndex()) - indexBefore) / done,
   };
 }
-
-const programs = { node: join(import.meta.dirname, 'node-program.ts') };
-const clientProgram = join(import.meta.dirname, 'client-program.ts');
-type Programs = Readonly<Record<'node', string>>;
 
 interface Cluster {
   readonly run: Run;
@@ -291,16 +233,11 @@ interface Cluster {
 async function startCluster(
   place: Workplace,
   name: string,
-  { node }: Programs,
+  program: string,
   profile: string | undefined,
-  startHttpClients: (url: string) => Promise<Remote>,
+  startHttpClients: StartHttpClients,
 ): Promise<Cluster> {
-  const nodes = ['n1', 'n2', 'n3'].map((id) => place.start(id, node, [], { core: null }));
-  const home = join(place.folder, name);
-  await mkdir(home);
-  await startManagers(nodes, name, home);
-  const leaderId = await (nodes[0] as Remote).call<string>('waitForLeader');
-  const leader = nodes.find((one) => one.name === leaderId) as Remote;
+  const { nodes, leader } = await startManagerProcesses(place, program);
   await leader.call('fill');
   const hosts = {
     leader: [leader],
@@ -310,11 +247,12 @@ async function startCluster(
   return {
     run: (order) => {
       const { work, clients, at = 'leader' } = order;
-      const file = profile && join(profile, `${name}-${work}-${at}-${clients}.cpuprofile`);
-      return leader.profiled(file ?? null, () => measured(nodes, hosts[at], order));
+      return profiled([leader], profile, `${name}-${work}-${at}-${clients}`, () =>
+        measured(nodes, hosts[at], order),
+      );
     },
     isBalanced: async () => {
-      const totals = await Promise.all(nodes.map((one) => one.call<readonly number[]>('totals')));
+      const totals = await callAll<readonly number[]>(nodes, 'totals');
       return new Set(totals.flat()).size === 1;
     },
   };
@@ -323,9 +261,9 @@ async function startCluster(
 async function startPlain(
   place: Workplace,
   program: string,
-  startHttpClients: (url: string) => Promise<Remote>,
+  startHttpClients: StartHttpClients,
 ): Promise<Run> {
-  const plain = place.start('SQLite', program, [], { core: null });
+  const plain = place.start('SQLite', program);
   const http = await startHttpClients(await plain.call('startPlain', join(place.folder, 'plain.db')));
   return async (order) => {
     const { perSecond, cpuUs, p50Ms, p99Ms } = await measured(

@@ -1,7 +1,8 @@
 /** Three servers of dqlite, with Debian's own benchmark for them: one connection writes, because two would refuse each other's writes. */
-import { mkdtemp, readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePorts } from '@cluster/programs';
+import { killAll } from '../process/remote.ts';
 import type { Foreign, Workplace } from '../process/workplace.ts';
 
 const program = 'dqlite-benchmark';
@@ -9,7 +10,7 @@ const keyBytes = 32;
 
 /** @returns writes per second. */
 export async function writeToDqlite(place: Workplace, valueBytes: number, runMs: number): Promise<number> {
-  const folder = await mkdtemp(join(place.folder, 'dqlite-'));
+  const folder = await place.directory('dqlite');
   const [first = '', ...others] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const seconds = Math.max(1, Math.round(runMs / 1000));
   const servers: Foreign[] = [];
@@ -19,15 +20,15 @@ export async function writeToDqlite(place: Workplace, valueBytes: number, runMs:
         const onLine = (line: string): void => {
           if (line.startsWith('Benchmark done')) resolve();
         };
-        const all = ['--db', address, '--dir', join(folder, address), ...args];
-        servers.push(place.startForeign(program, program, all, reject, { onLine }));
+        const command = [program, '--db', address, '--dir', join(folder, address), ...args];
+        servers.push(place.startForeign(program, command, { onLine, onDeath: reject }));
       };
       const load = ['--duration', seconds, '--key-size', keyBytes, '--value-size', valueBytes].map(String);
       start(first, ['--driver', '--cluster', [first, ...others].join(), ...load]);
       for (const address of others) start(address, ['--join', first]);
     });
   } finally {
-    await Promise.all(servers.map((server) => server.kill('SIGKILL')));
+    await killAll(servers);
   }
   const results = join(folder, first, first, 'results');
   const [file = ''] = await readdir(results);

@@ -46,7 +46,7 @@ export async function startPostgres(place: Workplace, bin: string): Promise<Post
     ];
     const all = ['-D', directory, '-p', String(port), ...settings.flatMap((one) => ['-c', one])];
     const onDeath = (error: Error): void => void (failure ??= error);
-    servers.push(place.startForeign('postgres', join(bin, 'postgres'), all, onDeath, { prefix }));
+    servers.push(place.startForeign('postgres', [join(bin, 'postgres'), ...all], { prefix, onDeath }));
   };
   const untilStandbys = async (count: number): Promise<void> => {
     for (const dueMs = Date.now() + startMaxMs; (await standbysOf(url)) !== count; await sleep(100))

@@ -2,7 +2,7 @@
 import type { AnyStateMachine } from 'xstate';
 import { assert } from '@cluster/core';
 import { measure, type MeasureOptions } from '../measure.ts';
-import { type BenchResult, type BenchRow, ratioToLimit } from '../result.ts';
+import { type BenchResult, type BenchRow, plainRow } from '../result.ts';
 import {
   instance,
   plainMember,
@@ -64,16 +64,11 @@ function measureCase({ name, ours, limit, peers }: Case, options: MeasureOptions
   );
   const measured = measure(new Map([...makers].map(([who, make]) => [who, make()])), options);
   const median = (who: string): number => measured.get(who)?.median ?? Number.NaN;
-  return {
-    case: name,
-    unit: 'µs/event',
-    higherIsBetter: false,
-    ours: median('ours'),
+  return plainRow(name, 'µs/event', median('ours'), {
     limit: median('limit'),
     peers: Object.fromEntries(Object.keys(peers).map((peer) => [peer, median(peer)])),
-    ratioToLimit: ratioToLimit(median('ours'), median('limit'), false),
     spread: measured.get('ours')?.spread ?? Number.NaN,
-  };
+  });
 }
 
 /**

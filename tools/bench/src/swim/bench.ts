@@ -5,22 +5,20 @@
  * First the pools idle for some minutes, and the kernel counts their traffic. Then members are killed, one at a time per pool; each
  * restarts before the next is killed. Finally three fifths of the members are partitioned from the rest for a while.
  */
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { bundle, hasCommand } from '@cluster/programs';
+import { hasCommand } from '@cluster/programs';
 import { parseSwimConfig } from '@cluster/swim';
 import { machine } from '../machine.ts';
+import type { Say } from '../measure.ts';
 import { Workplace } from '../process/workplace.ts';
-import type { BenchResult } from '../result.ts';
+import { type BenchResult, skippedPeer } from '../result.ts';
 import { CpuShare } from './cpu-share.ts';
 import { membersOfProcess, OurPool } from './our-pool.ts';
-import { nearOf, type PoolSettings, type Seat, seats, type TestPool } from './pool.ts';
+import { nearOf, type PoolSite, type Seat, seats, tags, type TestPool } from './pool.ts';
 import { PrivateNetwork } from './private-network.ts';
 import { expectationsOf, type PoolFigures, swimRows } from './rows.ts';
 import { SerfPool } from './serf-pool.ts';
-import type { Detection } from './sightings.ts';
-import { wallMs } from './sightings.ts';
+import { type Detection, wallMs } from './sightings.ts';
 import { minus } from './traffic.ts';
 
 export interface SwimBenchOptions {
@@ -50,175 +48,141 @@ export const swimQuick: SwimBenchOptions = {
   cutSeconds: 15,
 };
 
-const settings: PoolSettings = {
-  key: Buffer.alloc(32, 7).toString('base64'),
-  tags: { role: 'database', dc: 'eu-1', rack: 'r7' },
-};
 const giveUpMs = 60_000;
 
-/** @param say receives progress messages. */
-export function benchSwim(
-  options: SwimBenchOptions,
-  say: (line: string) => void = () => undefined,
-): Promise<BenchResult> {
+export function benchSwim(options: SwimBenchOptions, say: Say): Promise<BenchResult> {
+  const { nodes, kills } = options;
   const hasSerf = hasCommand('serf', 'version');
-  if (!hasSerf && process.env['CI'] !== undefined)
-    throw new Error('The peer serf is missing: it is not installed here.');
+  const notes = hasSerf ? [] : [skippedPeer('serf')];
   return Workplace.use(async (place) => {
-    const networks: PrivateNetwork[] = [];
-    const shares: CpuShare[] = [];
-    const removeAll = (): void => {
-      for (const made of [...networks, ...shares]) made.remove();
-    };
-    process.once('exit', removeAll);
-    try {
-      const sides = { near: nearOf(options.nodes), far: options.nodes - nearOf(options.nodes) };
-      for (const name of ['ours', ...(hasSerf ? ['serf'] : [])]) {
-        networks.push(await PrivateNetwork.make(name, sides));
-        shares.push(CpuShare.make(name));
-      }
-      return await new SwimBench(place, networks, shares, options, say).run();
-    } finally {
-      // Before their networks.
-      await place.killAll();
-      process.off('exit', removeAll);
-      removeAll();
-    }
-  });
-}
-
-class SwimBench {
-  readonly #place: Workplace;
-  readonly #networks: readonly PrivateNetwork[];
-  readonly #shares: readonly CpuShare[];
-  readonly #options: SwimBenchOptions;
-  readonly #say: (line: string) => void;
-  readonly #seats: readonly Seat[];
-  readonly #names: readonly string[];
-
-  constructor(
-    place: Workplace,
-    networks: readonly PrivateNetwork[],
-    shares: readonly CpuShare[],
-    options: SwimBenchOptions,
-    say: (line: string) => void,
-  ) {
-    this.#place = place;
-    this.#networks = networks;
-    this.#shares = shares;
-    this.#options = options;
-    this.#say = say;
     // Both pools have the same addresses, each in its own network.
-    this.#seats = seats(networks[0] as PrivateNetwork, options.nodes, options.kills);
-    this.#names = this.#seats.map(({ name }) => name);
-  }
-
-  async run(): Promise<BenchResult> {
-    const { settleSeconds, idleSeconds, kills, cutSeconds, nodes } = this.#options;
-    const pools = await this.#pools();
-    const figures = new Map<TestPool, PoolFigures>();
-    for (const pool of pools) {
-      this.#say(`${pool.name}: ${nodes} members start`);
-      await pool.start();
-      await this.#allAlive(pool, wallMs(), 'after the start');
-      figures.set(pool, emptyFigures());
-    }
-    const of = (pool: TestPool): PoolFigures => figures.get(pool) as PoolFigures;
-    await sleep(settleSeconds * 1000);
-    await this.#idle(pools, of, idleSeconds);
-    const victims = this.#seats.filter(({ isVictim }) => isVictim).map(({ name }) => name);
-    await Promise.all(
-      pools.map(async (pool) => {
-        for (const [i, victim] of victims.entries()) {
-          this.#say(`${pool.name}: kill ${i + 1} of ${kills}: ${victim}`);
-          await this.#kill(pool, victim, of(pool));
-        }
-      }),
-    );
-    if (cutSeconds > 0) await this.#partition(pools, of, cutSeconds);
-    const [ours, serf] = pools.map(of);
-    const isShared = this.#shares.every(({ isHeld }) => isHeld);
-    const notes = [
-      ...(serf === undefined ? ['1 peer skipped: serf, which is not installed.'] : []),
-      ...(isShared ? [] : ['CPU time was not shared evenly: cannot create a cgroup.']),
-    ];
+    const siteOf = async (name: string): Promise<PoolSite> => {
+      const network = await PrivateNetwork.make(name, { near: nearOf(nodes), far: nodes - nearOf(nodes) });
+      place.defer(() => network.remove());
+      const share = CpuShare.make(name);
+      place.defer(() => share.remove());
+      return { place, network, share, seats: seats(network, nodes, kills) };
+    };
+    const { node } = await place.bundle({ node: 'swim/node-program.ts' });
+    const ours = new PoolRun(new OurPool(await siteOf('ours'), node), say);
+    const serf = hasSerf ? new PoolRun(new SerfPool(await siteOf('serf')), say) : null;
+    const runs = serf === null ? [ours] : [ours, serf];
+    for (const run of runs) await run.start();
+    await sleep(options.settleSeconds * 1000);
+    await Promise.all(runs.map((run) => run.idle(options.idleSeconds)));
+    await Promise.all(runs.map((run) => run.killVictims()));
+    if (options.cutSeconds > 0) await Promise.all(runs.map((run) => run.partition(options.cutSeconds)));
+    const isShared = runs.every(({ pool }) => pool.site.share.isHeld);
+    if (!isShared) notes.push('CPU time was not shared evenly: cannot create a cgroup.');
     return {
       name: 'swim',
       config: {
-        ...this.#options,
+        ...options,
         membersOfProcess,
         near: nearOf(nodes),
-        tags: settings.tags,
+        tags,
         encryption: 'AES-256-GCM',
         equalCpuShares: isShared,
         serf: 'profile lan',
         machine: machine(),
         ours: { ...parseSwimConfig({ name: 'n0' }) },
       },
-      rows: swimRows(ours as PoolFigures, serf ?? null, this.#options),
-      expectations: expectationsOf(ours as PoolFigures, serf ?? null, this.#options),
-      ...(notes.length > 0 ? { notes } : {}),
+      rows: swimRows(ours.figures, serf?.figures ?? null, options),
+      expectations: expectationsOf(ours.figures, serf?.figures ?? null, options),
+      notes,
+    };
+  });
+}
+
+/** The phases of the benchmark, for one pool. */
+class PoolRun {
+  readonly pool: TestPool;
+  readonly figures: PoolFigures = {
+    idle: null,
+    kills: [],
+    rejoinsMs: [],
+    falseDeathsAtKills: 0,
+    falseDeathsAtCut: 0,
+    apart: 0,
+    healedMs: null,
+  };
+  readonly #say: Say;
+  readonly #names: readonly string[];
+
+  constructor(pool: TestPool, say: Say) {
+    this.pool = pool;
+    this.#say = (line) => say(`${pool.name}: ${line}`);
+    this.#names = pool.site.seats.map(({ name }) => name);
+  }
+
+  async start(): Promise<void> {
+    this.#say(`${this.#names.length} members start`);
+    await this.pool.start();
+    await this.#allAlive(wallMs(), 'after the start');
+  }
+
+  async idle(seconds: number): Promise<void> {
+    const { pool } = this;
+    const { network } = pool.site;
+    this.#say(`idle for ${seconds} s`);
+    const [fromMs, traffic, usage, usageMs] = [
+      wallMs(),
+      await network.traffic(),
+      await pool.usage(),
+      wallMs(),
+    ];
+    await sleep(seconds * 1000);
+    const now = await pool.usage();
+    const elapsedMs = wallMs() - usageMs;
+    const sent = minus(await network.traffic(), traffic);
+    const alone = await pool.usageAlone();
+    await pool.look();
+    const seen = pool.sightings.since(fromMs);
+    this.figures.idle = {
+      seconds: elapsedMs / 1000,
+      traffic: sent,
+      cpuShare: (now.cpuMs - usage.cpuMs) / elapsedMs / now.members,
+      residentKib: now.residentKib / now.members,
+      residentAloneKib: alone && alone.residentKib / alone.members,
+      suspicions: seen.filter(({ kind }) => kind === 'suspect').length,
+      falseDeaths: seen.filter(({ kind }) => kind === 'dead' || kind === 'left').length,
     };
   }
 
-  async #pools(): Promise<readonly TestPool[]> {
-    const [ours, serf] = this.#networks;
-    const [share, serfShare] = this.#shares as readonly [CpuShare, CpuShare?];
-    const { node } = await bundle({
-      programs: { node: fileURLToPath(new URL('./node-program.ts', import.meta.url)) },
-      outdir: join(this.#place.folder, 'programs'),
-    });
-    const pools: TestPool[] = [
-      new OurPool(this.#place, node, ours as PrivateNetwork, share, this.#seats, settings),
-    ];
-    if (serf !== undefined && serfShare !== undefined)
-      pools.push(new SerfPool(this.#place, serf, serfShare, this.#seats, settings));
-    return pools;
-  }
-
-  async #idle(
-    pools: readonly TestPool[],
-    of: (pool: TestPool) => PoolFigures,
-    seconds: number,
-  ): Promise<void> {
-    this.#say(`idle for ${seconds} s`);
-    const fromMs = wallMs();
-    const begun = await Promise.all(
-      pools.map(async (pool) => ({
-        traffic: await pool.network.traffic(),
-        usage: await pool.usage(),
-        atMs: wallMs(),
-      })),
-    );
-    await sleep(seconds * 1000);
-    for (const [i, pool] of pools.entries()) {
-      const { traffic, usage, atMs } = begun[i] as (typeof begun)[number];
-      const now = await pool.usage();
-      const elapsedMs = wallMs() - atMs;
-      await pool.look();
-      const seen = pool.sightings.since(fromMs);
-      of(pool).idle = {
-        seconds: elapsedMs / 1000,
-        traffic: minus(await pool.network.traffic(), traffic),
-        cpuShare: (now.cpuMs - usage.cpuMs) / elapsedMs / now.members,
-        residentKib: now.residentKib / now.members,
-        residentAloneKib: await this.#alone(pool),
-        suspicions: seen.filter(({ kind }) => kind === 'suspect').length,
-        falseDeaths: seen.filter(({ kind }) => kind === 'dead' || kind === 'left').length,
-      };
+  async killVictims(): Promise<void> {
+    const victims = this.pool.site.seats.filter(({ isVictim }) => isVictim);
+    for (const [i, victim] of victims.entries()) {
+      this.#say(`kill ${i + 1} of ${victims.length}: ${victim.name}`);
+      await this.#kill(victim);
     }
   }
 
-  async #alone(pool: TestPool): Promise<number | null> {
-    const usage = await pool.usageAlone();
-    return usage === null ? null : usage.residentKib / usage.members;
+  async partition(seconds: number): Promise<void> {
+    const { pool, figures } = this;
+    this.#say(`partitioned for ${seconds} s`);
+    const cutMs = wallMs();
+    await pool.site.network.cut();
+    await sleep(seconds * 1000);
+    await pool.look();
+    const sideOf = new Map(pool.site.seats.map(({ name, side }) => [name, side]));
+    figures.falseDeathsAtCut = pool.sightings
+      .since(cutMs)
+      .filter(
+        ({ kind, member, observer }) => kind === 'dead' && sideOf.get(member) === sideOf.get(observer),
+      ).length;
+    figures.apart = pool.sightings.missing(this.#names, this.#names);
+    const mendedMs = wallMs();
+    await pool.site.network.mend();
+    figures.healedMs = await this.#allAlive(mendedMs, 'after the partition');
   }
 
-  async #kill(pool: TestPool, victim: string, figures: PoolFigures): Promise<void> {
+  async #kill(seat: Seat): Promise<void> {
+    const [{ pool, figures }, victim] = [this, seat.name];
     const survivors = this.#names.filter((name) => name !== victim);
     await pool.look();
     const killedMs = wallMs();
     await pool.kill(victim);
+    pool.sightings.forget(victim);
     let detection: Detection;
     do {
       await sleep(200);
@@ -231,61 +195,25 @@ class SwimBench {
       .filter(({ kind, member }) => kind === 'dead' && member !== victim);
     figures.falseDeathsAtKills += wronged.length;
     const restartedMs = wallMs();
-    await pool.restart(victim);
-    figures.rejoinsMs.push(await this.#allAlive(pool, restartedMs, `after ${victim} came back`));
-  }
-
-  async #partition(
-    pools: readonly TestPool[],
-    of: (pool: TestPool) => PoolFigures,
-    seconds: number,
-  ): Promise<void> {
-    this.#say(`partitioned for ${seconds} s`);
-    const cutMs = wallMs();
-    await Promise.all(pools.map((pool) => pool.network.cut()));
-    await sleep(seconds * 1000);
-    for (const pool of pools) await pool.look();
-    for (const pool of pools) {
-      const sideOf = new Map(this.#seats.map(({ name, side }) => [name, side]));
-      of(pool).falseDeathsAtCut = pool.sightings
-        .since(cutMs)
-        .filter(
-          ({ kind, member, observer }) => kind === 'dead' && sideOf.get(member) === sideOf.get(observer),
-        ).length;
-      of(pool).apart = pool.sightings.missing(this.#names, this.#names);
-    }
-    const mendedMs = wallMs();
-    await Promise.all(pools.map((pool) => pool.network.mend()));
-    await Promise.all(
-      pools.map(async (pool) => {
-        of(pool).healedMs = await this.#allAlive(pool, mendedMs, 'after the partition');
-      }),
-    );
+    await pool.startAlone(seat);
+    figures.rejoinsMs.push(await this.#allAlive(restartedMs, `after ${victim} came back`));
   }
 
   /** Time from `fromMs` until the last member saw all as alive; null: not within a minute. */
-  async #allAlive(pool: TestPool, fromMs: number, when: string): Promise<number | null> {
+  async #allAlive(fromMs: number, when: string): Promise<number | null> {
+    const { pool } = this;
     while (wallMs() - fromMs < giveUpMs) {
       await pool.look();
       if (pool.sightings.agreeAlive(this.#names, this.#names)) {
         const tookMs = pool.sightings.lastAliveMs(this.#names, fromMs) - fromMs;
-        this.#say(`${pool.name}: all members see each other alive ${when}, within ${Math.round(tookMs)} ms`);
+        this.#say(`all members see each other alive ${when}, within ${Math.round(tookMs)} ms`);
         return tookMs;
       }
       await sleep(200);
     }
-    const missing = pool.sightings.missing(this.#names, this.#names);
-    this.#say(`${pool.name}: ${missing} pairs are not alive to each other ${when}`);
+    this.#say(
+      `${pool.sightings.missing(this.#names, this.#names)} pairs are not alive to each other ${when}`,
+    );
     return null;
   }
 }
-
-const emptyFigures = (): PoolFigures => ({
-  idle: null,
-  kills: [],
-  rejoinsMs: [],
-  falseDeathsAtKills: 0,
-  falseDeathsAtCut: 0,
-  apart: 0,
-  healedMs: null,
-});

@@ -5,12 +5,12 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { bundle, hasCommand } from '@cluster/programs';
+import { hasCommand } from '@cluster/programs';
+import type { Say } from '../measure.ts';
 import type { Remote } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
 import type { Expectation } from '../result.ts';
-import { MixedMembers, type SerfStatus } from './mixed-members.ts';
+import { MixedMembers } from './mixed-members.ts';
 import { type Expect, labelledPool, oddlyNamedPool } from './neighbours.ts';
 import type { MemberView, QueryOrder } from './node-protocol.ts';
 import { gossipPort } from './pool.ts';
@@ -37,50 +37,10 @@ const giveUpMs = 30_000;
 // As Go takes them; all mean the role `ours`.
 const filters = ['^our[s]{1}$', '(?i)^OURS', '^(?:ours|db)', '\\bours', '^o.*?s$', '^[[:alpha:]]+$'];
 
-const nodeProgram = 'tools/bench/src/swim/node-program.ts';
+const nodeProgram = 'swim/node-program.ts';
 
 /** @throws Error when serf is not installed, or the former version not there. */
-export function runInterop(
-  { quietSeconds, former }: InteropOptions,
-  say: (line: string) => void = () => undefined,
-): Promise<InteropResult> {
-  if (former !== undefined) return runUpgrade(former, say);
-  if (!hasCommand('serf', 'version')) throw new Error('serf is not installed here (apt-get install serf).');
-  return Workplace.use(async (place) => {
-    const { node } = await bundle({
-      programs: { node: fileURLToPath(new URL('./node-program.ts', import.meta.url)) },
-      outdir: join(place.folder, 'programs'),
-    });
-    const { expectations, reporter } = reports(say);
-    for (const [pool, net, key] of [
-      ['plain', 71, null],
-      ['encrypted', 72, keyA],
-    ] as const)
-      await new MixedPool(place, node, net, key, reporter(pool)).run(quietSeconds);
-    await Promise.all([
-      labelledPool(place, node, quietSeconds, expecting(reporter('labelled'))),
-      oddlyNamedPool(place, node, quietSeconds, expecting(reporter('oddly named'))),
-    ]);
-    return { ok: expectations.every(({ held }) => held), expectations };
-  });
-}
-
-function runUpgrade(former: string, say: (line: string) => void): Promise<InteropResult> {
-  const formerProgram = join(resolve(former), nodeProgram);
-  if (!existsSync(formerProgram))
-    throw new Error(`${former} is not a checkout of this project: it has no ${nodeProgram}.`);
-  return Workplace.use(async (place) => {
-    const programs = await bundle({
-      programs: { now: fileURLToPath(new URL('./node-program.ts', import.meta.url)), former: formerProgram },
-      outdir: join(place.folder, 'programs'),
-    });
-    const { expectations, reporter } = reports(say);
-    await upgradedPool(place, programs, expecting(reporter('upgrade')));
-    return { ok: expectations.every(({ held }) => held), expectations };
-  });
-}
-
-function reports(say: (line: string) => void) {
+export async function runInterop({ quietSeconds, former }: InteropOptions, say: Say): Promise<InteropResult> {
   const expectations: InteropResult['expectations'][number][] = [];
   const reporter =
     (pool: string): Report =>
@@ -88,7 +48,35 @@ function reports(say: (line: string) => void) {
       expectations.push({ pool, what, held, tookMs });
       say(`${held ? 'held' : 'DID NOT HOLD'} (${pool}, ${Math.round(tookMs)} ms): ${what}`);
     };
-  return { expectations, reporter };
+  await Workplace.use((place) =>
+    former === undefined
+      ? runWithSerf(place, quietSeconds, reporter)
+      : runUpgrade(place, former, reporter('upgrade')),
+  );
+  return { ok: expectations.every(({ held }) => held), expectations };
+}
+
+async function runWithSerf(
+  place: Workplace,
+  quietSeconds: number,
+  reporter: (pool: string) => Report,
+): Promise<void> {
+  if (!hasCommand('serf', 'version')) throw new Error('serf is not installed here (apt-get install serf).');
+  const { node } = await place.bundle({ node: nodeProgram });
+  await new MixedPool(place, node, 71, null, reporter('plain')).run(quietSeconds);
+  await new MixedPool(place, node, 72, keyA, reporter('encrypted')).run(quietSeconds);
+  await Promise.all([
+    labelledPool(place, node, quietSeconds, expecting(reporter('labelled'))),
+    oddlyNamedPool(place, node, quietSeconds, expecting(reporter('oddly named'))),
+  ]);
+}
+
+async function runUpgrade(place: Workplace, checkout: string, report: Report): Promise<void> {
+  const path = join('tools/bench/src', nodeProgram);
+  const former = resolve(checkout, path);
+  if (!existsSync(former))
+    throw new Error(`${checkout} is not a checkout of this project: it has no ${path}.`);
+  await upgradedPool(place, await place.bundle({ now: nodeProgram, former }), expecting(report));
 }
 
 type Report = (what: string, held: boolean, tookMs: number) => void;
@@ -141,25 +129,17 @@ class MixedPool {
     });
     await this.#pause('o5', areAlive);
     if (this.#key !== null) await this.#rotateKeys(numbers);
-    await this.#go('o4', 'failed', 'kill -9 of ours is seen as failed by all', async () => {
-      await this.#ours.get('o4')?.kill();
-      this.#ours.delete('o4');
-    });
-    await this.#go('s4', 'failed', "kill -9 of Serf's is seen as failed by all", async () => {
-      await this.#members.agents.get('s4')?.kill('SIGKILL');
-      this.#members.agents.delete('s4');
-    });
-    await this.#go('o3', 'left', 'ours leaves and is seen as left by all', async () => {
-      await this.#ours.get('o3')?.call('leave', 'o3');
-      await this.#ours.get('o3')?.kill();
-      this.#ours.delete('o3');
-    });
-    await this.#go('s3', 'left', "Serf's leaves and is seen as left by all", async () => {
-      const agent = this.#members.agents.get('s3');
-      this.#members.agents.delete('s3');
-      await agent?.kill('SIGINT');
-    });
-    await this.#members.killAll();
+    const members = this.#members;
+    await members.kill('o4');
+    await this.#expect('kill -9 of ours is seen as failed by all', () => members.allSee(['o4'], 'failed'));
+    await members.kill('s4');
+    await this.#expect("kill -9 of Serf's is seen as failed by all", () => members.allSee(['s4'], 'failed'));
+    await members.leave('o3');
+    await this.#expect('ours leaves and is seen as left by all', () => members.allSee(['o3'], 'left'));
+    await members.agents.get('s3')?.kill('SIGINT');
+    members.agents.delete('s3');
+    await this.#expect("Serf's leaves and is seen as left by all", () => members.allSee(['s3'], 'left'));
+    await members.killAll();
   }
 
   async #quiet(seconds: number, areAlive: () => Promise<boolean>): Promise<void> {
@@ -257,11 +237,6 @@ class MixedPool {
       !(told[3] ?? '').includes(keyA) &&
       views.every((view) => view.keys.join() === keyB);
     this.#report('`serf keys` installs, uses, removes and lists a key on all ten', held, wallMs() - fromMs);
-  }
-
-  async #go(name: string, as: SerfStatus, what: string, go: () => Promise<void>): Promise<void> {
-    await go();
-    await this.#expect(what, () => this.#members.allSee([name], as));
   }
 
   #startAgent(name: string): void {

@@ -1,6 +1,6 @@
 /** Members of ours and agents of Serf in one pool, on the lan preset, each a process of its own on loopback. */
 import { execFile } from 'node:child_process';
-import type { Remote } from '../process/remote.ts';
+import { killAll, type Remote } from '../process/remote.ts';
 import type { Foreign, Workplace } from '../process/workplace.ts';
 import type { MemberOrder, MemberView } from './node-protocol.ts';
 import { sightingOf } from './serf-pool.ts';
@@ -35,11 +35,8 @@ export class MixedMembers {
       const event = /Received event: (.*)/.exec(line)?.[1];
       if (event !== undefined) this.serfEvents.push(`${name} ${event}`);
     };
-    const onDeath = (error: Error): void => {
-      throw error;
-    };
-    const all = ['agent', `-node=${name}`, `-rpc-addr=${host}:7373`, '-profile=lan', ...args];
-    this.agents.set(name, this.#place.startForeign('serf', 'serf', all, onDeath, { onLine }));
+    const command = ['serf', 'agent', `-node=${name}`, `-rpc-addr=${host}:7373`, '-profile=lan', ...args];
+    this.agents.set(name, this.#place.startForeign('serf', command, { onLine }));
   }
 
   /** Resolves when it has joined. */
@@ -48,7 +45,7 @@ export class MixedMembers {
     seeds: readonly string[],
     program = this.#program,
   ): Promise<void> {
-    const remote = this.#place.start(config.name, program, [], { core: null });
+    const remote = this.#place.start(config.name, program);
     this.ours.set(config.name, remote);
     await remote.call('start', [{ config: { preset: 'lan', ...config }, seeds }] satisfies MemberOrder[]);
   }
@@ -92,10 +89,21 @@ export class MixedMembers {
     return this.sightings.every(({ atMs, kind }) => atMs < fromMs || kind === 'alive');
   }
 
-  async killAll(): Promise<void> {
-    await Promise.all([
-      ...[...this.ours.values()].map((remote) => remote.kill()),
-      ...[...this.agents.values()].map((agent) => agent.kill('SIGKILL')),
-    ]);
+  /** Ends a member of either kind with SIGKILL. */
+  async kill(name: string): Promise<void> {
+    const member = this.ours.get(name) ?? this.agents.get(name);
+    this.ours.delete(name);
+    this.agents.delete(name);
+    await member?.kill('SIGKILL');
+  }
+
+  /** One of ours leaves gracefully, and its process ends. */
+  async leave(name: string): Promise<void> {
+    await this.ours.get(name)?.call('leave', name);
+    await this.kill(name);
+  }
+
+  killAll(): Promise<void> {
+    return killAll([...this.ours.values(), ...this.agents.values()]);
   }
 }

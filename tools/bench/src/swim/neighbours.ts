@@ -10,6 +10,20 @@ export type Expect = (what: string, reached: () => Promise<boolean>) => Promise<
 
 const at = (host: string): string => `${host}:${gossipPort}`;
 
+async function expectQuiet(
+  members: MixedMembers,
+  all: readonly string[],
+  quietSeconds: number,
+  expect: Expect,
+): Promise<void> {
+  const fromMs = wallMs();
+  await sleep(quietSeconds * 1000);
+  await expect(`for ${quietSeconds} s nobody is suspected`, async () => {
+    const isQuiet = await members.isQuietSince(fromMs);
+    return isQuiet && (await members.allSee(all, 'alive'));
+  });
+}
+
 /** An agent of Serf and two of ours under a label. Serf joins through one of ours, and one of ours through Serf. */
 export async function labelledPool(
   place: Workplace,
@@ -53,12 +67,7 @@ export async function labelledPool(
       if (!members.ours.has('o3')) await ours(3, [at(host(1))]);
       return members.allSee(all, 'alive');
     });
-    const fromMs = wallMs();
-    await sleep(quietSeconds * 1000);
-    await expect(`for ${quietSeconds} s nobody is suspected`, async () => {
-      const isQuiet = await members.isQuietSince(fromMs);
-      return isQuiet && (await members.allSee(all, 'alive'));
-    });
+    await expectQuiet(members, all, quietSeconds, expect);
     const [serfs] = fronts;
     await expect('and ours wrote the label before all that they sent to Serf', () =>
       Promise.resolve(serfs !== undefined && serfs.labelled > 0 && serfs.refused === 0),
@@ -92,12 +101,7 @@ export async function oddlyNamedPool(
     await members.startOurs({ name: 'o4', bind }, [at(host(1))]);
     const all = ['s1', 'o4'];
     await expect('ours joins, and all list it', () => members.allSee(all, 'alive'));
-    const fromMs = wallMs();
-    await sleep(quietSeconds * 1000);
-    await expect(`for ${quietSeconds} s nobody is suspected`, async () => {
-      const isQuiet = await members.isQuietSince(fromMs);
-      return isQuiet && (await members.allSee(all, 'alive'));
-    });
+    await expectQuiet(members, all, quietSeconds, expect);
   } finally {
     await members.killAll();
   }

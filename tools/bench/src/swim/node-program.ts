@@ -13,8 +13,8 @@ const kinds: Partial<Record<MembershipEvent['type'], SightingKind>> = {
 };
 
 const members = new Map<string, Swim>();
-let sightings: Sighting[] = [];
-let userEvents: string[] = [];
+const sightings: Sighting[] = [];
+const userEvents: string[] = [];
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const one = (name: string): Swim => {
   const swim = members.get(name);
@@ -46,16 +46,8 @@ serveParent({
       if (seeds.length > 0) await swim.join(seeds);
     }
   },
-  sightings: () => {
-    const taken = sightings;
-    sightings = [];
-    return taken;
-  },
-  userEvents: () => {
-    const taken = userEvents;
-    userEvents = [];
-    return taken;
-  },
+  sightings: () => sightings.splice(0),
+  userEvents: () => userEvents.splice(0),
   view: (name: string): MemberView => {
     const swim = one(name);
     return {
@@ -72,7 +64,5 @@ serveParent({
       answers.push(`${answer.type} ${answer.from} ${text(answer.payload)}`.trim());
     return answers;
   },
-  estimateRttMs: ({ name, a, b }: { name: string; a: string; b: string }) =>
-    one(name).estimateRttMs(a, b) ?? null,
   leave: (name: string) => one(name).leave(),
 });

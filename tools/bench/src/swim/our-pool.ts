@@ -1,54 +1,33 @@
 /** A pool of ours: members in groups of twenty to a process, and each victim in one of its own. */
 import type { Remote } from '../process/remote.ts';
-import type { Workplace } from '../process/workplace.ts';
-import type { CpuShare } from './cpu-share.ts';
+import { type Usage, usageOf } from '../process/usage.ts';
 import type { MemberOrder } from './node-protocol.ts';
-import { gossipPort, type PoolSettings, type Seat, type TestPool, type Usage, usageOf } from './pool.ts';
-import type { PrivateNetwork, Side } from './private-network.ts';
-import { type Sighting, Sightings } from './sightings.ts';
+import { gossipKey, gossipPort, type PoolSite, type Seat, tags, TestPool } from './pool.ts';
+import type { Side } from './private-network.ts';
+import type { Sighting } from './sightings.ts';
 
 export const membersOfProcess = 20;
 
-export class OurPool implements TestPool {
+export class OurPool extends TestPool {
   readonly name = 'ours';
-  readonly network: PrivateNetwork;
-  readonly sightings = new Sightings();
-  readonly #place: Workplace;
   readonly #program: string;
-  readonly #share: CpuShare;
-  readonly #seats: readonly Seat[];
-  readonly #settings: PoolSettings;
   readonly #groups: Remote[] = [];
   readonly #victims = new Map<string, Remote>();
 
-  constructor(
-    place: Workplace,
-    program: string,
-    network: PrivateNetwork,
-    share: CpuShare,
-    pool: readonly Seat[],
-    settings: PoolSettings,
-  ) {
-    this.#place = place;
+  constructor(site: PoolSite, program: string) {
+    super(site);
     this.#program = program;
-    this.network = network;
-    this.#share = share;
-    this.#seats = pool;
-    this.#settings = settings;
   }
 
   async start(): Promise<void> {
-    const groups = (['near', 'far'] as const).flatMap((side) =>
-      chunks(this.#seats.filter((seat) => seat.side === side && !seat.isVictim)).map((members) => ({
-        side,
-        members,
-      })),
-    );
-    for (const { side, members } of groups) this.#groups.push(await this.#process(side, members));
-    for (const seat of this.#seats) if (seat.isVictim) await this.#startVictim(seat);
+    const { seats } = this.site;
+    for (const side of ['near', 'far'] as const)
+      for (const members of chunks(seats.filter((seat) => seat.side === side && !seat.isVictim)))
+        this.#groups.push(await this.#process(side, members));
+    for (const seat of seats) if (seat.isVictim) await this.startAlone(seat);
   }
 
-  async look(): Promise<void> {
+  override async look(): Promise<void> {
     for (const remote of [...this.#groups, ...this.#victims.values()])
       for (const sighting of await remote.call<Sighting[]>('sightings')) this.sightings.add(sighting);
   }
@@ -57,46 +36,31 @@ export class OurPool implements TestPool {
     const victim = this.#victims.get(name);
     this.#victims.delete(name);
     await victim?.kill();
-    this.sightings.forget(name);
-  }
-
-  async restart(name: string): Promise<void> {
-    const seat = this.#seats.find((one) => one.name === name);
-    if (seat !== undefined) await this.#startVictim(seat);
   }
 
   usage(): Promise<Usage> {
     const pids = this.#groups.map(({ pid }) => pid);
-    return usageOf(pids, this.#seats.length - this.#victims.size);
+    return usageOf(pids, this.site.seats.length - this.#victims.size);
   }
 
-  async usageAlone(): Promise<Usage | null> {
+  override async usageAlone(): Promise<Usage | null> {
     const pids = [...this.#victims.values()].map(({ pid }) => pid);
-    return pids.length === 0 ? null : await usageOf(pids, pids.length);
+    return pids.length === 0 ? null : await usageOf(pids);
   }
 
-  async #startVictim(seat: Seat): Promise<void> {
+  async startAlone(seat: Seat): Promise<void> {
     this.#victims.set(seat.name, await this.#process(seat.side, [seat]));
   }
 
   async #process(side: Side, members: readonly Seat[]): Promise<Remote> {
-    const prefix = [...this.#share.prefix, ...this.network.prefix(side)];
     const name = `ours ${members.map((seat) => seat.name).join(' ')}`;
-    const remote = this.#place.start(name, this.#program, [], { core: 0, prefix });
-    await remote.call(
-      'start',
-      members.map((seat) => this.#order(seat)),
-    );
+    const remote = this.site.place.start(name, this.#program, { core: 0, prefix: this.prefixOf(side) });
+    const orders = members.map((seat): MemberOrder => ({
+      config: { name: seat.name, bind: { host: seat.host, port: gossipPort }, gossipKeys: [gossipKey], tags },
+      seeds: this.seedsOf(seat),
+    }));
+    await remote.call('start', orders);
     return remote;
-  }
-
-  #order({ name, host }: Seat): MemberOrder {
-    const [first] = this.#seats as readonly [Seat, ...Seat[]];
-    const { key, tags } = this.#settings;
-    return {
-      config: { name, bind: { host, port: gossipPort }, gossipKeys: [key], tags: { ...tags } },
-      seeds: name === first.name ? [] : [`${first.host}:${gossipPort}`],
-    };
   }
 }
 

@@ -1,7 +1,9 @@
 /** A pool under test, of either implementation: it can be started and observed, and its members killed. */
-import { readFile } from 'node:fs/promises';
+import type { Usage } from '../process/usage.ts';
+import type { Workplace } from '../process/workplace.ts';
+import type { CpuShare } from './cpu-share.ts';
 import type { PrivateNetwork, Side } from './private-network.ts';
-import type { Sightings } from './sightings.ts';
+import { Sightings } from './sightings.ts';
 
 export interface Seat {
   readonly name: string;
@@ -11,35 +13,53 @@ export interface Seat {
   readonly isVictim: boolean;
 }
 
-export interface PoolSettings {
-  readonly key: string;
-  readonly tags: Readonly<Record<string, string>>;
-}
+/** The same for both pools. */
+export const gossipKey = Buffer.alloc(32, 7).toString('base64');
+export const tags = { role: 'database', dc: 'eu-1', rack: 'r7' };
 
-/** What a member costs. */
-export interface Usage {
-  /** CPU time so far of all counted members. */
-  readonly cpuMs: number;
-  readonly residentKib: number;
-  readonly members: number;
-}
-
-export interface TestPool {
-  readonly name: 'ours' | 'serf';
+/** Where a pool runs. */
+export interface PoolSite {
+  readonly place: Workplace;
   readonly network: PrivateNetwork;
-  readonly sightings: Sightings;
+  readonly share: CpuShare;
+  readonly seats: readonly Seat[];
+}
+
+export abstract class TestPool {
+  abstract readonly name: 'ours' | 'serf';
+  readonly site: PoolSite;
+  readonly sightings = new Sightings();
+
+  constructor(site: PoolSite) {
+    this.site = site;
+  }
+
   /** Starts all members; each joins through the first one. */
-  start(): Promise<void>;
-  /** Brings `sightings` up to date. */
-  look(): Promise<void>;
+  abstract start(): Promise<void>;
+  /** Starts a member in a process of its own, with no state. */
+  abstract startAlone(seat: Seat): Promise<void>;
   /** SIGKILL. */
-  kill(name: string): Promise<void>;
-  /** Restarts the member at the same address, with no state. */
-  restart(name: string): Promise<void>;
+  abstract kill(name: string): Promise<void>;
   /** Of the members that share processes as usual. */
-  usage(): Promise<Usage>;
+  abstract usage(): Promise<Usage>;
+
   /** Of members that have a process each, where that is not the usual. */
-  usageAlone(): Promise<Usage | null>;
+  async usageAlone(): Promise<Usage | null> {
+    return null;
+  }
+
+  /** Brings `sightings` up to date. */
+  async look(): Promise<void> {}
+
+  /** The command prefix that runs a program on that side, with the pool's CPU share. */
+  protected prefixOf(side: Side): readonly string[] {
+    return [...this.site.share.prefix, ...this.site.network.prefix(side)];
+  }
+
+  protected seedsOf({ name }: Seat): readonly string[] {
+    const [first] = this.site.seats as readonly [Seat, ...Seat[]];
+    return name === first.name ? [] : [`${first.host}:${gossipPort}`];
+  }
 }
 
 export const gossipPort = 7946;
@@ -57,20 +77,3 @@ export function seats(network: PrivateNetwork, nodes: number, victims: number): 
 }
 
 export const nearOf = (nodes: number): number => Math.ceil(nodes * 0.6);
-
-// Of Linux on every machine that Node runs on.
-const ticksPerSecond = 100;
-
-/** From the operating system's accounting, which works for any process. */
-export async function usageOf(pids: readonly number[], members: number): Promise<Usage> {
-  let [ticks, residentKib] = [0, 0];
-  for (const pid of pids) {
-    const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
-    // The name, in brackets, may hold anything; behind it, user and system time are the 12th and 13th.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    ticks += Number(fields[11]) + Number(fields[12]);
-    const status = await readFile(`/proc/${pid}/status`, 'utf8');
-    residentKib += Number(/VmRSS:\s+(\d+)/.exec(status)?.[1] ?? 0);
-  }
-  return { cpuMs: (ticks * 1000) / ticksPerSecond, residentKib, members };
-}

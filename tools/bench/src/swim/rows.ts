@@ -112,34 +112,13 @@ function killFigures(ours: PoolFigures): Figure[] {
     const mine = numbers(read(ours));
     return { case: name, unit: 'ms', read: at, spread: mine.length === 0 ? 0 : summarize(mine).spread };
   };
-  const kills = (read: (kill: Detection) => number | null) => (figures: PoolFigures) =>
-    figures.kills.map(read);
+  const kills = (time: keyof Detection) => (figures: PoolFigures) => figures.kills.map((kill) => kill[time]);
   return [
-    row(
-      'killed, first suspicion, median',
-      kills(({ firstSuspectMs }) => firstSuspectMs),
-      0.5,
-    ),
-    row(
-      'killed, first suspicion, worst',
-      kills(({ firstSuspectMs }) => firstSuspectMs),
-      1,
-    ),
-    row(
-      'killed, first declared dead, median',
-      kills(({ firstDeadMs }) => firstDeadMs),
-      0.5,
-    ),
-    row(
-      'killed, all survivors agree, median',
-      kills(({ allDeadMs }) => allDeadMs),
-      0.5,
-    ),
-    row(
-      'killed, all survivors agree, worst',
-      kills(({ allDeadMs }) => allDeadMs),
-      1,
-    ),
+    row('killed, first suspicion, median', kills('firstSuspectMs'), 0.5),
+    row('killed, first suspicion, worst', kills('firstSuspectMs'), 1),
+    row('killed, first declared dead, median', kills('firstDeadMs'), 0.5),
+    row('killed, all survivors agree, median', kills('allDeadMs'), 0.5),
+    row('killed, all survivors agree, worst', kills('allDeadMs'), 1),
     { case: 'killed, others declared dead', unit: 'deaths', read: (of) => of.falseDeathsAtKills },
     row('rejoined, seen alive by all, median', ({ rejoinsMs }) => rejoinsMs, 0.5),
     row('rejoined, seen alive by all, worst', ({ rejoinsMs }) => rejoinsMs, 1),

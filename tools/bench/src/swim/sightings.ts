@@ -43,10 +43,7 @@ export class Sightings {
 
   /** Whether all these observers see all these members as alive. */
   agreeAlive(observers: readonly string[], members: readonly string[]): boolean {
-    return observers.every((observer) => {
-      const view = this.#views.get(observer);
-      return members.every((member) => member === observer || view?.get(member) === 'alive');
-    });
+    return this.missing(observers, members) === 0;
   }
 
   /** How many pairs are not seen as alive, for diagnostics. */

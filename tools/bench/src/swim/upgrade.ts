@@ -34,10 +34,7 @@ export async function upgradedPool(
     );
   const replace = async (name: string, through: string, program: string): Promise<void> => {
     await members.look();
-    const remote = members.ours.get(name);
-    await remote?.call('leave', name);
-    await remote?.kill();
-    members.ours.delete(name);
+    await members.leave(name);
     await start(name, through, program);
   };
   const areWhole = (): Promise<boolean> => members.allSee(names, 'alive');

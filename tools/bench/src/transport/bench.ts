@@ -3,32 +3,31 @@
  * Every contender has its own two processes, so that one contender's JIT feedback does not slow down another. Or against `before`:
  * the same program with the packages of another checkout, instead of the baseline and the peers.
  */
-import { mkdir, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { bundle, freePorts, hasCommand } from '@cluster/programs';
+import { freePorts, hasCommand } from '@cluster/programs';
 import { transportConfigSchema } from '@cluster/transport';
 import { machine } from '../machine.ts';
-import { inShortTurns, inTurn } from '../measure.ts';
+import { inRounds, inShortTurns, inTurn, type Say } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
-import { type Foreign, Workplace } from '../process/workplace.ts';
-import { type BenchResult, type BenchRow, type Expectation, pairedRow, slowerThanBefore } from '../result.ts';
-import { type Interval, medianInterval, quartiles } from '../statistics.ts';
-import { type LoadCase, loadCases, type Reading } from './cases.ts';
+import { killAll } from '../process/remote.ts';
+import { type Foreign, type StartOptions, Workplace } from '../process/workplace.ts';
 import {
-  type Identities,
-  type IdleCost,
-  issueIdentities,
-  Pair,
-  type PairOptions,
-  type RunResult,
-  type TransportPrograms,
-} from './pair.ts';
-import {
-  stoppedReader,
-  type StoppedReaderOptions,
-  type StoppedReaderPrograms,
-} from './stopped-reader/case.ts';
+  annotations,
+  type BenchResult,
+  type BenchRow,
+  comparedRows,
+  cost,
+  type Figure,
+  type Measured,
+  rate,
+  type Samples,
+  skippedPeer,
+} from '../result.ts';
+import { type LoadCase, loadCases } from './cases.ts';
+import type { Load } from './load.ts';
+import { type Identities, type IdleCost, issueIdentities, Pair, type RunResult } from './pair.ts';
+import { stoppedReader, type StoppedReaderOptions } from './stopped-reader/case.ts';
 
 export interface TransportBenchOptions {
   /** Pairs of ours and raw TLS. */
@@ -54,7 +53,7 @@ export interface TransportBenchOptions {
   readonly profile?: string;
 }
 
-export const transportCases: readonly string[] = [
+const transportCases: readonly string[] = [
   ...loadCases.map(({ name }) => name),
   'cold',
   'large-heap',
@@ -105,44 +104,35 @@ export const transportQuick: TransportBenchOptions = {
   peers: transportDefaults.peers,
 };
 
-const source = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
-
-type Programs = TransportPrograms & StoppedReaderPrograms;
-
 const sources = {
-  server: source('./server-program.ts'),
-  client: source('./client-program.ts'),
-  reader: source('./stopped-reader/reader-program.ts'),
-  sender: source('./stopped-reader/sender-program.ts'),
-} as const;
+  server: 'transport/server-program.ts',
+  client: 'transport/client-program.ts',
+  reader: 'transport/stopped-reader/reader-program.ts',
+  sender: 'transport/stopped-reader/sender-program.ts',
+};
 
-/** @param say receives progress messages. */
+/** `before`: with the packages of another checkout. */
+type Bundles = Readonly<{ ours: typeof sources; before?: typeof sources }>;
+
 export function benchTransport(
   options: TransportBenchOptions,
-  say: (line: string) => void = () => undefined,
+  say: Say = () => undefined,
 ): Promise<BenchResult> {
   const { beside, idleConnections } = options;
   return Workplace.use(async (place) => {
     const packagesOf = beside === undefined ? null : otherCheckout(beside);
-    const outdir = join(place.folder, 'programs');
-    const ours = await bundle({ programs: sources, outdir });
-    const before =
-      packagesOf === null
-        ? null
-        : await bundle({ programs: sources, outdir: `${outdir}-before`, packagesOf });
-    const bench = new TransportBench(
+    const programs = {
+      ours: await place.bundle(sources),
+      ...(packagesOf && { before: await place.bundle(sources, { packagesOf }) }),
+    };
+    const identities = await issueIdentities(idleConnections);
+    return new TransportBench(
       place,
-      { ours, before },
-      await issueIdentities(idleConnections),
-      before === null ? options : inPairs(options),
+      programs,
+      identities,
+      packagesOf ? inPairs(options) : options,
       say,
-    );
-    await bench.loads();
-    await bench.cold();
-    await bench.largeHeap();
-    await bench.idle();
-    await bench.stoppedReader();
-    return bench.result();
+    ).run();
   });
 }
 
@@ -154,22 +144,20 @@ const inPairs = (options: TransportBenchOptions): TransportBenchOptions => ({
   stoppedReader: { ...options.stoppedReader, trials: options.rounds },
 });
 
-/** `before`: with the packages of another checkout. */
-interface Bundles {
-  readonly ours: Programs;
-  readonly before: Programs | null;
-}
-
-/** The figures of all rounds, by contender. */
-type Runs = Readonly<Record<string, readonly number[]>>;
-type Samples = Map<string, RunResult[][]>;
-
 /** A peer that is neither ours nor raw TLS. It gets fewer rounds. */
 const isForeign = (name: string): boolean => !/^(ours|tls)/.test(name);
 /** Ours, where V8 lets the heap grow further between two full collections. */
 const withRoom = 'ours-room';
 /** Raw TLS that notices a silent peer as soon as ours does. */
 const pinged = 'tls-ping';
+
+const posts = (payloadBytes: number, runMs: number, warmMs = 0): Load => ({
+  kind: 'posts',
+  payloadBytes,
+  inFlight: 0,
+  warmMs,
+  runMs,
+});
 
 class TransportBench {
   readonly #place: Workplace;
@@ -178,247 +166,153 @@ class TransportBench {
   readonly #rival: 'tls' | 'before';
   readonly #identities: Identities;
   readonly #options: TransportBenchOptions;
-  readonly #say: (line: string) => void;
-  /** By contender, by case, by round. */
-  readonly #samples: Samples = new Map();
-  readonly #furtherRows: BenchRow[] = [];
-  readonly #idle = new Map<string, IdleCost[]>();
-  readonly #stoppedRows: BenchRow[] = [];
-  readonly #expectations: Expectation[] = [];
+  readonly #say: Say;
   readonly #notes: string[] = [];
-  readonly #cases: readonly LoadCase[];
-  readonly #measuresIdle: boolean;
 
   constructor(
     place: Workplace,
     programs: Bundles,
     identities: Identities,
     options: TransportBenchOptions,
-    say: (line: string) => void,
+    say: Say,
   ) {
     this.#place = place;
     this.#programs = programs;
-    this.#rival = programs.before === null ? 'tls' : 'before';
+    this.#rival = programs.before === undefined ? 'tls' : 'before';
     this.#identities = identities;
     this.#options = options;
     this.#say = say;
-    this.#cases = loadCases.filter(({ name }) => options.cases.includes(name));
-    this.#measuresIdle = options.cases.includes('idle');
   }
 
-  /** Two processes of the same program differ by as much as two programs, so each round has new ones. */
-  async loads(): Promise<void> {
-    if (this.#cases.length === 0) return;
-    const { rounds, peerRounds, peers } = this.#options;
-    const broker = peers.includes('nats.js') ? await this.#startBroker() : null;
-    if (peers.includes('nats.js') && broker === null) this.#skip('nats.js', 'nats-server');
-    for (let round = 0; round < rounds; round++) {
-      const pairs = await this.#connectedPairs(round);
-      for (const name of peers) {
-        if ((isForeign(name) && round >= peerRounds) || (name === 'nats.js' && broker === null)) continue;
-        if (round === 0) this.#say(`peer ${name}`);
-        pairs.set(name, await this.#connected(name, { env: { NATS_URL: broker?.url ?? '' } }));
-      }
-      this.#say(`round ${round + 1} of ${rounds}`);
-      for (const loadCase of this.#cases) await this.#sample(pairs, loadCase);
-      if (round === rounds - 1) await this.#profile(pairs);
-      await stopAll(pairs);
-    }
-    await broker?.process.kill('SIGKILL');
-  }
-
-  /** The order alternates, also for starting the processes: a process that waits for the others is slower afterwards. */
-  #order(round: number): readonly string[] {
-    return inTurn(['ours', this.#rival], round);
-  }
-
-  async #connectedPairs(round: number): Promise<Map<string, Pair>> {
-    const pairs = new Map<string, Pair>();
-    for (const name of this.#order(round)) pairs.set(name, await this.#connected(name));
-    return pairs;
-  }
-
-  /** The first moments of new processes, before the JIT has warmed up. */
-  async cold(): Promise<void> {
-    const { cases, rounds, peers, runMs } = this.#options;
-    if (!cases.includes('cold')) return;
-    this.#say(`new processes, ${rounds} times`);
-    const load = { kind: 'posts', payloadBytes: 256, inFlight: 0, warmMs: 0, runMs: 2 * runMs } as const;
-    const rates: Record<string, number[]> = {};
-    for (let round = 0; round < rounds; round++) {
-      for (const name of inTurn(['ours', this.#rival, ...peers.filter((peer) => !isForeign(peer))], round)) {
-        const pair = await this.#connected(name);
-        (rates[name] ??= []).push((await pair.run(load)).perSecond);
-        await pair.stop();
-      }
-    }
-    this.#addRow(`one-way 256 B, first ${load.runMs} ms of new processes`, 'messages/s', rates);
-  }
-
-  /** In such a process, fresh memory for messages makes V8 run full collections. How often, differs from process to process. */
-  async largeHeap(): Promise<void> {
-    const { cases, rounds, peers, compileMs, runMs } = this.#options;
-    if (!cases.includes('large-heap')) return;
-    this.#say(`processes with a large heap, ${rounds} times`);
-    const names = ['ours', this.#rival, ...peers.filter((name) => !isForeign(name))];
-    if (this.#rival !== 'before') names.push(withRoom);
-    const sizes = { '64 KiB': 65_536, '1 MiB': 1_048_576 };
-    const rates: Record<string, Record<string, number[]>> = {};
-    for (let round = 0; round < rounds; round++) {
-      for (const name of inTurn(names, round)) {
-        const nodeFlags = ['--expose-gc', ...(name === withRoom ? ['--heap-growing-percent=200'] : [])];
-        const pair = await this.#connected(name === withRoom ? 'ours' : name, { nodeFlags });
-        await pair.run({ kind: 'posts', payloadBytes: 65_536, inFlight: 0, warmMs: 0, runMs: 2 * runMs });
-        await pair.fillHeaps();
-        // Ours needs some full collections to see what is going on.
-        await pair.run({ kind: 'posts', payloadBytes: 65_536, inFlight: 0, warmMs: 0, runMs: compileMs });
-        for (const [size, payloadBytes] of Object.entries(sizes)) {
-          const { perSecond } = await pair.run({
-            kind: 'posts',
-            payloadBytes,
-            inFlight: 0,
-            warmMs: runMs,
-            runMs,
-          });
-          ((rates[size] ??= {})[name] ??= []).push((perSecond * payloadBytes) / 1e9);
-        }
-        await pair.stop();
-      }
-    }
-    for (const [size, ofSize] of Object.entries(rates))
-      this.#addRow(`bulk ${size}, 40 MB of live objects`, 'GB/s', ofSize);
-  }
-
-  #addRow(name: string, unit: string, rates: Runs): void {
-    this.#furtherRows.push(...this.#rowsOf({ case: name, unit, higherIsBetter: true }, rates));
-  }
-
-  /** A row for ours, and one for ours with `ObjectCodec` if that was measured. */
-  #rowsOf(names: Omit<Reading, 'read'>, runs: Runs): BenchRow[] {
-    const { ours = [], [this.#rival]: limit = [], 'ours-objects': objects, ...peers } = runs;
-    const row = { ...names, limit, peers, interval: this.#interval };
-    const rows = [pairedRow({ ...row, ours })];
-    if (objects !== undefined)
-      rows.push(pairedRow({ ...row, case: `${names.case}, ObjectCodec`, ours: objects }));
-    return rows;
-  }
-
-  async idle(): Promise<void> {
-    const { idleTrials, idleConnections, idleWatchMs } = this.#options;
-    if (!this.#measuresIdle) return;
-    this.#say(`idle connections, ${idleTrials} times ${idleConnections} of each`);
-    for (let trial = 0; trial < idleTrials; trial++) {
-      for (const name of [...this.#order(trial), ...(this.#rival === 'tls' ? [pinged] : [])]) {
-        const pair = await this.#start(name, { nodeFlags: ['--expose-gc'] });
-        const cost = await pair.idle(this.#identities, idleWatchMs);
-        this.#idle.set(name, [...(this.#idle.get(name) ?? []), cost]);
-        await pair.stop();
-      }
-    }
-  }
-
-  async stoppedReader(): Promise<void> {
-    const { cases, stoppedReader: options } = this.#options;
-    if (!cases.includes('stopped-reader')) return;
-    this.#say(`a reader that stops, ${options.trials} times`);
-    const { rows, expectations } = await stoppedReader(
-      this.#place,
-      this.#programs,
-      this.#identities,
-      options,
-    );
-    this.#stoppedRows.push(...rows);
-    this.#expectations.push(...expectations);
-  }
-
-  #skip(peer: string, program: string): void {
-    const why = `${program} is not installed here`;
-    if (process.env['CI'] !== undefined) throw new Error(`The peer ${peer} is missing: ${why}.`);
-    this.#notes.push(`1 peer skipped: ${peer}, for ${why}.`);
-  }
-
-  result(): BenchResult {
-    const {
-      rounds,
-      peerRounds,
-      compileMs,
-      warmMs,
-      runMs,
-      idleConnections,
-      idleTrials,
-      idleWatchMs,
-      stoppedReader,
-      beside,
-    } = this.#options;
-    const rows = [
-      ...this.#cases.flatMap((loadCase, i) => this.#rows(loadCase, i)),
-      ...this.#furtherRows,
-      ...(this.#measuresIdle ? this.#idleRows() : []),
-      ...this.#stoppedRows,
-    ];
-    const notes = [...this.#notes, ...(beside === undefined ? [] : [slowerThanBefore(rows)])];
+  async run(): Promise<BenchResult> {
+    const { beside, cases, peers: _, ...shown } = this.#options;
+    const rows = await this.#loads(loadCases.filter(({ name }) => cases.includes(name)));
+    if (cases.includes('cold')) rows.push(...(await this.#cold()));
+    if (cases.includes('large-heap')) rows.push(...(await this.#largeHeap()));
+    if (cases.includes('idle')) rows.push(...(await this.#idle()));
+    const stopped = cases.includes('stopped-reader') ? await this.#stoppedReader() : { rows: [] };
+    rows.push(...stopped.rows);
     return {
       name: 'transport',
-      ...(beside === undefined ? {} : { limitName: 'before' }),
       config: {
-        rounds,
-        peerRounds,
-        compileMs,
-        warmMs,
-        runMs,
-        idleConnections,
-        idleTrials,
-        idleWatchMs,
-        stoppedReader,
+        ...shown,
         ...(beside === undefined ? {} : { before: `the packages of ${beside}` }),
         pinned: this.#place.pinned ? 'server on core 0, client on core 1' : 'no',
         connections: 1,
         machine: machine(),
         ours: transportConfigSchema.parse({ nodeId: 'server', clusterName: 'bench', bind: null }),
       },
+      ...stopped,
       rows,
-      ...(notes.length === 0 ? {} : { notes }),
-      ...(this.#expectations.length === 0 ? {} : { expectations: this.#expectations }),
+      ...annotations(rows, this.#notes, beside),
     };
   }
 
-  #rows({ readings }: LoadCase, index: number): BenchRow[] {
-    return readings.flatMap(({ read, ...names }) => {
-      const runs = Array.from(
-        this.#samples,
-        ([name, cases]) => [name, (cases[index] ?? []).map(read)] as const,
-      );
-      return this.#rowsOf(names, Object.fromEntries(runs));
+  /** Two processes of the same program differ by as much as two programs, so each round has new ones. */
+  async #loads(cases: readonly LoadCase[]): Promise<BenchRow[]> {
+    if (cases.length === 0) return [];
+    const { rounds, peerRounds, peers } = this.#options;
+    const broker = peers.includes('nats.js') ? await this.#startBroker() : null;
+    if (peers.includes('nats.js') && broker === null) this.#notes.push(skippedPeer('nats.js', 'nats-server'));
+    const measured = cases.map((loadCase) => ({ loadCase, samples: {} as Record<string, RunResult[]> }));
+    for (let round = 0; round < rounds; round++) {
+      const pairs = new Map<string, Pair>();
+      // The order alternates, also for starting the processes: a process that waits for the others is slower afterwards.
+      for (const name of inTurn(['ours', this.#rival], round)) pairs.set(name, await this.#connected(name));
+      for (const name of peers) {
+        if ((isForeign(name) && round >= peerRounds) || (name === 'nats.js' && broker === null)) continue;
+        if (round === 0) this.#say(`peer ${name}`);
+        pairs.set(name, await this.#connected(name, { env: { NATS_URL: broker?.url ?? '' } }));
+      }
+      this.#say(`round ${round + 1} of ${rounds}`);
+      for (const { loadCase, samples } of measured)
+        for (const [name, result] of await this.#sample(pairs, loadCase)) (samples[name] ??= []).push(result);
+      if (round === rounds - 1) await this.#profile(pairs, cases);
+      await killAll(pairs.values());
+    }
+    await broker?.process.kill('SIGKILL');
+    return measured.flatMap(({ loadCase, samples }) => this.#rowsOf(samples, loadCase.readings));
+  }
+
+  /** The first moments of new processes, before the JIT has warmed up. */
+  async #cold(): Promise<BenchRow[]> {
+    const { rounds, runMs } = this.#options;
+    this.#say(`new processes, ${rounds} times`);
+    const samples = await inRounds(this.#ownContenders, rounds, async (name) => {
+      const pair = await this.#connected(name);
+      return pair.run(posts(256, 2 * runMs)).finally(() => pair.kill());
+    });
+    const name = `one-way 256 B, first ${2 * runMs} ms of new processes`;
+    return this.#rowsOf(samples, [rate(name, 'messages/s', ({ perSecond }) => perSecond)]);
+  }
+
+  /** In such a process, fresh memory for messages makes V8 run full collections. How often, differs from process to process. */
+  async #largeHeap(): Promise<BenchRow[]> {
+    const { rounds, compileMs, runMs } = this.#options;
+    this.#say(`processes with a large heap, ${rounds} times`);
+    const names = [...this.#ownContenders, ...(this.#rival === 'tls' ? [withRoom] : [])];
+    const sizes = { '64 KiB': 65_536, '1 MiB': 1_048_576 };
+    const samples = await inRounds(names, rounds, async (name) => {
+      const nodeFlags = ['--expose-gc', ...(name === withRoom ? ['--heap-growing-percent=200'] : [])];
+      const pair = await this.#connected(name === withRoom ? 'ours' : name, { nodeFlags });
+      await pair.run(posts(65_536, 2 * runMs));
+      await pair.fillHeaps();
+      // Ours needs some full collections to see what is going on.
+      await pair.run(posts(65_536, compileMs));
+      const gigabytes: Record<string, number> = {};
+      for (const [size, bytes] of Object.entries(sizes))
+        gigabytes[size] = ((await pair.run(posts(bytes, runMs, runMs))).perSecond * bytes) / 1e9;
+      await pair.kill();
+      return gigabytes;
+    });
+    return Object.keys(sizes).flatMap((size) =>
+      this.#rowsOf(samples, [rate(`bulk ${size}, 40 MB of live objects`, 'GB/s', (one) => one[size])]),
+    );
+  }
+
+  async #idle(): Promise<BenchRow[]> {
+    const { idleTrials, idleConnections, idleWatchMs } = this.#options;
+    this.#say(`idle connections, ${idleTrials} times ${idleConnections} of each`);
+    const names = ['ours', this.#rival, ...(this.#rival === 'tls' ? [pinged] : [])];
+    const samples = await inRounds<IdleCost>(names, idleTrials, async (name) => {
+      const pair = await this.#start(name, { nodeFlags: ['--expose-gc'] });
+      return pair.idle(this.#identities, idleWatchMs).finally(() => pair.kill());
+    });
+    return this.#rowsOf(samples, [
+      cost('memory of an idle connection, server', 'KiB', ({ serverBytes }) => serverBytes / 1024),
+      cost('CPU of an idle connection, server', 'µs/s', ({ serverCpu }) => serverCpu),
+      cost('CPU of an idle connection, both sides', 'µs/s', ({ bothCpu }) => bothCpu),
+    ]);
+  }
+
+  #stoppedReader(): Promise<Measured> {
+    const { stoppedReader: options } = this.#options;
+    this.#say(`a reader that stops, ${options.trials} times`);
+    return stoppedReader(this.#place, this.#programs, this.#identities, options);
+  }
+
+  /** Ours, its rival, and the chosen variants of both. */
+  get #ownContenders(): readonly string[] {
+    return ['ours', this.#rival, ...this.#options.peers.filter((name) => !isForeign(name))];
+  }
+
+  /** For each figure a row for ours, and one for ours with `ObjectCodec` if that was measured. */
+  #rowsOf<Sample>(
+    { 'ours-objects': objects, ...samples }: Samples<Sample>,
+    figures: readonly Figure<Sample>[],
+  ): BenchRow[] {
+    return figures.flatMap((figure) => {
+      const rows = comparedRows(samples, this.#rival, [figure]);
+      if (objects === undefined) return rows;
+      const renamed = { ...figure, case: `${figure.case}, ObjectCodec` };
+      return [...rows, ...comparedRows({ ...samples, ours: objects }, this.#rival, [renamed])];
     });
   }
 
-  #idleRows(): BenchRow[] {
-    const row = (name: string, unit: string, read: (cost: IdleCost) => number): BenchRow => {
-      const of = (contender: string): number[] => (this.#idle.get(contender) ?? []).map(read);
-      const [ours, limit] = [of('ours'), of(this.#rival)];
-      const peers = this.#idle.has(pinged) ? { [pinged]: of(pinged) } : {};
-      return pairedRow({
-        case: name,
-        unit,
-        higherIsBetter: false,
-        ours,
-        limit,
-        peers,
-        interval: this.#interval,
-      });
-    };
-    return [
-      row('memory of an idle connection, server', 'KiB', ({ serverBytes }) => serverBytes / 1024),
-      row('CPU of an idle connection, server', 'µs/s', ({ serverCpu }) => serverCpu),
-      row('CPU of an idle connection, both sides', 'µs/s', ({ bothCpu }) => bothCpu),
-    ];
-  }
-
-  get #interval(): Interval {
-    return this.#rival === 'before' ? medianInterval : quartiles;
-  }
-
-  async #sample(pairs: ReadonlyMap<string, Pair>, loadCase: LoadCase): Promise<void> {
+  async #sample(
+    pairs: ReadonlyMap<string, Pair>,
+    loadCase: LoadCase,
+  ): Promise<ReadonlyMap<string, RunResult>> {
     const { compileMs, warmMs, runMs, turns } = this.#options;
     const firstMs = loadCase.hasNewCode === true ? compileMs : compileMs / 4;
     for (const pair of pairs.values()) await pair.run({ ...loadCase.load, warmMs: 0, runMs: firstMs });
@@ -427,39 +321,25 @@ class TransportBench {
       warmMs: warmMs / turns,
       runMs: (runMs * (loadCase.longer ?? 1)) / turns,
     };
-    const results = await inShortTurns([...pairs.keys()], turns, (name) =>
-      (pairs.get(name) as Pair).run(load),
-    );
-    for (const [name, result] of results) {
-      const cases = this.#samples.get(name) ?? this.#cases.map((): RunResult[] => []);
-      this.#samples.set(name, cases);
-      cases[this.#cases.indexOf(loadCase)]?.push(result);
-    }
+    return inShortTurns([...pairs.keys()], turns, (name) => (pairs.get(name) as Pair).run(load));
   }
 
   /** Extra runs that are not part of the results. */
-  async #profile(pairs: ReadonlyMap<string, Pair>): Promise<void> {
+  async #profile(pairs: ReadonlyMap<string, Pair>, cases: readonly LoadCase[]): Promise<void> {
     const { profile, warmMs, runMs } = this.#options;
     if (profile === undefined) return;
-    await mkdir(profile, { recursive: true });
-    for (const { name, load } of this.#cases) {
-      for (const [contender, pair] of [...pairs].slice(0, 2)) {
-        await pair.run(
-          { ...load, warmMs, runMs: 4 * runMs },
-          join(profile, `transport-${contender}-${name}`),
-        );
-      }
-    }
+    for (const { name, load } of cases)
+      for (const pair of [...pairs.values()].slice(0, 2))
+        await pair.profile({ ...load, warmMs, runMs: 4 * runMs }, profile, `transport-${name}`);
     this.#say(`CPU profiles are in ${profile}`);
   }
 
-  #start(name: string, how: Omit<PairOptions, 'identities'> = {}): Promise<Pair> {
-    const { ours, before } = this.#programs;
-    const programs = name === 'before' && before !== null ? before : ours;
-    return Pair.start(this.#place, programs, name, { identities: this.#identities, ...how });
+  #start(name: string, how: StartOptions): Promise<Pair> {
+    const { ours, before = ours } = this.#programs;
+    return Pair.start(this.#place, name === 'before' ? before : ours, name, this.#identities, how);
   }
 
-  async #connected(name: string, how: Omit<PairOptions, 'identities'> = {}): Promise<Pair> {
+  async #connected(name: string, how: StartOptions = {}): Promise<Pair> {
     return await (await this.#start(name, how)).connect(this.#identities);
   }
 
@@ -468,13 +348,7 @@ class TransportBench {
     const [port = 0] = await freePorts(1);
     const config = join(this.#place.folder, 'nats.conf');
     await writeFile(config, `listen: "127.0.0.1:${port}"\nmax_payload: 8MB\nmax_pending: 256MB\n`);
-    const broker = this.#place.startForeign('nats-server', 'nats-server', ['-c', config], (error) => {
-      throw error;
-    });
+    const broker = this.#place.startForeign('nats-server', ['nats-server', '-c', config]);
     return { url: `nats://127.0.0.1:${port}`, process: broker };
   }
 }
-
-const stopAll = async (pairs: ReadonlyMap<string, Pair>): Promise<void> => {
-  await Promise.all([...pairs.values()].map((pair) => pair.stop()));
-};

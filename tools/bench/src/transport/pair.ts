@@ -1,9 +1,9 @@
 /** A contender's two processes: one serves, the other loads it, each on a core of its own. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '@cluster/core';
-import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
-import type { Remote } from '../process/remote.ts';
-import type { Workplace } from '../process/workplace.ts';
+import { Credentials } from '@cluster/programs/cluster';
+import { callAll, killAll, profiled, type Remote, totalOf } from '../process/remote.ts';
+import type { StartOptions, Workplace } from '../process/workplace.ts';
 import { type Listening, type Place, serverId } from './contender.ts';
 import type { Load, LoadResult } from './load.ts';
 
@@ -19,22 +19,19 @@ export interface Identities {
   readonly idle: readonly Place[];
 }
 
-const clusterName = 'bench';
+/** Issues certificates of one cluster. */
+export function issuer(): Readonly<Record<Place['role'], (nodeId: string) => Promise<Place>>> {
+  const clusterName = 'bench';
+  const credentials = new Credentials(clusterName);
+  const issue = (role: Place['role']) => async (nodeId: string) => {
+    const { tls } = await credentials[role](nodeId);
+    return { clusterName, role, nodeId, tls };
+  };
+  return { node: issue('node'), client: issue('client') };
+}
 
 export async function issueIdentities(idle: number): Promise<Identities> {
-  const authority = await createAuthority();
-  const node = async (nodeId: string): Promise<Place> => ({
-    clusterName,
-    role: 'node',
-    nodeId,
-    tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
-  });
-  const client = async (clientId: string): Promise<Place> => ({
-    clusterName,
-    role: 'client',
-    nodeId: clientId,
-    tls: await issueClientCertificate(authority, { clusterName, clientId }),
-  });
+  const { node, client } = issuer();
   return {
     server: await node(serverId),
     client: await node('loader'),
@@ -55,12 +52,6 @@ export interface IdleCost {
   readonly bothCpu: number;
 }
 
-export interface PairOptions {
-  readonly identities: Identities;
-  readonly nodeFlags?: readonly string[];
-  readonly env?: Readonly<Record<string, string>>;
-}
-
 export class Pair {
   readonly #server: Remote;
   readonly #client: Remote;
@@ -76,10 +67,11 @@ export class Pair {
     place: Workplace,
     { server, client }: TransportPrograms,
     name: string,
-    { identities, ...how }: PairOptions,
+    identities: Identities,
+    how: StartOptions,
   ): Promise<Pair> {
-    const serving = place.start(`${name} (server)`, server, [name], { core: 0, ...how });
-    const loading = place.start(`${name} (client)`, client, [name], { core: 1, ...how });
+    const serving = place.start(`${name}-server`, server, { args: [name], core: 0, ...how });
+    const loading = place.start(`${name}-client`, client, { args: [name], core: 1, ...how });
     const { address } = await serving.call<Listening>('listen', identities.server);
     return new Pair(serving, loading, address);
   }
@@ -89,23 +81,24 @@ export class Pair {
     return this;
   }
 
-  /** @param profile the file name prefix for both processes' CPU profiles of the run. */
-  async run(load: Load, profile: string | null = null): Promise<RunResult> {
-    const before = await this.#cpuUs();
-    const file = (side: string): string | null => (profile === null ? null : `${profile}-${side}.cpuprofile`);
-    const result = await this.#server.profiled(file('server'), () =>
-      this.#client.profiled(file('client'), () => this.#client.call<LoadResult>('run', load)),
-    );
-    return { ...result, cpuUs: ((await this.#cpuUs()) - before) / result.operations };
+  async run(load: Load): Promise<RunResult> {
+    const before = await totalOf(this.#both, 'cpuUs');
+    const result = await this.#client.call<LoadResult>('run', load);
+    return { ...result, cpuUs: ((await totalOf(this.#both, 'cpuUs')) - before) / result.operations };
+  }
+
+  /** A run during which both processes write a CPU profile. */
+  async profile(load: Load, directory: string, label: string): Promise<void> {
+    await profiled(this.#both, directory, label, () => this.run(load));
   }
 
   /** Gives both processes the live objects of an application. */
   async fillHeaps(): Promise<void> {
-    await Promise.all([this.#server.call('fillHeap'), this.#client.call('fillHeap')]);
+    await callAll(this.#both, 'fillHeap');
   }
 
-  async #cpuUs(): Promise<number> {
-    return (await this.#server.call<number>('cpuUs')) + (await this.#client.call<number>('cpuUs'));
+  get #both(): readonly Remote[] {
+    return [this.#server, this.#client];
   }
 
   async idle({ idle }: Identities, watchMs: number): Promise<IdleCost> {
@@ -116,13 +109,10 @@ export class Pair {
     await this.#client.call('idle', { places: idle.slice(few), server: this.#address });
     const after = await this.#server.call<number>('memory');
     const startMs = performance.now();
-    const used = [
-      await this.#server.call<number>('cpuUs'),
-      await this.#client.call<number>('cpuUs'),
-    ] as const;
+    const used = await callAll<number>(this.#both, 'cpuUs');
     await sleep(watchMs);
-    const serverUs = (await this.#server.call<number>('cpuUs')) - used[0];
-    const clientUs = (await this.#client.call<number>('cpuUs')) - used[1];
+    const usedAfter = await callAll<number>(this.#both, 'cpuUs');
+    const [serverUs = 0, clientUs = 0] = usedAfter.map((us, i) => us - (used[i] as number));
     const connectionSeconds = ((performance.now() - startMs) / 1000) * idle.length;
     return {
       serverBytes: (after - before) / (idle.length - few),
@@ -131,7 +121,7 @@ export class Pair {
     };
   }
 
-  async stop(): Promise<void> {
-    await Promise.all([this.#client.kill(), this.#server.kill()]);
+  kill(): Promise<void> {
+    return killAll(this.#both);
   }
 }

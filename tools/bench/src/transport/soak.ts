@@ -6,6 +6,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { type Address, Prng } from '@cluster/core';
 import type { Priority } from '@cluster/transport';
 import { startTransport } from '@cluster/transport/node';
+import type { Say } from '../measure.ts';
 import { issueIdentities } from './pair.ts';
 import { listening } from './contenders/raw.ts';
 
@@ -14,8 +15,6 @@ export interface SoakOptions {
   readonly reconnects: number;
   readonly seed: number;
 }
-
-export const soakDefaults: SoakOptions = { messages: 10_000_000, reconnects: 1000, seed: 1 };
 
 export interface SoakResult {
   readonly ok: boolean;
@@ -32,10 +31,9 @@ const lanes: readonly Priority[] = ['Critical', 'High', 'Normal', 'Low'];
 /** In each message: its lane, and its number in the lane. */
 const headBytes = 8;
 
-/** @param say receives progress messages. */
 export async function soakTransport(
   { messages, reconnects, seed }: SoakOptions,
-  say: (line: string) => void = () => undefined,
+  say: Say = () => undefined,
 ): Promise<SoakResult> {
   const startMs = performance.now();
   const identities = await issueIdentities(0);

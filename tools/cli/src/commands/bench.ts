@@ -1,16 +1,6 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type {
-  BalancerBenchOptions,
-  BenchResult,
-  ClusterBenchOptions,
-  ManagerBenchOptions,
-  SimBenchOptions,
-  SimCostOptions,
-  SqlBenchOptions,
-  SwimBenchOptions,
-  TransportBenchOptions,
-} from '@cluster/bench';
+import type * as Bench from '@cluster/bench';
 import { Command } from 'commander';
 import { chosenFrom, integer, integers, type MakeCommand, usageError, words } from '@cluster/cli/internal';
 
@@ -136,97 +126,20 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .option('--json', 'print one line of JSON for each benchmark; tables go to standard error')
     .option('--write', 'update the tables in docs/benchmarks')
     .action(async (names: string[], options: Options, command: Command) => {
-      const { rounds, failover, steady, away, restart, beside, clients, dir, profile, json } = options;
+      const { json } = options;
       const quick = options.quick === true || names.length === 0;
       if (options.write && quick)
         throw usageError('--write requires a benchmark name and cannot be combined with --quick', 'bench');
       const bench = await import('@cluster/bench');
       const say = (line: string): void => err(`${line}\n`);
-      const chosen = rounds === undefined ? {} : { rounds };
-      const profiled = profile === undefined ? {} : { profile };
-      const benches: Readonly<Record<string, () => BenchResult | Promise<BenchResult>>> = {
-        stepper: () => bench.benchStepper({ ...bench.stepperDefaults, ...chosen }),
-        balancer: async () =>
-          bench.benchBalancer(
-            {
-              ...balancerOptions(quick ? bench.balancerQuick : bench.balancerDefaults, options),
-              ...(beside === undefined ? {} : { before: await bench.balancerOf(beside) }),
-            },
-            say,
-          ),
-        transport: () =>
-          bench.benchTransport(
-            transportOptions(
-              { ...(quick ? bench.transportQuick : bench.transportDefaults), ...chosen, ...profiled },
-              bench.transportCases,
-              options,
-            ),
-            say,
-          ),
-        raft: () =>
-          bench.benchRaft(
-            {
-              ...(quick ? bench.raftQuick : bench.raftDefaults),
-              ...chosen,
-              ...profiled,
-              ...(clients === undefined ? {} : { clients }),
-              ...(options.peers && { peers: chosenFrom(bench.raftDefaults.peers, options.peers, 'peer') }),
-              failover,
-              steady,
-              away,
-              restart,
-              ...(beside === undefined ? {} : { beside }),
-              folder: dir,
-            },
-            say,
-          ),
-        manager: () =>
-          bench.benchManager(
-            managerOptions(
-              { ...(quick ? bench.managerQuick : bench.managerDefaults), ...chosen, ...profiled },
-              bench.managerCases,
-              options,
-            ),
-            say,
-          ),
-        sql: () =>
-          bench.benchSql(
-            sqlOptions(
-              { ...(quick ? bench.sqlQuick : bench.sqlDefaults), ...chosen, ...profiled },
-              bench.sqlCases,
-              options,
-            ),
-            say,
-          ),
-        routing: () =>
-          bench.benchRouting({ ...(quick ? bench.routingQuick : bench.routingDefaults), ...chosen }, say),
-        sim: () =>
-          bench.benchSim(
-            simOptions(quick ? bench.simQuick : bench.simDefaults, bench.troubleCases, options),
-            say,
-          ),
-        'sim-cost': () =>
-          bench.benchSimCost(
-            simCostOptions(quick ? bench.simCostQuick : bench.simCostDefaults, options),
-            say,
-          ),
-        cluster: () =>
-          bench.benchCluster(
-            {
-              ...clusterOptions(quick ? bench.clusterQuick : bench.clusterDefaults, options),
-              ...profiled,
-            },
-            say,
-          ),
-        swim: () => bench.benchSwim(swimOptions(quick ? bench.swimQuick : bench.swimDefaults, options), say),
-      };
+      const benches = benchmarks(bench, { ...options, quick }, say);
       const wanted = names.length === 0 ? Object.keys(benches) : names;
       for (const name of wanted) {
         if (!Object.hasOwn(benches, name)) throw usageError(`Unknown benchmark '${name}'`, 'bench');
       }
       let allHeld = true;
       for (const name of wanted) {
-        const result = await (benches[name] as () => Promise<BenchResult>)();
+        const result = await (benches[name] as Benchmark)();
         (json ? err : out)(bench.renderBench(result));
         if (json) out(`${JSON.stringify(result)}\n`);
         if (options.write || names.length === 0) {
@@ -254,103 +167,85 @@ function commandLine(name: string, command: Command): string {
   return ['pnpm bench', name, ...given].join(' ');
 }
 
-const balancerOptions = (
-  base: BalancerBenchOptions,
-  { seeds = base.seeds, nodes = Infinity, dir: folder }: Options,
-): BalancerBenchOptions => ({ ...base, seeds, sizes: base.sizes.filter((size) => size <= nodes), folder });
+type Benchmark = () => Bench.BenchResult | Promise<Bench.BenchResult>;
 
-const transportOptions = (
-  base: TransportBenchOptions,
-  all: readonly string[],
-  { cases = base.cases, peers = base.peers, beside }: Options,
-): TransportBenchOptions => ({
-  ...base,
-  ...(beside === undefined ? {} : { beside }),
-  cases: chosenFrom(all, cases, 'case'),
-  peers: chosenFrom(base.peers, peers, 'peer'),
-});
-
-const managerOptions = (
-  base: ManagerBenchOptions,
-  all: readonly string[],
-  {
-    cases = base.cases,
-    clients = base.clients,
-    sessions = base.sessions,
-    kills = base.kills,
-    beside,
-    dir: folder,
-  }: Options,
-): ManagerBenchOptions => ({
-  ...base,
-  ...(beside === undefined ? {} : { beside }),
-  cases: chosenFrom(all, cases, 'case'),
-  clients,
-  sessions,
-  kills,
-  folder,
-});
-
-const sqlOptions = (
-  base: SqlBenchOptions,
-  all: readonly string[],
-  { cases = base.cases, beside, clients, dir: folder }: Options,
-): SqlBenchOptions => ({
-  ...base,
-  ...(clients === undefined ? {} : { clients }),
-  ...(beside === undefined ? {} : { beside }),
-  cases: chosenFrom(all, cases, 'case'),
-  folder,
-});
-
-const swimOptions = (
-  base: SwimBenchOptions,
-  { nodes = base.nodes, minutes, kills = base.kills, cut = base.cutSeconds }: Options,
-): SwimBenchOptions => ({
-  ...base,
-  nodes,
-  kills,
-  cutSeconds: cut,
-  idleSeconds: minutes === undefined ? base.idleSeconds : minutes * 60,
-});
-
-const simCostOptions = (
-  base: SimCostOptions,
-  {
-    formed: size = base.formed.size,
-    seconds: virtualSeconds = base.formed.virtualSeconds,
-    standing = base.standing.size,
-  }: Options,
-): SimCostOptions => ({
-  ...base,
-  formed: { size, virtualSeconds },
-  standing: { ...base.standing, size: standing },
-});
-
-const clusterOptions = (base: ClusterBenchOptions, { nodes = Infinity }: Options): ClusterBenchOptions => ({
-  ...base,
-  sizes: base.sizes.filter((size) => size <= nodes),
-});
-
-const simOptions = (
-  base: SimBenchOptions,
-  troubles: Readonly<Record<string, SimBenchOptions['halfCut']['troubles'][number]>>,
-  { nodes = Infinity, kills = base.kills, minutes, cases }: Options,
-): SimBenchOptions => {
-  const upTo = (sizes: readonly number[]): number[] => sizes.filter((size) => size <= nodes);
-  const all = ['pools', 'slow', 'deaths', ...Object.keys(troubles)];
-  const chosen = cases === undefined ? null : chosenFrom(all, cases, 'case');
-  const has = (name: string): boolean => chosen === null || chosen.includes(name);
-  const halfCut = {
-    ...base.halfCut,
-    sizes: upTo(base.halfCut.sizes),
-    durationMs: minutes === undefined ? base.halfCut.durationMs : minutes * 60_000,
-    troubles: base.halfCut.troubles.filter(
-      (trouble) =>
-        chosen === null || Object.entries(troubles).some(([name, one]) => one === trouble && has(name)),
-    ),
-    deaths: has('deaths') ? base.halfCut.deaths : 0,
+/** Each benchmark, with its settings overridden by the flags that apply to it. */
+function benchmarks(
+  bench: typeof Bench,
+  flags: Options,
+  say: (line: string) => void,
+): Readonly<Record<string, Benchmark>> {
+  const { rounds, beside, profile, clients, kills, nodes, minutes, dir: folder } = flags;
+  const base = <T>(usual: T, quick: T): T => (flags.quick === true ? quick : usual);
+  const cases = (all: readonly string[]) => flags.cases && chosenFrom(all, flags.cases, 'case');
+  const peers = (all: readonly string[]) => flags.peers && chosenFrom(all, flags.peers, 'peer');
+  const upToNodes = (sizes: readonly number[]): number[] =>
+    sizes.filter((size) => size <= (nodes ?? Infinity));
+  const compared = { rounds, beside, profile };
+  const onDisk = { ...compared, clients, folder };
+  return {
+    stepper: () => bench.benchStepper(override(bench.stepperDefaults, { rounds })),
+    balancer: async () => {
+      const own = base(bench.balancerDefaults, bench.balancerQuick);
+      const before = beside === undefined ? undefined : await bench.balancerOf(beside);
+      const given = { seeds: flags.seeds, sizes: upToNodes(own.sizes), folder, before };
+      return bench.benchBalancer(override(own, given), say);
+    },
+    transport: () => {
+      const usual = bench.transportDefaults;
+      const given = { ...compared, cases: cases(usual.cases), peers: peers(usual.peers) };
+      return bench.benchTransport(override(base(usual, bench.transportQuick), given), say);
+    },
+    raft: () => {
+      const { failover, steady, away, restart } = flags;
+      const given = { ...onDisk, failover, steady, away, restart, peers: peers(bench.raftDefaults.peers) };
+      return bench.benchRaft(override(base(bench.raftDefaults, bench.raftQuick), given), say);
+    },
+    manager: () => {
+      const given = { ...onDisk, kills, sessions: flags.sessions, cases: cases(bench.managerDefaults.cases) };
+      return bench.benchManager(override(base(bench.managerDefaults, bench.managerQuick), given), say);
+    },
+    sql: () => {
+      const given = { ...onDisk, cases: cases(bench.sqlDefaults.cases) };
+      return bench.benchSql(override(base(bench.sqlDefaults, bench.sqlQuick), given), say);
+    },
+    routing: () =>
+      bench.benchRouting(override(base(bench.routingDefaults, bench.routingQuick), { rounds }), say),
+    sim: () => {
+      const own = base(bench.simDefaults, bench.simQuick);
+      const chosen = cases(['pools', 'slow', 'deaths', ...Object.keys(bench.troubleCases)]);
+      const has = (name: string): boolean => chosen?.includes(name) ?? true;
+      const troubles = Object.entries(bench.troubleCases).flatMap(([name, trouble]) =>
+        has(name) ? trouble : [],
+      );
+      const halfCut = override(own.halfCut, {
+        sizes: upToNodes(own.halfCut.sizes),
+        durationMs: minutes && minutes * 60_000,
+        troubles: own.halfCut.troubles.filter((trouble) => troubles.includes(trouble)),
+        deaths: has('deaths') ? own.halfCut.deaths : 0,
+      });
+      const [sizes, slow] = [has('pools') ? upToNodes(own.sizes) : [], has('slow') ? own.slow : null];
+      return bench.benchSim(override(own, { kills, sizes, slow, halfCut }), say);
+    },
+    'sim-cost': () => {
+      const own = base(bench.simCostDefaults, bench.simCostQuick);
+      const formed = override(own.formed, { size: flags.formed, virtualSeconds: flags.seconds });
+      const standing = override(own.standing, { size: flags.standing });
+      return bench.benchSimCost({ ...own, formed, standing }, say);
+    },
+    cluster: () => {
+      const own = base(bench.clusterDefaults, bench.clusterQuick);
+      return bench.benchCluster(override(own, { sizes: upToNodes(own.sizes), profile }), say);
+    },
+    swim: () => {
+      const given = { nodes, kills, cutSeconds: flags.cut, idleSeconds: minutes && minutes * 60 };
+      return bench.benchSwim(override(base(bench.swimDefaults, bench.swimQuick), given), say);
+    },
   };
-  const sizes = has('pools') ? upTo(base.sizes) : [];
-  return { ...base, kills, sizes, slow: has('slow') ? base.slow : null, halfCut };
-};
+}
+
+/** A flag that was not given is undefined, and leaves its setting as it is. */
+const override = <T>(settings: T, given: NoInfer<{ readonly [Key in keyof T]?: T[Key] | undefined }>): T => ({
+  ...settings,
+  ...Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)),
+});

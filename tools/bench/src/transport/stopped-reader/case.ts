@@ -3,11 +3,10 @@
  * everything arrive once the reader resumes? Posts, calls and a stream each offer a third, concurrently.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inTurn } from '../../measure.ts';
+import { inRounds } from '../../measure.ts';
 import type { Remote } from '../../process/remote.ts';
 import type { Workplace } from '../../process/workplace.ts';
-import { type BenchRow, type Expectation, pairedRow } from '../../result.ts';
-import { medianInterval } from '../../statistics.ts';
+import { comparedRows, cost, type Measured } from '../../result.ts';
 import type { Listening } from '../contender.ts';
 import type { Identities } from '../pair.ts';
 import { blockBytes, type Taken, ways } from './ways.ts';
@@ -36,37 +35,24 @@ interface Trial {
 
 const sampleMs = 20;
 
-/** @param programs `before`: with the packages of another checkout. Its trials alternate with ours. */
+/** @param programs of `ours`, and of `before` if there is another checkout. Their trials alternate. */
 export async function stoppedReader(
   place: Workplace,
-  programs: { readonly ours: StoppedReaderPrograms; readonly before: StoppedReaderPrograms | null },
+  programs: Readonly<Record<string, StoppedReaderPrograms>>,
   identities: Identities,
   options: StoppedReaderOptions,
-): Promise<{ readonly rows: BenchRow[]; readonly expectations: Expectation[] }> {
-  const ours: Trial[] = [];
-  const before: Trial[] = [];
-  const contenders = [{ programs: programs.ours, trials: ours }];
-  if (programs.before !== null) contenders.push({ programs: programs.before, trials: before });
-  for (let i = 0; i < options.trials; i++) {
-    for (const one of inTurn(contenders, i))
-      one.trials.push(await trial(place, one.programs, identities, options));
-  }
-  const mib = Math.round(options.offeredBytes / 1024 / 1024);
-  const row = (what: string, unit: string, read: (one: Trial) => number): BenchRow =>
-    pairedRow({
-      case: `a reader that stops, ${mib} MiB offered: ${what}`,
-      unit,
-      higherIsBetter: false,
-      ours: ours.map(read),
-      limit: before.map(read),
-      interval: medianInterval,
-    });
+): Promise<Measured> {
+  const samples = await inRounds(Object.keys(programs), options.trials, (name) =>
+    trial(place, programs[name] as StoppedReaderPrograms, identities, options),
+  );
+  const { ours = [] } = samples;
+  const name = `a reader that stops, ${Math.round(options.offeredBytes / 1024 / 1024)} MiB offered`;
   return {
-    rows: [
-      row("growth of the sender's memory", 'MiB', ({ senderBytes }) => senderBytes / 1024 / 1024),
-      row("growth of the reader's memory", 'MiB', ({ readerBytes }) => readerBytes / 1024 / 1024),
-      row('time to take it all afterwards', 'ms', ({ recoveredMs }) => recoveredMs),
-    ],
+    rows: comparedRows(samples, 'before', [
+      cost(`${name}: growth of the sender's memory`, 'MiB', ({ senderBytes }) => senderBytes / 1024 / 1024),
+      cost(`${name}: growth of the reader's memory`, 'MiB', ({ readerBytes }) => readerBytes / 1024 / 1024),
+      cost(`${name}: time to take it all afterwards`, 'ms', ({ recoveredMs }) => recoveredMs),
+    ]),
     expectations: [
       {
         what: 'a sender is held back while its reader stops',
@@ -87,8 +73,8 @@ async function trial(
   { offeredBytes, stoppedMs }: StoppedReaderOptions,
 ): Promise<Trial> {
   const nodeFlags = ['--expose-gc'];
-  const reader = place.start('reader that stops', readerProgram, [], { core: 0, nodeFlags });
-  const sender = place.start('sender', senderProgram, [], { core: 1, nodeFlags });
+  const reader = place.start('reader that stops', readerProgram, { core: 0, nodeFlags });
+  const sender = place.start('sender', senderProgram, { core: 1, nodeFlags });
   const { address } = await reader.call<Listening>('listen', server);
   await sender.call('connect', { place: client, server: address });
   // One-time setup does not count.

@@ -50,5 +50,4 @@ serveParent({
   goOn: (): void => goOn(),
   taken: (): Taken => ({ bytes: taken, outOfOrder }),
   settled: settledBytes,
-  rss: (): number => process.memoryUsage.rss(),
 });

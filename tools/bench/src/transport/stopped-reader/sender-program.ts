@@ -97,5 +97,4 @@ serveParent({
   finished: (): Promise<void> => offered,
   accepted: (): number => accepted,
   settled: settledBytes,
-  rss: (): number => process.memoryUsage.rss(),
 });
