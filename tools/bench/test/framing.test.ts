@@ -12,7 +12,6 @@ async function written(frames: readonly Uint8Array[]): Promise<Buffer> {
     },
     together: (writes) => writes(),
     onData: () => undefined,
-    close: () => undefined,
   };
   const writer = new FrameWriter(stream);
   for (const frame of frames) writer.push(frame);
@@ -44,7 +43,6 @@ describe("the baseline's framing", () => {
         write: (bytes, done) => void given.push({ bytes, copy: Buffer.from(bytes), done }),
         together: (writes) => writes(),
         onData: () => undefined,
-        close: () => undefined,
       },
       true,
     );
@@ -71,7 +69,6 @@ describe("the baseline's framing", () => {
       write: () => undefined,
       together: (writes) => writes(),
       onData: () => undefined,
-      close: () => undefined,
     });
     let taken = 0;
     while (!writer.full && taken < 10_000) {

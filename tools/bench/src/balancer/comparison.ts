@@ -29,7 +29,6 @@ export interface Measured {
   readonly p99Ms: number;
   readonly spread: number;
   readonly errorShare: number;
-  readonly crossShare: number;
 }
 
 /** The result of one scenario at one size and load. */
@@ -64,7 +63,6 @@ export function compare(
       p99Ms: mean(({ p99Ms }) => p99Ms),
       spread: summarize(runs.map(({ p99Ms }) => p99Ms)).spread,
       errorShare: mean(({ errorShare }) => errorShare),
-      crossShare: mean(({ crossShare }) => crossShare),
     };
   };
   const measured = Object.fromEntries(rivals.map((rival) => [rival.name, measure(rival)]));

@@ -22,20 +22,12 @@ export interface Run {
 
 export interface Result {
   readonly meanMs: number;
-  readonly p50Ms: number;
   readonly p99Ms: number;
   readonly p999Ms: number;
   /** Share of the queries that ended in an error, or found no server. */
   readonly errorShare: number;
   /** Fraction of all queries that were hedged, including the warm-up: a balancer limits this fraction from its start. */
   readonly hedgedShare: number;
-  /** Share of the queries that left their datacentre. */
-  readonly crossShare: number;
-  readonly queries: number;
-  /** Of the queries that cost no more than the average. */
-  readonly lightP99Ms: number;
-  /** The worst p99 of any tenth of the time. */
-  readonly worstTenthMs: number;
 }
 
 const [arrival, reached, served, answered] = [1, 2, 3, 4];
@@ -84,12 +76,9 @@ class Simulation {
   };
   readonly #answers = new Map<number, Answer>();
   readonly #latencies: number[] = [];
-  readonly #lightLatencies: number[] = [];
-  readonly #atMs: number[] = [];
   #arrived = 0;
   #counted = 0;
   #errors = 0;
-  #crossed = 0;
   #hedged = 0;
 
   constructor(run: Run) {
@@ -177,7 +166,6 @@ class Simulation {
       this.#release(query);
       return;
     }
-    if (isCounted && this.#pool.servers[server]?.datacenter !== this.#datacenterOf(from)) this.#crossed++;
     this.#send(query, server);
     const lateMs = router.hedgeAfterMs?.(query) ?? null;
     if (lateMs !== null) this.#events.setTimer(lateMs, () => this.#hedge(query, nowMs));
@@ -299,9 +287,8 @@ class Simulation {
     if (twin !== -1) this.#settle(query, twin, said.ok, router);
     if (this.#isCounted[query]) {
       const startMs = this.#startMs[query] as number;
-      if (said.ok) {
-        this.#count(query, nowMs - startMs);
-      } else this.#errors++;
+      if (said.ok) this.#latencies.push(nowMs - startMs);
+      else this.#errors++;
     }
     this.#release(query);
   }
@@ -317,13 +304,6 @@ class Simulation {
     router.givenUp?.(twin, this.#events.nowMs() - (this.#sentMs[twin] as number));
   }
 
-  #count(query: number, latencyMs: number): void {
-    this.#latencies.push(latencyMs);
-    this.#atMs.push(this.#startMs[query] as number);
-    const { meanMs = meanServiceMs } = this.#statement[query] ?? {};
-    if (meanMs <= (this.#statements?.meanMs ?? meanServiceMs)) this.#lightLatencies.push(latencyMs);
-  }
-
   #serverOf(query: number): Server {
     return this.#pool.servers[this.#server[query] as number] as Server;
   }
@@ -334,27 +314,15 @@ class Simulation {
     const idle = new Set(this.#free);
     this.#startMs.forEach((startMs, query) => {
       if (idle.has(query) || !this.#isCounted[query]) return;
-      this.#count(query, nowMs - startMs);
-    });
-    const tenths: number[][] = Array.from({ length: 10 }, () => []);
-    this.#latencies.forEach((ms, i) => {
-      const tenth = Math.floor(((this.#atMs[i] as number) / this.#run.durationMs) * 10);
-      tenths[Math.min(9, tenth)]?.push(ms);
+      this.#latencies.push(nowMs - startMs);
     });
     const sorted = Float64Array.from(this.#latencies).sort();
     return {
       meanMs: this.#latencies.reduce((sum, ms) => sum + ms, 0) / this.#latencies.length,
-      lightP99Ms: percentile(Float64Array.from(this.#lightLatencies).sort(), 0.99),
-      p50Ms: percentile(sorted, 0.5),
       p99Ms: percentile(sorted, 0.99),
       p999Ms: percentile(sorted, 0.999),
       errorShare: this.#errors / this.#counted,
       hedgedShare: this.#hedged / this.#arrived,
-      crossShare: this.#crossed / this.#counted,
-      queries: this.#counted,
-      worstTenthMs: Math.max(
-        ...tenths.slice(1).map((tenth) => percentile(Float64Array.from(tenth).sort(), 0.99)),
-      ),
     };
   }
 }

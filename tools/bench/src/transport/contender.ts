@@ -31,7 +31,6 @@ export interface Link {
   ready(): Promise<void>;
   /** The response goes to `onAnswer`. A contender without priorities treats all alike. */
   ask(bytes: Uint8Array, priority?: Priority): void;
-  close(): Promise<void>;
 }
 
 export interface Contender {

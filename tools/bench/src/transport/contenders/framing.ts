@@ -13,7 +13,6 @@ export interface ByteStream {
   /** Coalesces the writes into one. */
   together(writes: () => void): void;
   onData(receive: (chunk: Uint8Array) => void): void;
-  close(): void;
 }
 
 export const duplexStream = (duplex: Duplex): ByteStream => ({
@@ -24,7 +23,6 @@ export const duplexStream = (duplex: Duplex): ByteStream => ({
     duplex.uncork();
   },
   onData: (receive) => void duplex.on('data', receive).on('error', () => undefined),
-  close: () => void duplex.destroy(),
 });
 
 const blockBytes = 65_536;
@@ -218,6 +216,5 @@ export function frameLink(stream: ByteStream, onAnswer: (bytes: Uint8Array) => v
     },
     ready: () => writer.ready(),
     ask: (bytes) => writer.push(bytes),
-    close: async () => stream.close(),
   };
 }

@@ -68,10 +68,6 @@ export const grpc: Contender = {
         full = false;
       },
       ask: (bytes) => void call.write(buffer(bytes)),
-      close: async () => {
-        call.cancel();
-        client.close();
-      },
     };
   },
 };

@@ -24,13 +24,6 @@ export const http2: Contender = {
     session.setLocalWindowSize(windowBytes);
     const stream = session.request({ ':method': 'POST', ':path': '/' }, { endStream: false });
     await new Promise((resolve, reject) => void stream.once('response', resolve).once('error', reject));
-    const link = frameLink(duplexStream(stream), onAnswer);
-    return {
-      ...link,
-      close: async () => {
-        await link.close();
-        session.destroy();
-      },
-    };
+    return frameLink(duplexStream(stream), onAnswer);
   },
 };

@@ -46,7 +46,6 @@ export const nats: Contender = {
         } else await new Promise((resolve) => void setImmediate(resolve));
       },
       ask: (bytes) => connection.publish(subject, bytes, { reply: answers }),
-      close: () => connection.close(),
     };
   },
 };

@@ -45,7 +45,6 @@ const contender = (
       },
       ready: () => transport.ready(serverId),
       ask,
-      close: () => transport.stop(),
     };
   },
 });

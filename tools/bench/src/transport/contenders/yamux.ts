@@ -96,7 +96,6 @@ function byteStream(stream: YamuxStream): ByteStream {
       stream.addEventListener('message', (event) =>
         receive((event as unknown as { data: Bytes }).data.subarray()),
       ),
-    close: () => stream.abort(new Error('closed')),
   };
 }
 
@@ -116,7 +115,6 @@ export const yamux: Contender = {
     socket.setNoDelay(true);
     await once(socket, 'secureConnect');
     const stream = await muxerOver(socket, 'outbound').createStream();
-    const link = frameLink(byteStream(stream), onAnswer);
-    return { ...link, close: async () => void socket.destroy() };
+    return frameLink(byteStream(stream), onAnswer);
   },
 };
