@@ -38,30 +38,16 @@ export interface Fault {
   round(context: FaultContext): Promise<void>;
 }
 
-const between = (prng: Prng, low: number, high: number): number => low + prng.below(high - low + 1);
-
-function shuffled<T>(prng: Prng, items: readonly T[]): T[] {
-  const all = [...items];
-  for (let i = all.length - 1; i > 0; i--) {
-    const j = prng.below(i + 1);
-    [all[i], all[j]] = [all[j] as T, all[i] as T];
-  }
-  return all;
-}
-
 /** As many nodes as a cluster may lose, or fewer; the leader first in two of three cases. */
 async function minority({ cluster, prng }: FaultContext): Promise<string[]> {
-  const size = between(prng, 1, Math.floor((cluster.nodeIds.length - 1) / 2));
+  const size = prng.between(1, Math.floor((cluster.nodeIds.length - 1) / 2));
   const leader = prng.below(3) > 0 ? await cluster.leader() : null;
-  const others = shuffled(
-    prng,
-    cluster.nodeIds.filter((nodeId) => nodeId !== leader),
-  );
+  const others = prng.shuffle(cluster.nodeIds.filter((nodeId) => nodeId !== leader));
   return (leader === null ? others : [leader, ...others]).slice(0, size);
 }
 
-const hold = ({ cluster, prng }: FaultContext): Promise<void> => cluster.sleep(between(prng, 1000, 4000));
-const rest = ({ cluster, prng }: FaultContext): Promise<void> => cluster.sleep(between(prng, 500, 1500));
+const hold = ({ cluster, prng }: FaultContext): Promise<void> => cluster.sleep(prng.between(1000, 4000));
+const rest = ({ cluster, prng }: FaultContext): Promise<void> => cluster.sleep(prng.between(500, 1500));
 
 const killLeader: Fault = {
   description: 'SIGKILL of the leader, and a restart from its Raft log, repeatedly',
@@ -72,7 +58,7 @@ const killLeader: Fault = {
     const leader = await cluster.leader();
     cluster.say(`SIGKILL ${leader}, which leads`);
     await cluster.kill(leader);
-    await cluster.sleep(between(prng, 100, 1500));
+    await cluster.sleep(prng.between(100, 1500));
     cluster.say(`restarting ${leader}`);
     await cluster.start(leader);
     await rest(context);
@@ -91,7 +77,7 @@ const killSome: Fault = {
       await cluster.kill(victim);
       await cluster.sleep(prng.below(500));
     }
-    await cluster.sleep(between(prng, 100, 2000));
+    await cluster.sleep(prng.between(100, 2000));
     for (const victim of victims) {
       if (prng.below(2) === 0) {
         cluster.say(`restarting ${victim}, and SIGKILL before it is up or soon after`);
@@ -128,8 +114,8 @@ const killRandom: Fault = {
   kills: true,
   async round({ cluster, prng }) {
     await cluster.sleep(prng.below(400));
-    const size = prng.below(3) === 0 ? cluster.nodeIds.length : between(prng, 1, cluster.nodeIds.length - 1);
-    const victims = shuffled(prng, cluster.nodeIds).slice(0, size);
+    const size = prng.below(3) === 0 ? cluster.nodeIds.length : prng.between(1, cluster.nodeIds.length - 1);
+    const victims = prng.shuffle([...cluster.nodeIds]).slice(0, size);
     cluster.say(`SIGKILL ${victims.join(', ')}`);
     await cluster.kill(...victims);
     // Usually wait for full load again; otherwise the next kill comes while the nodes are rejoining or starting.
@@ -163,10 +149,10 @@ const pauseAll: Fault = {
   async round(context) {
     const { cluster, prng } = context;
     cluster.say('SIGSTOP all');
-    for (const nodeId of shuffled(prng, cluster.nodeIds)) cluster.pause(nodeId);
+    for (const nodeId of prng.shuffle([...cluster.nodeIds])) cluster.pause(nodeId);
     await hold(context);
     cluster.say('SIGCONT all, one after the other');
-    for (const nodeId of shuffled(prng, cluster.nodeIds)) {
+    for (const nodeId of prng.shuffle([...cluster.nodeIds])) {
       cluster.resume(nodeId);
       await cluster.sleep(prng.below(400));
     }
@@ -208,7 +194,7 @@ const oneWay = cutting(
   'an asymmetric partition: one node cannot send, or cannot receive',
   async (network, { cluster, prng }) => {
     const leader = await cluster.leader();
-    const victim = prng.below(3) > 0 ? leader : (shuffled(prng, cluster.nodeIds)[0] ?? leader);
+    const victim = prng.below(3) > 0 ? leader : (prng.shuffle([...cluster.nodeIds])[0] ?? leader);
     const others = cluster.nodeIds.filter((nodeId) => nodeId !== victim);
     const deaf = prng.below(2) === 0;
     for (const other of others) await (deaf ? network.cut(other, victim) : network.cut(victim, other));
@@ -217,7 +203,7 @@ const oneWay = cutting(
 );
 
 const bridge = cutting('two partitions, bridged by a single node', async (network, { cluster, prng }) => {
-  const [middle = '', ...others] = shuffled(prng, cluster.nodeIds);
+  const [middle = '', ...others] = prng.shuffle([...cluster.nodeIds]);
   const left = others.slice(0, Math.ceil(others.length / 2));
   const right = others.slice(left.length);
   for (const a of left) for (const b of right) await Promise.all([network.cut(a, b), network.cut(b, a)]);
@@ -248,7 +234,7 @@ const mixed: Fault = {
   needsNetwork: true,
   leaseReads: true,
   async round(context) {
-    const [fault] = shuffled(context.prng, Object.values(single));
+    const [fault] = context.prng.shuffle(Object.values(single));
     await fault?.round(context);
   },
 };
