@@ -20,6 +20,15 @@ export interface StoryOptions extends ProcessClusterOptions, Pick<NodeSettings, 
   readonly view: View;
 }
 
+/** A story of the demo. */
+export interface Playable<Summary extends { readonly ok: boolean }> {
+  readonly cluster: DemoCluster;
+  assemble(): Promise<void>;
+  /** Never throws for a failed check: the summary reports it. */
+  play(): Promise<Summary>;
+  render(summary: Summary): string;
+}
+
 type StorySettings = Omit<NodeSettings, 'etcdEndpoints' | 'rack'>;
 
 const joinMaxMs = 90_000;

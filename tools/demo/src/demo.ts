@@ -4,13 +4,11 @@ import { join } from 'node:path';
 import { describeError, formatAddress } from '@cluster/core';
 import { etcdMembers, hasCommand, interruptedCode, type RunContext, withRunContext } from '@cluster/programs';
 import { BankStory } from './bank/bank-story.ts';
-import { renderBankSummary } from './bank/bank-summary.ts';
+import type { DemoCluster, Playable } from './demo-cluster.ts';
 import { residentMb } from './memory.ts';
 import { bundlePrograms } from './programs.ts';
 import { RollingStory } from './rolling/rolling-story.ts';
-import { renderRollingSummary } from './rolling/rolling-summary.ts';
 import { Story } from './story.ts';
-import { renderSummary } from './summary.ts';
 import { createView } from './view.ts';
 
 export interface DemoOptions {
@@ -57,8 +55,12 @@ async function run(options: DemoOptions, context: RunContext): Promise<number> {
   const nodeIds = Array.from({ length: options.nodes ?? (bank ? 3 : 5) }, (_, i) => `n${i + 1}`);
   const programs = await bundlePrograms(join(folder, 'programs'));
   const setting = { ...context, nodeIds, seconds, programs, view, etcdEndpoints };
-  const story = bank ? new BankStory(setting) : rolling ? new RollingStory(setting) : new Story(setting);
-  const { state } = story;
+  const story: Playable<{ readonly ok: boolean }> = bank
+    ? new BankStory(setting)
+    : rolling
+      ? new RollingStory(setting)
+      : new Story(setting);
+  const { state } = story.cluster;
   const timers = [
     setInterval(() => view.draw(state), drawEveryMs),
     setInterval(
@@ -68,12 +70,12 @@ async function run(options: DemoOptions, context: RunContext): Promise<number> {
   ];
   try {
     await story.assemble();
-    const { summary, text } = await playOut(story);
+    const summary = await story.play();
     if (!keep) for (const timer of timers) clearInterval(timer);
     view.close();
-    stream.write(text);
+    stream.write(story.render(summary));
     if (json) process.stdout.write(`${JSON.stringify(summary)}\n`);
-    if (keep && story instanceof Story) await keepRunning(story, folder, stream, signal);
+    if (keep && story instanceof Story) await keepRunning(story.cluster, folder, stream, signal);
     return summary.ok ? 0 : 1;
   } catch (error) {
     view.close();
@@ -88,29 +90,14 @@ async function run(options: DemoOptions, context: RunContext): Promise<number> {
   }
 }
 
-async function playOut(
-  story: Story | BankStory | RollingStory,
-): Promise<{ readonly summary: { readonly ok: boolean }; readonly text: string }> {
-  if (story instanceof BankStory) {
-    const summary = await story.play();
-    return { summary, text: renderBankSummary(summary) };
-  }
-  if (story instanceof RollingStory) {
-    const summary = await story.play();
-    return { summary, text: renderRollingSummary(summary) };
-  }
-  const summary = await story.play();
-  return { summary, text: renderSummary(summary) };
-}
-
 async function keepRunning(
-  story: Story,
+  cluster: DemoCluster,
   folder: string,
   stream: NodeJS.WriteStream,
   signal: AbortSignal,
 ): Promise<void> {
   const file = join(folder, 'cluster.json');
-  await writeFile(file, JSON.stringify(await story.clientAccess()), { mode: 0o600 });
+  await writeFile(file, JSON.stringify(await cluster.clientAccess('load')), { mode: 0o600 });
   stream.write(
     `The cluster stays up. From another terminal, in this folder:\n\n` +
       `  npx --yes pnpm@12.21.0 sql --cluster ${file} "SELECT count(*) FROM ledger"\n\nCtrl-C ends it.\n`,

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { type ClusterEvent, type Database, eventText } from '@cluster/manager';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import { branches, firstGroup } from '@cluster/nemesis/bank';
 import { attachToParent, serveNode, startAndJoin, tellParent } from '@cluster/programs/child';
 import type { NodeConfig } from '@cluster/programs/cluster';
 import { sqlite } from '@cluster/sql';
-import { branches, shardOf } from './bank/accounts.ts';
-import { BankNode } from './bank/bank-node.ts';
+import { bankNode } from './bank/bank-node.ts';
 import { type FromNode, type NodeSettings, type NodeStatus, type ToNode, wallNowMs } from './protocol.ts';
 import { openCounter } from './rolling/counter.ts';
 import { RestartingNode } from './rolling/restarting-node.ts';
@@ -28,17 +28,17 @@ async function main({
     // Every node holds a lease, so that the failover of a killed node is reported.
     coordination: { lives: 'always', ...(etcdEndpoints && { etcd: { endpoints: etcdEndpoints } }) },
     ...(settings.bank === true
-      ? { shards: branches.map((branch) => shardOf(branch, open(branch))) }
+      ? { shards: branches.map((name, i) => ({ name, group: firstGroup + i, database: open(name) })) }
       : { database: open('data') }),
   });
-  const bank = new BankNode(manager, (report) => tell({ kind: 'bank', report }));
+  const bank = bankNode(manager, tell);
   const restarting = new RestartingNode(manager, tell);
   void feed(manager);
   const addresses = await startAndJoin(manager, seeds);
   if (settings.sessions === true) manager.sessions.serve(openCounter);
   const handle = async (message: ToNode): Promise<void> => {
     if (message.kind === 'awaitLease') await awaitLease(manager);
-    if (message.kind === 'bank') await bank.act(message.act);
+    if (message.kind === 'bank') await bank(message.act);
     if (message.kind === 'rollingRestart') await restarting.restartAll(message.soakMs);
     if (message.kind === 'restarted') restarting.restarted(message.nodeId);
   };

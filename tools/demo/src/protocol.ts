@@ -1,8 +1,8 @@
 /** The IPC messages between the demo's processes (never sent over the cluster's network). */
 import type { RestartProgress } from '@cluster/manager';
+import type { Evidence } from '@cluster/nemesis/bank';
 import type { NodeMessage } from '@cluster/programs/child';
 import type { ClientAccess } from '@cluster/programs/cluster';
-import type { BankReport } from './bank/bank-node.ts';
 import type { SessionLoadReport } from './rolling/session-load.ts';
 
 export interface NodeSettings {
@@ -50,7 +50,10 @@ export type FromNode =
       readonly subject: string;
       readonly text: string;
     }
-  | { readonly kind: 'bank'; readonly report: BankReport }
+  /** It has carried out this request. */
+  | { readonly kind: 'bank'; readonly act: BankAct }
+  | { readonly kind: 'evidence'; readonly evidence: Evidence }
+  | { readonly kind: 'counted'; readonly cents: number; readonly inDoubt: readonly string[] }
   /** Its rolling restart wants this node restarted, and waits for `restarted`. */
   | { readonly kind: 'restart'; readonly nodeId: string }
   | { readonly kind: 'restartProgress'; readonly progress: RestartProgress }
@@ -62,8 +65,10 @@ export type ToNode =
   | { readonly kind: 'awaitLease' }
   | { readonly kind: 'rollingRestart'; readonly soakMs: number }
   | { readonly kind: 'restarted'; readonly nodeId: string }
-  /** `found`: creates the accounts. `open` and `close`: start and stop its tellers. `count`: adds up the local balances. */
-  | { readonly kind: 'bank'; readonly act: 'found' | 'open' | 'close' | 'count' };
+  | { readonly kind: 'bank'; readonly act: BankAct };
+
+/** `found`: creates the accounts. `open` and `close`: start and stop its teller. `count`: adds up the local balances. */
+export type BankAct = 'found' | 'open' | 'close' | 'count';
 
 /** A write the cluster has acknowledged. */
 export interface AcknowledgedWrite {

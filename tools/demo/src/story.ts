@@ -4,11 +4,9 @@
  *
  * Every step waits for its result with a generous timeout. The times are reported, but never fail the demo.
  */
-import type { ClientAccess } from '@cluster/programs/cluster';
-import type { ClusterState } from './cluster-state.ts';
-import { DemoCluster, type StoryOptions } from './demo-cluster.ts';
+import { DemoCluster, type Playable, type StoryOptions } from './demo-cluster.ts';
 import { wallNowMs } from './protocol.ts';
-import { judge, type Summary } from './summary.ts';
+import { judge, renderSummary, type Summary } from './summary.ts';
 
 const rates = { writesPerSecond: 150, readsPerSecond: 300, sessions: null };
 const bounds = { lease: 30_000, agree: 30_000, failover: 30_000, write: 20_000, promotion: 60_000 };
@@ -21,41 +19,33 @@ type Times = {
   ]: Summary[K];
 };
 
-export class Story {
+export class Story implements Playable<Summary> {
+  readonly cluster: DemoCluster;
+  readonly render = renderSummary;
   readonly #options: StoryOptions;
-  readonly #cluster: DemoCluster;
 
   constructor(options: StoryOptions) {
     this.#options = options;
-    this.#cluster = new DemoCluster(options, { voters });
-  }
-
-  get state(): ClusterState {
-    return this.#cluster.state;
-  }
-
-  /** What a client needs to reach this cluster. */
-  clientAccess(): Promise<ClientAccess> {
-    return this.#cluster.clientAccess('load');
+    this.cluster = new DemoCluster(options, { voters });
   }
 
   async assemble(): Promise<void> {
-    await this.#cluster.assemble();
-    await this.#cluster.until(
+    await this.cluster.assemble();
+    await this.cluster.until(
       'three voters are bootstrapped',
-      () => this.state.voters.length === voters.expect,
+      () => this.cluster.state.voters.length === voters.expect,
       bounds.promotion,
     );
     const spares = this.#spares();
     this.#options.view.act(
-      `bootstrapped with the voters ${this.state.voters.join(', ')}${spares.length > 0 ? `; spares: ${spares.join(', ')}` : ''}`,
+      `bootstrapped with the voters ${this.cluster.state.voters.join(', ')}${spares.length > 0 ? `; spares: ${spares.join(', ')}` : ''}`,
     );
   }
 
-  /** Never throws for a failed check: the summary reports it. */
   async play(): Promise<Summary> {
     const { view, seconds } = this.#options;
-    const cluster = this.#cluster;
+    const { cluster } = this;
+    const { state } = cluster;
     const began = performance.now();
     const times: Times = {
       firstSuspicionMs: null,
@@ -73,21 +63,21 @@ export class Story {
       await this.#awaitLeases();
       await cluster.sleep(Math.max(2000, seconds * 250) - elapsed());
       // On a busy machine, an election may be in progress.
-      await cluster.until('there is a leader to kill', () => this.state.leader !== null, bounds.agree);
-      const founders = this.state.voters;
-      let victim = this.state.leader ?? '';
+      await cluster.until('there is a leader to kill', () => state.leader !== null, bounds.agree);
+      const founders = state.voters;
+      let victim = state.leader ?? '';
       const killedMs = wallNowMs();
       cluster.kill(victim, 'the leader');
       await this.#recover(victim, killedMs, times);
       times.replacementMs = await this.#replace(victim, killedMs);
       if (times.replacementMs !== null) {
         // Without the promoted spare, this would cost the quorum.
-        victim = this.state.voters.find((id) => founders.includes(id)) ?? '';
+        victim = state.voters.find((id) => founders.includes(id)) ?? '';
         const secondMs = wallNowMs();
         cluster.kill(victim, 'a second voter');
         await cluster.until(
           'a write is acknowledged after the second kill',
-          () => this.state.firstWriteMs(secondMs) !== undefined,
+          () => state.firstWriteMs(secondMs) !== undefined,
           bounds.write,
         );
         view.act('writes continue, although two of the three original voters are gone');
@@ -95,10 +85,10 @@ export class Story {
       }
       await cluster.sleep(seconds * 650 - elapsed());
       times.rejoinMs = await cluster.restart(victim);
-      view.act(`${victim} has rejoined as a ${this.state.voters.includes(victim) ? 'voter' : 'spare'}`);
+      view.act(`${victim} has rejoined as a ${state.voters.includes(victim) ? 'voter' : 'spare'}`);
       await cluster.sleep(seconds * 1000 - elapsed());
     });
-    await cluster.attempt(() => this.state.load.stop(cluster));
+    await cluster.attempt(() => state.load.stop(cluster));
     await cluster.attempt(async () => {
       view.act('reading every acknowledged write back from every voter');
       lost = await cluster.countLostWrites();
@@ -106,19 +96,19 @@ export class Story {
     return judge({
       nodes: cluster.nodeIds.length,
       ...times,
-      writesAcknowledged: this.state.load.writes.length,
+      writesAcknowledged: state.load.writes.length,
       acknowledgedWritesLost: lost,
-      queriesServed: this.state.queriesServed,
-      queriesFailed: this.state.load.totals.failed,
-      peakMemoryMb: this.state.peakMemoryMb,
+      queriesServed: state.queriesServed,
+      queriesFailed: state.load.totals.failed,
+      peakMemoryMb: state.peakMemoryMb,
       failures: cluster.failures,
-      lastError: this.state.load.totals.lastError,
+      lastError: state.load.totals.lastError,
     });
   }
 
   /** A node may get its lease up to one TTL after bootstrap. If it is killed earlier, it owns nothing, and no failover is reported. */
   async #awaitLeases(): Promise<void> {
-    const cluster = this.#cluster;
+    const { cluster } = this;
     const waiting = new Set(cluster.nodeIds);
     cluster.onMessage((nodeId, { kind }) => {
       if (kind === 'leased') waiting.delete(nodeId);
@@ -128,12 +118,12 @@ export class Story {
   }
 
   #spares(): readonly string[] {
-    return this.state.running.filter((id) => !this.state.voters.includes(id));
+    return this.cluster.state.running.filter((id) => !this.cluster.state.voters.includes(id));
   }
 
   /** @returns the time from the kill until a spare has taken the victim's place; null if no spare is left. */
   async #replace(victim: string, killedMs: number): Promise<number | null> {
-    const { state } = this;
+    const { state } = this.cluster;
     if (state.running.length < voters.expect) return null;
     // The event reports a committed configuration, unlike the status.
     const replacedMs = (): number | undefined =>
@@ -142,26 +132,27 @@ export class Story {
       )?.atMs;
     const isReplaced = (): boolean =>
       replacedMs() !== undefined && state.voters.length === voters.expect && !state.voters.includes(victim);
-    await this.#cluster.until(`a spare replaces ${victim}`, isReplaced, bounds.promotion);
+    await this.cluster.until(`a spare replaces ${victim}`, isReplaced, bounds.promotion);
     this.#options.view.act(`a spare was promoted, and has replaced ${victim}`);
     return Math.round((replacedMs() as number) - killedMs);
   }
 
   async #recover(victim: string, killedMs: number, times: Times): Promise<void> {
-    const cluster = this.#cluster;
+    const { cluster } = this;
+    const { state } = cluster;
     const survivors = cluster.nodeIds.filter((id) => id !== victim);
     const since = (atMs: number | undefined): number | null =>
       atMs === undefined ? null : Math.round(atMs - killedMs);
-    const firstWrite = (): number | undefined => this.state.firstWriteMs(killedMs);
+    const firstWrite = (): number | undefined => state.firstWriteMs(killedMs);
     await cluster.until('a write is accepted after the kill', () => firstWrite() !== undefined, bounds.write);
     times.firstWriteMs = since(firstWrite());
     this.#options.view.act('writes are acknowledged again');
-    const agreed = (): number | undefined => this.state.lastObserverMs(['Dead'], victim, survivors, killedMs);
+    const agreed = (): number | undefined => state.lastObserverMs(['Dead'], victim, survivors, killedMs);
     await cluster.until(`all survivors declare ${victim} dead`, () => agreed() !== undefined, bounds.agree);
     times.allAgreeMs = since(agreed());
-    times.firstSuspicionMs = since(this.state.firstEventMs(['Suspect', 'Dead'], victim, killedMs));
+    times.firstSuspicionMs = since(state.firstEventMs(['Suspect', 'Dead'], victim, killedMs));
     const done = (): number | undefined =>
-      this.state.lastObserverMs(['FailoverCompleted'], victim, survivors, killedMs);
+      state.lastObserverMs(['FailoverCompleted'], victim, survivors, killedMs);
     await cluster.until(`the failover of ${victim} is done`, () => done() !== undefined, bounds.failover);
     times.failoverMs = since(done());
   }

@@ -1,74 +1,46 @@
-/** The extra work of a node in `demo --bank`: runs its tellers, and counts the money that its replicas hold. */
+/** The extra work of a node in `demo --bank`: it runs a teller of the nemesis on three SQLite shards, and counts the money in its replicas. */
 import type { ClusterNetworkManager } from '@cluster/manager/node';
-import { type Branch, branches, groupOf, sumOf } from './accounts.ts';
-import { type TellerReport, Tellers } from './tellers.ts';
+import { accounts, branches, firstGroup, openingBalance, statements, Teller } from '@cluster/nemesis/bank';
+import type { BankAct, FromNode } from '../protocol.ts';
 
-/** What is in the replicas of one node, in cents. */
-export interface Count {
-  readonly sums: Readonly<Record<Branch, number>>;
-  readonly inDoubt: readonly string[];
+const timeoutMs = 20_000;
+
+/** @returns the handler of the story's requests. */
+export function bankNode(
+  manager: ClusterNetworkManager,
+  tell: (message: FromNode) => void,
+): (act: BankAct) => Promise<void> {
+  const teller = new Teller(manager, (evidence) => tell({ kind: 'evidence', evidence }));
+  return async (act) => {
+    if (act === 'found') await createAccounts(manager);
+    if (act === 'open') teller.open();
+    if (act === 'close') await teller.close();
+    if (act === 'count')
+      tell({
+        kind: 'counted',
+        cents: await countMoney(manager),
+        inDoubt: await manager.transactions.inDoubt(),
+      });
+    tell({ kind: 'bank', act });
+  };
 }
 
-export interface BankReport {
-  readonly tellers: TellerReport;
-  readonly isFounded: boolean;
-  readonly isOpen: boolean;
-  /** The last count; null before the first. */
-  readonly count: Count | null;
-}
+/** Creates the funded accounts of all branches in one transaction. */
+const createAccounts = (manager: ClusterNetworkManager): Promise<void> =>
+  manager.transactions.run(
+    async (transaction) => {
+      for (const participant of branches) {
+        await transaction.query(statements.schema, [], { participant });
+        for (let id = 0; id < accounts; id++)
+          await transaction.query('INSERT INTO account VALUES (?, ?, NULL)', [id, openingBalance], {
+            participant,
+          });
+      }
+    },
+    { timeoutMs },
+  );
 
-const reportMs = 200;
-
-export class BankNode {
-  readonly #manager: ClusterNetworkManager;
-  readonly #tellers: Tellers;
-  readonly #tell: (report: BankReport) => void;
-  #isFounded = false;
-  #isOpen = false;
-  #count: Count | null = null;
-
-  constructor(manager: ClusterNetworkManager, tell: (report: BankReport) => void) {
-    this.#manager = manager;
-    this.#tellers = new Tellers(manager);
-    this.#tell = tell;
-  }
-
-  async act(act: 'found' | 'open' | 'close' | 'count'): Promise<void> {
-    switch (act) {
-      case 'found':
-        await this.#tellers.found();
-        this.#isFounded = true;
-        break;
-      case 'open':
-        this.#tellers.open();
-        this.#isOpen = true;
-        setInterval(() => this.#report(), reportMs).unref();
-        break;
-      case 'close':
-        await this.#tellers.close();
-        this.#isOpen = false;
-        break;
-      case 'count':
-        this.#count = await this.#countMoney();
-    }
-    this.#report();
-  }
-
-  #report(): void {
-    const tellers = this.#tellers.report;
-    this.#tell({ tellers, isFounded: this.#isFounded, isOpen: this.#isOpen, count: this.#count });
-  }
-
-  async #countMoney(): Promise<Count> {
-    const sums = await Promise.all(
-      branches.map(async (branch) => {
-        const { rows } = await this.#manager.read(sumOf, { group: groupOf(branch), timeoutMs: 20_000 });
-        return [branch, Number(rows[0]?.[0])] as const;
-      }),
-    );
-    return {
-      sums: Object.fromEntries(sums) as Record<Branch, number>,
-      inDoubt: await this.#manager.transactions.inDoubt(),
-    };
-  }
+async function countMoney(manager: ClusterNetworkManager): Promise<number> {
+  const reads = branches.map((_, i) => manager.read(statements.sum, { group: firstGroup + i, timeoutMs }));
+  return (await Promise.all(reads)).reduce((cents, { rows }) => cents + Number(rows[0]?.[0]), 0);
 }

@@ -1,156 +1,105 @@
 /** Money moves between three databases while nodes are killed, one after another; in the end it is counted. */
-import { DemoCluster, type StoryOptions } from '../demo-cluster.ts';
-import type { ClusterState } from '../cluster-state.ts';
-import { totalCents } from './accounts.ts';
-import type { BankReport } from './bank-node.ts';
-import { type BankSummary, judgeBank } from './bank-summary.ts';
-import type { TellerReport } from './tellers.ts';
+import { type Evidence, total } from '@cluster/nemesis/bank';
+import { DemoCluster, type Playable, type StoryOptions } from '../demo-cluster.ts';
+import type { BankAct, FromNode } from '../protocol.ts';
+import { type BankSummary, judgeBank, renderBankSummary } from './bank-summary.ts';
 
 const kills = 3;
 const bounds = { found: 30_000, close: 40_000, count: 30_000, transfer: 30_000 };
-const lookMs = 20;
 
-export class BankStory {
+export class BankStory implements Playable<BankSummary> {
+  readonly cluster: DemoCluster;
+  readonly render = renderBankSummary;
   readonly #options: StoryOptions;
-  readonly #cluster: DemoCluster;
-  readonly #reports = new Map<string, BankReport>();
-  /** Of processes that have been killed. */
-  readonly #ended: TellerReport[] = [];
+  readonly #evidence: Evidence[] = [];
+  /** When each committed transfer was reported. */
+  readonly #commitsMs: number[] = [];
+  readonly #counts: Extract<FromNode, { kind: 'counted' }>[] = [];
 
   constructor(options: StoryOptions) {
     this.#options = options;
-    this.#cluster = new DemoCluster(options, { bank: true });
-    this.#cluster.onMessage((nodeId, message) => {
-      if (message.kind === 'bank') this.#reports.set(nodeId, message.report);
+    this.cluster = new DemoCluster(options, { bank: true });
+    this.cluster.onMessage((_nodeId, message) => {
+      if (message.kind === 'counted') this.#counts.push(message);
+      if (message.kind !== 'evidence') return;
+      const { evidence } = message;
+      if (evidence.type === 'transfer' && evidence.outcome === 'committed')
+        this.#commitsMs.push(performance.now());
+      else this.#evidence.push(evidence);
     });
   }
 
-  get state(): ClusterState {
-    return this.#cluster.state;
-  }
-
   async assemble(): Promise<void> {
-    const cluster = this.#cluster;
-    await cluster.assemble();
+    await this.cluster.assemble();
     this.#options.view.act('opening three branches with money in them');
-    const [founder = ''] = cluster.nodeIds;
-    cluster.send({ kind: 'bank', act: 'found' }, founder);
-    await cluster.until(
-      'the accounts exist',
-      () => this.#reports.get(founder)?.isFounded === true,
-      bounds.found,
-    );
+    await this.#ask('found', 'the accounts exist', this.cluster.nodeIds.slice(0, 1));
   }
 
-  /** Never throws for a failed check: the summary reports it. */
   async play(): Promise<BankSummary> {
     const { view, seconds } = this.#options;
-    const cluster = this.#cluster;
+    const { cluster } = this;
     let killed = 0;
-    const watch = new InterruptionWatch(() => this.#total('transfers'));
     await cluster.attempt(async () => {
       cluster.send({ kind: 'bank', act: 'open' });
-      await cluster.until('the first transfer', () => this.#total('transfers') > 0, bounds.transfer);
+      await cluster.until('the first transfer', () => this.#commitsMs.length > 0, bounds.transfer);
       view.act('money moves between the branches');
-      watch.start();
       for (; killed < kills; killed++) {
         await cluster.sleep((seconds * 1000) / (kills * 2));
         const victim = this.#next(killed);
-        this.#lose(victim);
-        cluster.kill(victim, victim === this.state.leader ? 'the leader' : 'the node');
+        cluster.kill(victim, victim === cluster.state.leader ? 'the leader' : 'the node');
         await cluster.sleep((seconds * 1000) / (kills * 4));
         await cluster.restart(victim);
         cluster.send({ kind: 'bank', act: 'open' }, victim);
       }
     });
-    const tookMs = watch.stop();
+    // From the first transfer until the faults end.
+    const timesMs = [...this.#commitsMs, performance.now()];
+    const gapsMs = timesMs.slice(1).map((atMs, i) => atMs - (timesMs[i] as number));
+    const tookMs = gapsMs.reduce((sum, gapMs) => sum + gapMs, 0);
     await cluster.attempt(async () => {
       view.act('closing the counters, and counting the money at every node');
-      cluster.send({ kind: 'bank', act: 'close' });
-      const reports = (): readonly (BankReport | undefined)[] =>
-        cluster.nodeIds.map((id) => this.#reports.get(id));
-      await cluster.until(
-        'all tellers have finished',
-        () => reports().every((one) => one?.isOpen === false),
-        bounds.close,
-      );
-      // The last decisions may not have reached every replica yet.
-      cluster.send({ kind: 'bank', act: 'count' });
-      await cluster.until(
-        'every node has counted',
-        () => reports().every((one) => one?.count != null),
-        bounds.count,
-      );
+      await this.#ask('close', 'all tellers have finished');
+      await this.#ask('count', 'every node has counted');
     });
-    const counts = cluster.nodeIds.flatMap((id) => this.#reports.get(id)?.count ?? []);
+    const [audits, errors] = [this.#of('audit'), this.#of('failure')];
     return judgeBank({
       nodes: cluster.nodeIds.length,
       kills: killed,
-      transfers: this.#total('transfers'),
-      transfersPerSecond: (this.#total('transfers') * 1000) / tookMs,
-      transfersUnknown: this.#total('unknown'),
-      givenUp: this.#total('givenUp'),
-      transfersFailed: this.#total('failed'),
-      audits: this.#total('audits'),
-      auditsWrong: this.#total('wrongSums'),
-      centsBefore: totalCents,
-      centsAfter: counts.map(({ sums }) => Object.values(sums).reduce((a, b) => a + b, 0)),
-      inDoubt: new Set(counts.flatMap(({ inDoubt }) => inDoubt)).size,
-      longestInterruptionMs: watch.longestMs,
-      peakMemoryMb: this.state.peakMemoryMb,
+      transfers: this.#commitsMs.length,
+      transfersPerSecond: (gapsMs.length * 1000) / Math.max(1, tookMs),
+      transfersUnknown: this.#of('unknown').length,
+      givenUp: this.#of('transfer').length,
+      transfersFailed: errors.length,
+      audits: audits.length,
+      auditsWrong: audits.filter(({ sum }) => sum !== total).length,
+      centsBefore: total,
+      centsAfter: this.#counts.map(({ cents }) => cents),
+      inDoubt: new Set(this.#counts.flatMap(({ inDoubt }) => inDoubt)).size,
+      longestInterruptionMs: Math.round(gapsMs.reduce((a, b) => Math.max(a, b), 0)),
+      peakMemoryMb: cluster.state.peakMemoryMb,
       failures: cluster.failures,
-      lastError:
-        [...this.#reports.values()].findLast(({ tellers }) => tellers.lastError !== null)?.tellers
-          .lastError ?? null,
+      lastError: errors.at(-1)?.what ?? null,
     });
+  }
+
+  /** Sends a request to some nodes, and waits until all of them have carried it out. */
+  async #ask(act: Exclude<BankAct, 'open'>, what: string, nodeIds = this.cluster.nodeIds): Promise<void> {
+    const waiting = new Set(nodeIds);
+    this.cluster.onMessage((nodeId, message) => {
+      if (message.kind === 'bank' && message.act === act) waiting.delete(nodeId);
+    });
+    for (const nodeId of nodeIds) this.cluster.send({ kind: 'bank', act }, nodeId);
+    await this.cluster.until(what, () => waiting.size === 0, bounds[act]);
   }
 
   /** The leader of the node's own log first, then others in turn. */
   #next(round: number): string {
-    const { leader } = this.state;
-    const { nodeIds } = this.#cluster;
-    return round === 0 && leader !== null ? leader : (nodeIds[(round * 2) % nodeIds.length] ?? '');
+    const { nodeIds, state } = this.cluster;
+    return (round === 0 ? state.leader : null) ?? nodeIds[(round * 2) % nodeIds.length] ?? '';
   }
 
-  /** A killed process's work counts, as far as it was reported. */
-  #lose(nodeId: string): void {
-    const report = this.#reports.get(nodeId);
-    if (report !== undefined) this.#ended.push(report.tellers);
-    this.#reports.delete(nodeId);
-  }
-
-  #total(what: Exclude<keyof TellerReport, 'lastError'>): number {
-    const all = [...this.#ended, ...Array.from(this.#reports.values(), ({ tellers }) => tellers)];
-    return all.reduce((sum, report) => sum + report[what], 0);
-  }
-}
-
-/** Measures the longest time during which a counter did not increase. */
-class InterruptionWatch {
-  readonly #count: () => number;
-  #timer: NodeJS.Timeout | null = null;
-  #startedMs = 0;
-  longestMs = 0;
-
-  constructor(count: () => number) {
-    this.#count = count;
-  }
-
-  start(): void {
-    let last = this.#count();
-    let sinceMs = (this.#startedMs = performance.now());
-    this.#timer = setInterval(() => {
-      const nowMs = performance.now();
-      this.longestMs = Math.max(this.longestMs, Math.round(nowMs - sinceMs));
-      if (this.#count() === last) return;
-      last = this.#count();
-      sinceMs = nowMs;
-    }, lookMs);
-  }
-
-  /** @returns for how long it has watched. */
-  stop(): number {
-    if (this.#timer !== null) clearInterval(this.#timer);
-    return Math.max(1, performance.now() - this.#startedMs);
+  /** Without the committed transfers. */
+  #of<Type extends Evidence['type']>(type: Type): Extract<Evidence, { type: Type }>[] {
+    return this.#evidence.filter((one): one is Extract<Evidence, { type: Type }> => one.type === type);
   }
 }

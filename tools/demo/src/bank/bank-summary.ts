@@ -20,7 +20,7 @@ export interface BankSummary {
   readonly centsBefore: number;
   readonly centsAfter: readonly number[];
   readonly inDoubt: number;
-  /** From the last kill to the first transfer that was begun after it. Milliseconds. */
+  /** The longest time without a committed transfer. Milliseconds. */
   readonly longestInterruptionMs: number;
   readonly peakMemoryMb: number;
   /** Descriptions of the failed checks; empty when ok. */

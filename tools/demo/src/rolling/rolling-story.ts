@@ -2,10 +2,9 @@
  * All nodes are restarted, one after another, while a client writes, reads and calls sessions. The coordinating node is restarted
  * last, which ends its call: another node is asked to resume.
  */
-import type { ClusterState } from '../cluster-state.ts';
-import { DemoCluster, type StoryOptions } from '../demo-cluster.ts';
+import { DemoCluster, type Playable, type StoryOptions } from '../demo-cluster.ts';
 import type { FromNode } from '../protocol.ts';
-import { judgeRolling, type RollingSummary } from './rolling-summary.ts';
+import { judgeRolling, renderRollingSummary, type RollingSummary } from './rolling-summary.ts';
 
 /** Of `rollingRestart`: an error says why it has ended, `gone` that its own node was restarted. */
 type CallState = 'running' | 'done' | 'gone' | Error;
@@ -15,9 +14,10 @@ const rates = { writesPerSecond: 100, readsPerSecond: 200, sessions: { count: 2_
 const soakMs = 1000;
 const bounds = { open: 120_000, restart: 180_000 };
 
-export class RollingStory {
+export class RollingStory implements Playable<RollingSummary> {
+  readonly cluster: DemoCluster;
+  readonly render = renderRollingSummary;
   readonly #options: StoryOptions;
-  readonly #cluster: DemoCluster;
   /** Each process that was started again. */
   readonly #restarted: string[] = [];
   /**
@@ -30,22 +30,17 @@ export class RollingStory {
 
   constructor(options: StoryOptions) {
     this.#options = options;
-    this.#cluster = new DemoCluster(options, { sessions: true });
-    this.#cluster.onMessage((nodeId, message) => this.#take(nodeId, message));
-  }
-
-  get state(): ClusterState {
-    return this.#cluster.state;
+    this.cluster = new DemoCluster(options, { sessions: true });
+    this.cluster.onMessage((nodeId, message) => this.#take(nodeId, message));
   }
 
   async assemble(): Promise<void> {
-    await this.#cluster.assemble();
+    await this.cluster.assemble();
   }
 
-  /** Never throws for a failed check: the summary reports it. */
   async play(): Promise<RollingSummary> {
     const { view, seconds } = this.#options;
-    const cluster = this.#cluster;
+    const { cluster } = this;
     const { state } = cluster;
     const began = performance.now();
     let restartMs: number | null = null;
@@ -67,7 +62,7 @@ export class RollingStory {
     });
     await cluster.attempt(async () => {
       view.act('asking every session for its sum');
-      await this.state.load.stop(cluster);
+      await state.load.stop(cluster);
     });
     await cluster.attempt(async () => {
       view.act('reading every acknowledged write back from every node');
@@ -83,14 +78,14 @@ export class RollingStory {
       queriesFailed: state.load.totals.failed,
       longestQueryMs: state.load.totals.longestMs,
       sessions: state.load.totals.sessions,
-      peakMemoryMb: this.state.peakMemoryMb,
+      peakMemoryMb: state.peakMemoryMb,
       failures: cluster.failures,
       lastError: state.load.totals.lastError,
     });
   }
 
   async #restartAll(): Promise<void> {
-    const cluster = this.#cluster;
+    const { cluster } = this;
     const [caller = '', another = ''] = cluster.nodeIds;
     for (const nodeId of [caller, another]) {
       this.#call = 'running';
@@ -112,7 +107,7 @@ export class RollingStory {
   }
 
   #take(nodeId: string, message: FromNode): void {
-    const cluster = this.#cluster;
+    const { cluster } = this;
     if (message.kind === 'restartEnded' && nodeId !== this.#goingDown)
       this.#call = message.error === null ? 'done' : new Error(message.error);
     if (message.kind === 'restartProgress') {

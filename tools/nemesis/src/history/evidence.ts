@@ -6,8 +6,10 @@
 export type Evidence =
   /** The total balance, which must stay constant. */
   | { readonly type: 'bank'; readonly total: number }
-  /** A transfer with a known outcome; one with an unknown outcome has no line. It leaves its id in both branches. */
+  /** A transfer with a known outcome. It leaves its id in both branches. */
   | { readonly type: 'transfer'; readonly id: string; readonly outcome: 'committed' | 'refused' }
+  /** A transfer with an unknown outcome. It is atomic either way, so it is not checked. */
+  | { readonly type: 'unknown'; readonly id: string }
   /** Something that must not fail has failed. */
   | { readonly type: 'failure'; readonly what: string }
   /** All branches added up in one transaction, while money moves. */

@@ -19,8 +19,15 @@ export const branches = ['north', 'south', 'west'] as const;
 export type Branch = (typeof branches)[number];
 export const firstGroup = 3;
 export const accounts = 5;
-const openingBalance = 1000;
+export const openingBalance = 1000;
 export const total = branches.length * accounts * openingBalance;
+
+/** Valid SQL, so that the demo can run the same tellers on SQLite. */
+export const statements = {
+  schema: 'CREATE TABLE account (id INTEGER PRIMARY KEY, cents INTEGER NOT NULL, last_transfer TEXT)',
+  move: 'UPDATE account SET cents = cents + ?, last_transfer = ? WHERE id = ?',
+  sum: 'SELECT sum(cents) FROM account',
+} as const;
 
 type Command = TransactionEntry | { readonly kind: 'write'; readonly sql: string };
 
@@ -36,7 +43,7 @@ const result = (value: number): StatementResult => ({
   lastInsertRowid: null,
 });
 
-/** Statements: `move` with an account, an amount and the id of the transfer, and `sum`. */
+/** Understands only `statements.move` and `statements.sum`. */
 export class BranchDatabase implements Database {
   #balances = Array.from({ length: accounts }, () => openingBalance);
   #transfers = new Set<string>();
@@ -57,7 +64,7 @@ export class BranchDatabase implements Database {
   }
 
   classify(sql: string): { readonly readOnly: boolean } {
-    return { readOnly: sql === 'sum' };
+    return { readOnly: sql === statements.sum };
   }
 
   async read(): Promise<QueryRows> {
@@ -84,9 +91,9 @@ export class BranchDatabase implements Database {
   };
 
   readonly transactions: DatabaseTransactions = {
-    rehearse: (statements, done) => {
+    rehearse: (rehearsed, done) => {
       const [balances, transfers] = [[...this.#balances], new Set(this.#transfers)];
-      const results = statements.map((statement) => this.#execute(statement));
+      const results = rehearsed.map((statement) => this.#execute(statement));
       [this.#balances, this.#transfers] = [balances, transfers];
       done({ ok: true, value: results });
     },
@@ -109,11 +116,11 @@ export class BranchDatabase implements Database {
   }
 
   #execute({ sql, params }: Holder['statements'][number]): StatementResult {
-    if (sql === 'sum') return result(this.#sum);
-    const [account = 0, amount = 0] = params.map(Number);
+    if (sql === statements.sum) return result(this.#sum);
+    const [amount = 0, , account = 0] = params.map(Number);
     const cents = (this.#balances[account] ?? 0) + amount;
     this.#balances[account] = cents;
-    this.#transfers.add(String(params[2]));
+    this.#transfers.add(String(params[1]));
     return result(cents);
   }
 }

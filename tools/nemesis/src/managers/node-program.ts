@@ -1,4 +1,5 @@
 /** One node as a process of its own: a manager with sessions, and with the three branches of the bank. */
+import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterNetworkManager } from '@cluster/manager/node';
@@ -6,7 +7,8 @@ import { attachToParent, serveNode, startAndJoin, tellParent } from '@cluster/pr
 import type { NodeConfig } from '@cluster/programs/cluster';
 import { sqlite } from '@cluster/sql';
 import { parseTransactionId } from '@cluster/transactions';
-import { type Branch, BranchDatabase, branches, type Contents, firstGroup } from './bank.ts';
+import { formatEvidence } from '../history/evidence.ts';
+import { type Branch, BranchDatabase, branches, type Contents, firstGroup, statements } from './bank.ts';
 import type { Calls, FromManager, ManagerSettings, ManagerStatus, ToManager } from './protocol.ts';
 import { registerSession } from './register-session.ts';
 import { Teller } from './tellers.ts';
@@ -43,7 +45,8 @@ async function main(): Promise<void> {
     trace: { steps: 0 },
     ...(hasSql && { database: sqlite({ dir: join(options.dataDir, 'sql') }) }),
   });
-  const teller = new Teller(manager, evidence);
+  // Synchronous: this process may be killed at any moment, and its evidence must survive.
+  const teller = new Teller(manager, (one) => appendFileSync(evidence, formatEvidence(one)));
   void followFailovers(manager);
   manager.onMessage('Custom', ({ topic }) => ({ kind: 'Custom', topic }));
   let calls: (Calls & { answered: number }) | null = null;
@@ -97,7 +100,7 @@ async function count(manager: ClusterNetworkManager, databases: readonly BranchD
   const counted = await Promise.all(
     branches.map(async (branch, i): Promise<[Branch, Contents]> => {
       // After this read, all previously acknowledged writes are applied here.
-      await manager.read('sum', { group: firstGroup + i, timeoutMs: countTimeoutMs });
+      await manager.read(statements.sum, { group: firstGroup + i, timeoutMs: countTimeoutMs });
       return [branch, (databases[i] as BranchDatabase).contents];
     }),
   );

@@ -1,10 +1,9 @@
 /** The load at each node: a teller that moves random amounts between random accounts of two branches, and now and then adds up everything. */
-import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
-import { type Evidence, formatEvidence } from '../history/evidence.ts';
-import { accounts, branches } from './bank.ts';
+import type { Evidence } from '../history/evidence.ts';
+import { accounts, branches, statements } from './bank.ts';
 
 const timeoutMs = 20_000;
 const pauseMs = 25;
@@ -14,14 +13,14 @@ const below = (count: number): number => Math.floor(Math.random() * count);
 
 export class Teller {
   readonly #manager: ClusterNetworkManager;
-  readonly #evidence: string;
+  readonly #testify: (evidence: Evidence) => void;
   #working: Promise<void> | null = null;
   #isClosing = false;
   transfers = 0;
 
-  constructor(manager: ClusterNetworkManager, evidence: string) {
+  constructor(manager: ClusterNetworkManager, testify: (evidence: Evidence) => void) {
     this.#manager = manager;
-    this.#evidence = evidence;
+    this.#testify = testify;
   }
 
   open(): void {
@@ -40,18 +39,18 @@ export class Teller {
     for (let i = 1; !this.#isClosing; i++) {
       const id = `${this.#manager.nodeId}.${process.pid}.${i}`;
       try {
-        if (i % auditEvery === 0) this.#write({ type: 'audit', sum: await this.#audit() });
+        if (i % auditEvery === 0) this.#testify({ type: 'audit', sum: await this.#audit() });
         else {
           await this.#transfer(id);
-          this.#write({ type: 'transfer', id, outcome: 'committed' });
+          this.#testify({ type: 'transfer', id, outcome: 'committed' });
           this.transfers++;
         }
       } catch (error) {
-        // A transfer of unknown outcome is not recorded: it is atomic either way.
         const retry = ClusterError.is(error) ? error.retry : 'useless';
-        if (retry === 'safe') this.#write({ type: 'transfer', id, outcome: 'refused' });
+        if (retry === 'safe') this.#testify({ type: 'transfer', id, outcome: 'refused' });
+        if (retry === 'unsafe') this.#testify({ type: 'unknown', id });
         if (retry === 'useless')
-          this.#write({ type: 'failure', what: ClusterError.is(error) ? error.line : String(error) });
+          this.#testify({ type: 'failure', what: ClusterError.is(error) ? error.line : String(error) });
       }
       await sleep(pauseMs);
     }
@@ -67,7 +66,9 @@ export class Teller {
           [from, -amount],
           [to, amount],
         ] as const)
-          await transaction.query('move', [below(accounts), change, id], { participant: branches[at] ?? '' });
+          await transaction.query(statements.move, [change, id, below(accounts)], {
+            participant: branches[at] ?? '',
+          });
       },
       { timeoutMs },
     );
@@ -78,15 +79,10 @@ export class Teller {
       async (transaction) => {
         let sum = 0;
         for (const participant of branches)
-          sum += Number((await transaction.query('sum', [], { participant })).rows[0]?.[0]);
+          sum += Number((await transaction.query(statements.sum, [], { participant })).rows[0]?.[0]);
         return sum;
       },
       { timeoutMs },
     );
-  }
-
-  /** Synchronous: this process may be killed at any moment, and its evidence must survive. */
-  #write(evidence: Evidence): void {
-    appendFileSync(this.#evidence, formatEvidence(evidence));
   }
 }
