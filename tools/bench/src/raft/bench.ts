@@ -88,7 +88,7 @@ class RaftBench {
 
   async run(): Promise<BenchResult> {
     const [options, say] = [this.#options, this.#say];
-    const { settings, beside, profile, folder: _, ...shown } = options;
+    const { settings, beside, profile } = options;
     const parts: Measured[] = [];
     if (options.restart > 0)
       parts.push(await measureRestart(this.#site.place, this.#programs.lone, options, say));
@@ -105,7 +105,7 @@ class RaftBench {
     return {
       name: 'raft',
       config: {
-        ...shown,
+        ...options,
         servers: serverNames.length,
         flush: 'every write of all, on disk',
         ...(beside === undefined
@@ -142,7 +142,7 @@ class RaftBench {
     if (this.#hasEtcd) clusters.set('etcd', await startEtcd(site));
     for (const name of this.#putPeers) clusters.set(name, await startPeer(site.place, putPeers[name]));
     const client = this.#startClient();
-    await using _ = await connect(client, clusters);
+    const end = await connect(client, clusters);
     for (const [name, cluster] of clusters) await this.#warmUp(client, name, cluster);
     for (const kind of ['put', 'read'] as const) {
       for (const count of clients) {
@@ -154,6 +154,7 @@ class RaftBench {
         }
       }
     }
+    await end();
   }
 
   async #profile(ours: OurCluster, client: RaftClient): Promise<void> {
@@ -192,15 +193,17 @@ class RaftBench {
         'etcd',
         await startEtcd(site, equalTimings, (server) => client.process.call('etcdStatus', server)),
       );
-    return { clusters, client: client.process, ...(await connect(client, clusters)) };
+    return { clusters, client: client.process, end: await connect(client, clusters) };
   }
 
   /** Runs something on new servers of ours alone. */
   async #withOurs<T>(run: (ours: OurCluster, client: RaftClient) => Promise<T>): Promise<T> {
     const ours = await startOurs(this.#site, this.#programs.server, this.#options.settings);
     const client = this.#startClient();
-    await using _ = await connect(client, new Map([['ours', ours]]));
-    return await run(ours, client);
+    const end = await connect(client, new Map([['ours', ours]]));
+    const result = await run(ours, client);
+    await end();
+    return result;
   }
 
   /** Measures the first puts of new servers, and then warms them up. */
@@ -234,15 +237,13 @@ class RaftBench {
   }
 }
 
-/** Connects the client to all clusters. Disposing of the result ends the client and the clusters. */
+/** Connects the client to all clusters. @returns a function that ends the client and the clusters. */
 async function connect(
   client: RaftClient,
   clusters: ReadonlyMap<StoreName, Cluster>,
-): Promise<AsyncDisposable> {
+): Promise<() => Promise<void>> {
   for (const [name, cluster] of clusters) await client.open(name, cluster);
-  return {
-    [Symbol.asyncDispose]: async () => {
-      await Promise.all([client.process.kill(), ...[...clusters.values()].map((cluster) => cluster.stop())]);
-    },
+  return async () => {
+    await Promise.all([client.process.kill(), ...[...clusters.values()].map((cluster) => cluster.stop())]);
   };
 }

@@ -7,9 +7,10 @@ import type { Attempts } from './client-program.ts';
 import { type RestartableCluster, serverNames } from './clusters.ts';
 import type { FailoverTimes, Loss, StoreName } from './rows.ts';
 
-export interface FailoverScene extends AsyncDisposable {
+export interface FailoverScene {
   readonly clusters: ReadonlyMap<StoreName, RestartableCluster>;
   readonly client: Remote;
+  readonly end: () => Promise<void>;
 }
 
 export interface FailoverOptions {
@@ -60,8 +61,7 @@ async function trials(
   lose: Trial,
   network?: Network,
 ): Promise<ReadonlyMap<StoreName, readonly number[]>> {
-  await using scene = await stage(network);
-  const { clusters, client } = scene;
+  const { clusters, client, end } = await stage(network);
   const times = new Map<StoreName, number[]>([...clusters.keys()].map((name) => [name, []]));
   for (let trial = 0; trial < count; trial++) {
     const took: string[] = [];
@@ -76,6 +76,7 @@ async function trials(
     }
     say(`failover ${trial + 1} of ${count}, leader ${loss}: ${took.join(', ')}`);
   }
+  await end();
   return times;
 }
 

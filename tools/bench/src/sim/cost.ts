@@ -77,7 +77,9 @@ export async function benchSimCost(options: SimCostOptions, say: Say): Promise<B
       say(named(run));
       const nodeFlags = ['--expose-gc', `--max-old-space-size=${options.heapBytesMax / 1024 ** 2}`];
       const process = place.start('pool', pool, { nodeFlags });
-      return process.call<PoolCost>('run', { seed, ...run } satisfies PoolRun).finally(() => process.kill());
+      const measured = await process.call<PoolCost>('run', { seed, ...run } satisfies PoolRun);
+      await process.kill();
+      return measured;
     };
     return {
       long: await cost(runs.long),

@@ -185,7 +185,7 @@ class TransportBench {
   }
 
   async run(): Promise<BenchResult> {
-    const { beside, cases, peers: _, ...shown } = this.#options;
+    const { beside, cases } = this.#options;
     const rows = await this.#loads(loadCases.filter(({ name }) => cases.includes(name)));
     if (cases.includes('cold')) rows.push(...(await this.#cold()));
     if (cases.includes('large-heap')) rows.push(...(await this.#largeHeap()));
@@ -195,7 +195,7 @@ class TransportBench {
     return {
       name: 'transport',
       config: {
-        ...shown,
+        ...this.#options,
         ...(beside === undefined ? {} : { before: `the packages of ${beside}` }),
         pinned: this.#place.pinned ? 'server on core 0, client on core 1' : 'no',
         connections: 1,
@@ -239,8 +239,8 @@ class TransportBench {
     const { rounds, runMs } = this.#options;
     this.#say(`new processes, ${rounds} times`);
     const samples = await inRounds(this.#ownContenders, rounds, async (name) => {
-      const pair = await this.#connected(name);
-      return pair.run(posts(256, 2 * runMs)).finally(() => pair.kill());
+      await using pair = await this.#connected(name);
+      return await pair.run(posts(256, 2 * runMs));
     });
     const name = `one-way 256 B, first ${2 * runMs} ms of new processes`;
     return this.#rowsOf(samples, [rate(name, 'messages/s', ({ perSecond }) => perSecond)]);
@@ -275,8 +275,8 @@ class TransportBench {
     this.#say(`idle connections, ${idleTrials} times ${idleConnections} of each`);
     const names = ['ours', this.#rival, ...(this.#rival === 'tls' ? [pinged] : [])];
     const samples = await inRounds<IdleCost>(names, idleTrials, async (name) => {
-      const pair = await this.#start(name, { nodeFlags: ['--expose-gc'] });
-      return pair.idle(this.#identities, idleWatchMs).finally(() => pair.kill());
+      await using pair = await this.#start(name, { nodeFlags: ['--expose-gc'] });
+      return await pair.idle(this.#identities, idleWatchMs);
     });
     return this.#rowsOf(samples, [
       cost('memory of an idle connection, server', 'KiB', ({ serverBytes }) => serverBytes / 1024),

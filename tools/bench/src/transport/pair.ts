@@ -124,4 +124,8 @@ export class Pair {
   kill(): Promise<void> {
     return killAll(this.#both);
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.kill();
+  }
 }
