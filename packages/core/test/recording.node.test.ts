@@ -136,8 +136,9 @@ it('records a stall before the first step after it, dated from when it began', a
   await recording.open();
   onTestFinished(() => recording.close());
   propose(recording);
-  const endMs = performance.now() + 200;
-  while (performance.now() < endMs);
+  // The monotonic clock of these tests is virtual, and may run faster than the wall clock.
+  const [endMs, wallEndMs] = [performance.now() + 200, Date.now() + 200];
+  while (performance.now() < endMs || Date.now() < wallEndMs);
   propose(recording);
   const steps = stepsIn(await recording.dump());
   const [paused, resumed] = steps.slice(1) as [TraceStep, TraceStep];
