@@ -33,12 +33,14 @@ async function certs(...args: string[]): Promise<string> {
 }
 
 it('creates a CA once, dated, and signs with it later', async () => {
-  expect(await certs('--nodes', 'a')).toMatch(/^0 the CA, 1 certificates/);
+  expect(await certs('--nodes', 'a')).toMatch(/^0 the CA, 1 certificate and/);
   const [authority, key, gossip] = [read('authority.crt'), read('authority.key'), read('gossip.key')];
   expect(new X509Certificate(authority).subject).toMatch(/^CN=authority of prod \d{4}-\d\d-\d\d$/);
   // As Notepad saves it, with a renewed one of the same key beside it.
   writeFileSync(join(folder, 'authority.crt'), `\uFEFF${read('a.crt')}${authority}`.replaceAll('\n', '\r\n'));
-  expect(await certs('--nodes', 'b', '--clients', 'app')).toMatch(/^0 /);
+  expect(await certs('--nodes', 'b', '--clients', 'app')).toMatch(
+    /^0 issued 2 certificates .* with the existing CA/,
+  );
   expect([read('authority.key'), read('gossip.key')]).toEqual([key, gossip]);
   for (const name of ['a.crt', 'b.crt', 'app.crt'])
     expect(new X509Certificate(read(name)).verify(new X509Certificate(authority).publicKey)).toBe(true);

@@ -12,7 +12,13 @@ import {
   type ControlStatement,
   controlStatement,
 } from '../sqlite/control-statements.ts';
-import { type BoundStatement, type GivenValue, numbered, parameterNames, WholeReal } from '../clients/bind.ts';
+import {
+  type BoundStatement,
+  type GivenValue,
+  numbered,
+  parameterNames,
+  WholeReal,
+} from '../clients/bind.ts';
 import type { Connection } from '../clients/connection.ts';
 import type { Batch, Condition, HranaRequest, HranaStatement, HranaValue } from './hrana-requests.ts';
 import { LazyList } from './json-output.ts';

@@ -7,13 +7,7 @@ import { parseJson } from './json-input.ts';
 import { chunkLength, chunksOf } from './json-output.ts';
 import type { Lease } from './memory-budget.ts';
 import { ResponseLimit } from './response-limit.ts';
-import {
-  requestBytesMax,
-  requestOverheadBytes,
-  type ServerLimits,
-  stalledMaxMs,
-  stallMs,
-} from './limits.ts';
+import { requestBytesMax, requestOverheadBytes, type ServerLimits, stalledMaxMs, stallMs } from './limits.ts';
 import { shuttingDown, type Streams } from './streams.ts';
 import type { Tokens } from './tokens.ts';
 

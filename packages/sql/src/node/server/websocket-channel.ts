@@ -7,13 +7,7 @@ import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { chunksOf } from './json-output.ts';
 import type { Lease } from './memory-budget.ts';
-import {
-  requestBytesMax,
-  requestOverheadBytes,
-  type ServerLimits,
-  stalledMaxMs,
-  stallMs,
-} from './limits.ts';
+import { requestBytesMax, requestOverheadBytes, type ServerLimits, stalledMaxMs, stallMs } from './limits.ts';
 
 /** What a client may send before it has authenticated. A token in an HTTP header has the same limit. */
 const helloBytesMax = 16 * 1024;
