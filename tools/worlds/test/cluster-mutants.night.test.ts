@@ -72,6 +72,10 @@ test('seed 30342: a node that discards its log does not use the provisional cont
   expect(timeline.filter((line) => line.includes('n2 warn: control store was replaced'))).toEqual([]);
 }, 900_000);
 
+test('seed 41299: calls back off while the Raft logs of all voters have failed', async () => {
+  expect((await fixed.runCluster(41_299)).world.broke).toBeNull();
+});
+
 describe('the whole-node simulation finds each planted bug, in a seed that passes without it', () => {
   test.each(Object.entries(clusterMutants))(
     '%s',

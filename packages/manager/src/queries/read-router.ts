@@ -8,7 +8,7 @@
 import { type Clock, ClusterError } from '@cluster/core';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import type { ManagerMetrics } from '../base/metrics.ts';
-import type { Deadline } from '../deadline.ts';
+import { type Deadline, retryPauseMs } from '../deadline.ts';
 import { managerError, stoppedMeanwhile } from '../errors.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Silence } from '../messaging/silence.ts';
@@ -58,9 +58,6 @@ export interface ReadRouterOptions {
   readonly onUnreachable?: (nodeId: string) => void;
 }
 
-/** Delay before the nodes are retried when none of them is available. */
-const allUnavailablePauseMs = 25;
-
 const isUnreachable = ({ code }: ClusterError): boolean =>
   code === 'MANAGER_PEER_LOST' || (code.startsWith('TRANSPORT_') && code !== 'TRANSPORT_REMOTE_ERROR');
 
@@ -81,7 +78,8 @@ export class ReadRouter {
   async read(request: ReadRequest, deadline: Deadline): Promise<QueryResult> {
     const { attemptTimeoutMs, budget, choice, clock, metrics, onUnreachable, pick } = this.#options;
     const isClient = onUnreachable !== undefined;
-    budget.deposit(clock.nowMs());
+    const startMs = clock.nowMs();
+    budget.deposit(startMs);
     const failed: string[] = [];
     let last: ClusterError | undefined;
     /** Whether the last node failed without doing any work. */
@@ -94,7 +92,7 @@ export class ReadRouter {
           throw last ?? managerError('MANAGER_NO_ENDPOINT', 'No replica is alive and connected.');
         // That is transient, for example after all replicas have just started.
         failed.length = 0;
-        await deadline.sleep(allUnavailablePauseMs);
+        await deadline.sleep(retryPauseMs(clock.nowMs() - startMs));
         continue;
       }
       const sentMs = clock.nowMs();

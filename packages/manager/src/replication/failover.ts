@@ -1,9 +1,8 @@
 /** Sends a call to one node after another, until one gives a final response. Gateways and clients use it for calls that are safe to retry. */
 import type { Clock, ClusterError } from '@cluster/core';
-import { type Deadline, renewed } from '../deadline.ts';
+import { type Deadline, renewed, retryPauseMs } from '../deadline.ts';
 import { asClusterError, isUnknownType, managerError, stoppedMeanwhile } from '../errors.ts';
 
-const pauseMs = 25;
 /** A node could not refuse a shorter attempt in time, so the outcome of the write would become unknown. */
 const attemptMinMs = 250;
 
@@ -39,6 +38,7 @@ export class Failover {
     ask: (to: string, timeoutMs: number, attempt: number) => Promise<T>,
   ): Promise<T> {
     const { clock } = this.#options;
+    const startMs = clock.nowMs();
     let deadline = firstDeadline;
     let last: ClusterError | undefined;
     /** The node that has made the last attempt wait, and has not proposed it. */
@@ -86,7 +86,7 @@ export class Failover {
         if (haveAllFailed && last.code === 'MANAGER_OVERLOADED')
           throw isInDoubt ? deadline.error('MANAGER_QUERY_TIMEOUT', last) : last;
         // The cause needs time.
-        if (haveAllFailed) await deadline.sleep(pauseMs);
+        if (haveAllFailed) await deadline.sleep(retryPauseMs(clock.nowMs() - startMs));
       }
     }
   }
