@@ -3,21 +3,11 @@
  * messages between threads. Synchronous file calls need no port: SQLite reads the same files, and they cannot reorder events.
  */
 import type { BigIntStats, OpenMode } from 'node:fs';
-import type { Clock, Random, WallClock } from '@cluster/core';
+import type { Clock, Random } from '@cluster/core';
 import type { FolderLock, FolderLockOptions } from '@cluster/core/node';
-import type { DatabaseFile } from './sqlite/driver.ts';
 import type { ThreadData } from './threads/messages.ts';
 import type { ThreadPort } from './threads/thread.ts';
-
-/** The ports that every thread has. */
-export interface WorkerPorts {
-  readonly clock: Pick<Clock, 'nowMs'>;
-  readonly wallClock: WallClock;
-  /** Opens a connection that may outlive the current call. */
-  connect(path: string): DatabaseFile;
-  /** Infinity for a file system that does not report its size. */
-  freeBytes(directory: string): number;
-}
+import type { WorkerPorts } from './worker-ports.ts';
 
 /** The ports of the main thread. */
 export interface SqlPorts extends WorkerPorts {

@@ -2,7 +2,7 @@
  * Monitors free space on the database's disk. The Raft log is usually on the same disk, and stops when it cannot write. So the last
  * mebibytes are reserved for it, and no write fills the disk repeatedly.
  */
-import type { WorkerPorts } from '../ports.ts';
+import type { WorkerPorts } from '../worker-ports.ts';
 import { full, isFull } from '../sqlite/node-failures.ts';
 
 const mebibyte = 1024 * 1024;

@@ -1,4 +1,4 @@
-import type { WorkerPorts } from '../ports.ts';
+import type { WorkerPorts } from '../worker-ports.ts';
 
 /** Limits the verifications that statements can provoke, for example with an inconsistent FTS5 table, to a tenth of the time. */
 export class VerificationBudget {

@@ -34,7 +34,7 @@ import {
 } from './plans.ts';
 import { largestRowId, quotedName, rowIdOf } from './row-ids.ts';
 import { plainValue, RowCollector } from './rows.ts';
-import type { WorkerPorts } from '../ports.ts';
+import type { WorkerPorts } from '../worker-ports.ts';
 
 const preparedMax = 256;
 /** Longer statements are rarely repeated, so they are not cached. */

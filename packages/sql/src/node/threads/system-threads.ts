@@ -63,10 +63,12 @@ class SameThread implements ThreadPort {
 
   postMessage(request: Request): void {
     // The caller must not be called back before it has returned.
-    this.#last = this.#last.then(() => {
-      const reply = this.#serve(request);
-      this.#listener?.(reply);
-    });
+    this.#last = this.#last.then(() => this.#reply(request));
+  }
+
+  #reply(request: Request): void {
+    const reply = this.#serve(request);
+    this.#listener?.(reply);
   }
 
   on(event: string, listener: (given: never) => void): void {

@@ -2,6 +2,9 @@
 import { type Stats, statSync } from 'node:fs';
 import { simulatedFiles } from '@cluster/sql/internal';
 
-export const { open, rm } = simulatedFiles;
+export const open = (path: string, flags: string, mode: number): Promise<object> =>
+  simulatedFiles.open(path, flags, mode);
+
+export const rm = (path: string): Promise<void> => simulatedFiles.rm(path, { force: true });
 
 export const stat = async (path: string): Promise<Stats> => statSync(path);

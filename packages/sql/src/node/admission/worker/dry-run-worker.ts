@@ -20,7 +20,7 @@ import { codes, DatabaseFile } from '../../sqlite/driver.ts';
 import { Executor } from '../../apply/worker/executor.ts';
 import type { DryRunCalls } from '../../threads/messages.ts';
 import { quotedName } from '../../sqlite/row-ids.ts';
-import type { WorkerPorts } from '../../ports.ts';
+import type { WorkerPorts } from '../../worker-ports.ts';
 
 const changes = new Map([
   [codes.SQLITE_INSERT, 'INSERT'],

@@ -39,7 +39,7 @@ import { Rehearsal, type Rehearsed } from '../../transactions/worker/rehearsal.t
 import { Speculation } from '../../transactions/worker/speculation.ts';
 import { vacuum, vacuumSql } from '../vacuum.ts';
 import { WalFile } from '../../integrity/worker/wal-file.ts';
-import type { WorkerPorts } from '../../ports.ts';
+import type { WorkerPorts } from '../../worker-ports.ts';
 import { systemWorkerPorts } from '../../threads/worker/system-worker-ports.ts';
 
 type Entry = Batch['entries'][number];

@@ -7,7 +7,7 @@ import { type HolderMark, longTransactionMs, type WriterCalls } from '../../thre
 import { type PinnedPages, PageChecksums } from '../../integrity/worker/page-checksums.ts';
 import { sampleRows } from '../../integrity/worker/row-scan.ts';
 import { VerificationBudget } from '../../integrity/verification-budget.ts';
-import type { WorkerPorts } from '../../ports.ts';
+import type { WorkerPorts } from '../../worker-ports.ts';
 
 export class Writer implements WriterCalls {
   readonly #file: MainFile;

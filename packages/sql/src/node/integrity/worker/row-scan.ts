@@ -6,7 +6,7 @@ import { reserved } from '../../sqlite/authorizer.ts';
 import { Connection } from '../../sqlite/connection.ts';
 import { isNodeFailure } from '../../sqlite/node-failures.ts';
 import { quotedName, rowIdOf } from '../../sqlite/row-ids.ts';
-import type { WorkerPorts } from '../../ports.ts';
+import type { WorkerPorts } from '../../worker-ports.ts';
 
 const rowsPerStep = 256;
 const bytesPerStep = 256 * 1024;

@@ -9,7 +9,7 @@ import type { DatabaseFile, PreparedStatement } from '../../sqlite/driver.ts';
 import { isNodeFailure, isSystemError } from '../../sqlite/node-failures.ts';
 import type { PageChecksums } from './page-checksums.ts';
 import { walBytes } from './wal-frames.ts';
-import type { WorkerPorts } from '../../ports.ts';
+import type { WorkerPorts } from '../../worker-ports.ts';
 
 const bytesMax = 16 * 1024 * 1024;
 /** Each checkpoint flushes several files, and most pages have changed again by the next. These frames fit into `bytesMax`. */

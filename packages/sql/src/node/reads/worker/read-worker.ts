@@ -13,7 +13,7 @@ import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
 import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf, plainValue } from '../../sqlite/rows.ts';
 import { areProportionalInOrder } from '../../admission/worker/schema-simulation.ts';
-import type { WorkerPorts } from '../../ports.ts';
+import type { WorkerPorts } from '../../worker-ports.ts';
 import { systemWorkerPorts } from '../../threads/worker/system-worker-ports.ts';
 
 const pageBytes = 256 * 1024;

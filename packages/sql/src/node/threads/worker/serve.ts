@@ -7,7 +7,7 @@ import { Reader } from '../../reads/worker/read-worker.ts';
 import { DryRunWorker } from '../../admission/worker/dry-run-worker.ts';
 import { SnapshotWorker } from '../../transactions/worker/snapshot-worker.ts';
 import { Writer } from '../../apply/worker/writer.ts';
-import type { WorkerPorts } from '../../ports.ts';
+import type { WorkerPorts } from '../../worker-ports.ts';
 
 function open(data: ThreadData, ports: WorkerPorts): Writer | Reader | SnapshotWorker | DryRunWorker {
   const { purpose, path, applying, descriptor = -1, isOnlyForShort } = data;

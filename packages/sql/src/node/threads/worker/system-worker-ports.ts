@@ -1,7 +1,7 @@
 /** The ports of a worker thread on Node. They avoid `@cluster/core/node`, of which each thread would load a copy. */
 import { statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
-import type { WorkerPorts } from '../../ports.ts';
+import type { WorkerPorts } from '../../worker-ports.ts';
 import { DatabaseFile } from '../../sqlite/driver.ts';
 
 export const systemWorkerPorts: WorkerPorts = {

@@ -3,7 +3,7 @@ import type { SqlFailure, SqlResult } from '../../../results.ts';
 import type { Counters, SqlStep } from '../../../script.ts';
 import type { SnapshotCalls } from '../../threads/messages.ts';
 import { Reader } from '../../reads/worker/read-worker.ts';
-import type { WorkerPorts } from '../../ports.ts';
+import type { WorkerPorts } from '../../worker-ports.ts';
 
 /** Each takes two file descriptors. Beyond this number, the oldest is closed. */
 const snapshotsMax = 128;

@@ -1,0 +1,12 @@
+import type { Clock, WallClock } from '@cluster/core';
+import type { DatabaseFile } from './sqlite/driver.ts';
+
+/** The ports that every thread has; see `ports.ts`. */
+export interface WorkerPorts {
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly wallClock: WallClock;
+  /** Opens a connection that may outlive the current call. */
+  connect(path: string): DatabaseFile;
+  /** Infinity for a file system that does not report its size. */
+  freeBytes(directory: string): number;
+}
