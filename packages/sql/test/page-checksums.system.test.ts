@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { Prng } from '@cluster/core';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Replica } from './support/replica.ts';
 import {
   balance,
@@ -344,6 +344,9 @@ describe('while the node runs', () => {
   it('the scrub finds a page that nothing reads, at its rate', async () => {
     await checkpointed("CREATE TABLE t (a); INSERT INTO t VALUES (zeroblob(1000000)), ('the last')");
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
+    // The system clock fires no timer before its time.
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => Date.now());
+    onTestFinished(() => clock.mockRestore());
     const replica = replicaIn('replica', { scrubBytesPerSecond: 100_000 });
     await replica.restore();
     const { size } = fs.statSync(replica.path);
