@@ -61,6 +61,17 @@ export const waiting = (cause: ClusterError, entry: number): ClusterError =>
     cause,
   });
 
+/** Rejects a statement that needs a newer command version than the Raft group has agreed on. */
+export const outdated = (): ClusterError =>
+  new ClusterError({
+    code: 'SQL_NODES_OUTDATED',
+    // So that a client does not retry at one node after another until it times out.
+    fault: 'caller',
+    message:
+      'The statement needs a newer command version, and at least one node runs an older release or has not responded yet.',
+    advice: 'Upgrade and start all nodes, or remove the dead ones. Then retry.',
+  });
+
 /** The error for a failed statement. */
 export function errorOf({ error, held, keyReused, tooLarge: isTooLarge }: SqlFailure): ClusterError {
   if (held === true) return transactionsError('MANAGER_DATA_HELD', `The write was rejected: ${error}.`);

@@ -2,7 +2,7 @@
 import type { Clock } from '@cluster/core';
 import type { DatabaseRules } from '@cluster/transactions';
 import { type Feature, newestRules, supports } from '../command-version.ts';
-import { outdated } from '../settings.ts';
+import { outdated } from '../errors.ts';
 import { sleep } from './ports.ts';
 
 /** A new cluster agrees on its command version within this time. */

@@ -28,7 +28,7 @@ import { accepted, diskFull, waiting } from '../errors.ts';
 import { packShared, readResult, splitResults } from '../packed.ts';
 import type { SqlColumn } from '../results.ts';
 import { initialCounters, packOutcome, readScript, type Script, scriptKind } from '../script.ts';
-import { takeSettings } from '../settings.ts';
+import { takeSettings } from '../declared-settings.ts';
 import { parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
 import { ActiveVersion } from './active-version.ts';

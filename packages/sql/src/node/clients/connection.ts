@@ -20,7 +20,8 @@ import {
   type SqlStep,
   type Step,
 } from '../../script.ts';
-import { dropsTable, outdated } from '../../settings.ts';
+import { outdated } from '../../errors.ts';
+import { dropsTable } from '../../declared-settings.ts';
 import { splitStatements } from '../../split.ts';
 import { checkClockIndexes } from '../../clock-indexes.ts';
 import { parseStatements } from '../../statements.ts';

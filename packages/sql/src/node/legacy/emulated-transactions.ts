@@ -6,7 +6,7 @@ import { ClusterError } from '@cluster/core';
 import type { SqlValue, Statement, StatementResult, Transaction } from '@cluster/transactions';
 import { noRows, type SqlSuccess } from '../../results.ts';
 import type { Step } from '../../script.ts';
-import { outdated } from '../../settings.ts';
+import { outdated } from '../../errors.ts';
 import { numbered } from '../clients/bind.ts';
 import type { ClusterAccess, ReadConsistency, SqlCluster } from '../clients/cluster.ts';
 import { SqliteError } from '../clients/sqlite-error.ts';
