@@ -2,9 +2,12 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { packageOf } from './counts.ts';
 
-/** Many seeds, and whole clusters of processes. The demo has a fixed request rate, so it runs later, beside lighter tests. */
-const long = /-seeds\.system|tools\/(nemesis|bench)\/test\/.*\.system|guides\.system|lab\/test\/page/;
-const takesLong = ({ moduleId }: TestSpecification): boolean => long.test(moduleId);
+/** Many seeds, and whole clusters of processes. */
+const long = /(-seeds|ageing|guides)\.system|tools\/(nemesis|bench)\/test\/.*\.system|lab\/test\/page/;
+/** The demo has a fixed request rate, so it runs last, beside the lightest tests. */
+const last = /demo\.system/;
+const rankOf = ({ moduleId }: TestSpecification): number =>
+  long.test(moduleId) ? 0 : last.test(moduleId) ? 2 : 1;
 
 export class Sequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -15,6 +18,6 @@ export class Sequencer extends BaseSequencer {
       .toSorted((a, b) => packageOf(a.moduleId).localeCompare(packageOf(b.moduleId)));
     const others = sorted.filter(({ project }) => project.name !== 'unit');
     // At the end, a small file that takes long would run alone.
-    return [...others.filter(takesLong), ...others.filter((file) => !takesLong(file)), ...units];
+    return [...others.toSorted((a, b) => rankOf(a) - rankOf(b)), ...units];
   }
 }
