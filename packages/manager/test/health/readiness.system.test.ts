@@ -136,6 +136,6 @@ it('a voter whose control store has failed is not ready and does not count, alth
   ]);
   expect(cluster.at('n2').survives()).toMatchObject({
     nodes: 0,
-    advice: expect.stringContaining('group records'),
+    advice: expect.stringContaining('n3 cannot vote in the control store'),
   });
 });
