@@ -61,6 +61,7 @@ function status(manager: ClusterNetworkManager): NodeStatus {
     term: leadership.term,
     leaderId: leadership.leaderId,
     voters: leadership.voters,
+    faultTolerance: manager.survives().nodes,
     commitIndex: leadership.commitIndex,
     appliedIndex: leadership.appliedIndex,
     queriesServed: manager.getAllMetrics().loadBalancer['queries_served'] ?? 0,

@@ -31,6 +31,8 @@ export interface NodeStatus {
   readonly leaderId: string | null;
   /** Empty on a spare. */
   readonly voters: readonly string[];
+  /** How many more voters may fail, over all Raft groups. */
+  readonly faultTolerance: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   /** Queries this node has executed or led since it started. */

@@ -62,8 +62,7 @@ export class Story implements Playable<Summary> {
       view.act(`a client sends ${rates.writesPerSecond} writes and ${rates.readsPerSecond} reads per second`);
       await this.#awaitLeases();
       await cluster.sleep(Math.max(2000, seconds * 250) - elapsed());
-      // On a busy machine, an election may be in progress.
-      await cluster.until('there is a leader to kill', () => state.leader !== null, bounds.agree);
+      await this.#awaitFaultTolerance();
       const founders = state.voters;
       let victim = state.leader ?? '';
       const killedMs = wallNowMs();
@@ -71,6 +70,7 @@ export class Story implements Playable<Summary> {
       await this.#recover(victim, killedMs, times);
       times.replacementMs = await this.#replace(victim, killedMs);
       if (times.replacementMs !== null) {
+        await this.#awaitFaultTolerance();
         // Without the promoted spare, this would cost the quorum.
         victim = state.voters.find((id) => founders.includes(id)) ?? '';
         const secondMs = wallNowMs();
@@ -115,6 +115,13 @@ export class Story implements Playable<Summary> {
     });
     cluster.send({ kind: 'awaitLease' });
     await cluster.until('every node holds its lease', () => waiting.size === 0, bounds.lease);
+  }
+
+  /** On a busy machine, an election may be in progress, and the control store may take longer than the data group to replace a voter. */
+  async #awaitFaultTolerance(): Promise<void> {
+    const { state } = this.cluster;
+    const isTolerant = (): boolean => (state.status.get(state.leader ?? '')?.faultTolerance ?? 0) >= 1;
+    await this.cluster.until('every Raft group tolerates a failure', isTolerant, bounds.agree);
   }
 
   #spares(): readonly string[] {
