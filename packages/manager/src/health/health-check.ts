@@ -200,7 +200,7 @@ function ownChecks(input: HealthInput): HealthCheck[] {
     checks.push({
       name: 'log',
       ok: false,
-      detail: `the Raft log of ${group} has failed: ${error.line}`,
+      detail: `the log of ${groupLabel(group)} has failed: ${error.line}`,
       isRequired: true,
     });
   for (const { error } of input.corruption ?? [])

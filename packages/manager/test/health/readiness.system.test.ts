@@ -132,7 +132,7 @@ it('a voter whose control store has failed is not ready and does not count, alth
   await world.pass(500);
   world.perform({ type: 'diskFailing', node: 'n3', rate: 0 });
   expect((await cluster.at('n3').healthCheck()).reasons).toEqual([
-    expect.stringMatching(/^log: the Raft log of records has failed: .*restart/is),
+    expect.stringMatching(/^log: the log of the control store has failed: .*restart/is),
   ]);
   expect(cluster.at('n2').survives()).toMatchObject({
     nodes: 0,
