@@ -65,7 +65,9 @@ it.each(['before it has begun', 'after the checksums were replaced'])(
     await replica.write('CREATE TABLE old (a)');
     await replica.database.released();
     writeFileSync(`${path}-corrupt`, '');
-    await stageSnapshot(path, 1, await healthy.take(), async (step) => step(), ports);
+    const snapshot = await healthy.take();
+    await stageSnapshot(path, 1, snapshot, async (step) => step(), ports);
+    snapshot.close();
     if (when.startsWith('after')) renameSync(`${path}.installing-checksums`, `${path}-checksums`);
     expect(await replica.rows(balance)).toEqual([['balance=1000']]);
     expect(replica.reasons).toEqual([]);

@@ -34,14 +34,14 @@ async function setUp({
     new Promise<void>((resolve, reject) => {
       const { isFrozen, roundTripMs } = nodes[to as 'a'];
       const ms = isFrozen ? Infinity : roundTripMs + workMs;
-      let isOpen = true;
-      clock.setTimer(Math.min(ms, timeoutMs), () => {
-        isOpen = false;
-        return ms > timeoutMs ? reject(lost('TRANSPORT_TIMEOUT')) : resolve();
-      });
-      signal?.addEventListener('abort', () => {
-        if (isOpen) cancelled.push(to);
+      const abort = () => {
+        cancelled.push(to);
         reject(lost('TRANSPORT_ABORTED'));
+      };
+      signal?.addEventListener('abort', abort);
+      clock.setTimer(Math.min(ms, timeoutMs), () => {
+        signal?.removeEventListener('abort', abort);
+        return ms > timeoutMs ? reject(lost('TRANSPORT_TIMEOUT')) : resolve();
       });
     });
   const execute = async (to: string, query: MessageOf<'Query'>, options: SendOptions) => {
