@@ -6,12 +6,11 @@ import {
   type Address,
   asClusterError,
   type Clock,
-  type ClusterError,
+  ClusterError,
   type Done,
   type Duplex,
   type DuplexHandlers,
   type DuplexPort,
-  networkError,
 } from '@cluster/core';
 import type {
   PeerDirectory,
@@ -28,6 +27,15 @@ import { type Attempt, dialPlace } from '@cluster/transport/engine';
 const relayStreamType = 63;
 const relayTimeoutMs = 3000;
 const lineEnd = 10;
+
+/** As the TLS streams of a real node report it. Callers fail over by this code. */
+const connectFailed = (message: string): ClusterError =>
+  new ClusterError({
+    code: 'TRANSPORT_CONNECT_FAILED',
+    fault: 'environment',
+    message,
+    advice: 'Check that the peer is running and that its address is correct.',
+  });
 
 const noHandlers: DuplexHandlers = {
   onData: () => undefined,
@@ -103,15 +111,15 @@ export class SimulatedStreams implements SecureStreamPort {
           stop();
           stream?.destroy();
         };
-        const fail = (error: ClusterError): void => {
+        const fail = (message: string): void => {
           if (isOver) return;
           abandon();
-          end({ ok: false, error });
+          end({ ok: false, error: connectFailed(message) });
         };
-        const silent = networkError('NET_TIMEOUT', `${remote.host} did not answer within ${timeoutMs} ms.`);
+        const silent = `${remote.host} did not answer within ${timeoutMs} ms.`;
         const timer = clock.setTimer(timeoutMs, () => fail(silent));
         open((outcome) => {
-          if (!outcome.ok) return fail(outcome.error);
+          if (!outcome.ok) return fail(outcome.error.message);
           stream = outcome.value;
           if (isOver) return stream.destroy();
           this.#introduce(stream, relay, (secure) => {
