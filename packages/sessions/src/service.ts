@@ -3,6 +3,7 @@ import { type CallOptions, type Clock, Deadline, type Done, toPromise } from '@c
 import {
   type ControlStore,
   type Held,
+  type NodeLeaseRecord,
   nodeLeaseRecord,
   nodeOfLease,
   type RecordsView,
@@ -172,27 +173,37 @@ export class SessionService implements Sessions {
   async migrate(sessionId: string, toNodeId: string, options: CallOptions = {}): Promise<SessionInfo> {
     sessionCalls.check('sessions.migrate', { sessionId, toNodeId }, options);
     const deadline = this.#deadline(options);
-    const { records, engine } = this.#options;
-    const slot = this.#options.engine.table.slotOf(sessionId);
+    const { clock, engine, isAlive, records } = this.#options;
+    const slot = engine.table.slotOf(sessionId);
     await this.#readRecords(deadline);
-    const { clock, isAlive } = this.#options;
     // The node may have just called `serve()`, so this call waits up to half of its timeout for the record that shows it.
     const giveUpMs = clock.nowMs() + deadline.leftMs / 2;
-    for (;;) {
+    const servingLease = (): Held<NodeLeaseRecord> | undefined => {
       const lease = records.get(nodeLeaseRecord, toNodeId);
-      if (lease === undefined || lease.value.ended || !lease.value.sessions) {
-        if (!isAlive(toNodeId) || clock.nowMs() >= giveUpMs)
+      return lease?.value.sessions === true && !lease.value.ended ? lease : undefined;
+    };
+    let migrated: SessionInfo | undefined;
+    const observe = (): void => {
+      const now = engine.table.get(slot)?.value;
+      if (now !== undefined && now.owner === servingLease()?.value.id)
+        migrated ??= { sessionId, ownerId: toNodeId, epoch: now.epoch };
+    };
+    // A rebalancing in progress may move the slot away again within one pause.
+    const watch = records.onChange(observe);
+    try {
+      for (;;) {
+        observe();
+        if (migrated !== undefined) return migrated;
+        const [lease, now] = [servingLease(), engine.table.get(slot)];
+        if (lease === undefined && (!isAlive(toNodeId) || clock.nowMs() >= giveUpMs))
           throw sessionsError('MANAGER_NODE_UNSUITABLE', `${toNodeId} does not serve sessions.`);
+        // If the slot is being moved already, that move has to end first.
+        if (lease !== undefined && now?.value.next === null)
+          await this.#requestMigration(slot, now, lease.value.id, lease.revision);
         await this.#pause(deadline);
-        continue;
       }
-      const now = engine.table.get(slot);
-      if (now !== undefined && now.value.owner === lease.value.id)
-        return { sessionId, ownerId: toNodeId, epoch: now.value.epoch };
-      // If the slot is being moved already, that move has to end first.
-      if (now !== undefined && now.value.next === null)
-        await this.#requestMigration(slot, now, lease.value.id, lease.revision);
-      await this.#pause(deadline);
+    } finally {
+      watch.cancel();
     }
   }
 
