@@ -14,7 +14,7 @@ it.each([
   const ports: NodePorts[] = [];
   for (const name of ['n1', 'n2']) world.spawn(name, (own) => (ports.push(own), {}));
   if (isPartitioned) world.perform({ type: 'partition', sides: [['n1'], ['n2']] });
-  const streams = new SimulatedStreams({ ...ports[0], nodeId: 'n1', clusterName: 'prod' });
+  const streams = new SimulatedStreams({ ...(ports[0] as NodePorts), nodeId: 'n1', clusterName: 'prod' });
   const dialled = toPromise((done) =>
     streams.dial({ host: world.addressOf('n2'), port: 7947 }, handlers, 1000, done),
   );

@@ -5,7 +5,9 @@ import { ManagerCluster } from '../manager-cluster.ts';
 
 test('migrate() completes although the rebalancing moves the slot away again at once', async () => {
   const cluster = new ManagerCluster();
-  onTestFinished(() => Promise.all([...cluster.nodes.values()].map(({ manager }) => manager.stop())));
+  onTestFinished(async () => {
+    await Promise.all([...cluster.nodes.values()].map(({ manager }) => manager.stop()));
+  });
   const serve = async (nodeId: string) =>
     (await cluster.start(nodeId)).sessions.serve(() => ({ handle: async (request) => request }));
   await serve('a');
