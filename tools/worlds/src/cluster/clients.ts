@@ -42,7 +42,7 @@ export class Clients {
   #operations = 0;
 
   readonly #anywhere: Workloads<Operation> = {
-    statements: (operation, writes) => this.#statement(operation, writes),
+    statements: (operation, writes) => (writes ? append(operation) : read(operation)),
     streams: stream,
     idempotent: (operation) => append(operation, { idempotencyKey: operation.id }, 2),
     numbered: (operation) => this.#positions.numbered(operation),
@@ -116,6 +116,9 @@ export class Clients {
     const deployment = this.#deployment;
     const id = `${process.name}.${++this.#operations}`;
     const operation = { id, process, deployment, prng: this.#prng, history: () => this.history };
+    const calledMs = deployment.world.nowMs;
+    const mayLackData =
+      process instanceof NodeProcess && process.isNew && !(await process.api.healthCheck()).ready;
     try {
       if (workload in this.#anywhere)
         await this.#anywhere[workload]?.({ ...operation, api: process.api }, writes);
@@ -123,6 +126,11 @@ export class Clients {
       deployment.world.counters.add(workload);
     } catch (error) {
       deployment.note(`  ${id} (${workload}) fails: ${errorText(error).slice(0, 200)}`);
+      if (workload === 'statements' && errorText(error).includes('no such table'))
+        void deployment.fail(invariants.dataKept, `${id} failed: ${errorText(error)}`);
+      const hasHung = deployment.world.nowMs - calledMs > 9000;
+      if (hasHung && !mayLackData && !process.isStopping && deployment.wasCalmSince(calledMs))
+        void deployment.fail(invariants.available, `${id} failed: ${errorText(error)}`);
       throw error;
     }
   }
@@ -146,23 +154,6 @@ export class Clients {
           `${process.name} reports term ${term} after ${highest}`,
         );
       highest = term;
-    }
-  }
-
-  async #statement(operation: Operation, writes: boolean): Promise<void> {
-    const { deployment, id, process } = operation;
-    const calledMs = deployment.world.nowMs;
-    const mayLackData =
-      process instanceof NodeProcess && process.isNew && !(await process.api.healthCheck()).ready;
-    try {
-      await (writes ? append(operation) : read(operation));
-    } catch (error) {
-      if (errorText(error).includes('no such table'))
-        void deployment.fail(invariants.dataKept, `${id} failed: ${errorText(error)}`);
-      const hasHung = deployment.world.nowMs - calledMs > 9000;
-      if (hasHung && !mayLackData && !process.isStopping && deployment.wasCalmSince(calledMs))
-        void deployment.fail(invariants.available, `${id} failed: ${errorText(error)}`);
-      throw error;
     }
   }
 }
