@@ -148,15 +148,23 @@ const moveNode: Procedure = async (operator) => {
   isMoving = false;
 };
 
+/** A gateway whose listed voters have all been replaced is not ready after its next start, which rightly halts a rolling restart. */
+function updateGateways(operator: Operator, status: ClusterStatus): void {
+  const voters = operator.votersIn(status).map(({ name }) => name);
+  for (const machine of operator.deployment.members) {
+    const listed = machine.settings.voters;
+    if (Array.isArray(listed) && listed.length > 0 && !listed.some((name) => voters.includes(name)))
+      machine.settings = { ...machine.settings, voters };
+  }
+}
+
 const rollingRestart: Procedure = async (operator) => {
   const { deployment } = operator;
   const { world } = deployment;
-  if (
-    deployment.coordination === 'off' ||
-    deployment.members.length > 6 ||
-    (await whenTolerant(operator)) === null
-  )
-    return;
+  if (deployment.coordination === 'off' || deployment.members.length > 6) return;
+  const status = await whenTolerant(operator);
+  if (status === null) return;
+  updateGateways(operator, status);
   const [coordinator, beganMs] = [operator.anyMember(), world.nowMs];
   operator.did('rollingRestart', `at ${coordinator.name}`);
   const restarts: Promise<void>[] = [];
