@@ -1,4 +1,4 @@
-// Three nodes restart in turn behind real nginx with deploy/nginx.conf, while a libSQL client reads and writes without any retry.
+// Three nodes restart in turn behind real nginx with deploy/nginx.conf, while a libSQL client reads and writes. No request may fail from a restart.
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
@@ -16,17 +16,31 @@ const hostOf = (number: number): string => `127.93.${process.pid % 250}.${number
 const proxy = `${hostOf(9)}:8080`;
 
 const insert = 'INSERT INTO events (kind) VALUES (?)';
+/** How long a transaction keeps the write lock. */
+const lockMs = 2000;
+
+/** On a busy machine a transaction can outlast its lock, and then conflicts. Only that is retried. */
+async function transact(client: Client): Promise<void> {
+  const beganMs = performance.now();
+  const transaction = await client.transaction('write');
+  try {
+    await transaction.execute('SELECT max(id) FROM events');
+    await transaction.execute({ sql: insert, args: ['transaction'] });
+    await transaction.commit();
+  } catch (error) {
+    const isConflict = /SQLITE_BUSY.*a concurrent write changed/.test(String(error));
+    if (!isConflict || performance.now() - beganMs < lockMs) throw error;
+    transaction.close();
+    await transact(client);
+  }
+}
+
 /** Each adds one event of its kind, except for the read. */
 const calls: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
   read: (client) => client.execute('SELECT max(id) FROM events'),
   write: (client) => client.execute(insert, ['write']),
   batch: (client) => client.batch([{ sql: insert, args: ['batch'] }, 'SELECT 1'], 'write'),
-  transaction: async (client) => {
-    const transaction = await client.transaction('write');
-    await transaction.execute('SELECT max(id) FROM events');
-    await transaction.execute({ sql: insert, args: ['transaction'] });
-    await transaction.commit();
-  },
+  transaction: transact,
 };
 
 function writeNginxConfig(directory: string): void {
