@@ -110,6 +110,32 @@ const untilBuilds = (nodes: readonly Node[], expected: readonly (readonly number
     patiently,
   );
 
+/** The periodic samples need five minutes to get past this table, so only the full comparison finds a difference. */
+async function delaySamples(node: Node): Promise<void> {
+  await node.call('query', 'CREATE TABLE archive (n); INSERT INTO archive VALUES (1)');
+  for (let round = 0; round < 17; round++)
+    await node.call('query', 'INSERT INTO archive SELECT n FROM archive');
+}
+
+/** Upgrades `b` only, and runs the statement that has another result there. */
+async function diverge(a: Node, b: Node): Promise<void> {
+  await a.call('query', fill);
+  await untilBuilds([a, b], [ids, ids]);
+  await upgrade(b, a);
+  await a.call('query', keepNewestTen);
+  await untilBuilds([a, b], [wrong, right]);
+}
+
+/** Both replicas become unready, and each keeps its rows. */
+async function expectTie(a: Node, b: Node): Promise<void> {
+  await vi.waitFor(async () => {
+    expect(await a.events()).toContain('CopyDiffers');
+    expect([await a.call('isReady'), await b.call('isReady')]).toEqual([false, false]);
+  }, patiently);
+  expect([await a.builds(), await b.builds()]).toEqual([wrong, right]);
+  for (const node of [a, b]) expect(await node.events()).not.toContain('ReplicaCorrupt');
+}
+
 describe.skipIf(!(await historyHas(released)))(
   `an upgrade from ${released} (skipped without the git history)`,
   { timeout: 400_000 },
@@ -131,10 +157,7 @@ describe.skipIf(!(await historyHas(released)))(
     it("ends with the majority's rows on every replica, and the statement is right afterwards", async () => {
       const nodes = await oldCluster('a', 'b', 'c');
       const [a, b, c] = nodes as [Node, Node, Node];
-      // The periodic samples need five minutes to get past this table, so only the full comparison finds the difference.
-      await a.call('query', 'CREATE TABLE archive (n); INSERT INTO archive VALUES (1)');
-      for (let round = 0; round < 17; round++)
-        await a.call('query', 'INSERT INTO archive SELECT n FROM archive');
+      await delaySamples(a);
       await a.call('query', fill);
       await upgrade(c, a, b);
       await untilReady(c);
@@ -160,29 +183,34 @@ describe.skipIf(!(await historyHas(released)))(
       await untilBuilds(nodes, [right, right, right]);
     });
 
-    it('overwrites nothing without a majority, and names the versions', async () => {
-      const nodes = await oldCluster('a', 'b');
-      const [a, b] = nodes as [Node, Node];
-      await a.call('query', fill);
-      await untilBuilds(nodes, [ids, ids]);
-      await upgrade(b, a);
-      await a.call('query', keepNewestTen);
+    it('overwrites nothing when a sample finds no majority, and names the versions', async () => {
+      const [a, b] = (await oldCluster('a', 'b')) as [Node, Node];
+      await diverge(a, b);
       const versions = 'different engine versions (a: SQLite 3.53.0, b: SQLite 3.53.4)';
       await vi.waitFor(async () => expect(await b.events()).toContain(versions), patiently);
       await vi.waitUntil(async () => !(await b.call('isReady')), patiently);
       expect([await a.builds(), await b.builds()]).toEqual([wrong, right]);
 
+      // If the next sample precedes the full comparison, that does not start: it could not find a majority either.
+      await upgrade(a, b);
+      await expectTie(a, b);
+    });
+
+    it('overwrites nothing when the full comparison finds no majority', async () => {
+      const [a, b] = (await oldCluster('a', 'b')) as [Node, Node];
+      await delaySamples(a);
+      await diverge(a, b);
+      await untilReady(b);
+      expect([await a.events(), await b.events()]).toEqual(['', '']);
+
       await upgrade(a, b);
       await vi.waitFor(async () => {
-        const histories = await Promise.all(nodes.map((node) => node.call('history')));
+        const histories = await Promise.all([a, b].map((node) => node.call('history')));
         expect(histories.flatMap(({ logged }) => logged)).toContain(
           'finished comparing all data of the replicas',
         );
-        expect(await a.events()).toContain('CopyDiffers');
-        expect([await a.call('isReady'), await b.call('isReady')]).toEqual([false, false]);
       }, patiently);
-      expect([await a.builds(), await b.builds()]).toEqual([wrong, right]);
-      for (const node of nodes) expect(await node.events()).not.toContain('ReplicaCorrupt');
+      await expectTie(a, b);
     });
 
     it('restores an old backup with its rows, and replays old entries with their values', async () => {
