@@ -14,7 +14,10 @@ import { dataGroup } from './replication/durable-state.ts';
 import type { LogComponent, LogPort } from './replication/ports.ts';
 
 export interface NodeComponents extends Required<
-  Pick<Components, 'datacenterOf' | 'foundingProblem' | 'messenger' | 'quorum' | 'release' | 'serveBackups'>
+  Pick<
+    Components,
+    'datacenterOf' | 'foundingProblem' | 'markStarted' | 'messenger' | 'quorum' | 'release' | 'serveBackups'
+  >
 > {
   readonly membership: MembershipPort;
   readonly balancer: BalancerPort;
@@ -142,5 +145,6 @@ export const completeComponents = (given: Components): NodeComponents => ({
   datacenterOf: given.datacenterOf ?? (() => ''),
   foundingProblem: () => given.foundingProblem?.() ?? null,
   serveBackups: (take) => given.serveBackups?.(take),
+  markStarted: () => given.markStarted?.(),
   release: async () => given.release?.(),
 });

@@ -36,6 +36,8 @@ export interface Components {
   foundingProblem?(): string | null;
   /** Sets the source of the backups that `cluster backup` requests. */
   serveBackups?(take: TakeBackup): void;
+  /** Called when all message handlers are registered. */
+  markStarted?(): void;
   /** Releases further resources, such as the data directory, after all other components have closed. */
   release?(): Promise<void>;
 }

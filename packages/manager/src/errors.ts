@@ -299,14 +299,17 @@ export function remotePermissionError(error: unknown): ClusterError | undefined 
   return code === 'MANAGER_RIGHT_MISSING' ? managerError(code, remoteMessage, { cause: error }) : undefined;
 }
 
-/** Whether a peer has no handler for a request, usually because it runs an older release. */
-export function isUnknownType(error: unknown): boolean {
+/** The code of an error, which for an error of a remote handler is its `remoteCode`. */
+export function codeOf(error: unknown): unknown {
   const { code, remoteCode = code } = (error ?? {}) as {
     readonly code?: unknown;
     readonly remoteCode?: unknown;
   };
-  return remoteCode === 'TRANSPORT_UNKNOWN_TYPE';
+  return remoteCode;
 }
+
+/** Whether a peer has no handler for a request, usually because it runs an older release. */
+export const isUnknownType = (error: unknown): boolean => codeOf(error) === 'TRANSPORT_UNKNOWN_TYPE';
 
 /** Rejects a call that needs the control store on a node with `coordination: false`. */
 export function controlStoreMissing(what: string): never {

@@ -20,6 +20,7 @@ import { sessionCodecHash } from '@cluster/sessions';
 import type { SwimConfigInput } from '@cluster/swim';
 import { type Database, type StateMachine, volatileStateMachine } from '@cluster/transactions';
 import type { Transport } from '@cluster/transport';
+import { engineOf } from '@cluster/transport/engine';
 import type { Components, OnComponentFailed, TakeBackup } from './components.ts';
 import type { MembershipPort } from './membership/ports.ts';
 import { componentDefaults } from './defaults.ts';
@@ -161,6 +162,8 @@ async function openNode(
       { ...protocol(scopes.transport), directory },
     );
     closers.push(() => transport.stop());
+    // Most handlers need the Raft logs, which can take long to open.
+    engineOf(transport).isStarting = true;
     const { tracing } = parts;
     const { datacenterOf } = directory;
     const isFar = farFrom(config.datacenter, datacenterOf);
@@ -292,6 +295,7 @@ async function openNode(
       datacenterOf,
       foundingProblem: () => foundings.problem,
       serveBackups: (take) => void (takeBackup = take),
+      markStarted: () => void (engineOf(transport).isStarting = false),
       release: async () => {
         foundings.stop();
         paused.stop();

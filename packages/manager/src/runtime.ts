@@ -244,6 +244,7 @@ export class Runtime {
       this.#components = completeComponents(opened);
       this.node = this.#wire(this.#components);
       this.#startFeatures(this.node);
+      this.#components.markStarted();
     } catch (error) {
       await this.#close();
       throw error;

@@ -81,11 +81,14 @@ export interface Unhandled {
 
 const unhandled = (code: string): Unhandled => ({ handler: null, code, label: reasonLabel(code) });
 const unknownType = unhandled('TRANSPORT_UNKNOWN_TYPE');
+const starting = unhandled('TRANSPORT_PEER_STARTING');
 const notAuthorized = unhandled('TRANSPORT_NOT_AUTHORIZED');
 const rateLimited = unhandled('TRANSPORT_RATE_LIMITED');
 export const overloaded = unhandled('TRANSPORT_OVERLOADED');
 
 export class Handlers<H> {
+  /** More handlers are still to be registered. */
+  isStarting = false;
   readonly #byType = new Map<number, Registration<H>>();
   readonly #bucketsMax: number;
   readonly #logger: Logger | undefined;
@@ -123,7 +126,7 @@ export class Handlers<H> {
   /** The handler, or why there is none for this sender now. @param node both connections of a peer share its limits. */
   find(typeId: number, role: PeerRole, node: string, nowMs: number): Registration<H> | Unhandled {
     const found = this.#byType.get(typeId);
-    if (found === undefined) return unknownType;
+    if (found === undefined) return this.isStarting ? starting : unknownType;
     if (!found.isAllowed[role]) return notAuthorized;
     return found.limit === null || found.limit.take(node, nowMs) ? found : rateLimited;
   }

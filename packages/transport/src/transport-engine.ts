@@ -132,6 +132,16 @@ export class TransportEngine {
   get limits(): PeerLimits {
     return this.#local.limits;
   }
+  /**
+   * Set it while handlers are still being registered. A message without a handler is then rejected with `TRANSPORT_PEER_STARTING`
+   * instead of `TRANSPORT_UNKNOWN_TYPE`, from which its sender may conclude that this node never handles the type. Default: false.
+   */
+  get isStarting(): boolean {
+    return this.#local.handlers.isStarting;
+  }
+  set isStarting(isStarting: boolean) {
+    this.#local.handlers.isStarting = isStarting;
+  }
 
   start(done: Done<Address | null>): void {
     if (this.config.bind === null) done({ ok: true, value: null });

@@ -386,6 +386,19 @@ describe('hostile frames', () => {
 });
 
 describe('calls', () => {
+  it('to a type without a handler say whether the peer is still starting', () => {
+    const { world, a, b } = pair();
+    for (const [isStarting, remoteCode] of [
+      [true, 'TRANSPORT_PEER_STARTING'],
+      [false, 'TRANSPORT_UNKNOWN_TYPE'],
+    ] as const) {
+      b.engine.isStarting = isStarting;
+      const outcomes = call(a, 'b');
+      world.run(100);
+      expect(outcomes).toMatchObject([{ ok: false, error: { remoteCode } }]);
+    }
+  });
+
   it('to a type without a handler fail with an error', () => {
     const { world, a, b } = pair();
     const outcomes = call(a, 'b');

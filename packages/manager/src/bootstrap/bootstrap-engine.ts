@@ -358,7 +358,7 @@ export class BootstrapEngine {
       if (report !== null) this.#reported(report);
       this.#asking.delete(id);
       const { peers } = this.#situation;
-      // A node that is restarting does not know the request yet, like an older release.
+      // A restarting node of 0.4 does not know the request yet, like an older release.
       if (outcome.ok && (outcome.value !== null || !this.#inquiry.objects(id))) {
         const lost = report !== null && this.#isDiscovering ? this.#lostOf(report) : [];
         // After another restart, nothing else would show that this data directory is new.
@@ -457,7 +457,7 @@ export class BootstrapEngine {
       });
   }
 
-  /** A node of 0.3 cannot promise, but it defers to the smallest ID too. A restarting holder also lacks the handler for a moment. */
+  /** A node of 0.3 cannot promise, but it defers to the smallest ID too. A restarting holder of 0.4 also lacks the handler for a moment. */
   #isOlderNodeWithoutLog(nodeId: string): boolean {
     const { claim, expect = 0 } = this.#situation.peers.find(({ id }) => id === nodeId) ?? {};
     return expect === 0 && (claim?.type === 'waiting' || !this.#stored.holders.includes(nodeId));

@@ -3,10 +3,10 @@
  *
  * Log indexes are identical on all replicas, so the feed can fail over to another replica.
  */
-import { type Clock, ClusterError, interruptible } from '@cluster/core';
+import { type Clock, type ClusterError, interruptible } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
-import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
+import { asClusterError, codeOf, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
 import { dataGroup } from '../replication/durable-state.ts';
 import { areInDifferentHistories } from '../replication/earlier-history.ts';
@@ -131,12 +131,6 @@ class ChangeReader {
     return this.#feed.isOpen() && !this.#signal.aborted;
   }
 }
-
-/** The code of an error, which for an error of a remote handler is its `remoteCode`. */
-export const codeOf = (error: unknown): unknown => {
-  const { remoteCode } = error as { readonly remoteCode?: unknown };
-  return remoteCode ?? (ClusterError.is(error) ? error.code : undefined);
-};
 
 const gone = (fromIndex: number, error: unknown): ClusterError =>
   managerError(

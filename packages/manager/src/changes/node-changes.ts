@@ -1,11 +1,12 @@
 /** Change data capture at a running node: serves its applied commands to readers, and reads them for `manager.changes()`. */
 import type { Clock } from '@cluster/core';
 import type { AppliedEntry } from '@cluster/transactions';
+import { codeOf } from '../errors.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import type { MessageOf } from '../messaging/messages.ts';
 import { dataGroup } from '../replication/durable-state.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import { type ChangeFeedOptions, type ChangeOptions, codeOf, followChanges } from './change-feed.ts';
+import { type ChangeFeedOptions, type ChangeOptions, followChanges } from './change-feed.ts';
 import { ChangeSource, indexGone, patienceMs } from './change-source.ts';
 
 export interface NodeChangesOptions {

@@ -4,7 +4,8 @@
  * Transport types 1 to 63 are reserved for Raft and the manager, and types from 64 belong to applications. That range is
  * closed. A new message takes the next `extended(n)`, which travels inside transport type 31 (see `extended-types.ts`).
  * A node that does not know a message rejects it with `TRANSPORT_UNKNOWN_TYPE`, whatever its release, and the sender must
- * handle that (`isUnknownType`). An ID is never reused, and a released body never changes.
+ * handle that (`isUnknownType`). Until a node has started, it rejects them with `TRANSPORT_PEER_STARTING` instead; releases before
+ * 0.5 do not make that distinction. An ID is never reused, and a released body never changes.
  */
 import * as z from 'zod';
 import type { PathMatrix } from '../types.ts';

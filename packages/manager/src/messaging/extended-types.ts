@@ -24,15 +24,24 @@ function enveloped(typeId: number, bytes: Uint8Array): Uint8Array {
 const rejection = (code: string, message: string): ClusterError =>
   new ClusterError({ code, fault: 'peer', message, advice: 'The message was not handled.' });
 
-/** A messenger whose `handle`, `request` and `deliver` also accept extended types. */
-export function withExtendedTypes(messenger: MessengerComponent): MessengerComponent {
+/**
+ * A messenger whose `handle`, `request` and `deliver` also accept extended types.
+ * @param isPending whether this node is starting, and may still register a handler for the type.
+ */
+export function withExtendedTypes(
+  messenger: MessengerComponent,
+  isPending: (typeId: number) => boolean = () => false,
+): MessengerComponent {
   const handlers = new Map<number, { roles: readonly PeerContext['role'][]; handler: ByteResponder }>();
   const open: ByteResponder = (bytes, peer) => {
     const [high, low] = bytes;
     const number = high === undefined || low === undefined ? null : high * 256 + low;
     const found = number === null ? undefined : handlers.get(extended(number));
     if (found === undefined)
-      throw rejection('TRANSPORT_UNKNOWN_TYPE', `No handler for extended message type ${number}.`);
+      throw rejection(
+        number !== null && isPending(extended(number)) ? 'TRANSPORT_PEER_STARTING' : 'TRANSPORT_UNKNOWN_TYPE',
+        `No handler for extended message type ${number}.`,
+      );
     if (!found.roles.includes(peer.role))
       throw rejection(
         'TRANSPORT_NOT_AUTHORIZED',

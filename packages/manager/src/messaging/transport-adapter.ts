@@ -127,7 +127,7 @@ export function messengerComponent(
   const requestFor = (done: Done<Uint8Array>, ...sent: Parameters<typeof request>): void =>
     void complete(() => request(...sent), done);
 
-  return withExtendedTypes({
+  const messenger: MessengerComponent = {
     address: transport.local,
     requestTimeoutMs,
     handle: (typeId, roles, handler, { lent } = { lent: false }) => {
@@ -186,5 +186,9 @@ export function messengerComponent(
         request_duration_ms: value('request_duration_ms'),
       };
     },
-  });
+  };
+  // Released versions of `cluster sql` try the next node after an unknown type, but fail after any other rejection.
+  const isPending = (typeId: number): boolean =>
+    engineOf(transport).isStarting && typeId !== controlTypeIds.connection;
+  return withExtendedTypes(messenger, isPending);
 }

@@ -9,7 +9,7 @@ import { type Clock, ClusterError } from '@cluster/core';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import { type Deadline, retryPauseMs } from '../deadline.ts';
-import { managerError, stoppedMeanwhile } from '../errors.ts';
+import { codeOf, managerError, stoppedMeanwhile } from '../errors.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Silence } from '../messaging/silence.ts';
 import type { LoadReport, Priority } from '../types.ts';
@@ -109,6 +109,7 @@ export class ReadRouter {
       failed.push(route.nodeId);
       const isRejected =
         last.code === 'MANAGER_LEFT' ||
+        codeOf(last) === 'TRANSPORT_PEER_STARTING' ||
         (last.code === 'MANAGER_REPLICA_BEHIND' && clock.nowMs() - sentMs < attemptTimeoutMs / 2);
       if (isRejected) choice.refused(route.nodeId);
       isFree = isRejected || (isClient && isUnavailable(last));

@@ -71,11 +71,13 @@ export class Failover {
           throw managerError('MANAGER_RATE_LIMITED', last.message, { cause: last });
         if (last.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(last, attempt > 1);
         if (isFinal(last)) throw last;
-        if (isUnknownType(last) && outdated.add(to).size >= targets.length) throw upgradeNeeded(last);
+        // A node before 0.5 also responds like this while it restarts, possibly after it has applied an earlier attempt.
+        if (!isInDoubt && isUnknownType(last) && outdated.add(to).size >= targets.length)
+          throw upgradeNeeded(last);
         waitingAt = isWaiting(last) ? (to ?? null) : null;
         if (waitingAt !== null) continue;
         mayBeInLog = true;
-        isInDoubt ||= last.retry === 'unsafe';
+        isInDoubt ||= last.retry === 'unsafe' && !isUnknownType(last);
         if (leader !== null) {
           this.#options.targets.failed(leader);
           continue;

@@ -304,7 +304,7 @@ export class VoterReports {
       );
       this.#sent.set(peer, own.sequence);
     } catch (error) {
-      // A node that is still opening its Raft logs has no handlers either.
+      // A node before 0.5 responds in the same way while it opens its Raft logs.
       if (isUnknownType(error) && (await this.#hasStarted(peer))) {
         if (!this.#received.has(peer)) this.#received.set(peer, 'unknown');
         this.#heard.add(peer);

@@ -6,12 +6,13 @@ import { Readable } from 'node:stream';
 import { recoverLogs, restoreBackup } from '@cluster/raft/node';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { planRecovery } from '../../src/node/recovery-plan.ts';
-import { SimulatedCluster } from '../simulated-cluster.ts';
+import { type Manager, SimulatedCluster } from '../simulated-cluster.ts';
 
 const owner = { nodeId: 'n1', voters: ['n1'] };
+const patient = { timeoutMs: 30_000 };
 
 function newDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'restored-locks-'));
+  const directory = mkdtempSync(join(tmpdir(), 'restored-cluster-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   return directory;
 }
@@ -70,6 +71,21 @@ describe.each([
     await cluster.start('n1');
     const granted = cluster.at('n1').locks.acquire('job', { timeoutMs: 30_000 });
     expect(await cluster.world.settle(granted.then(() => old.isHeld()))).toBe(false);
+  });
+
+  it.each<[string, (gateway: Manager) => Promise<unknown>]>([
+    ['a write', (gateway) => gateway.query('SET b 2', patient)],
+    ['a read', (gateway) => gateway.query('GET a', { ...patient, consistency: 'linearizable' })],
+    ['openSession()', (gateway) => gateway.openSession(patient)],
+    ['once()', (gateway) => gateway.locks.once('report', 2, () => undefined, patient)],
+  ])('completes %s that a gateway begins while the voter is starting', async (_call, call) => {
+    const { cluster } = await replaceCluster(procedure);
+    const { world } = cluster;
+    world.restart('n1');
+    const starting = cluster.at('n1').start();
+    await world.pass(1000);
+    expect((await cluster.outcome(call(cluster.at('gateway')))).code).toBe('ok');
+    await world.settle(starting);
   });
 });
 
