@@ -21,6 +21,7 @@ const recordedSeeds: Readonly<Record<string, number>> = {
   neverStartsOver: 43,
   usedClusterStartsOver: 9,
   indexesReused: 86,
+  startingSeemsOld: 172,
   foundersGuessed: 4060,
   shardsNotRecovered: 38,
 };

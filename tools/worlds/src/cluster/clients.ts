@@ -1,5 +1,5 @@
 /** The application: it runs in every node, whatever its role, and in services outside the cluster. */
-import { Prng } from '@cluster/core';
+import { ClusterError, Prng } from '@cluster/core';
 import type { Deployment } from './deployment.ts';
 import { History } from './history.ts';
 import { invariants } from './invariants.ts';
@@ -128,6 +128,8 @@ export class Clients {
       deployment.note(`  ${id} (${workload}) fails: ${errorText(error).slice(0, 200)}`);
       if (workload === 'statements' && errorText(error).includes('no such table'))
         void deployment.fail(invariants.dataKept, `${id} failed: ${errorText(error)}`);
+      if (blamesOlderRelease(error))
+        void deployment.fail(invariants.sameRelease, `${id} failed: ${errorText(error)}`);
       const hasHung = deployment.world.nowMs - calledMs > 9000;
       if (hasHung && !mayLackData && !process.isStopping && deployment.wasCalmSince(calledMs))
         void deployment.fail(invariants.available, `${id} failed: ${errorText(error)}`);
@@ -157,3 +159,9 @@ export class Clients {
     }
   }
 }
+
+/** All simulated nodes run the same release, so no call may fail permanently because a node lacks its handler. */
+const blamesOlderRelease = (error: unknown): boolean =>
+  ClusterError.is(error) &&
+  error.retry === 'useless' &&
+  errorText(error.cause).includes('TRANSPORT_UNKNOWN_TYPE');

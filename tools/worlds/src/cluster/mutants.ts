@@ -149,6 +149,12 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     breaks: [invariants.positionsUnique, invariants.feedComplete, invariants.serializable, invariants.serves],
     needs: (plan) => startsWith(plan, 'restoreTwice'),
   },
+  startingSeemsOld: {
+    name: 'a starting node rejects requests as a node of an older release does',
+    patches: [{ file: 'src/open-node.ts', find: 'isStarting = true', replace: 'isStarting = false' }],
+    breaks: [invariants.sameRelease],
+    needs: (plan) => startsWith(plan, 'restoreTwice'),
+  },
   foundersGuessed: {
     name: 'each node derives the founders of the control store from its own view',
     patches: [
