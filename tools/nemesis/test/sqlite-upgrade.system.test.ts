@@ -126,10 +126,10 @@ async function diverge(a: Node, b: Node): Promise<void> {
   await untilBuilds([a, b], [wrong, right]);
 }
 
-/** Both replicas become unready, and each keeps its rows. */
+/** Both replicas report the divergence and become unready, and each keeps its rows. */
 async function expectTie(a: Node, b: Node): Promise<void> {
   await vi.waitFor(async () => {
-    expect(await a.events()).toContain('CopyDiffers');
+    for (const node of [a, b]) expect(await node.events()).toContain('CopyDiffers');
     expect([await a.call('isReady'), await b.call('isReady')]).toEqual([false, false]);
   }, patiently);
   expect([await a.builds(), await b.builds()]).toEqual([wrong, right]);

@@ -40,6 +40,7 @@ interface Watched {
   readonly versions: EngineVersions | undefined;
   readonly comparison: Comparison | undefined;
   unverifiedSinceMs: number | null;
+  wasUnconfirmed: boolean;
 }
 
 /** Watches each database that has checksums. A member of an older release fails the requests, and so has no vote. */
@@ -162,13 +163,23 @@ export class Divergence {
       ?.log.onEvent(({ type }) => {
         if (type === 'StateCorrupt' || type === 'SnapshotInstalled') samples.clear();
       });
-    return { shard, checksums, samples, vote, versions, comparison, unverifiedSinceMs: null };
+    return {
+      shard,
+      checksums,
+      samples,
+      vote,
+      versions,
+      comparison,
+      unverifiedSinceMs: null,
+      wasUnconfirmed: false,
+    };
   }
 
   #poll(count: number): void {
     const { context, onBug } = this.#options;
     this.#timer = context.clock.setTimer(pollMs, () => this.#poll(count + 1));
     this.#checkUnverified();
+    this.#reportUnconfirmed();
     const isSampleDue = count % pollsPerSample === 0;
     for (const { checksums, comparison, vote } of this.#watched.values())
       if (!vote.isDeadlocked && (isSampleDue || checksums.engine?.comparisonState() !== 'compared'))
@@ -176,6 +187,16 @@ export class Divergence {
     if (!isSampleDue) return;
     for (const { samples } of this.#watched.values())
       samples.compare(Math.max(0, Math.floor(context.wallClock.nowMs()))).catch(onBug);
+  }
+
+  /** A replica that learns of a mismatch from another member's vote has not reported it, but must say why it is no longer ready. */
+  #reportUnconfirmed(): void {
+    for (const [group, watched] of this.#watched) {
+      const { isUnconfirmed } = watched.vote;
+      if (isUnconfirmed && !watched.wasUnconfirmed)
+        this.#report(group, 'this replica and another have diverged, and no majority confirms this one');
+      watched.wasUnconfirmed = isUnconfirmed;
+    }
   }
 
   #checkUnverified(): void {
