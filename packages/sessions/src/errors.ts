@@ -1,4 +1,4 @@
-import { type ErrorKind, errorMaker } from '@cluster/core';
+import { type ClusterError, type ErrorKind, errorMaker } from '@cluster/core';
 import { leasesErrors } from '@cluster/leases';
 
 /** The error codes of this package, each with its fault and advice. */
@@ -43,3 +43,7 @@ export type SessionsErrorCode = keyof typeof sessionsErrors;
 
 /** Creates a session error. */
 export const sessionsError = errorMaker<SessionsErrorCode>(sessionsErrors);
+
+/** The code with which a peer has rejected a message, or else the error's own code. */
+export const codeOf = (error: ClusterError & { readonly remoteCode?: string }): string =>
+  error.remoteCode ?? error.code;

@@ -1,6 +1,7 @@
 // Sessions whose handlers call other sessions.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { decode, encode, failure } from '@cluster/sim/testing';
+import { RemoteHandlerError } from '@cluster/transport';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { controlTypeIds } from '../../src/messaging/control-messages.ts';
 import { ManagerCluster } from '../manager-cluster.ts';
@@ -115,4 +116,35 @@ test('a node of an older release gets session calls in the old format, and canno
   await expect(cluster.ended(cluster.manager(other).sessions.end('x'))).rejects.toMatchObject({
     code: 'MANAGER_UPGRADE_UNFINISHED',
   });
+});
+
+/** Every node rejects requests with extras as the transport reports it, until the returned function is called. */
+function rejectExtras(): () => void {
+  const restores = [...cluster.nodes].map(([nodeId, { messenger }]) => {
+    const handler = messenger.handlers.get(controlTypeIds.sessionRequest);
+    messenger.handlers.set(controlTypeIds.sessionRequest, () =>
+      Promise.reject(new RemoteHandlerError(nodeId, 'TRANSPORT_UNKNOWN_TYPE', 'no handler')),
+    );
+    return () => handler && messenger.handlers.set(controlTypeIds.sessionRequest, handler);
+  });
+  return () => restores.forEach((restore) => restore());
+}
+
+test('a nested call falls back to the old format when the transport reports an unknown type', async () => {
+  await serve(false);
+  rejectExtras();
+  expect(decode((await call('u v w x y z')).value)).toBe('u+ v+ w+ x+ y+ z+ ');
+});
+
+test('end() is retried while the owner reports an unknown type, because it may be starting', async () => {
+  await serve(false);
+  await call('x');
+  const { value } = await cluster.ended(cluster.manager('a').sessions.get('x'));
+  const restore = rejectExtras();
+  const ending = cluster.manager(value?.ownerId === 'a' ? 'b' : 'a').sessions.end('x');
+  await cluster.clock.advance(1000);
+  expect(decode((await call('x')).value)).toBe('x++ ');
+  restore();
+  await cluster.ended(ending);
+  expect(decode((await call('x')).value)).toBe('x+ ');
 });

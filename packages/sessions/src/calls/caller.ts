@@ -13,7 +13,7 @@ import {
   DueTimes,
   type MarkShared,
 } from '@cluster/core';
-import { sessionsError } from '../errors.ts';
+import { codeOf, sessionsError } from '../errors.ts';
 import { eventPollMs } from '../limits.ts';
 import type { SlotTable } from '../slots/table.ts';
 import {
@@ -296,21 +296,22 @@ export class Caller {
 
   #failed(call: OutgoingCall, attempt: number, error: ClusterError): void {
     if (call.isOver || attempt !== call.attempt) return;
-    if (error.code === 'TRANSPORT_UNKNOWN_TYPE' && call.request.extras !== undefined) {
-      if (call.request.extras.asks !== 'answer')
-        return this.#end(call)?.onError(
-          sessionsError(
-            'MANAGER_UPGRADE_UNFINISHED',
-            'The node that serves this session runs an older release.',
-            {
-              cause: error,
-            },
-          ),
-        );
-      // That node would not detect a call cycle either.
+    const asks = call.request.extras?.asks;
+    if (asks === 'answer' && codeOf(error) === 'TRANSPORT_UNKNOWN_TYPE') {
+      // The extras only serve to detect call cycles, which that node cannot do.
       call.request = { ...call.request, extras: undefined };
+      call.isInFlight = false;
       return this.#send(call);
     }
+    // Only the channel's own error is final. A node of 0.3 or 0.4 also responds with this code while it starts.
+    if (asks !== undefined && error.code === 'TRANSPORT_UNKNOWN_TYPE')
+      return this.#end(call)?.onError(
+        sessionsError(
+          'MANAGER_UPGRADE_UNFINISHED',
+          'The node that serves this session runs an older release.',
+          { cause: error },
+        ),
+      );
     // The request itself is invalid, for example too large, so every node would refuse it.
     if (error.fault === 'caller') return this.#end(call)?.onError(error);
     if (error.retry === 'safe') call.isInFlight = false;

@@ -6,7 +6,7 @@
  * listener has, so none is lost or delivered twice.
  */
 import { asClusterError, type ClusterError, type Outcome } from '@cluster/core';
-import { sessionsError } from '../errors.ts';
+import { codeOf, sessionsError } from '../errors.ts';
 import { writeSessionRequest } from '../wire/call-wire.ts';
 import {
   channelHoldMs,
@@ -150,8 +150,7 @@ export class EventChannels<T extends BatchedCall> {
   #drop({ to, entries }: Channel<T>, error: ClusterError): void {
     const { clock, onFailure } = this.#options;
     this.#channels.delete(to);
-    const { remoteCode = error.code } = error as ClusterError & { readonly remoteCode?: string };
-    if (remoteCode === 'MANAGER_MESSAGE_REFUSED')
+    if (codeOf(error) === 'MANAGER_MESSAGE_REFUSED')
       this.#unsupportedUntilMs.set(to, clock.nowMs() + unsupportedMs);
     // Whatever has failed, it is not the fault of these requests.
     const failure = closed(to, error);
