@@ -531,7 +531,10 @@ export class Runtime {
     await this.node?.bootstrap.replaced;
     const failures = await this.#closeComponents();
     // Databases open with their Raft log, so they may be open although the start has failed.
-    failures.push(...(await Promise.all(shards.map(({ database }) => settle(database.released?.())))));
+    const releases = shards.map(async ({ database }) => database.released?.());
+    failures.push(...(await Promise.all(releases.map(settle))));
+    // The data directory is unlocked last, so that the next manager cannot open a database that is still closing.
+    failures.push(await settle(this.#components?.release()));
     const failure = failures.find((error) => error !== null);
     if (failure) logger.log('warn', 'a component did not close cleanly', { error: failure });
     this.callers.stop();
@@ -552,7 +555,6 @@ export class Runtime {
       await settle(logs.get(dataGroup)?.stop()),
       await settle(membership.stop()),
       await settle(messenger.close()),
-      await settle(components.release()),
     ];
   }
 }

@@ -23,6 +23,7 @@ export class SimulatedCluster {
   hasDatabase = true;
   /** Creates the main database of a node. */
   createDatabase: (name: string) => KvDatabase = () => new KvDatabase();
+  createShard: (name: string) => KvDatabase = () => new KvDatabase();
   readonly #managers = new Map<string, Manager>();
   readonly #configs = new Map<string, ManagerConfigInput>();
 
@@ -35,7 +36,7 @@ export class SimulatedCluster {
           const log = (level: string, message: string): void => {
             if (level === 'warn' || level === 'error') this.warnings.push(`${name}: ${message}`);
           };
-          const shards = this.hasShard ? [{ group: 3, name: 'stock', database: new KvDatabase() }] : [];
+          const shards = this.hasShard ? [{ group: 3, name: 'stock', database: this.createShard(name) }] : [];
           const options = {
             config: { raft, ...this.#configs.get(name) },
             ...(this.hasDatabase && { database: this.createDatabase(name), shards }),

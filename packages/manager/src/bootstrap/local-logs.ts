@@ -90,7 +90,7 @@ export class LocalLogs {
         take: (done) => images.take(done),
         install: (meta, image, done) => {
           this.#hasContent = true;
-          images.install(meta, image, done);
+          return images.install(meta, image, done);
         },
         get flush() {
           return images.flush?.bind(images);

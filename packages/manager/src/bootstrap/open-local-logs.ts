@@ -14,6 +14,7 @@ import {
 } from './data-directory.ts';
 import { LocalLogs } from './local-logs.ts';
 import type { LocalLogsComponent } from './ports.ts';
+import { restoreOnce } from './restore-once.ts';
 
 export interface OpenedLogs {
   readonly logs: Logs;
@@ -65,13 +66,6 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
   const mustDiscover = hasVoterList && voters?.includes(nodeId) === true && canAsk;
   const mayBeDiscarded = !hasVoterList || voters?.length === 1 || config.dataDir === undefined;
   const listed = config.voters?.includes(nodeId) === true ? config.voters : [];
-  const open = (): ReturnType<Logs['open']> =>
-    logs.open(
-      machines.map(({ group, stateMachine }) => ({
-        group,
-        stateMachine: local.watching(stateMachine, mayBeDiscarded),
-      })),
-    );
   const local: LocalLogs = new LocalLogs({
     nodeId,
     clock: ports.clock,
@@ -82,11 +76,19 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
       hasJoined = initial.length === 0;
       await deleteLogs(disk, hasJoined, hasVoterList);
       logs.startOver(initial, term);
-      return open();
+      return logs.open();
     },
   });
-  const logs = new Logs({ ...options, voters, channel: mutable(options.channel, local) });
-  const opened = new Map([...(await open())].map(([group, log]) => [group, local.wrap(group, log)]));
+  const logs: Logs = new Logs({
+    ...options,
+    voters,
+    channel: mutable(options.channel, local),
+    machines: machines.map(({ group, stateMachine }) => ({
+      group,
+      stateMachine: restoreOnce(local.watching(stateMachine, mayBeDiscarded)),
+    })),
+  });
+  const opened = new Map([...(await logs.open())].map(([group, log]) => [group, local.wrap(group, log)]));
   let storing = Promise.resolve();
   const localLogs: LocalLogsComponent = {
     stored,

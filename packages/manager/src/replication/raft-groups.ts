@@ -163,8 +163,8 @@ export class Logs {
    * Opens the databases' Raft logs, by group; none on a node without a log. The shards share one store on disk, so that writes in
    * the same tick need only one flush.
    */
-  async open(machines = this.#options.machines): Promise<ReadonlyMap<number, LogPort>> {
-    const { config, logger, onError } = this.#options;
+  async open(): Promise<ReadonlyMap<number, LogPort>> {
+    const { config, logger, machines, onError } = this.#options;
     const [main, ...shards] = machines;
     if (this.#voters === null || main === undefined) return new Map();
     if (config.dataDir === undefined)

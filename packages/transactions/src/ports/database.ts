@@ -303,6 +303,9 @@ export interface DatabaseMonitoring {
 export interface DatabaseStorage {
   /** The directory of the Raft log if there is no `dataDir`. The database and its log must be kept together. */
   readonly logDir?: string;
-  /** Called when the manager has stopped. Files may stay closed until the next `restore`. */
+  /**
+   * Closes what `stateMachine.restore` has opened. A manager calls `restore` at most once, and then this method once, when it stops
+   * or its start fails. It also calls it if `restore` has failed or was never called, as on a gateway. A batch may still be in flight.
+   */
   released?(): Promise<void>;
 }
