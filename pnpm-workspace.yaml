@@ -19,6 +19,7 @@ catalog:
   '@types/ws': ^8.18.2
   '@types/pg': ^8.23.1
   axe-core: ^4.14.1
+  classic-level: ^3.0.0
   commander: 14.0.3
   consola: ^3.4.2
   csv-parse: ^7.0.3
@@ -30,6 +31,7 @@ catalog:
   fast-check: ^4.10.2
   jest: ^30.5.2
   kysely: ^0.28.21
+  lmdb: ^3.5.9
   msgpackr: ^2.1.3
   nats: ^2.29.3
   oxc-parser: 0.159.0
@@ -62,7 +64,9 @@ overrides:
 allowBuilds:
   '@parcel/watcher': false
   '@photostructure/sqlite': false
+  classic-level: false
   esbuild: false
+  lmdb: false
   msgpackr-extract: false
   protobufjs: false
   unrs-resolver: false

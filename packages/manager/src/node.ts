@@ -5,6 +5,8 @@ export { ClusterClient, type ConnectOptions } from './node/connect.ts';
 export { ClusterNetworkManager, type CreateOptions, type SimpleCreateOptions } from './node/create.ts';
 export type { BackupOptions } from './replication/backup.ts';
 export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './node/backup-file.ts';
+export { engineDatabase, type EngineDatabaseOptions, type QueryEngine } from './node/engine-database.ts';
+export type { EngineRequest, EngineResult } from './node/engine-codec.ts';
 export { dataFolderAt } from './node/data-folder.ts';
 export { databaseDirectoriesOf, planRecovery, type RecoveryPlan } from './node/recovery-plan.ts';
 export type { TlsInput } from './node/tls.ts';

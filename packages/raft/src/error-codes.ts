@@ -16,6 +16,10 @@ export const raftErrors = {
   RAFT_COMMAND_TOO_LARGE: 'The command exceeds `commandBytesMax`.',
   RAFT_CONFIG_INVALID: 'A setting is invalid.',
   RAFT_DATA_LOCKED: 'Another process has locked the data directory.',
+  RAFT_ENGINE_NOT_EMPTY:
+    'The storage engine has data that was not written through the Raft log. It was left untouched.',
+  RAFT_ENGINE_UNAVAILABLE:
+    'The storage engine serves no reads: it is closed, has failed or is installing a snapshot.',
   RAFT_FOLDER_NOT_EMPTY: 'The target directory of the restore is not empty.',
   RAFT_GROUP_IN_USE: 'The Raft group has already been opened on this log storage.',
   RAFT_LOG_BEHIND_STATE_MACHINE: 'The state machine is ahead of the Raft log.',

@@ -34,12 +34,23 @@ import type {
   StateMachine,
   WithSimpleStateMachine,
 } from './ports.ts';
+import { EngineStateMachine } from './node/engine/engine-state-machine.ts';
 import { Raft } from './raft.ts';
 import { cutWal, inspectWal, type WalReport } from './wal/repair.ts';
 import type { DiskWatch } from './disk-retry.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { WriteAheadLog } from './wal/write-ahead-log.ts';
 
+export { EngineStateMachine };
+export { importEngine, type ImportEngineOptions } from './node/engine/import-engine.ts';
+export type {
+  EngineBatch,
+  EngineIterable,
+  EngineOptions,
+  MetadataChange,
+  SnapshotRecord,
+  StorageEngine,
+} from './node/engine/storage-engine.ts';
 export type { NewLogOwner } from './node/new-data-directory.ts';
 export {
   type RecoveredPlace,
@@ -138,6 +149,10 @@ export function startRaft(
   ports?: Partial<Omit<StartRaftPorts, 'stateMachine'>>,
 ): Promise<Raft>;
 export function startRaft(
+  options: Omit<StartRaftOptions, 'stateMachine'> & { readonly stateMachine: EngineStateMachine },
+  ports?: Partial<Omit<StartRaftPorts, 'stateMachine'>>,
+): Promise<Raft>;
+export function startRaft(
   options: StartRaftConfig & TelemetryOptions,
   ports: OptionalChannel<WithSimpleStateMachine<StartRaftPorts>>,
 ): Promise<Raft>;
@@ -146,7 +161,9 @@ export function startRaft(
   ports: OptionalChannel<StartRaftPorts>,
 ): Promise<Raft>;
 export async function startRaft(
-  options: StartRaftConfig & Partial<StartRaftOptions>,
+  options: Omit<StartRaftOptions, 'stateMachine'> & {
+    readonly stateMachine?: SimpleStateMachine | EngineStateMachine;
+  },
   given: Partial<OptionalChannel<AnyPorts>> = {},
 ): Promise<Raft> {
   calls.check('startRaft', { dataDir: options?.dataDir });
@@ -185,10 +202,18 @@ function startReplica(
   const start = async (recording: Recording): Promise<Raft> => {
     const storage = await open();
     const all = { ...ports, ...storage.ports, seed: systemRandom.u32(), ...recordedPorts(recording) };
+    const { stateMachine } = ports;
+    const close = async (): Promise<void> => {
+      try {
+        if (stateMachine instanceof EngineStateMachine) await stateMachine.close();
+      } finally {
+        await storage.close();
+      }
+    };
     try {
-      return await Raft.start(config, all as RaftPorts, storage.close);
+      return await Raft.start(config, all as RaftPorts, close);
     } catch (error) {
-      await storage.close();
+      await close();
       throw error;
     }
   };

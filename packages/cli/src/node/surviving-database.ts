@@ -39,5 +39,5 @@ const noDatabase = (places: readonly string[]): ClusterError =>
     fault: 'caller',
     message: `The Raft log has been compacted, and there is no ${fileName} in ${places.join(' or ')}.`,
     advice:
-      'Pass the database directory with --databases. For another database, call recoverLogs() of @cluster/raft/node with `openStateMachine`.',
+      'Pass the database directory with --databases. Your own database needs your code: call recoverLogs() of @cluster/raft/node with `openStateMachine`, as docs/examples/leveldb/recover.ts does.',
   });

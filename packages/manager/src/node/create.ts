@@ -27,6 +27,7 @@ import {
   toStateMachine,
   type WalConfigInput,
 } from '@cluster/raft';
+import { EngineStateMachine } from '@cluster/raft/node';
 import type { SwimConfigInput } from '@cluster/swim';
 import type { Database, StateMachine } from '@cluster/transactions';
 import type { TransportConfigInput } from '@cluster/transport';
@@ -165,8 +166,9 @@ export class ClusterNetworkManager extends PortableManager {
       }),
     );
     const logger = guardedLogger(isLogger(givenLogger) ? givenLogger : standardErrorLogger(given.log));
+    const engine = givenMachine instanceof EngineStateMachine ? givenMachine : undefined;
     const onDisk = [
-      database,
+      database ?? engine,
       ...(Array.isArray(shardInputs) ? shardInputs : []).map((shard) => shard?.database),
     ].find((one) => one?.logDir !== undefined);
     const logDir =
@@ -231,6 +233,7 @@ export class ClusterNetworkManager extends PortableManager {
       gossipKeys,
       logger: recordedLogger,
       metrics,
+      engine,
       admin,
     });
     const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };

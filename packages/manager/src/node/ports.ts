@@ -3,10 +3,11 @@ import { randomBytes } from 'node:crypto';
 import { describeError, type Logger, type Metrics } from '@cluster/core';
 import { dirname, join } from 'node:path';
 import { fileDisk, markShared, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
-import { openLogFolder } from '@cluster/raft/node';
+import { type EngineStateMachine, openLogFolder } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
 import { startTransport } from '@cluster/transport/node';
 import type { NodePorts } from '../node-ports.ts';
+import { dataGroup } from '../replication/durable-state.ts';
 import { inMemoryDirectory } from '../replication/open-in-memory.ts';
 import type { ManagerConfig } from '../config.ts';
 import { serveBackups } from './backup-file.ts';
@@ -25,6 +26,8 @@ export interface NodePortsInput {
   readonly gossipKeys: readonly string[];
   readonly logger: Logger;
   readonly metrics: Metrics;
+  /** The main group's state machine, if it is a storage engine. It is closed with the data directory. */
+  readonly engine: EngineStateMachine | undefined;
   /** Opens the admin socket in the data directory. */
   readonly admin: { openIn(dataDir: string): Promise<void> };
 }
@@ -37,6 +40,7 @@ export function nodePorts({
   gossipKeys,
   logger,
   metrics,
+  engine,
   admin,
 }: NodePortsInput): NodePorts {
   const { clusterName, dataDir } = config;
@@ -52,6 +56,7 @@ export function nodePorts({
     const directories = databases.flatMap(({ group, database: { logDir } }) =>
       logDir === undefined ? [] : [[group, dirname(logDir)] as const],
     );
+    if (engine !== undefined) directories.push([dataGroup, dirname(engine.logDir)]);
     await recordDatabaseDirectories(dataDir, new Map(directories)).catch((error: unknown) =>
       logger.log('warn', 'cannot record the database directories: `cluster recover` will need --databases', {
         error: describeError(error),
@@ -71,9 +76,13 @@ export function nodePorts({
       disk: fileDisk(dataDir),
       openLogs: (name, wal = {}, onDiskProblem) =>
         openLogFolder({ dataDir: join(dataDir, name), nodeId, wal, metrics, onDiskProblem }),
-      release: () => {
+      release: async () => {
         diskMetrics.stop();
-        return lock.release();
+        try {
+          await engine?.close();
+        } finally {
+          await lock.release();
+        }
       },
     };
   };

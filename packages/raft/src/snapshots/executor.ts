@@ -46,6 +46,11 @@ export interface AppliedState {
   readonly sessions: SnapshotMeta['sessions'];
 }
 
+/** A snapshot to install. A state machine that overwrites its state in place verifies the checksum first, in a separate pass. */
+export interface VerifiableSource extends ByteSource {
+  readonly verify?: (done: Done<void>) => void;
+}
+
 /** What the snapshot storage holds at the start. */
 export interface RecoveredSnapshots {
   /** The latest snapshot; null if there is none, or if it is so corrupt that its metadata cannot be read. */
@@ -218,6 +223,16 @@ export class SnapshotExecutor {
     return yield* wait<StoredSnapshot>((done) => storage.save(groupId, meta, image, done));
   }
 
+  *#verify(id: SnapshotId): Task<void> {
+    const { groupId, storage } = this.#options;
+    const image = yield* wait<ByteSource>((done) => storage.open(groupId, id, done));
+    try {
+      while ((yield* wait<Uint8Array | null>((done) => image.next(done))) !== null);
+    } finally {
+      image.close();
+    }
+  }
+
   /** @throws ClusterError `RAFT_SNAPSHOT_DAMAGED` if the file is corrupt, whatever the state machine makes of that. */
   *install(id: SnapshotId, meta: SnapshotMeta): Task<void> {
     const { groupId, images, storage } = this.#options;
@@ -225,7 +240,8 @@ export class SnapshotExecutor {
     let damage: ClusterError | undefined;
     try {
       const opened = (image = yield* wait<ByteSource>((done) => storage.open(groupId, id, done)));
-      const watched: ByteSource = {
+      const watched: VerifiableSource = {
+        verify: (done) => runTask(this.#verify(id), done),
         next: (done) =>
           opened.next((outcome) => {
             if (!outcome.ok && errors.isSnapshotDamaged(outcome.error)) damage = outcome.error;

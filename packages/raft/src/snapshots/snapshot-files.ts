@@ -247,7 +247,9 @@ export class SnapshotFiles implements SnapshotStorage {
       yield* wait<void>((done) => file.write(bytes, written, done));
       if (isSyncDue(bytes, written.length)) {
         yield* this.#sync(file);
-        yield* checkSpace(this.#disk, sizeBytes, sizeBytes - bytes - written.length);
+        // A snapshot may outgrow the size that it has announced.
+        const totalBytes = image.sizeBytes === undefined ? 0 : Math.max(sizeBytes, bytes + written.length);
+        yield* checkSpace(this.#disk, totalBytes, totalBytes - bytes - written.length);
       }
       bytes += written.length;
       piece = yield* this.#nextOf(image);

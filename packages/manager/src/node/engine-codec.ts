@@ -1,0 +1,90 @@
+/**
+ * The commands and results of `engineDatabase()`, as msgpack arrays. Both are stored, so their form must not change.
+ *
+ *     command  [statement, params]
+ *     result   [columns, rows, rowsAffected, lastInsertRowid], or [code, message] for a rejected write
+ */
+import { describeError } from '@cluster/core';
+import type { SqlValue, StatementResult } from '@cluster/transactions';
+import { isSqlValue } from '@cluster/transactions/database';
+import * as z from 'zod';
+import { RecordPacker } from '../messaging/record-codec.ts';
+import { databaseError } from '../queries/database-error.ts';
+
+/** The arguments of `query()`, in the engine's own language. Bytes are a plain `Uint8Array` on every replica. */
+export interface EngineRequest {
+  readonly statement: string;
+  readonly params: readonly SqlValue[];
+}
+
+/** The result of a write; missing fields are empty. An `Error` rejects the write, and its caller gets its `code` and message. */
+export type EngineResult = Partial<StatementResult> | Error | undefined;
+
+const values = z.array(
+  z.custom<SqlValue>(isSqlValue, 'must be a string, number, bigint, boolean, Uint8Array or null'),
+);
+const commandSchema = z.tuple([z.string(), values]);
+const resultSchema = z.strictObject({
+  columns: z.array(z.string()).default([]),
+  rows: z.array(values).default([]),
+  rowsAffected: z.int().min(0).default(0),
+  lastInsertRowid: z.union([z.number(), z.bigint(), z.null()]).default(null),
+});
+type StoredResult = [string[], SqlValue[][], number, StatementResult['lastInsertRowid']] | [string, string];
+
+/** A parameter has the class that the caller passed, or the one that a decoder chose, depending on the node. */
+export const requestOf = (statement: string, params: readonly SqlValue[]): EngineRequest => ({
+  statement,
+  params: params.map((value) => (value instanceof Uint8Array ? new Uint8Array(value) : value)),
+});
+
+/** @throws TypeError that names the invalid field. */
+export function completeResult(result: unknown): StatementResult {
+  const parsed = resultSchema.safeParse(result ?? {});
+  if (parsed.success) return parsed.data;
+  const [issue] = parsed.error.issues;
+  throw new TypeError(
+    `The storage engine returned an invalid ${['result', ...(issue?.path ?? [])].join('.')}: ${issue?.message}.`,
+  );
+}
+
+export class EngineCodec {
+  // Raft applies its own limit to a command.
+  readonly #packer = new RecordPacker({ structures: [], bytesMax: 256 * 1024 * 1024, copyBytes: true });
+
+  encodeCommand(statement: string, params: readonly SqlValue[]): Uint8Array {
+    return this.#packer.pack([statement, params], false);
+  }
+
+  /** Null for other bytes, which `propose()` can append. */
+  decodeCommand(command: Uint8Array): EngineRequest | null {
+    try {
+      return requestOf(...commandSchema.parse(this.#packer.unpack(command)));
+    } catch {
+      return null;
+    }
+  }
+
+  /** Never throws, because every replica would stop at the same entry. */
+  encodeResult(result: EngineResult): Uint8Array {
+    if (result instanceof Error) {
+      const { code, message } = databaseError(result);
+      return this.#packer.pack([code.toWellFormed(), message.toWellFormed()], false);
+    }
+    try {
+      const { columns, rows, rowsAffected, lastInsertRowid } = completeResult(result);
+      return this.#packer.pack([columns, rows, rowsAffected, lastInsertRowid], false);
+    } catch (error) {
+      return this.encodeResult(
+        new Error(`The write was applied, but has no result. ${describeError(error)}`),
+      );
+    }
+  }
+
+  decodeResult(bytes: Uint8Array): StatementResult {
+    const stored = this.#packer.unpack(bytes) as StoredResult;
+    if (stored.length === 2) throw databaseError(Object.assign(new Error(stored[1]), { code: stored[0] }));
+    const [columns, rows, rowsAffected, lastInsertRowid] = stored;
+    return { columns, rows, rowsAffected, lastInsertRowid };
+  }
+}

@@ -1,0 +1,131 @@
+/** Turns a storage engine that serves reads into a `Database`. `EngineStateMachine` replicates it, and this file translates requests. */
+import { argumentError, CallChecks, rules } from '@cluster/core';
+import {
+  type EngineBatch,
+  type EngineOptions,
+  EngineStateMachine,
+  type SnapshotRecord,
+  type StorageEngine,
+} from '@cluster/raft/node';
+import type { Database, QueryRows } from '@cluster/transactions';
+import {
+  completeResult,
+  EngineCodec,
+  type EngineRequest,
+  type EngineResult,
+  requestOf,
+} from './engine-codec.ts';
+
+/** A storage engine whose commands are the writes of `query()`, and which serves its reads. */
+export interface QueryEngine<Record extends SnapshotRecord = SnapshotRecord> extends StorageEngine<
+  Record,
+  EngineRequest,
+  EngineResult
+> {
+  /** Reads committed data. An error reaches the caller with its `code`. @param signal aborts when the caller has cancelled. */
+  read(request: EngineRequest, signal: AbortSignal): QueryRows | PromiseLike<QueryRows>;
+}
+
+/** The options of {@link engineDatabase}. */
+export interface EngineDatabaseOptions<Record extends SnapshotRecord = SnapshotRecord> extends EngineOptions<
+  QueryEngine<Record>
+> {
+  /** Runs before the request is routed, also on nodes without a replica. Throw to reject an invalid request before it enters the Raft log. */
+  readonly classify: (request: EngineRequest) => 'read' | 'write';
+}
+
+const calls = new CallChecks('MANAGER_CONFIG_INVALID', {
+  arguments: {
+    dir: rules.name,
+    open: rules.callable,
+    classify: rules.callable,
+    result: rules.supplied('apply', 'read', 'metadata', 'snapshot', 'install', 'flush', 'close'),
+  },
+  options: {},
+});
+
+/**
+ * Creates the `database` of a manager, or of a shard, from a storage engine. The manager opens the engine when it starts, and closes it when
+ * it stops.
+ *
+ * @throws ClusterError `MANAGER_CONFIG_INVALID`
+ */
+export function engineDatabase<Record extends SnapshotRecord>(
+  options: EngineDatabaseOptions<Record>,
+): Database & { released(): Promise<void> } {
+  const { dir, open, classify } = options ?? {};
+  calls.check('engineDatabase', { dir, open, classify });
+  const codec = new EngineCodec();
+  const stateMachine = new EngineStateMachine({
+    dir,
+    open: async (path) => withEncodedCommands(await open(path), codec),
+  });
+  return {
+    stateMachine,
+    logDir: stateMachine.logDir,
+    released: () => stateMachine.close(),
+    classify: (statement, params) => {
+      const kind: unknown = classify(requestOf(statement, params));
+      if (kind === 'read' || kind === 'write') return { readOnly: kind === 'read' };
+      throw argumentError(
+        'MANAGER_ARGUMENT_INVALID',
+        "classify() of this request must be 'read' or 'write'",
+        kind,
+      );
+    },
+    read: async (statement, params, signal) => {
+      const { columns, rows } = completeResult(
+        await stateMachine.read((engine) => engine.read(requestOf(statement, params), signal)),
+      );
+      return { columns, rows };
+    },
+    encodeWrite: (statement, params) => codec.encodeCommand(statement, params),
+    decodeResult: (bytes) => codec.decodeResult(bytes),
+  };
+}
+
+async function withEncodedCommands(
+  engine: QueryEngine,
+  codec: EngineCodec,
+): Promise<StorageEngine & Pick<QueryEngine, 'read'>> {
+  try {
+    calls.check('open', { result: engine });
+  } catch (error) {
+    await engine?.close?.();
+    throw error;
+  }
+  return {
+    apply: (batch) => engine.apply(decodeBatch(batch, codec)),
+    read: (request, signal) => engine.read(request, signal),
+    metadata: () => engine.metadata(),
+    snapshot: () => engine.snapshot(),
+    install: (batches) => engine.install(batches),
+    flush: () => engine.flush(),
+    close: () => engine.close(),
+  };
+}
+
+/** A command that is not a request is rejected on every replica, and never reaches the engine. */
+function decodeBatch(batch: EngineBatch, codec: EngineCodec): EngineBatch<EngineRequest, EngineResult> {
+  const decoded = batch.entries.map(({ index, command }) => ({
+    index,
+    command: codec.decodeCommand(command),
+  }));
+  const entries = decoded.flatMap(({ index, command }) => (command === null ? [] : { index, command }));
+  const count = entries.length;
+  return {
+    entries,
+    complete: (results) => {
+      if (results?.length !== count)
+        throw new TypeError(`batch.complete() needs an array of ${count} results`);
+      let next = 0;
+      return batch.complete(
+        decoded.map(({ command }) =>
+          codec.encodeResult(
+            command === null ? new Error('The command was not encoded by query().') : results[next++],
+          ),
+        ),
+      );
+    },
+  };
+}

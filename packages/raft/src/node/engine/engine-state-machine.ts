@@ -1,0 +1,114 @@
+/** Adapts a `StorageEngine` to the `StateMachine` port, and pairs each `open()` with a `close()`. */
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { complete } from '@cluster/core';
+import { type FolderLock, lockFolder, makeFolder } from '@cluster/core/node';
+import { dataNotTaken } from '../../errors.ts';
+import type { StateImages, StateMachine } from '../../ports.ts';
+import type { AppliedState } from '../../snapshots/executor.ts';
+import { engineCalls, EngineHandle } from './engine-handle.ts';
+import { engineUnavailable } from './errors.ts';
+import { ReplicatedEngine } from './replicated-engine.ts';
+import type { EngineOptions, StorageEngine } from './storage-engine.ts';
+
+/**
+ * Replicates a storage engine. Pass it as the `stateMachine` of `startRaft()` or of a manager, which open the engine when they start and
+ * close it when they stop. It stores the applied index and the client sessions, and makes snapshot installs crash-safe.
+ */
+export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> implements StateMachine {
+  /** The directory of a manager's Raft log if it has no `dataDir`. */
+  readonly logDir: string;
+  readonly #dir: string;
+  readonly #options: EngineOptions<Engine>;
+  #opened: { readonly replica: ReplicatedEngine<Engine>; readonly lock: FolderLock } | null = null;
+  /** Opening and closing run one after the other. */
+  #lifecycle: Promise<unknown> = Promise.resolve();
+  #onCorruption = (_reason: string): void => undefined;
+
+  /** Opens nothing yet. @throws ClusterError `RAFT_ARGUMENT_INVALID` */
+  constructor(options: EngineOptions<Engine>) {
+    engineCalls.check('EngineStateMachine', { dir: options?.dir, open: options?.open });
+    this.#options = options;
+    this.#dir = resolve(options.dir);
+    this.logDir = join(this.#dir, 'log');
+  }
+
+  /**
+   * Runs a query on this replica's engine, which is neither refilled nor closed meanwhile. For a linearizable read, first await
+   * `raft.read()` or `manager.barrier()`.
+   *
+   * @throws ClusterError `RAFT_ENGINE_UNAVAILABLE` while the engine is closed, has failed or is installing a snapshot.
+   */
+  async read<T>(query: (engine: Engine) => T | PromiseLike<T>): Promise<T> {
+    engineCalls.check('read', { query });
+    return this.#replica.read(query);
+  }
+
+  /** Opens the engine. The replica calls it. */
+  readonly restore: StateMachine['restore'] = (done) =>
+    void complete(() => this.#enqueue(() => this.#open()), done);
+
+  /** Applies a batch. The replica calls it. */
+  readonly apply: StateMachine['apply'] = (batch, done) =>
+    void complete(() => this.#replica.apply(batch), done);
+
+  /** Takes, installs and flushes snapshots for the replica. */
+  readonly snapshots: StateImages = {
+    take: (done) => void complete(() => this.#replica.handle.snapshot(), done),
+    install: ({ index: appliedIndex, sessions }, image, done) =>
+      void complete(() => this.#replica.install({ appliedIndex, sessions }, image), done),
+    flush: (done) =>
+      void complete(
+        async () => void (await this.#replica.handle.call('flush()', (engine) => engine.flush())),
+        done,
+      ),
+  };
+
+  /** Registers the replica's listener. */
+  onCorruption(listener: (reason: string) => void): void {
+    this.#onCorruption = listener;
+  }
+
+  /** Closes the engine if it is open. Call it yourself only after `Raft.start()` or `recoverLogs()` has used it. */
+  close(): Promise<void> {
+    return this.#enqueue(() => this.#close());
+  }
+
+  get #replica(): ReplicatedEngine<Engine> {
+    if (this.#opened === null) throw engineUnavailable('is closed');
+    return this.#opened.replica;
+  }
+
+  #enqueue<T>(step: () => Promise<T>): Promise<T> {
+    const result = this.#lifecycle.then(step);
+    this.#lifecycle = result.catch(() => undefined);
+    return result;
+  }
+
+  async #open(): Promise<AppliedState> {
+    const path = join(this.#dir, 'engine');
+    // Not every engine locks its files.
+    const lock = await promisify(makeFolder)(path)
+      .then(() => lockFolder(this.#dir, { name: 'engine', owner: 'a storage engine' }))
+      .catch((error: unknown) => Promise.reject(dataNotTaken(error)));
+    try {
+      const handle = await EngineHandle.open(path, () => this.#options.open(path));
+      this.#opened = { replica: new ReplicatedEngine(handle, this.#dir), lock };
+      return await this.#replica.restore(this.#onCorruption);
+    } catch (error) {
+      // The first error is the cause.
+      await (this.#opened === null ? lock.release() : this.#close()).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  async #close(): Promise<void> {
+    const opened = this.#opened;
+    this.#opened = null;
+    try {
+      await opened?.replica.handle.close();
+    } finally {
+      await opened?.lock.release();
+    }
+  }
+}

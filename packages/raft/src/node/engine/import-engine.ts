@@ -1,0 +1,47 @@
+/** Creates a cluster from the data of an unreplicated engine. */
+import { readdir } from 'node:fs/promises';
+import { argumentError } from '@cluster/core';
+import { calls } from '../../arguments.ts';
+import { votersOnly } from '../../core/configuration.ts';
+import { NewLog, type NewLogOwner, writeNewFolder } from '../new-data-directory.ts';
+import { engineCalls, EngineHandle } from './engine-handle.ts';
+import type { EngineOptions, StorageEngine } from './storage-engine.ts';
+
+/** The existing engine, and the first node of the new cluster. */
+export interface ImportEngineOptions extends Omit<NewLogOwner, 'voters'> {
+  /** The directory of the existing engine. It is passed to `open`, and only its snapshot is read. */
+  readonly path: string;
+  readonly open: EngineOptions<Pick<StorageEngine, 'snapshot' | 'close'>>['open'];
+}
+
+/**
+ * Writes the data directory of a new cluster's only voter, with a snapshot of an existing engine. Start that node on it, and add the others
+ * with empty directories, so that all replicas have one source.
+ *
+ * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STATE_MACHINE_FAILED`. No partial directory is left.
+ */
+export async function importEngine(options: ImportEngineOptions): Promise<void> {
+  const { path, open, dataDir, nodeId } = options ?? {};
+  engineCalls.check('importEngine', { path, open });
+  calls.check('importEngine', { dataDir, nodeId });
+  // Most engines would create an empty store at a misspelt path.
+  if ((await readdir(path).catch(() => [])).length === 0)
+    throw argumentError(
+      'RAFT_ARGUMENT_INVALID',
+      'importEngine(path) must be a readable directory with files',
+      path,
+    );
+  const voters = [nodeId];
+  const meta = { index: 1, term: 1, sessions: [], configuration: votersOnly(voters) };
+  await writeNewFolder(dataDir, async (target) => {
+    const engine = await EngineHandle.open(path, open);
+    const log = new NewLog(target, 0, meta.term, { dataDir, nodeId, voters });
+    try {
+      await log.open();
+      await log.beginWith({ meta }, await engine.snapshot());
+      await log.finish('restored');
+    } finally {
+      await Promise.all([log.close(), engine.close()]);
+    }
+  });
+}
