@@ -1,21 +1,15 @@
 /** `startRaft` with a simple state machine, a channel over a transport, and the conventions of all start functions. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { decodeTrace, type Logger } from '@cluster/core';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { channelOver, type ChannelTransport, type Raft, type SimpleStateMachine } from '../src/index.ts';
+import { channelOver, type Raft, type SimpleStateMachine } from '../src/index.ts';
 import { startRaft, type StartRaftOptions } from '../src/node.ts';
 import { text, words } from './support/ledger.ts';
+import { directory, transports } from './support/node-fixtures.ts';
 
 const wait = { timeoutMs: 30_000 };
-
-function directory(): string {
-  const path = mkdtempSync(join(tmpdir(), 'raft-start-'));
-  onTestFinished(() => rmSync(path, { recursive: true, force: true }));
-  return path;
-}
 
 /** A list of words. The result of a command is the length of the list. */
 function wordList(isAsync = false): SimpleStateMachine & { list: string[] } {
@@ -39,19 +33,6 @@ async function start(options: Partial<StartRaftOptions>): Promise<Raft> {
   const raft = await startRaft({ nodeId: 'a', voters: ['a'], stateMachine: wordList(), ...options, dataDir });
   onTestFinished(() => raft.stop());
   return raft;
-}
-
-/** Like the real transport, it allows one handler per message type. */
-function transports(): (self: string) => ChannelTransport {
-  const handlers = new Map<string, Parameters<ChannelTransport['handle']>[1]>();
-  return (self) => ({
-    post: (to, typeId, bytes) =>
-      void setImmediate().then(() => handlers.get(`${to} ${typeId}`)?.(bytes, { from: self })),
-    handle: (typeId, handler) => {
-      if (handlers.has(`${self} ${typeId}`)) throw new Error('already handled');
-      handlers.set(`${self} ${typeId}`, handler);
-    },
-  });
 }
 
 describe.each([
