@@ -135,7 +135,9 @@ it('each example that is a program fragment runs unchanged in parts.ts', async (
     ...readFileSync(join(root, page), 'utf8').matchAll(/```ts \w+\n(.*?)```/gs),
   ]);
   expect(parts.length).toBeGreaterThan(15);
-  expect(parts.map(([, part = '']) => part).filter((part) => !bare(code).includes(bare(part)))).toEqual([]);
+  // The tests of the packed packages run this example.
+  const tested = bare(code + readFileSync(join(root, 'docs/examples/leveldb/leveldb.ts'), 'utf8'));
+  expect(parts.map(([, part = '']) => part).filter((part) => !tested.includes(bare(part)))).toEqual([]);
   await expectToPrint('parts', exampleOf(file, code));
 });
 
