@@ -1,3 +1,4 @@
+import type { X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { Clock } from '@cluster/core';
 import { CertificateWatch } from '../src/node/certificate-watch.ts';
@@ -19,4 +20,26 @@ it('sets no timer when certificates are replaced after the node has closed', () 
   watch.stop();
   watch.watch(certificates);
   expect(timers.size).toBe(0);
+});
+
+it('checks again within a second of the expiry, and hourly before and after it', () => {
+  const timers: { readonly atMs: number; readonly fire: () => void }[] = [];
+  let nowMs = 0;
+  const clock: Clock = {
+    nowMs: () => nowMs,
+    setTimer: (delayMs, fire) => {
+      timers.push({ atMs: nowMs + delayMs, fire });
+      return { cancel: () => undefined };
+    },
+  };
+  const certificate = { validTo: 'Jan  1 01:10:00 1970 GMT' } as X509Certificate;
+  new CertificateWatch({ warnMs: 0, clock, wallClock: clock }).watch({
+    chain: [certificate],
+    authorities: [],
+  });
+  for (const at of [0, 1]) {
+    nowMs = timers[at]?.atMs ?? NaN;
+    timers[at]?.fire();
+  }
+  expect(timers.map(({ atMs }) => atMs / 1000)).toEqual([3600, 4201, 7801]);
 });

@@ -76,7 +76,9 @@ export class CertificateWatch {
       })
       .set(Math.floor(Math.min(...issuersLeftMs) / 1000));
     this.#timer?.cancel();
-    if (!this.#isStopped) this.#timer = clock.setTimer(checkEveryMs, this.#check);
+    // The expiry itself is reported immediately.
+    const delayMs = leftMs < 0 ? checkEveryMs : Math.min(checkEveryMs, leftMs + 1000);
+    if (!this.#isStopped) this.#timer = clock.setTimer(delayMs, this.#check);
   };
 
   /** Warns of a certificate that expires soon. @returns the time that is left. */
