@@ -127,7 +127,7 @@ export const managerErrors = {
   MANAGER_SPLIT_BRAIN: {
     fault: 'environment',
     advice:
-      'Two clusters have met, and this node has fenced itself. Its data is intact. Decide which data to keep, then restart the nodes of the other side with an empty dataDir and `bootstrap: "never"`.',
+      'Two clusters have met, and this node has fenced itself. Its data is intact. Decide which data to keep. Stop all nodes of the other side, and only then start each with an empty dataDir and `bootstrap: "never"`.',
     retry: 'useless',
   },
   MANAGER_NODE_UNKNOWN: {

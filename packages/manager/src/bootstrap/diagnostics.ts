@@ -61,7 +61,7 @@ export function twoClusters(foreignMembers: readonly string[]): ClusterError {
     `Cannot join ${foreignMembers.join(', ')}: that is a different cluster, and both Raft logs may contain data.`,
     {
       advice:
-        'Decide which data to keep. Restart the nodes of the other side with an empty dataDir and `bootstrap: "never"`, then add them again.',
+        'Decide which data to keep. Stop all nodes of the other side. Only then start each with an empty dataDir and `bootstrap: "never"`, and add it again.',
       retry: 'useless',
     },
   );

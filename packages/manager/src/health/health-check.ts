@@ -38,7 +38,7 @@ export const healthCheckNames = [
  * - `log`: this node's Raft role: voter, learner, gateway or none.
  * - `leader`, `quorum`: writes can commit. `replica`: a voter has its data and its vote, in every Raft group.
  * - `database`: queries make progress.
- * - `records`: the control store in etcd is reachable, and no Raft group waits for a voter to be founded.
+ * - `records`: the control store in etcd is reachable, and no other Raft group waits to be founded or has lost most of its replicas.
  * - `copies`: the data has enough replicas.
  * - `storage`: this node's data directory was not wiped or replaced.
  * - `disk`: nothing on this node waits for disk space or file descriptors.
@@ -388,9 +388,10 @@ function choiceChecks({ choice, log, members, nodeId, voters }: HealthInput): He
     (id) => !(log?.status.strangers ?? []).some((one) => one.nodeId === id),
   );
   const { fencedBy = [], expectedVoters } = choice;
-  const advice = 'decide which data to keep, and restart the nodes of the other side with an empty dataDir';
+  const advice =
+    'decide which data to keep, stop all nodes of the other side, and only then start each with an empty dataDir and `bootstrap: "never"`';
   if (fencedBy.length > 0) {
-    const detail = `split brain: this node is fenced in favour of the cluster of ${fencedBy.join(', ')}: ${advice}. To keep this side, stop those nodes and run \`cluster remove\` here for each of them`;
+    const detail = `split brain: this node is fenced in favour of the cluster of ${fencedBy.join(', ')}: ${advice}. If you keep this side, run \`cluster remove\` here for each of those nodes that will not return`;
     checks.push({ name: 'strangers', ok: false, detail, isRequired: true });
   } else if (foreignMembers.length > 0)
     fail('strangers', `split brain: a different cluster runs on ${foreignMembers.join(', ')}: ${advice}`);
