@@ -71,7 +71,7 @@ it('`status` shows a row for each node', async () => {
   const { code, out } = await cluster('status', '--data', dataOf('a'));
   const [head, , first, second, ...rest] = out.split('\n');
   expect(head).toMatch(/^node +state +role +ready +applied +certificate +address$/);
-  expect(first).toMatch(/^a \* +alive +leader +yes +\d+ +\d+ days +127\.0\.0\.1:\d+$/);
+  expect(first).toMatch(/^a \* +alive +leader +yes +\d+ +no expiry +127\.0\.0\.1:\d+$/);
   expect(second).toMatch(/^b +alive +gateway +(yes|NO) /);
   expect(rest.at(-1)).toBe('');
   expect(code).toBe(0);

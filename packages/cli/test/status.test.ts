@@ -43,3 +43,17 @@ it('`status` lists the nodes of each SQLite version', () => {
     /\nSQLite 3\.53\.4 runs on a, c\nSQLite 3\.53\.0 runs on b\n$/,
   );
 });
+
+it.each([
+  [-1, 'EXPIRED'],
+  [3600, '<1 day'],
+  [90_000, '1 day'],
+  [3650 * 86_400, '3650 days'],
+  [2_912_078 * 86_400, 'no expiry'],
+])('`status` shows a spare whose certificate has %d s left with "%s"', (certificateExpiresSeconds, text) => {
+  const indexes = { term: 0, commitIndex: 0, appliedIndex: 0 };
+  const health = { ...indexes, ready: true, reasons: [], role: 'none' as const, certificateExpiresSeconds };
+  const node = { id: 'd', addr: 'd:1', state: 'Alive', votes: false, isSpare: true, health } as const;
+  const [, , row] = statusText({ nodeId: 'a', leaderId: 'a', nodes: [node] }).split('\n');
+  expect(row?.split(/ {2,}/)).toEqual(['d', 'alive', 'spare', 'yes', '0', text, 'd:1']);
+});

@@ -426,6 +426,7 @@ export class Runtime {
       transactions,
       sessions,
       departure,
+      autopilot,
     };
     const reconfiguration = new Reconfiguration({
       context,
@@ -441,7 +442,7 @@ export class Runtime {
       bootstrap,
       snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(monitored, {})),
     });
-    return { ...monitored, changes, backups, queries, autopilot, reconfiguration };
+    return { ...monitored, changes, backups, queries, reconfiguration };
   }
 
   /** Starts the background work, and passes the events of the components to the features. */

@@ -14,7 +14,7 @@ const comparable = (output: string): readonly string[] =>
   output
     .replaceAll(/ +/g, ' ')
     .replaceAll(/-{4,}/g, '-')
-    .replaceAll(/(?:leader|voter) yes \d+ \d+ days/g, 'ready')
+    .replaceAll(/(?:leader|voter) yes \d+ (?:\d+ days|no expiry)/g, 'ready')
     .replace(/[\d. ]+n\d\/(raft:0 MESSAGE) .*(voteResponse).*(candidate → leader).*/, '$1 $2 $3')
     .trim()
     .split('\n')

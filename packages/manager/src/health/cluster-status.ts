@@ -17,6 +17,8 @@ export interface NodeStatus {
   readonly state: NodeState;
   /** Whether it is a Raft voter, according to the queried node. */
   readonly votes: boolean;
+  /** True for a node without a replica that can be promoted automatically; otherwise absent. */
+  readonly isSpare?: boolean;
   /** Null if it did not respond in time, or runs a release without this report. */
   readonly health: NodeHealth | null;
   /** Snapshots that it sends, and long entries that it applies. Absent if there are none, or it does not report them. */
@@ -61,13 +63,15 @@ export interface StatusSurvey {
   readonly messenger: Pick<MessengerComponent, 'request'>;
   /** Asks a node for its engine. `hasReplica` tells whether a node of an older release, which cannot say, has one at all. */
   readonly engineOf: (nodeId: string, hasReplica: boolean) => Promise<string | null>;
+  /** Whether a node without a replica can be promoted automatically. */
+  readonly isSpare: (nodeId: string, responds: boolean) => Promise<boolean>;
   readonly own: { readonly health: NodeHealth; readonly activities: readonly NodeActivity[] };
 }
 
 const timeoutMsDefault = 2000;
 
 export async function surveyStatus(
-  { nodeId, leaderId, voters: reportedVoters, members, messenger, engineOf, own }: StatusSurvey,
+  { nodeId, leaderId, voters: reportedVoters, members, messenger, engineOf, isSpare, own }: StatusSurvey,
   { timeoutMs = timeoutMsDefault, signal }: CallOptions,
 ): Promise<ClusterStatus> {
   const ask = async <T>(member: NodeInfo, message: ControlMessage<void, T>): Promise<T | null> => {
@@ -91,11 +95,14 @@ export async function surveyStatus(
               ask(member, controlMessages.nodeActivity),
             ]);
       const engine = health && (await engineOf(id, health.role !== 'none'));
+      const votes = (await reportedVoters).includes(id);
+      const hasReplica = votes || (health?.role ?? 'none') !== 'none';
       return {
         id,
         addr,
         state,
-        votes: (await reportedVoters).includes(id),
+        votes,
+        ...(!hasReplica && (await isSpare(id, health !== null)) ? { isSpare: true } : {}),
         health,
         ...(activities?.length ? { activities } : {}),
         ...(engine === null ? {} : { engine }),

@@ -26,6 +26,7 @@ import type { Replicas } from '../replication/replicas.ts';
 import type { NodeSessions } from '../sessions/node-sessions.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
 import type { PathMatrix } from '../types.ts';
+import { isEligible, isManaged } from '../voters/autopilot.ts';
 import { type ClusterStatus, nodeHealth, surveyStatus } from './cluster-status.ts';
 import { EventLoopWatch } from './event-loop-watch.ts';
 import { assessHealth, type HealthReport } from './health-check.ts';
@@ -34,7 +35,8 @@ import { activitiesOf } from './node-activity.ts';
 import { surveyPaths } from './path-survey.ts';
 import type { PathsPort } from './ports.ts';
 import { ReadinessAnnouncer } from './readiness-announcer.ts';
-import { recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
+import { contactOf, type Contacts } from './link-diagnosis.ts';
+import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 
 /** What health reporting reads of a running node. */
 export interface MonitoredNode {
@@ -56,6 +58,7 @@ export interface MonitoredNode {
   readonly sessions: NodeSessions | null;
   readonly transactions: NodeTransactions | null;
   readonly departure: Departure;
+  readonly autopilot: { readonly isWithdrawn: boolean } | null;
 }
 
 export interface HealthReporterOptions {
@@ -66,6 +69,9 @@ export interface HealthReporterOptions {
   /** Why no other node was found at the addresses in `join`; null otherwise. */
   readonly searchProblem: () => string | null;
 }
+
+/** A node that stops may send datagrams for this long after its connections have closed. */
+const lastDatagramsMs = 1000;
 
 export class HealthReporter {
   readonly #options: HealthReporterOptions;
@@ -135,6 +141,10 @@ export class HealthReporter {
     const status = data?.log.status();
     const reports = node?.reports.all;
     const isInMemory = config.dataDir === undefined;
+    const sets = node?.reports.voterSets();
+    const recovery = sets && reports ? recoveryAdvice(votersOf(sets[0], reports), isInMemory) : null;
+    const lostGroup =
+      sets && reports && recovery === null ? lostGroupAdvice(sets, reports, isInMemory) : null;
     return assessHealth({
       nodeId,
       lifecycle: lifecycle.state,
@@ -166,11 +176,11 @@ export class HealthReporter {
       reports,
       hasHeardVoter: node?.reports.hasHeardVoter,
       unconfirmed: node?.divergence.unconfirmed,
-      recovery: node && recoveryAdvice(votersOf(node.reports.voterSets()[0], node.reports.all), isInMemory),
+      recovery,
       isInMemory,
       needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
       eventLoopProblem: this.#eventLoop?.problem() ?? undefined,
-      recordsProblem: components?.coordination?.problem() ?? components?.foundingProblem() ?? null,
+      recordsProblem: components?.coordination?.problem() ?? components?.foundingProblem() ?? lostGroup,
       stuckMs: node === null ? 0 : (loadOf(database, context.logger)?.stuckMs ?? 0),
       sessionsAwait: node?.sessions?.awaits() ?? null,
       choice: bootstrap && {
@@ -196,26 +206,53 @@ export class HealthReporter {
       members: node.members.nodes(),
       messenger: node.components.messenger,
       engineOf: (id: string, hasReplica: boolean) => this.#engineOf(node, id, hasReplica, options),
+      isSpare: (id: string, responds: boolean) => this.#isSpare(node, id, responds, options),
       own: {
         health: this.#summary(node),
         activities: activitiesOf(node.replicas, this.#options.context.logger),
       },
     };
-    const status = await surveyStatus(survey, options);
-    return { ...status, survives: this.survives(node) };
+    const linkEnds = new Set(reports.voterSets().flatMap(({ brokenLinks = [] }) => brokenLinks.flat()));
+    const [status, { paths }] = await Promise.all([
+      surveyStatus(survey, options),
+      surveyPaths({ nodeId: survey.nodeId, nodes: [...linkEnds], paths: node.components.paths }, options),
+    ]);
+    const expired = status.nodes
+      .filter(({ health }) => (health?.certificateExpiresSeconds ?? 0) < 0)
+      .map(({ id }) => id);
+    return { ...status, survives: this.survives(node, expired, paths) };
   }
 
-  survives(node: MonitoredNode): Survival {
+  /** Only `status()`, which queries the other nodes, knows their expired certificates and their paths. */
+  survives(node: MonitoredNode, expired: readonly string[] = [], paths: PathMatrix['paths'] = []): Survival {
+    const { config, nodeId } = this.#options.context;
     // An unresponsive address is not worth reporting, but one with another key or cluster name is.
     const problem = this.#searchProblem(node);
     const mismatch = problem !== null && /gossip key|label/.test(problem) ? problem : null;
     const sets = node.reports.voterSets();
-    return survivalOf(
-      votersOf(sets[0], node.reports.all, node.members.nodes()),
-      sets,
-      mismatch,
-      this.#options.context.config.dataDir === undefined,
-    );
+    const reports = node.reports.all;
+    return survivalOf(votersOf(sets[0], reports, node.members.nodes()), sets, {
+      nodeId,
+      reports,
+      contacts: this.#contacts(node, paths),
+      expired,
+      gossipProblem: mismatch,
+      isInMemory: config.dataDir === undefined,
+    });
+  }
+
+  #contacts({ components, reports }: MonitoredNode, surveyed: PathMatrix['paths']): Contacts {
+    return (from, peer) => {
+      if (from !== this.#options.context.nodeId) {
+        const path = surveyed.find((one) => one.from === from && one.peer === peer);
+        return path && contactOf(path);
+      }
+      const heardMsAgo = components.membership.heardMsAgo(peer);
+      if ((heardMsAgo ?? 0) + lastDatagramsMs > reports.lostMsAgo(peer)) return 'silent';
+      // The path to a member that gossip has declared dead is not probed.
+      const state = components.paths.paths().find((one) => one.peer === peer)?.state ?? 'down';
+      return contactOf({ state, heardMsAgo });
+    };
   }
 
   paths({ components, members }: MonitoredNode, options: CallOptions): Promise<PathMatrix> {
@@ -224,6 +261,18 @@ export class HealthReporter {
       .filter(({ state, transportAddr }) => state === 'Alive' && transportAddr !== null)
       .map(({ id }) => id);
     return surveyPaths({ nodeId: this.#options.context.nodeId, nodes, paths: components.paths }, options);
+  }
+
+  /** Gossip shows which nodes have automatic voters, but only a node itself knows that an operator has removed it. */
+  async #isSpare(
+    { autopilot, components }: MonitoredNode,
+    id: string,
+    responds: boolean,
+    call: CallOptions,
+  ): Promise<boolean> {
+    if (id === this.#options.context.nodeId) return autopilot?.isWithdrawn === false;
+    if (!isManaged(components.membership.members().find((member) => member.id === id))) return false;
+    return !responds || isEligible(components.messenger, id, call).catch(() => false);
   }
 
   async #engineOf(

@@ -4,8 +4,10 @@ import type { Direction, MeasuredPath, PathMatrix } from '../types.ts';
 /** Longer than the time between two pings of members. */
 const heardMsMax = 15_000;
 
-const isUp = (path: MeasuredPath | undefined): boolean => path?.state === 'up' || path?.state === 'degraded';
-const receives = (path: MeasuredPath | undefined): boolean => (path?.heardMsAgo ?? Infinity) < heardMsMax;
+export const isUp = (path: Pick<MeasuredPath, 'state'> | undefined): boolean =>
+  path?.state === 'up' || path?.state === 'degraded';
+export const receives = (path: Pick<MeasuredPath, 'heardMsAgo'> | undefined): boolean =>
+  (path?.heardMsAgo ?? Infinity) < heardMsMax;
 
 /** @param rows the measurements of each live node; null if it has sent none. */
 export function pathMatrix(rows: ReadonlyMap<string, readonly MeasuredPath[] | null>): PathMatrix {

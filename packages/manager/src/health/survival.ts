@@ -1,5 +1,7 @@
 /** The failure tolerance for operators: writes and locks need a majority of the voters in every Raft group. */
+import { raftGroups } from '../replication/durable-state.ts';
 import {
+  canCommit,
   groupLabel,
   majorityOf,
   marginOf,
@@ -9,6 +11,7 @@ import {
   weakestOf,
 } from '../replication/fault-tolerance.ts';
 import type { NodeInfo } from '../types.ts';
+import { type Contacts, linkAdvice } from './link-diagnosis.ts';
 
 /** The effect of losing one datacenter. */
 export interface DatacenterSurvival {
@@ -21,7 +24,7 @@ export interface DatacenterSurvival {
 
 /** The failures that the cluster can currently tolerate and still accept writes and grant locks, in every Raft group. */
 export interface Survival {
-  /** How many more voters may fail. A voter counts only if it is reachable and has its data and its vote. Negative: that many must return before writes resume. */
+  /** How many more voters may fail. A voter counts only if it has its data and its vote, and is connected to this node and to the other voters that count. Negative: that many must return before writes resume. */
   readonly nodes: number;
   /** Sorted by name. Empty if no voter has a datacenter. */
   readonly datacenters: readonly DatacenterSurvival[];
@@ -57,26 +60,35 @@ export function votersOf(
   });
 }
 
-/**
- * @param voters those of the data group.
- * @param gossipProblem why this node cannot join the others; null if nothing is known.
- * @param isInMemory this node has no data directory.
- */
-export function survivalOf(
-  voters: readonly Voter[],
-  sets: readonly [VoterSet, ...VoterSet[]],
-  gossipProblem: string | null = null,
-  isInMemory = false,
-): Survival {
+/** What the queried node knows besides the voter sets. */
+export interface Observations {
+  readonly nodeId: string;
+  readonly reports: ReadonlyMap<string, PeerReport>;
+  readonly contacts: Contacts;
+  /** The nodes whose certificate has expired. */
+  readonly expired: readonly string[];
+  /** Why this node cannot join the others; null if nothing is known. */
+  readonly gossipProblem: string | null;
+  /** This node has no data directory. */
+  readonly isInMemory: boolean;
+}
+
+type VoterSets = readonly [VoterSet, ...VoterSet[]];
+
+/** @param voters those of the data group. */
+export function survivalOf(voters: readonly Voter[], sets: VoterSets, seen: Observations): Survival {
+  // A node with an expired certificate keeps its connections, but cannot replace one. It serves writes now, and adds no tolerance.
+  const { expired } = seen;
   const names = [...new Set(voters.map(({ datacenter }) => datacenter))].filter((name) => name !== '');
   const datacenters = names.toSorted().map((name) => {
     const own = voters.filter(({ datacenter }) => datacenter === name).map(({ id }) => id);
-    return { name, voters: own, isSpare: sets.every((set) => marginOf(set, own) >= 0) };
+    return { name, voters: own, isSpare: sets.every((set) => marginOf(set, [...own, ...expired]) >= 0) };
   });
-  const weakest = weakestOf(sets);
-  const advice =
-    repairAdvice(voters, weakest, gossipProblem, isInMemory) ?? growthAdvice(voters, weakest, datacenters);
-  return { nodes: marginOf(weakest), datacenters, advice };
+  const nodes = Math.min(
+    ...sets.map((set) => (canCommit(set) ? Math.max(0, marginOf(set, expired)) : marginOf(set))),
+  );
+  const advice = repairAdvice(voters, sets, seen) ?? growthAdvice(voters, weakestOf(sets), datacenters);
+  return { nodes, datacenters, advice };
 }
 
 const restartAll = 'stop all nodes and start them again, which discards the data.';
@@ -94,25 +106,91 @@ export function recoveryAdvice(
   return `The data directories of ${wiped.join(', ')} are empty or outdated, so the quorum is lost and waiting does not help. Restart them on their latest data directories, or stop all nodes and run \`cluster recover\`.`;
 }
 
-function repairAdvice(
-  voters: readonly Voter[],
-  weakest: VoterSet,
-  gossipProblem: string | null,
+const resets: Readonly<Record<string, string>> = {
+  records: `reset the control store, which loses its locks, sessions, once() keys and revocations: stop all voters, delete the directory \`${raftGroups.controlStore.folder}\` in the data directory of each, and start them again.`,
+  quorum: `stop all voters, delete the directory \`${raftGroups.quorum.folder}\` in the data directory of each, and start them again.`,
+};
+
+/** Like {@link recoveryAdvice}, for the other Raft groups. */
+export function lostGroupAdvice(
+  sets: VoterSets,
+  reports: ReadonlyMap<string, PeerReport>,
   isInMemory: boolean,
 ): string | null {
-  if (voters.length === 0) return 'This node does not know the voters yet.';
-  const recovery = recoveryAdvice(voters, isInMemory);
-  if (recovery !== null) return recovery;
-  const down = voters.filter(({ state }) => state === 'down').map(({ id }) => id);
-  if (down.length > 0) {
-    // Only a majority can remove a voter.
-    if (marginOf(weakest) >= 0)
-      return `Restart ${down.join(', ')}, or remove the nodes that will not return.`;
-    const cause =
-      gossipProblem ??
-      `Check the network, and restart them if they are down. If they are lost for good, ${isInMemory ? restartAll : 'run `cluster recover`.'}`;
-    return `This node cannot reach ${down.join(', ')}. ${cause}`;
+  for (const { group, voters } of sets) {
+    // While a group is being founded, most of its voters have no replica either.
+    const hasLostLeader = voters.some((id) => {
+      const report = reports.get(id);
+      return typeof report === 'object' && report.leaderless?.includes(group) === true;
+    });
+    const wiped = voters.filter((id) => replicaIn(reports.get(id), group)?.state === 'wiped');
+    if (!hasLostLeader || voters.length - wiped.length >= majorityOf({ voters })) continue;
+    const remedy = isInMemory
+      ? `To continue, ${restartAll}`
+      : `Restart them on their latest data directories, or ${resets[group] ?? 'stop all nodes and run `cluster recover`.'}`;
+    return `The replicas of ${groupLabel(group)} on ${wiped.join(', ')} are empty or outdated, so its quorum is lost and waiting does not help. ${remedy}`;
   }
+  return null;
+}
+
+/** Whether a voter that has sent no report is known to run: its datagrams arrive, or another voter is connected to it. */
+function isRunning(id: string, { nodeId, contacts, reports }: Observations): boolean {
+  const isConnected = ([from, report]: readonly [string, PeerReport]): boolean =>
+    from !== nodeId &&
+    report !== 'unknown' &&
+    report.disconnected?.includes(id) === false &&
+    report.replicas.some(({ voters }) => voters.includes(id));
+  return (contacts(nodeId, id) ?? 'silent') !== 'silent' || [...reports].some(isConnected);
+}
+
+function downAdvice(
+  down: string,
+  mayHaveQuorum: boolean,
+  { gossipProblem, isInMemory, nodeId }: Observations,
+): string {
+  // Only a majority can remove a voter.
+  if (mayHaveQuorum)
+    return `No packets from ${down} reach ${nodeId}. Check the network, restart the nodes that are down, or remove those that will not return.`;
+  const cause =
+    gossipProblem ??
+    `Check the network, and restart them if they are down. If they are lost for good, ${isInMemory ? restartAll : 'run `cluster recover`.'}`;
+  return `This node cannot reach ${down}. ${cause}`;
+}
+
+/** More would repeat the same cause. */
+const linksNamedMax = 3;
+
+function connectivityAdvice(
+  voters: readonly Voter[],
+  sets: VoterSets,
+  seen: Observations,
+): readonly string[] {
+  const expired = seen.expired.filter((id) => voters.some((voter) => voter.id === id));
+  const unreachable = voters.filter(({ state }) => state === 'down').map(({ id }) => id);
+  const down = unreachable.filter((id) => !isRunning(id, seen));
+  const links = [
+    ...unreachable.filter((id) => !down.includes(id)).map((id) => [seen.nodeId, id] as const),
+    ...sets.flatMap(({ brokenLinks = [] }) => brokenLinks),
+  ].filter((link) => !link.some((id) => expired.includes(id)));
+  return [
+    expired.length === 0
+      ? []
+      : `Renew the expired certificate of ${expired.join(', ')} before you stop any node: new connections fail.`,
+    [...new Set(links.map(([a, b]) => linkAdvice(a, b, seen.contacts)))].slice(0, linksNamedMax),
+    down.length === 0
+      ? []
+      : downAdvice(down.join(', '), sets.every(canCommit) || down.length < unreachable.length, seen),
+  ].flat();
+}
+
+function repairAdvice(voters: readonly Voter[], sets: VoterSets, seen: Observations): string | null {
+  if (voters.length === 0) return 'This node does not know the voters yet.';
+  const recovery =
+    recoveryAdvice(voters, seen.isInMemory) ?? lostGroupAdvice(sets, seen.reports, seen.isInMemory);
+  if (recovery !== null) return recovery;
+  const connectivity = connectivityAdvice(voters, sets, seen);
+  if (connectivity.length > 0) return connectivity.join(' ');
+  const weakest = weakestOf(sets);
   const unable = [...new Set([...voters.map(({ id }) => id), ...weakest.voters])].filter(
     (id) => !weakest.available.includes(id),
   );

@@ -41,6 +41,7 @@ const binary = { request: raw, response: raw };
 const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
 const heartbeat = json('heartbeat', schemas.heartbeatSchema, 128 * kibi);
 const voterReport = json('voter report', schemas.voterReportSchema, kibi * kibi);
+const extendedVoterReport = json('voter report', schemas.extendedVoterReportSchema, kibi * kibi);
 const progress = json('replica progress report', schemas.progressReportSchema, 4 * kibi);
 /** Far more than the matrix of the largest cluster needs. */
 const pathBytesMax = 16 * kibi * kibi;
@@ -296,6 +297,13 @@ export const controlMessages = {
     from: nodes,
     request: json('write gate request', z.object({ lockId: z.string().max(256), isClosed: z.boolean() })),
     response: empty,
+  },
+  /** Replaces `voterReport` between nodes of 0.6 or later. */
+  extendedVoterReport: {
+    id: extended(15),
+    from: nodes,
+    request: extendedVoterReport,
+    response: extendedVoterReport,
   },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 

@@ -154,7 +154,15 @@ export const voterReportSchema = z.object({
     }),
   ),
 });
-export type VoterReport = z.output<typeof voterReportSchema>;
+
+/** The voter report since 0.6. */
+export const extendedVoterReportSchema = voterReportSchema.extend({
+  /** The other voters of its groups to which this node has no connection. */
+  disconnected: z.array(name).optional(),
+  /** The groups other than the data group in which this node has log entries, and knows no leader. */
+  leaderless: z.array(name).optional(),
+});
+export type VoterReport = z.output<typeof extendedVoterReportSchema>;
 
 /** A member's response to a node that may start the cluster over: `bootstrap/start-over.ts`. */
 export const memberUsageSchema = z.object({

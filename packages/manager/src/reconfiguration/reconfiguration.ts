@@ -214,7 +214,8 @@ export class Reconfiguration {
   /** Raft would refuse to give up a working quorum too, but only as a transient error, which is retried until the deadline. */
   #checkRemoval(nodeId: string): void {
     const { members, reports } = this.#options;
-    const [before] = reports.voterSets((id) => !members.isGone(id));
+    // A missing connection may be transient, so it is no reason for a final refusal.
+    const before = { ...reports.voterSets((id) => !members.isGone(id))[0], brokenLinks: [] };
     const others = (ids: readonly string[]): readonly string[] => ids.filter((id) => id !== nodeId);
     const voters = others(before.voters);
     const after = { ...before, voters, available: voters.filter((id) => !members.isGone(id)) };

@@ -9,7 +9,11 @@ export interface VoterSet {
   readonly voters: readonly string[];
   /** The voters that are reachable, and have their data and their vote. */
   readonly available: readonly string[];
+  /** The pairs of available voters that have no connection to each other. */
+  readonly brokenLinks?: readonly Link[];
 }
+
+export type Link = readonly [string, string];
 
 /** A peer's latest report. `unknown`: it runs a release that sends none, and is assumed to be healthy. */
 export type PeerReport = VoterReport | 'unknown';
@@ -25,9 +29,38 @@ export const groupLabel = (name: string): string =>
 
 export const majorityOf = ({ voters }: Pick<VoterSet, 'voters'>): number => Math.floor(voters.length / 2) + 1;
 
-/** How many more voters may fail once these nodes have stopped. Negative: that many are missing for a quorum. */
+const cutOffFrom = (id: string, ids: readonly string[], broken: readonly Link[]): readonly string[] =>
+  ids.filter((other) => other !== id && broken.some((link) => link.includes(id) && link.includes(other)));
+
+/** The size of the largest subset in which all nodes are connected to each other. */
+function cliqueSize(ids: readonly string[], broken: readonly Link[]): number {
+  const [id] = broken.find((link) => link.every((end) => ids.includes(end))) ?? [];
+  if (id === undefined) return ids.length;
+  const sizeWithout = (dropped: readonly string[]): number =>
+    cliqueSize(
+      ids.filter((other) => !dropped.includes(other)),
+      broken,
+    );
+  return Math.max(sizeWithout([id]), sizeWithout(cutOffFrom(id, ids, broken)));
+}
+
+/**
+ * How many more voters may fail once these nodes have stopped. Negative: that many are missing for a quorum.
+ *
+ * Only voters that are all connected to each other count. One voter that reaches a majority is not enough for an election, because
+ * its log may be too short to win it.
+ */
 export const marginOf = (set: VoterSet, without: readonly string[] = []): number =>
-  set.available.filter((id) => !without.includes(id)).length - majorityOf(set);
+  cliqueSize(
+    set.available.filter((id) => !without.includes(id)),
+    set.brokenLinks ?? [],
+  ) - majorityOf(set);
+
+/** Whether some voter reaches a majority, which is all that an elected leader needs. */
+export const canCommit = ({ available, brokenLinks = [], voters }: VoterSet): boolean =>
+  available.some(
+    (id) => available.length - cutOffFrom(id, available, brokenLinks).length >= majorityOf({ voters }),
+  );
 
 /** The first of the sets with the smallest margin once these nodes have stopped. */
 export const weakestOf = (
@@ -58,13 +91,19 @@ export function voterSetsOf(
     const report = reports.get(nodeId);
     return typeof report === 'object' ? report.replicas.map((replica) => ({ nodeId, ...replica })) : [];
   });
-  const setOf = (group: string, voters: readonly string[]): VoterSet => ({
-    group,
-    voters,
-    available: voters.filter(
+  const misses = (id: string, peer: string): boolean => {
+    const report = reports.get(id);
+    return typeof report === 'object' && report.disconnected?.includes(peer) === true;
+  };
+  const setOf = (group: string, voters: readonly string[]): VoterSet => {
+    const available = voters.filter(
       (id) => reports.get(id) === 'unknown' || replicaIn(reports.get(id), group)?.state === 'voting',
-    ),
-  });
+    );
+    const brokenLinks = available.flatMap((a) =>
+      available.filter((b) => a < b && (misses(a, b) || misses(b, a))).map((b): Link => [a, b]),
+    );
+    return { group, voters, available, ...(brokenLinks.length > 0 && { brokenLinks }) };
+  };
   const setsOf = (group: string): readonly VoterSet[] => {
     const members = replicas.filter(
       (one) => one.group === group && ['voting', 'catchingUp', 'unverified'].includes(one.state),

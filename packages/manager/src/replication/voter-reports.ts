@@ -1,6 +1,7 @@
 /**
- * Tells every node which voters have their data and their vote, in each Raft group. A member sends its report to the connected nodes whenever
- * it changes, so an idle cluster sends none, and `survives()` and `healthCheck()` need no request. A report counts while its node is connected.
+ * Tells every node which voters have their data and their vote, in each Raft group, and which of them are connected.
+ * A member sends its report to the connected nodes whenever it changes, so an idle cluster sends none,
+ * and `survives()` and `healthCheck()` need no request. A report counts while its node is connected.
  */
 import type { ClusterError, TimerHandle } from '@cluster/core';
 import { isPause } from '../base/disk-problem.ts';
@@ -18,7 +19,7 @@ import { dataGroup, shardsIn } from './durable-state.ts';
 import {
   dataGroupName,
   groupName,
-  marginOf,
+  majorityOf,
   type PeerReport,
   type VoterSet,
   voterSetsOf,
@@ -48,6 +49,8 @@ export interface VoterReportsOptions {
 export const leaderlessMsMax = 3000;
 /** Raft has no event for some changes, such as the end of catching up. A settled node does not poll. */
 const pollMs = { changing: 50, unsettled: 1000 };
+/** A third of the transport's default `idleCloseMs`. */
+const pingEveryMsMax = 100_000;
 const requestOptions = { timeoutMs: 1000, failFast: true, priority: 'High' } as const;
 const noMembers = { voters: [], outgoing: [], staging: [], index: 0 };
 
@@ -60,10 +63,21 @@ function stateOf(nodeId: string, status: LogStatus, isCaughtUp: boolean): Replic
   return isCaughtUp && isLogIncomplete !== true ? 'voting' : 'catchingUp';
 }
 
+/** The form that releases before 0.6 know. */
+const basicReport = ({ boot, sequence, hasLeader, replicas }: VoterReport): VoterReport => ({
+  boot,
+  sequence,
+  hasLeader,
+  replicas,
+});
+
 export class VoterReports {
   readonly #options: VoterReportsOptions;
   readonly #received = new Map<string, PeerReport>();
   readonly #heard = new Set<string>();
+  /** The connected peers that do not know the extended report. */
+  readonly #older = new Set<string>();
+  readonly #lostAtMs = new Map<string, number>();
   /** The sequence of the last report that each peer has acknowledged. */
   readonly #sent = new Map<string, number>();
   readonly #inFlight = new Map<string, Promise<void>>();
@@ -76,6 +90,7 @@ export class VoterReports {
   readonly #watched = new WeakSet<LogComponent>();
   readonly #failures = new WeakMap<LogComponent, ClusterError>();
   #timer: { readonly handle: TimerHandle; readonly atMs: number } | null = null;
+  #pingTimer: TimerHandle | null = null;
   #isStopped = false;
 
   constructor(options: VoterReportsOptions) {
@@ -86,14 +101,21 @@ export class VoterReports {
       sequence: 0,
       hasLeader: false,
       replicas: [],
+      disconnected: [],
+      leaderless: [],
     };
     handleControl(messenger, controlMessages.voterReport, (report, { from }) => {
+      this.#receive(from, report);
+      return basicReport(this.own);
+    });
+    handleControl(messenger, controlMessages.extendedVoterReport, (report, { from }) => {
       this.#receive(from, report);
       return this.own;
     });
     messenger.onPeer(({ up, peer }) => {
       if (!up && messenger.isConnected(peer)) return;
-      if (!up) this.#received.delete(peer);
+      if (!up && this.#received.delete(peer)) this.#lostAtMs.set(peer, options.context.clock.nowMs());
+      this.#older.delete(peer);
       this.#sent.delete(peer);
       this.#soon();
     });
@@ -104,22 +126,46 @@ export class VoterReports {
     options.context.diskProblems?.onChange(() => this.#soon());
     this.#watchLogs();
     this.#soon();
+    this.#keepConnectionsOpen();
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.handle.cancel();
+    this.#pingTimer?.cancel();
+  }
+
+  #otherVoters(replicas: readonly Replica[]): readonly string[] {
+    const all = new Set(
+      replicas.flatMap(({ voters, outgoing, staging }) => [...voters, ...outgoing, ...staging]),
+    );
+    return [...all].filter((id) => id !== this.#options.context.nodeId);
+  }
+
+  /** Followers send each other nothing. If their connection were closed as idle, only the next election would notice a broken link. */
+  #keepConnectionsOpen(): void {
+    const { context, messenger } = this.#options;
+    const idleCloseMs = Number(context.config.messaging['idleCloseMs']) || Infinity;
+    this.#pingTimer = context.clock.setTimer(Math.min(pingEveryMsMax, idleCloseMs / 3), () => {
+      for (const peer of this.#otherVoters(this.#own.replicas))
+        if (messenger.isConnected(peer)) messenger.ping(peer, {}).catch(() => undefined);
+      this.#keepConnectionsOpen();
+    });
   }
 
   #forgetDeparted(): void {
     const { knownVoters, membership } = this.#options;
     const known = new Set([...knownVoters.all(), ...membership.members().map(({ id }) => id)]);
     for (const id of this.#heard) if (!known.has(id)) this.#heard.delete(id);
+    for (const id of this.#lostAtMs.keys()) if (!known.has(id)) this.#lostAtMs.delete(id);
   }
 
   /** The current report of this node. */
   get own(): VoterReport {
-    const next = { ...this.#own, hasLeader: this.#hasLeader(), replicas: this.#replicas() };
+    const hasLeader = this.#hasLeader();
+    const { replicas, leaderless } = this.#replicas();
+    const disconnected = this.#otherVoters(replicas).filter((id) => !this.#options.messenger.isConnected(id));
+    const next = { ...this.#own, hasLeader, replicas, disconnected, leaderless };
     if (JSON.stringify(next) === JSON.stringify(this.#own)) return this.#own;
     this.#hasBeenMember ||= next.replicas.some(({ state }) => state !== 'none');
     this.#own = { ...next, sequence: next.sequence + 1 };
@@ -140,6 +186,11 @@ export class VoterReports {
   /** Whether this process has ever had the report of a voter, although it may have lost the connection since. */
   get hasHeardVoter(): boolean {
     return this.#options.knownVoters.all().some((id) => this.#heard.has(id));
+  }
+
+  /** The time since the connection to a reporting node was last lost; infinite if it never was. */
+  lostMsAgo(nodeId: string): number {
+    return this.#options.context.clock.nowMs() - (this.#lostAtMs.get(nodeId) ?? -Infinity);
   }
 
   /** @param isAssumed whether to count a node as healthy that has sent no report. */
@@ -165,7 +216,7 @@ export class VoterReports {
   get isControlStoreStranded(): boolean {
     return (
       this.failures.has('records') &&
-      this.voterSets().some((set) => set.group === 'records' && marginOf(set) < 0)
+      this.voterSets().some((set) => set.group === 'records' && set.available.length < majorityOf(set))
     );
   }
 
@@ -188,17 +239,21 @@ export class VoterReports {
     return leaderId === null ? (data.freshness.leaderlessMs ?? 0) <= leaderlessMsMax : isCutOff !== true;
   }
 
-  #replicas(): Replica[] {
+  #replicas(): Pick<VoterReport, 'replicas' | 'leaderless'> {
     const { context, coordination, logs, quorum, replicas } = this.#options;
     const data = logs.get(dataGroup)?.status();
-    if (data === undefined) return [];
-    if (replicas.failure !== null) return [{ group: dataGroupName, state: 'failed', ...noMembers }];
+    const leaderless: string[] = [];
+    if (data === undefined) return { replicas: [], leaderless };
+    if (replicas.failure !== null)
+      return { replicas: [{ group: dataGroupName, state: 'failed', ...noMembers }], leaderless };
     // A node that waits for its disk cannot make up a majority.
     const isPaused = context.diskProblems?.current.some(isPause) === true;
     const of = (group: string, status: LogStatus, isCaughtUp = true): Replica => {
       const state = stateOf(context.nodeId, status, isCaughtUp && !isPaused);
       const { voters, outgoing = [], staging = [], membersIndex: index } = status;
       const members = { voters: [...voters], outgoing: [...outgoing], staging: [...staging], index };
+      if (group !== dataGroupName && state !== 'none' && status.lastIndex > 0 && status.leaderId === null)
+        leaderless.push(group);
       return { group, state, ...(state === 'none' ? noMembers : members) };
     };
     const all = Array.from(logs, ([group, one]): Replica => {
@@ -214,6 +269,11 @@ export class VoterReports {
       data.membersIndex > 0 ? coordination?.logStatus() : (coordination?.log()?.status() ?? undefined);
     if (controlStore === null) all.push({ group: 'records', state: 'none', ...noMembers });
     else if (controlStore !== undefined) all.push(of('records', controlStore));
+    else if (data.standing === 'voter' && this.#peerLacksControlLeader()) {
+      // A deleted replica looks like one that was never used, until a peer recognizes it.
+      const status = coordination?.logStatus();
+      if (status?.admission === 'waiting') all.push(of('records', status));
+    }
     if (quorum?.log !== undefined) all.push(of('quorum', quorum.log.status()));
     const { failures } = this;
     const failed = Array.from(failures.keys(), (group): Replica => ({
@@ -221,7 +281,14 @@ export class VoterReports {
       state: 'failed',
       ...noMembers,
     }));
-    return [...all.filter(({ group }) => !failures.has(group)), ...failed];
+    return { replicas: [...all.filter(({ group }) => !failures.has(group)), ...failed], leaderless };
+  }
+
+  #peerLacksControlLeader(): boolean {
+    return this.#options.knownVoters.all().some((id) => {
+      const report = this.#received.get(id);
+      return typeof report === 'object' && report.leaderless?.includes('records') === true;
+    });
   }
 
   #receive(from: string, report: VoterReport): void {
@@ -278,7 +345,7 @@ export class VoterReports {
         (state === 'catchingUp' || outgoing.length > 0 || voters.join() !== data?.voters.join()),
     );
     const isLeaderless = own.hasLeader && replicas.data?.log.status().leaderId === null;
-    if (isChanging || isLeaderless)
+    if (isChanging || isLeaderless || this.#peerLacksControlLeader())
       this.#pollAfter(isChanging && own.hasLeader ? pollMs.changing : pollMs.unsettled);
   }
 
@@ -295,13 +362,28 @@ export class VoterReports {
     }
   }
 
-  async #exchange(peer: string, own: VoterReport): Promise<void> {
+  async #request(peer: string, own: VoterReport): Promise<VoterReport> {
     const { messenger } = this.#options;
+    if (!this.#older.has(peer)) {
+      try {
+        return await requestControl(
+          messenger,
+          peer,
+          controlMessages.extendedVoterReport,
+          own,
+          requestOptions,
+        );
+      } catch (error) {
+        if (!isUnknownType(error)) throw error;
+        this.#older.add(peer);
+      }
+    }
+    return requestControl(messenger, peer, controlMessages.voterReport, basicReport(own), requestOptions);
+  }
+
+  async #exchange(peer: string, own: VoterReport): Promise<void> {
     try {
-      this.#receive(
-        peer,
-        await requestControl(messenger, peer, controlMessages.voterReport, own, requestOptions),
-      );
+      this.#receive(peer, await this.#request(peer, own));
       this.#sent.set(peer, own.sequence);
     } catch (error) {
       // A node before 0.5 responds in the same way while it opens its Raft logs.

@@ -1,5 +1,5 @@
 /** Automatic voter management at a node with `voters: { expect }`: binds the engine to gossip and to the data group. */
-import { complete, describeError } from '@cluster/core';
+import { type CallOptions, complete, describeError } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { tagNames } from '../membership/node-info.ts';
@@ -35,10 +35,15 @@ const silentMsMin = 5000;
 const demotionMs = 5000;
 const call = { timeoutMs: 2000, failFast: true };
 
-const isManaged = (member?: MemberView): boolean => member?.tags[tagNames.expectedVoters] !== undefined;
+export const isManaged = (member?: MemberView): boolean =>
+  member?.tags[tagNames.expectedVoters] !== undefined;
 
-const isEligible = (messenger: MessengerComponent, nodeId: string): Promise<boolean> =>
-  requestControl(messenger, nodeId, controlMessages.autopilot, false, call);
+export const isEligible = (
+  messenger: MessengerComponent,
+  nodeId: string,
+  options: CallOptions = {},
+): Promise<boolean> =>
+  requestControl(messenger, nodeId, controlMessages.autopilot, false, { ...call, ...options });
 
 const placeOf = (member?: MemberView): Pick<Server, 'datacenter' | 'rack'> => ({
   datacenter: member?.tags[tagNames.datacenter] ?? '',
@@ -113,6 +118,11 @@ export class Autopilot {
       const isSpare = replicas.openLog !== null && replicas.data === null;
       return isOpen() && isSpare && !this.#isWithdrawn;
     });
+  }
+
+  /** An operator has removed this node, so it is not promoted before its next start. */
+  get isWithdrawn(): boolean {
+    return this.#isWithdrawn;
   }
 
   /** Call it at the start and when the Raft group has changed. */

@@ -42,26 +42,38 @@ export const statusCommand: MakeCommand = ({ out }, done) =>
       done(status.nodes.find(({ id }) => id === status.nodeId)?.health?.ready === true ? 0 : 1);
     });
 
-const dayMs = 86_400;
+const daySeconds = 86_400;
+/** A certificate without an expiry date, such as a development one, is valid until the year 9999 (RFC 5280, 4.1.2.5). */
+const foreverDays = 365_000;
+
+function expiryText(seconds: number | null): string {
+  if (seconds === null) return '';
+  if (seconds < 0) return 'EXPIRED';
+  const days = Math.floor(seconds / daySeconds);
+  if (days > foreverDays) return 'no expiry';
+  return days > 1 ? `${days} days` : days === 1 ? '1 day' : '<1 day';
+}
+
+function roleText({ votes, isSpare, health }: NodeStatus): string {
+  if (health?.role === 'leader') return 'leader';
+  if (votes) return 'voter';
+  if (health?.role === 'learner') return 'learner';
+  return isSpare === true ? 'spare' : 'gateway';
+}
 
 export function statusText({ nodeId, nodes, survives }: ClusterStatus): string {
-  const rows = nodes.map(({ id, addr, state, votes, health }) => [
-    id === nodeId ? `${id} *` : id,
-    state.toLowerCase(),
-    health?.role === 'leader'
-      ? 'leader'
-      : votes
-        ? 'voter'
-        : health?.role === 'learner'
-          ? 'learner'
-          : 'gateway',
-    health === null ? '?' : health.ready ? 'yes' : 'NO',
-    health === null ? '' : String(health.appliedIndex),
-    typeof health?.certificateExpiresSeconds === 'number'
-      ? `${Math.floor(health.certificateExpiresSeconds / dayMs)} days`
-      : '',
-    addr,
-  ]);
+  const rows = nodes.map((node) => {
+    const { id, addr, state, health } = node;
+    return [
+      id === nodeId ? `${id} *` : id,
+      state.toLowerCase(),
+      roleText(node),
+      health === null ? '?' : health.ready ? 'yes' : 'NO',
+      health === null ? '' : String(health.appliedIndex),
+      expiryText(health?.certificateExpiresSeconds ?? null),
+      addr,
+    ];
+  });
   const head = ['node', 'state', 'role', 'ready', 'applied', 'certificate', 'address'];
   return [
     table(head, rows),
@@ -106,7 +118,7 @@ function problems({ id, state, votes, health }: NodeStatus, hasMajority: boolean
   if (health !== null) return health.reasons.map((reason) => line`${id}: ${reason}`);
   if (state === 'Alive') return [line`${id}: no response`];
   const advice = hasMajority ? ` If it is permanently lost: cluster remove ${id}` : '';
-  return votes ? [line`voter ${id} is down.${advice}`] : [];
+  return votes ? [line`voter ${id} is unreachable.${advice}`] : [];
 }
 
 const pollMs = 500;
