@@ -15,6 +15,7 @@ export {
 } from './call-rules.ts';
 export { CallbackList } from './callback-list.ts';
 export type { CheckpointOf } from './checkpoint.ts';
+export { chunkSource, type ChunkSource, readChunks, rechunk } from './chunk-source.ts';
 export { loggerWithoutCredentials, metricsWithoutCredentials, withoutCredentials } from './credentials.ts';
 export {
   clientRulesSchema,

@@ -44,6 +44,11 @@ export const managerErrors = {
       'The node has left anyway: call stop(). Increase leaveTimeoutMs, and the grace period of the supervisor, such as terminationGracePeriodSeconds.',
     retry: 'useless',
   },
+  MANAGER_CONFORMANCE_FAILED: {
+    fault: 'caller',
+    advice: 'Fix the state machine or its fixture. The conformance guide lists the usual cause for each rule.',
+    retry: 'useless',
+  },
   MANAGER_JOIN_IN_PROGRESS: {
     fault: 'caller',
     advice: 'Wait for the join in progress, or abort its signal.',
