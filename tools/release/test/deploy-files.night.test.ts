@@ -1,10 +1,11 @@
-// The files in deploy/ under the real programs that read them, in a network namespace that has only loopback.
-// Kubernetes is in conda-forge (kubernetes-server, kubernetes-client, etcd), and Prometheus with promtool in Debian.
-import { generateKeyPairSync } from 'node:crypto';
+// The files in deploy/ under the real programs that read them, in network namespaces.
+// Kubernetes is in conda-forge (kubernetes-server, kubernetes-client, etcd, coredns), and Prometheus with promtool in Debian.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { run } from '../src/run.ts';
 import { clusterCommand, commandPackages, Processes } from './command-processes.ts';
@@ -17,100 +18,30 @@ const patiently = { timeout: 180_000, interval: 500 };
 const flags = (values: Readonly<Record<string, string>>): string[] =>
   Object.entries(values).map(([name, value]) => `--${name}=${value}`);
 
-/** An API server and the StatefulSet controller. There is no kubelet, so the test reports the status of pods. @returns kubectl. */
-async function startControlPlane(): Promise<(...args: readonly string[]) => Promise<string>> {
-  const directory = mkdtempSync(join(tmpdir(), 'kubernetes-'));
-  const processes = await inNamespace(directory, { KUBECONFIG: 'config.json' });
-  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-  writeFileSync(join(directory, 'key.pem'), privateKey.export({ type: 'pkcs1', format: 'pem' }));
-  writeFileSync(join(directory, 'tokens.csv'), 'secret,admin,1,"system:masters"\n');
-  const config = {
-    clusters: [
-      {
-        name: 'test',
-        cluster: { server: 'https://127.0.0.1:6443', 'certificate-authority': 'certs/apiserver.crt' },
-      },
-    ],
-    users: [{ name: 'test', user: { token: 'secret' } }],
-    contexts: [{ name: 'test', context: { cluster: 'test', user: 'test', namespace: 'shop' } }],
-    'current-context': 'test',
-  };
-  writeFileSync(join(directory, 'config.json'), JSON.stringify(config));
-  const etcd = 'http://127.0.0.1:2379';
-  processes.start(
-    'etcd',
-    ...flags({
-      'listen-client-urls': etcd,
-      'advertise-client-urls': etcd,
-      'listen-peer-urls': 'http://127.0.0.1:2380',
-    }),
-  );
-  processes.start(
-    'kube-apiserver',
-    ...flags({
-      'etcd-servers': etcd,
-      'bind-address': '127.0.0.1',
-      'advertise-address': '127.0.0.1',
-      'endpoint-reconciler-type': 'none',
-      'cert-dir': 'certs',
-      'service-account-key-file': 'key.pem',
-      'service-account-signing-key-file': 'key.pem',
-      'service-account-issuer': 'https://localhost',
-      'token-auth-file': 'tokens.csv',
-      'service-cluster-ip-range': '10.0.0.0/24',
-    }),
-  );
-  const kubectl = (...args: readonly string[]): Promise<string> => processes.run('kubectl', ...args);
-  await vi.waitFor(() => kubectl('get', '--raw=/readyz'), { ...patiently, interval: 2000 });
-  processes.start(
-    'kube-controller-manager',
-    ...flags({
-      kubeconfig: 'config.json',
-      controllers: 'statefulset,serviceaccount',
-      'leader-elect': 'false',
-      'secure-port': '0',
-    }),
-  );
-  return kubectl;
-}
+const rehearsalMs = 2_400_000;
 
-it('Kubernetes admits the pods as restricted, and updates no second pod while the first is unready', async ({
-  skip,
-}) => {
-  const reason = obstacle('etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl');
-  skip(reason !== '', reason);
-  const kubectl = await startControlPlane();
-  await kubectl('create', 'namespace', 'shop');
-  await kubectl('label', 'namespace', 'shop', 'pod-security.kubernetes.io/enforce=restricted');
-  await kubectl('apply', '--validate=strict', '-f', deployed('kubernetes.yaml'));
-  const expectImages = async (images: string): Promise<void> =>
-    expect(await kubectl('get', 'pods', '-o', 'jsonpath={.items[*].spec.containers[0].image}')).toBe(images);
-  await vi.waitFor(() => expectImages('db:1 db:1 db:1'), patiently);
-  await expect(kubectl('run', 'unrestricted', '--image=db:1')).rejects.toThrow('violates PodSecurity');
-
-  const report = (pod: string, isReady: boolean): Promise<string> => {
-    const conditions = [
-      { type: 'Ready', status: isReady ? 'True' : 'False', lastTransitionTime: '2020-01-01T00:00:00Z' },
+it(
+  'the manifest and its recovery guide pass `pnpm rehearse kubernetes`',
+  async ({ skip }) => {
+    const args = [
+      '--conditions=@cluster/source',
+      '--import=tsx',
+      'tools/cli/src/main.ts',
+      'rehearse',
+      'kubernetes',
     ];
-    return kubectl(
-      'patch',
-      'pod',
-      pod,
-      '--subresource=status',
-      '-p',
-      JSON.stringify({ status: { phase: 'Running', conditions } }),
-    );
-  };
-  for (const pod of ['db-0', 'db-1', 'db-2']) await report(pod, true);
-  await kubectl('set', 'image', 'statefulset/db', 'node=db:2');
-  await vi.waitFor(() => expectImages('db:1 db:1 db:2'), patiently);
-  await report('db-2', false);
-  // Longer than `minReadySeconds`.
-  await sleep(12_000);
-  await expectImages('db:1 db:1 db:2');
-  await report('db-2', true);
-  await vi.waitFor(() => expectImages('db:1 db:2 db:2'), patiently);
-}, 600_000);
+    // On SIGTERM, the rehearsal ends its processes.
+    const rehearsal = spawn(process.execPath, args, {
+      cwd: root,
+      timeout: rehearsalMs,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    const [output] = await Promise.all([text(rehearsal.stdout), once(rehearsal, 'exit')]);
+    skip(output.startsWith('kubernetes: skipped'), output.trim());
+    expect(rehearsal.exitCode === 0 ? 'passed' : output).toBe('passed');
+  },
+  rehearsalMs + 60_000,
+);
 
 it(
   'each query of the dashboard returns data from three nodes',

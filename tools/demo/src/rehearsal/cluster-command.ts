@@ -40,8 +40,12 @@ export class ClusterCommand {
   }
 
   /** Starts a node, whose output goes to the file `<name>.log`. */
-  startNode(name: string, env: Variables, prefix: readonly string[] = []): ChildProcess {
-    const [file, ...words] = [...prefix, ...this.#words, 'node', '--json'];
+  startNode(name: string, env: Variables): ChildProcess {
+    return this.start(name, [...this.#words, 'node', '--json'], env);
+  }
+
+  /** Starts any program in the place of a node. */
+  start(name: string, [file = '', ...words]: readonly string[], env: Variables = {}): ChildProcess {
     const child = spawn(file, words, {
       cwd: this.#folder,
       env: { ...process.env, HOME: this.#folder, ...env },

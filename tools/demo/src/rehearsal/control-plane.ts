@@ -5,6 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { kubectlWithExec } from './container.ts';
 
 const run = promisify(execFile);
 const api = 'https://127.0.0.1:6443';
@@ -46,6 +47,7 @@ export class ControlPlane {
       '--etcd-servers=http://127.0.0.1:2379',
       '--bind-address=127.0.0.1',
       '--advertise-address=127.0.0.1',
+      '--endpoint-reconciler-type=none',
       '--cert-dir=api-certs',
       '--service-account-key-file=service.key',
       '--service-account-signing-key-file=service.key',
@@ -72,6 +74,13 @@ export class ControlPlane {
   async kubectl(...args: readonly string[]): Promise<string> {
     return (await run('kubectl', [`--kubeconfig=${this.#kubeconfig}`, ...args], { maxBuffer: 2 ** 24 }))
       .stdout;
+  }
+
+  /** Runs an operator's commands in bash, up to the first error. @returns what they print. */
+  async shell(...commands: readonly string[]): Promise<string> {
+    const env = { ...process.env, HOME: this.#folder, KUBECONFIG: this.#kubeconfig };
+    const script = [kubectlWithExec, ...commands].join('\n');
+    return (await run('bash', ['-ec', script], { cwd: this.#folder, env, timeout: 900_000 })).stdout;
   }
 
   /** Calls the API as a kubelet does. */

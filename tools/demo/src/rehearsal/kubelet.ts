@@ -1,14 +1,12 @@
 /**
- * Emulates the kubelet: runs the pods that the Kubernetes controllers request. Each is a `cluster node` process in its own network
- * namespace, with the environment variables, probes and timings of its pod, and a new address after each start.
+ * Emulates the kubelet: runs the pods that the Kubernetes controllers request. Each is a process in an emulated
+ * container, with the environment variables, probes and timings of its pod, and a new address after each start.
  */
 import type { ChildProcess } from 'node:child_process';
-import { rmSync } from 'node:fs';
-import { mkdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { inNamespace, ip, namespaceName, removeNamespace } from '@cluster/nemesis';
 import { type ClusterCommand, terminate, type Variables } from './cluster-command.ts';
+import { createContainer } from './container.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { isOk, isRunning, type Presence } from './presence.ts';
 
@@ -22,16 +20,19 @@ interface PodObject {
   readonly metadata: { readonly name: string; readonly uid: string; readonly deletionTimestamp?: string };
   readonly spec: {
     readonly terminationGracePeriodSeconds: number;
+    readonly securityContext: { readonly runAsUser: number };
     readonly containers: readonly [
       {
+        readonly image: string;
+        readonly command?: readonly string[];
         readonly env: readonly {
           readonly name: string;
           readonly value?: string;
           readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
         }[];
-        readonly startupProbe: Probe;
-        readonly livenessProbe: Probe;
-        readonly readinessProbe: Probe;
+        readonly startupProbe?: Probe;
+        readonly livenessProbe?: Probe;
+        readonly readinessProbe?: Probe;
       },
     ];
   };
@@ -41,6 +42,9 @@ export interface KubeletParts {
   readonly command: ClusterCommand;
   readonly control: ControlPlane;
   readonly folder: string;
+  readonly checkout: string;
+  /** The images that can be pulled. A pod with another one waits. */
+  readonly images: ReadonlySet<string>;
   readonly presence: Presence;
   readonly say: (line: string) => void;
 }
@@ -88,18 +92,11 @@ export class Kubelet {
 
   /** Safe in an exit handler. */
   remove(): void {
-    for (const name of this.#pods.keys()) removeNetwork(name);
+    for (const name of this.#pods.keys()) removeNamespace(networkOf(name));
   }
 }
 
 const networkOf = (pod: string): string => namespaceName('rehearsal', pod);
-/** `ip netns exec` shows it to the program as /etc/resolv.conf. */
-const dnsOf = (pod: string): string => join('/etc/netns', networkOf(pod));
-
-function removeNetwork(pod: string): void {
-  removeNamespace(networkOf(pod));
-  rmSync(dnsOf(pod), { recursive: true, force: true });
-}
 
 class Pod {
   readonly uid: string;
@@ -126,9 +123,19 @@ class Pod {
 
   /** Until it is deleted. */
   async run(): Promise<void> {
-    const { command, control, presence, say } = this.#parts;
+    const { checkout, command, control, folder, images, presence, say } = this.#parts;
     const name = this.#name;
+    const [{ image, command: entrypoint = ['cluster', 'node', '--json'] }] = this.#spec.containers;
     await this.#connect();
+    const container = await createContainer({
+      folder,
+      checkout,
+      pod: name,
+      network: inNamespace(networkOf(name)),
+      nameserver: hub,
+      userId: this.#spec.securityContext.runAsUser,
+      variables: this.#variables(),
+    });
     // Binds the pod, as the scheduler does. The API deletes an unscheduled pod immediately.
     const target = { apiVersion: 'v1', kind: 'Node', name: 'here' };
     await control.pods(`/${name}/binding`, 'POST', {
@@ -139,8 +146,9 @@ class Pod {
     });
     // From now on, DNS has its address.
     await this.#report(false);
+    while (!this.#isDeleted && !images.has(image)) await pause(lookEveryMs);
     while (!this.#isDeleted) {
-      const node = command.startNode(name, this.#variables(), inNamespace(networkOf(name)));
+      const node = command.start(name, [container, ...entrypoint]);
       this.#node = node;
       const ended = new Promise<string>((resolve) =>
         node.once('exit', (code, signal) => resolve(signal ?? `exit code ${String(code)}`)),
@@ -155,7 +163,7 @@ class Pod {
       await this.#held;
       await pause(restartMs);
     }
-    removeNetwork(name);
+    removeNamespace(networkOf(name));
     await control.pods(`/${name}`, 'DELETE', { gracePeriodSeconds: 0, preconditions: { uid: this.uid } });
   }
 
@@ -164,7 +172,7 @@ class Pod {
     if (this.#isDeleted) return;
     this.#isDeleted = true;
     this.#parts.say(`${this.#name} is told to end`);
-    void terminate(this.#node as ChildProcess, 1000 * this.#spec.terminationGracePeriodSeconds);
+    if (this.#node !== null) void terminate(this.#node, 1000 * this.#spec.terminationGracePeriodSeconds);
   }
 
   /** As if its program crashed at each start. */
@@ -178,11 +186,6 @@ class Pod {
     const network = networkOf(name);
     // The last port of this pod may still be there.
     const port = `port-${this.uid.slice(0, 8)}`;
-    await mkdir(dnsOf(name), { recursive: true });
-    await writeFile(
-      join(dnsOf(name), 'resolv.conf'),
-      `nameserver ${hub}\nsearch shop.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n`,
-    );
     await ip(`netns add ${network}`);
     await ip(`-n ${network} link set lo up`);
     await ip(`link add ${port} type veth peer name eth0 netns ${network}`);
@@ -191,20 +194,25 @@ class Pod {
     await ip(`-n ${network} link set eth0 up`);
   }
 
-  /** The pod's environment variables; its volumes are local directories. */
+  /** The pod's environment variables. */
   #variables(): Variables {
     const fields: Variables = { 'metadata.name': this.#name, 'status.podIP': this.address };
     const variables: Record<string, string> = {};
     for (const { name, value = '', valueFrom } of this.#spec.containers[0].env)
-      variables[name] = (fields[valueFrom?.fieldRef.fieldPath ?? ''] ?? value)
-        .replaceAll(/\$\((\w+)\)/g, (_, other: string) => variables[other] ?? '')
-        .replace(/^\/data$/, dataOf(this.#name))
-        .replace(/^\/certs\//, 'certs/');
+      variables[name] = (fields[valueFrom?.fieldRef.fieldPath ?? ''] ?? value).replaceAll(
+        /\$\((\w+)\)/g,
+        (_, other: string) => variables[other] ?? '',
+      );
     return variables;
   }
 
   async #probe(node: ChildProcess): Promise<void> {
     const { startupProbe, livenessProbe, readinessProbe } = this.#spec.containers[0];
+    if (!startupProbe || !livenessProbe || !readinessProbe) {
+      // A probe that remains would fail in a pod without a node.
+      if (!startupProbe && !livenessProbe && !readinessProbe) await this.#report(true);
+      return;
+    }
     const url = this.#url;
     while (isRunning(node) && !(await isOk(url, startupProbe.httpGet.path)))
       await pause(1000 * startupProbe.periodSeconds);
@@ -241,5 +249,3 @@ class Pod {
     await this.#parts.control.pods(`/${this.#name}/status`, 'PATCH', change);
   }
 }
-
-export const dataOf = (pod: string): string => `${pod}-data`;

@@ -18,8 +18,8 @@ interface Known {
   readonly run: (rehearsal: Rehearsal) => Promise<readonly string[]>;
 }
 
-const inDeploy = (name: string): string =>
-  fileURLToPath(new URL(`../../../../deploy/${name}`, import.meta.url));
+const checkout = fileURLToPath(new URL('../../../..', import.meta.url));
+const inDeploy = (name: string): string => join(checkout, 'deploy', name);
 
 const rehearsals: Readonly<Record<string, Known>> = {
   restart: { needs: [], run: rehearseRestart },
@@ -28,7 +28,17 @@ const rehearsals: Readonly<Record<string, Known>> = {
     run: (rehearsal) => rehearsePrometheus(rehearsal, inDeploy('alerts.yaml'), inDeploy('dashboard.json')),
   },
   kubernetes: {
-    needs: ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl', 'coredns', 'openssl', 'nsenter'],
+    needs: [
+      'etcd',
+      'kube-apiserver',
+      'kube-controller-manager',
+      'kubectl',
+      'coredns',
+      'openssl',
+      'nsenter',
+      'unshare',
+      'chroot',
+    ],
     run: inNetworkOfPods,
   },
 };
@@ -77,13 +87,9 @@ async function inNetworkOfPods({ folder }: Rehearsal): Promise<readonly string[]
   await ip(`-n ${network} link set br0 up`);
   await ip(`-n ${network} address add ${hub}/16 dev br0`);
   const program = join(folder, 'programs/kubernetes.mjs');
-  const enter = [
-    `--net=/run/netns/${network}`,
-    process.execPath,
-    program,
-    folder,
-    inDeploy('kubernetes.yaml'),
-  ];
-  const [code] = (await once(spawn('nsenter', enter, { stdio: 'inherit' }), 'exit')) as [number | null];
+  const enter = [`--net=/run/netns/${network}`, process.execPath, program, folder, checkout];
+  const child = spawn('nsenter', enter, { stdio: 'inherit' });
+  process.on('exit', () => child.kill());
+  const [code] = (await once(child, 'exit')) as [number | null];
   return code === 0 ? [] : ['see above'];
 }
