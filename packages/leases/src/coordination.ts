@@ -52,6 +52,8 @@ export interface CoordinationOptions {
   /** Returns a unique ID of 8 to 16 characters from a-z and 0-9. */
   readonly randomId: () => string;
   readonly controlStore: ControlStore;
+  /** Reload a store that is at an older revision than this node has seen. Default: reject it with `MANAGER_RECORDS_RESTORED`. */
+  readonly followsRollback?: boolean;
   readonly ask: Ask;
   /** This node's replica of the control store. Null if it has none, or if the store is etcd. */
   readonly replica: () => LogStore | null;
@@ -106,13 +108,18 @@ export class Coordination {
     const options = { ...given, logger: guardedLogger(given.logger), onBug };
     this.#options = options;
     const { clock, logger, nodeId } = options;
-    const controlStore = new RestoreGuard(options.controlStore, (isExpected) => this.#forget(isExpected));
+    const controlStore = new RestoreGuard(
+      options.controlStore,
+      (isExpected) => this.#forget(isExpected),
+      options.followsRollback,
+    );
     this.controlStore = controlStore;
     this.records = new RecordsView({
       controlStore,
       clock,
       logger,
       onStart: () => this.#begin(),
+      onRolledBack: () => controlStore.rolledBack(),
       onUnreadable: (error) => logger.log('error', error.line),
     });
     const shared = { ...options, controlStore, records: this.records };

@@ -32,6 +32,7 @@ export class TestCluster {
       logger = silentLogger,
       readMs = 0,
       commitMs = 0,
+      followsRollback = false,
     }: {
       reconcilers?: Reconciler[];
       logger?: Logger;
@@ -39,6 +40,7 @@ export class TestCluster {
       readMs?: number;
       /** The same for its commits. */
       commitMs?: number;
+      followsRollback?: boolean;
     } = {},
   ): Coordination {
     const { broken, clock, nodes, cut } = this;
@@ -61,6 +63,7 @@ export class TestCluster {
           return void clock.setTimer(10, () => done({ ok: false, error: failure('CUT', 'unsafe') }));
         target.answer(question, (outcome) => void clock.setTimer(1, () => done(outcome)));
       },
+      followsRollback,
       replica: () => null,
       members: () => [],
       others: () => [...nodes.keys()].filter((other) => other !== name),

@@ -181,6 +181,30 @@ describe('the node lease', () => {
 });
 
 describe('a restored control store', () => {
+  test.each([0, 40])(
+    'a node follows a rollback of a Raft store that has had %i commits since',
+    async (later) => {
+      const made = new TestCluster();
+      const { clock, store } = made;
+      const { lease } = made.add('a', { followsRollback: true });
+      const write = async (times: number): Promise<void> => {
+        for (let i = 0; i < times; i++)
+          store
+            .controlStore()
+            .commit({ if: [], put: [{ key: 'slot/1', value: `${i}` }], remove: [] }, () => undefined);
+        await clock.advance(500);
+      };
+      lease.need({ sessions: true });
+      await write(1);
+      const [old, first] = [store.records.image(), lease.id];
+      await write(20);
+      store.records.install({ ...old, revision: old.revision + later });
+      store.restart();
+      await clock.advance(20_000);
+      expect([lease.isHeld(), lease.id === first]).toEqual([true, false]);
+    },
+  );
+
   test('a store that is older than last seen starts over once an operator has removed all its records', async () => {
     const { clock, nodes, store } = await cluster('a', 'b');
     const ids = (): unknown[] => [...nodes.values()].map(({ lease }) => lease.id);

@@ -46,6 +46,8 @@ export interface MemberStoreOptions {
   readonly ask: Ask;
   /** Other nodes that may have a replica, the most likely ones first. */
   readonly members: () => readonly string[];
+  /** A watch ends with `reset` when no replica responds. They may all return with older data, which only a read reveals. */
+  readonly resetsWatches?: boolean;
 }
 
 /** Allowance for the round trip to another node, added to the time that the node itself may take. */
@@ -112,7 +114,10 @@ export class MemberStore implements ControlStore {
       this.#request({ type: 'watch', revision: at, waitMs: pollMs }, pollMs + roundTripMs, (outcome) => {
         if (isCancelled()) return;
         if (!outcome.ok) {
-          timer = clock.setTimer(pauseMs, poll);
+          timer = clock.setTimer(
+            pauseMs,
+            this.#options.resetsWatches === true ? () => deliver({ type: 'reset' }) : poll,
+          );
           return;
         }
         if (outcome.value !== null) deliver(outcome.value);

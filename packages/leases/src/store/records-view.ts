@@ -38,6 +38,8 @@ export interface RecordsViewOptions {
   readonly logger?: Logger | undefined;
   /** Called once, when a part of this node needs the control store. */
   readonly onStart?: () => void;
+  /** Called when a full read shows an older version of a record than the view has. */
+  readonly onRolledBack?: () => void;
   /** The view treats an unreadable record as absent. The conditions of commits still keep the record from being overwritten. */
   readonly onUnreadable: (error: ClusterError) => void;
 }
@@ -58,6 +60,8 @@ export class RecordsView {
   #isStopped = false;
   /** Number of the latest read, to recognize responses to earlier reads. */
   #attempt = 0;
+  /** How often the store was replaced. Revisions are comparable only while it stays the same. @internal */
+  restarts = 0;
 
   constructor(options: RecordsViewOptions) {
     this.#options = options;
@@ -94,6 +98,7 @@ export class RecordsView {
   /** The control store has been replaced: re-reads all records. */
   restart(): void {
     if (!this.#isStarted || this.#isStopped) return;
+    this.restarts++;
     this.#revision = 0;
     this.#isKnown = false;
     for (const [key, entry] of this.#entries) this.#entries.set(key, { ...entry, revision: -1 });
@@ -159,6 +164,10 @@ export class RecordsView {
       }
       const { revision, entries } = outcome.value;
       const before = this.#entries;
+      // The revision of the whole store may have caught up since a rollback.
+      if (entries.some((entry) => entry.revision < (before.get(entry.key)?.revision ?? 0)))
+        this.#options.onRolledBack?.();
+      if (isOutdated()) return;
       this.#entries = new Map(entries.map((entry) => [entry.key, entry]));
       const removed = new Set([...before.keys()].filter((key) => !this.#entries.has(key)));
       const changed = new Set<string>([claimRecord.prefix, ...removed]);

@@ -7,6 +7,9 @@
  *
  * An etcd can be restored with a higher revision than before. There the commit count reveals the restore, since it comes from the
  * backup.
+ *
+ * A store in the cluster's own Raft group goes back when cold copies of the voters are put back. They have all restarted and accept it, so
+ * a node that has kept running follows them, and treats the rollback as a new history.
  */
 import type { ClusterError, Done, Outcome } from '@cluster/core';
 import { leasesError } from '../errors.ts';
@@ -22,6 +25,7 @@ interface Progress {
 export class RestoreGuard implements ControlStore {
   readonly #store: ControlStore;
   readonly #onNewHistory: (isExpected: boolean) => void;
+  readonly #followsRollback: boolean;
   /** The highest numbers that this node has seen. */
   #seen: Required<Progress> = { revision: 0, commits: 0 };
   /** ID of the history, from the first read, commit or watch event that showed it. Null: none yet. */
@@ -38,8 +42,10 @@ export class RestoreGuard implements ControlStore {
   /**
    * @param onNewHistory called when the control store has been replaced, which invalidates everything known about it. `isExpected`:
    * this node has joined a cluster. Otherwise an operator has reinitialized the store.
+   * @param followsRollback a store at an older revision begins a new history, and is not rejected.
    */
-  constructor(store: ControlStore, onNewHistory: (isExpected: boolean) => void) {
+  constructor(store: ControlStore, onNewHistory: (isExpected: boolean) => void, followsRollback = false) {
+    this.#followsRollback = followsRollback;
     this.#store = store;
     this.#onNewHistory = onNewHistory;
   }
@@ -71,8 +77,8 @@ export class RestoreGuard implements ControlStore {
       if (historyWhenAsked !== this.#historyNumber) return done({ ok: false, error: replaced() });
       // Only a read shows whether a new history has begun. Until then the response cannot be trusted.
       if (outcome.ok && isBefore(outcome.value, seen)) {
-        this.#isRestored = true;
-        return done({ ok: false, error: restored() });
+        this.rolledBack();
+        return done({ ok: false, error: this.#followsRollback ? replaced() : restored() });
       }
       if (outcome.ok) this.#note(outcome.value);
       if (outcome.ok && outcome.value.committed) this.#id ??= historyIdIn(commit.put);
@@ -111,6 +117,12 @@ export class RestoreGuard implements ControlStore {
     this.#beginHistory(true);
   }
 
+  /** The store lacks changes that this node has seen. @internal */
+  rolledBack(): void {
+    if (this.#followsRollback) this.#beginHistory(false);
+    else this.#isRestored = true;
+  }
+
   #beginHistory(isExpected: boolean): void {
     this.#historyNumber++;
     this.#id = null;
@@ -121,7 +133,7 @@ export class RestoreGuard implements ControlStore {
 
   #accepts(id: string | null, found: Progress, seen: Progress): boolean {
     if (this.#id !== null && id !== this.#id) this.#beginHistory(false);
-    else if (isBefore(found, seen)) this.#isRestored = true;
+    else if (isBefore(found, seen)) this.rolledBack();
     if (this.#isRestored) return false;
     this.#id ??= id;
     this.#note(found);

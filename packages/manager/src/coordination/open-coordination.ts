@@ -148,7 +148,10 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     mayServe: () =>
       etcd === undefined ? !isIsolated() && group?.current()?.leader() === nodeId : candidacy.mayServe(),
     onControllerUnable: () => candidacy.controllerIsUnable(),
-    controlStore: etcdStore ?? new MemberStore({ nodeId, clock, timings, ask, members, local: replica }),
+    controlStore:
+      etcdStore ??
+      new MemberStore({ nodeId, clock, timings, ask, members, local: replica, resetsWatches: true }),
+    followsRollback: etcd === undefined,
     onBug: onError,
   });
   const candidacy = new Candidacy({

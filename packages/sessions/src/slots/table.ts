@@ -19,6 +19,7 @@ export class SlotTable {
   readonly #listeners: SlotListener[] = [];
   /** The ID of the control store that the records are from. */
   #storeId: string | undefined;
+  #restarts: number | undefined;
 
   /** @param size number of slots. Only small simulated clusters have another number than 1,024. */
   constructor(size = slotCount) {
@@ -61,12 +62,16 @@ export class SlotTable {
   }
 
   /** Stores the changed records of slots among `keys`. */
-  learnFrom(records: Pick<RecordsView, 'get'>, keys: ReadonlySet<string>): void {
-    // Revisions restart in a control store that replaces another. The view then reports all its records as changed.
+  learnFrom(
+    records: Pick<RecordsView, 'get'> & { readonly restarts?: number },
+    keys: ReadonlySet<string>,
+  ): void {
+    // Revisions restart in a control store that replaces another, or was rolled back. The view then reports all its records as changed.
     const storeId = records.get(formatRecord)?.value.id;
-    if (this.#storeId !== undefined && storeId !== this.#storeId)
+    if (this.#storeId !== undefined && (storeId !== this.#storeId || records.restarts !== this.#restarts))
       this.#slots.length = this.#owners.length = this.#epochs.length = 0;
     this.#storeId = storeId;
+    this.#restarts = records.restarts;
     for (const key of keys) {
       const name = slotRecord.nameOf(key);
       const held = name === null ? undefined : records.get(slotRecord, name);
