@@ -28,6 +28,8 @@ export interface NodeContext {
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
   readonly tracer: Tracer | undefined;
+  /** Returns an ID of up to 24 characters that no other call or process returns. Absent: client sessions are not bound. */
+  readonly uniqueId?: (() => string) | undefined;
   /** Recent event loop utilization, 0 … 1. */
   readonly utilization: () => number;
   /** What waits for disk space or file descriptors. */

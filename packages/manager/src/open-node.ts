@@ -14,7 +14,7 @@ import {
   type Tracer,
 } from '@cluster/core';
 import { HealthMonitor } from '@cluster/health';
-import { coordinationCodecHash } from '@cluster/leases';
+import { coordinationCodecHash, coordinationSettings } from '@cluster/leases';
 import { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from '@cluster/raft';
 import { sessionCodecHash } from '@cluster/sessions';
 import type { SwimConfigInput } from '@cluster/swim';
@@ -44,6 +44,7 @@ import { announceAddresses } from './membership/announce-addresses.ts';
 import type { NodePorts, ProtocolPorts } from './node-ports.ts';
 import { openCoordination } from './coordination/open-coordination.ts';
 import { waitForOldLeases } from './coordination/old-leases.ts';
+import { watchStatelessVoters } from './coordination/stateless-voters.ts';
 import { decodeClaim } from './bootstrap/log-claim.ts';
 import { openLocalLogs } from './bootstrap/open-local-logs.ts';
 import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
@@ -88,7 +89,9 @@ export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environmen
   const { nodeId, config, database = null, shards, participants, logger, metrics, tracer, tracing } = parts;
   const { clock, wallClock } = ports;
   const diskProblems = new DiskProblems(clock, logger, metrics);
+  let ids = 0;
   return {
+    uniqueId: () => `${ports.bootId}.${(ids++).toString(36)}`,
     diskProblems,
     nodeId,
     config,
@@ -242,6 +245,19 @@ async function openNode(
       onError,
     });
     if (coordination !== null) closers.push(() => coordination.stop());
+    if (coordination !== null && coordinationSettings(config.coordination)?.etcd === undefined)
+      watchStatelessVoters({
+        clock,
+        logger,
+        membership,
+        messenger,
+        nodeId,
+        lease: coordination.coordination.lease,
+        voterOf: ({ tags }) => {
+          const claim = decodeClaim(tags[tagNames.log]);
+          return claim?.type === 'kept' ? claim : null;
+        },
+      });
     const revocations =
       coordination &&
       (await openRevocations({

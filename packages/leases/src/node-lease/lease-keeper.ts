@@ -79,8 +79,7 @@ export class LeaseKeeper implements NodeLease {
   #heldUntilMs = -Infinity;
   #heartbeatsSent = 0;
   /**
-   * Number of the last heartbeat that was sent before the two clocks diverged. The send time of such heartbeats is unknown, so they
-   * renew nothing.
+   * Number of the last heartbeat that was sent before the two clocks diverged, or before `suspend()`. Such heartbeats renew nothing.
    */
   #lastDoubtfulHeartbeat = 0;
   /** Waits for the next attempt to take a lease. */
@@ -188,6 +187,18 @@ export class LeaseKeeper implements NodeLease {
     if (this.#id !== null) this.#driver.dispatch({ type: 'ENDED' });
   }
 
+  /** When the last acknowledged heartbeat was sent. @internal */
+  get renewedAtMs(): number {
+    return this.#heldUntilMs - this.#options.timings.ttlMs;
+  }
+
+  /** Stops using the lease until a new heartbeat is acknowledged, because the control store may have lost it. @internal */
+  suspend(): void {
+    if (this.#stopped || this.#id === null) return;
+    this.#voidHeartbeats();
+    this.#driver.dispatch({ type: 'STORE_IN_DOUBT' });
+  }
+
   /** Stops immediately, like a crash. The lease controller expires the lease later. */
   stop(): void {
     this.#stopped = true;
@@ -203,9 +214,13 @@ export class LeaseKeeper implements NodeLease {
   /** Whether the two clocks have diverged since the last call. If so, all earlier confirmations become invalid. */
   #clocksDiffer(): boolean {
     if (!this.#clockWatch.differs()) return false;
+    this.#voidHeartbeats();
+    return true;
+  }
+
+  #voidHeartbeats(): void {
     this.#lastDoubtfulHeartbeat = this.#heartbeatsSent;
     this.#heldUntilMs = -Infinity;
-    return true;
   }
 
   #execute({ type }: NodeLeaseEffect): void {

@@ -12,6 +12,8 @@ export type NodeLeaseEvent =
   | { readonly type: 'EXPIRED' }
   /** The monotonic clock and the wall clock have diverged: the machine was suspended, or one of them jumped. */
   | { readonly type: 'CLOCKS_DIFFER' }
+  /** The control store may have lost its records, and would then not wait for this lease. */
+  | { readonly type: 'STORE_IN_DOUBT' }
   /** The node has handed off what it owned, and releases its lease. */
   | { readonly type: 'RELEASED' }
   /** The control store shows that this lease has ended. */
@@ -44,7 +46,13 @@ export const nodeLeaseMachine = setup({
       description:
         'A heartbeat was acknowledged within the TTL, so the lease cannot have expired. The node may use what it owns.',
       entry: 'tellHeld',
-      on: { EXPIRED: 'lapsed', CLOCKS_DIFFER: 'lapsed', RELEASED: 'ending', ENDED: 'ended' },
+      on: {
+        EXPIRED: 'lapsed',
+        CLOCKS_DIFFER: 'lapsed',
+        STORE_IN_DOUBT: 'lapsed',
+        RELEASED: 'ending',
+        ENDED: 'ended',
+      },
     },
     lapsed: {
       description: 'The lease may have expired. The node does not use it until a heartbeat is acknowledged.',
