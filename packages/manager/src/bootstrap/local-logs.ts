@@ -6,7 +6,7 @@ import { asClusterError, managerError } from '../errors.ts';
 import type { LogPort, LogStatus } from '../replication/ports.ts';
 import type { Admission, NewLog } from './bootstrap-engine.ts';
 import { splitBrain } from './diagnostics.ts';
-import { type Gate, type GateOptions, ReplaceableLog } from './replaceable-log.ts';
+import { type Gate, type GatedCall, type GateOptions, ReplaceableLog } from './replaceable-log.ts';
 import type { LocalLog } from './survey.ts';
 
 export interface LocalLogsOptions {
@@ -164,7 +164,8 @@ export class LocalLogs {
     }
   }
 
-  #mayEnter(call: 'write' | 'changeMembers'): boolean {
+  #mayEnter(call: GatedCall): boolean {
+    if (call === 'read') return !this.isIsolated;
     if (this.#hasContent && this.#admission === 'open') return true;
     this.#refresh();
     if (call === 'changeMembers') return this.#admission === 'open' || this.#admission === 'growing';
@@ -174,10 +175,7 @@ export class LocalLogs {
     return true;
   }
 
-  async #enterLater(
-    call: 'write' | 'changeMembers',
-    { timeoutMs = gateTimeoutMs, signal }: GateOptions,
-  ): Promise<void> {
+  async #enterLater(call: GatedCall, { timeoutMs = gateTimeoutMs, signal }: GateOptions): Promise<void> {
     const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
     do {
       if (this.#admission === 'fenced') throw splitBrain();

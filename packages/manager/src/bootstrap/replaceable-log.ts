@@ -8,9 +8,11 @@ export interface GateOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+export type GatedCall = 'read' | 'write' | 'changeMembers';
+
 export interface Gate {
   /** Resolves when the call may proceed; null if it may proceed now. */
-  enter(call: 'write' | 'changeMembers', options: GateOptions): Promise<void> | null;
+  enter(call: GatedCall, options: GateOptions): Promise<void> | null;
   /** Whether the node must not report a leader. */
   isMasked(): boolean;
   /** Whether the node was removed from the configuration, although its log does not say so. */
@@ -68,6 +70,7 @@ export class ReplaceableLog {
         return current().changeMembers(changes, options);
       },
       sessionOwner: (clientId) => this.#current?.sessionOwner(clientId),
+      admitRead: (options) => gate.enter('read', options),
       barrier: (options) =>
         this.#current?.barrier(options) ?? Promise.resolve().then(() => current().barrier(options)),
       status: () => {

@@ -10,7 +10,7 @@ import { asClusterError, codeOf, managerError, remotePermissionError } from '../
 import type { ClusterMessage } from '../messaging/messages.ts';
 import { dataGroup } from '../replication/durable-state.ts';
 import { areInDifferentHistories } from '../replication/earlier-history.ts';
-import { decodeChange } from './wire.ts';
+import { decodeChange, emptyAnchor, encodeAnchor } from './wire.ts';
 
 /** Options of `changes()`. */
 export interface ChangeOptions {
@@ -29,7 +29,7 @@ export interface ChangeFeedOptions {
   readonly isReplica?: (nodeId: string) => boolean;
   readonly ask: (
     to: string,
-    question: { readonly group: number; readonly fromIndex: number },
+    question: { readonly group: number; readonly fromIndex: number; readonly entries?: Uint8Array[] },
     signal: AbortSignal | undefined,
   ) => Promise<ClusterMessage | undefined>;
   /** Learns of each change before the reader does, so that a query after a change sees it. */
@@ -66,6 +66,8 @@ class ChangeReader {
   readonly #signal: AbortSignal;
   /** Selects the replica: each failure moves on to the next one. */
   #failures = 0;
+  /** Null while the position is the caller's, which may lie in the future. */
+  #anchor: Uint8Array | null = null;
 
   constructor(feed: ChangeFeedOptions, group: number, signal: AbortSignal) {
     this.#feed = feed;
@@ -118,13 +120,18 @@ class ChangeReader {
   async #request(to: string | undefined, fromIndex: number): Promise<Page> {
     if (to === undefined)
       throw managerError('MANAGER_NO_ENDPOINT', 'No replica of the Raft group is connected.');
-    const answer = await this.#feed.ask(to, { group: this.#group, fromIndex }, this.#signal);
+    const entries = this.#anchor === null || fromIndex === 0 ? [] : [this.#anchor];
+    const answer = await this.#feed.ask(to, { group: this.#group, fromIndex, entries }, this.#signal);
     if (answer?.kind !== 'ReplicationLog')
       throw managerError(
         'MANAGER_MESSAGE_REFUSED',
         `${to} responded with ${answer?.kind ?? 'no message'} instead of ReplicationLog.`,
       );
-    return { changes: answer.entries.map(decodeChange), nextIndex: Math.max(fromIndex, answer.fromIndex) };
+    const changes = answer.entries.map(decodeChange);
+    const last = changes.at(-1);
+    if (last !== undefined) this.#anchor = encodeAnchor(last);
+    else if (answer.fromIndex > fromIndex) this.#anchor ??= emptyAnchor;
+    return { changes, nextIndex: Math.max(fromIndex, answer.fromIndex) };
   }
 
   #isWanted(): boolean {
@@ -135,7 +142,7 @@ class ChangeReader {
 const gone = (fromIndex: number, error: unknown): ClusterError =>
   managerError(
     'MANAGER_CHANGES_GONE',
-    `No replica has index ${fromIndex}: log compaction has removed it, or the cluster has been restored since.`,
+    `No replica has index ${fromIndex}: log compaction has removed it, or the cluster has been restored or rebuilt since.`,
     {
       cause: asClusterError(error),
     },

@@ -2,11 +2,11 @@
 import { type Clock, ClusterError } from '@cluster/core';
 import type { LogPort } from '../replication/ports.ts';
 import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
+import { codeOf, managerError } from '../errors.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import { AppliedWatch } from '../replication/applied-watch.ts';
 import { mayBeOfEarlierHistory } from '../replication/earlier-history.ts';
-import { encodeChange } from './wire.ts';
+import { anchorBytes, decodeChange, encodeAnchor, encodeChange } from './wire.ts';
 
 type LogMessage = Extract<ClusterMessageInput, { kind: 'ReplicationLog' }>;
 
@@ -33,12 +33,19 @@ export class ChangeSource {
    * @throws ClusterError `MANAGER_NOT_VOTER`, `RAFT_CHANGES_GONE`
    */
   async answer(
-    { group, fromIndex }: Pick<MessageOf<'ReplicationLog'>, 'group' | 'fromIndex'>,
+    {
+      group,
+      fromIndex,
+      entries = [],
+    }: Pick<MessageOf<'ReplicationLog'>, 'group' | 'fromIndex'> & {
+      readonly entries?: readonly Uint8Array[];
+    },
     signal: AbortSignal | undefined,
   ): Promise<LogMessage> {
     const patience = new Deadline(this.#clock, patienceMs, signal);
     const answer = { kind: 'ReplicationLog', group } as const;
     let next = fromIndex;
+    let anchor = entries.find(({ length }) => length === 0 || length === anchorBytes);
     let hasAwaitedJump = false;
     for (;;) {
       const log = this.#logOf(group);
@@ -61,6 +68,15 @@ export class ChangeSource {
             `Index ${next} is far beyond the Raft log: it is from before a restore, or from a different cluster.`,
           );
       }
+      if (anchor !== undefined) {
+        // A replica has applied everything before this position, so a read barrier covers it.
+        if (next > appliedIndex + 1) await log.barrier({ timeoutMs: patienceMs, signal });
+        if (next > log.status().appliedIndex + 1 || contradicts(log, anchor))
+          throw indexGone(
+            `Index ${next} is from another history: the cluster was rebuilt, or put back from copies.`,
+          );
+        anchor = undefined;
+      }
       const { commands, nextIndex } = log.applied(next);
       next = commands[entriesMax]?.index ?? nextIndex;
       const isOver = patience.leftMs <= 0 || signal?.aborted === true;
@@ -81,6 +97,19 @@ export class ChangeSource {
     const watch = new AppliedWatch(this.#clock, gatherMs, () => this.#logOf(group));
     this.#watches.set(group, watch);
     return watch;
+  }
+}
+
+/** Whether the log has something else than the reader's last change at its index. A compacted entry cannot be compared. */
+function contradicts(log: LogPort, anchor: Uint8Array): boolean {
+  if (anchor.length === 0) return false;
+  try {
+    const { index } = decodeChange(anchor);
+    const [found] = log.applied(index).commands;
+    return found === undefined || encodeAnchor(found).some((byte, at) => byte !== anchor[at]);
+  } catch (error) {
+    if (codeOf(error) === 'RAFT_CHANGES_GONE') return false;
+    throw error;
   }
 }
 

@@ -67,10 +67,10 @@ export class NodeChanges {
           const others = replicas.locate(replicas.databaseOf(group) === null ? dataGroup : group).peers();
           return replicas.serving(group) === null ? others : [nodeId, ...others];
         },
-        ask: (to, { group, fromIndex }, signal) =>
+        ask: (to, { group, fromIndex, entries = [] }, signal) =>
           dispatcher.send(
             to,
-            { kind: 'ReplicationLog', group, fromIndex, term: 0, entries: [] },
+            { kind: 'ReplicationLog', group, fromIndex, term: 0, entries },
             { timeoutMs: 2 * patienceMs, failFast: true, ...(signal === undefined ? {} : { signal }) },
           ),
       },

@@ -135,7 +135,15 @@ export class PortableClient implements AsyncDisposable {
     const deadline = this.#deadline(options);
     const needs =
       consistency === 'read-your-writes' ? this.#own.data.needs(minIndex) : { consistency, minIndex };
-    const read = { sql, params, key, ...needs, priority, sessionId };
+    const read = {
+      sql,
+      params,
+      key,
+      ...needs,
+      priority,
+      sessionId,
+      own: minIndex === 0 ? this.#own.data : undefined,
+    };
     const mayBeRead = session === undefined && idempotencyKey === undefined;
     const result = mayBeRead ? await this.#reads.read(read, local, deadline) : null;
     if (result === null) {
@@ -288,7 +296,7 @@ export class PortableClient implements AsyncDisposable {
         },
         isReplica: (nodeId) => !view.knowsReplicas || view.isReplica(nodeId),
         ask: async (to, question, signal) => {
-          const bytes = codec.encode({ ...question, kind: 'ReplicationLog', term: 0, entries: [] });
+          const bytes = codec.encode({ kind: 'ReplicationLog', term: 0, entries: [], ...question });
           const call = { timeoutMs: 2 * patienceMs, failFast: true, signal };
           const answer = await messenger
             .request(to, messageTypeIds.ReplicationLog, bytes, call)
@@ -353,6 +361,8 @@ function remotePort(parts: ClusterClientParts): RemotePort {
       }
       return codec.decode('QueryResult', answer, 1);
     },
+    openBound: (to, _owner, call) =>
+      requestControl(messenger, to, controlMessages.openBoundSession, null, { ...call, failFast: true }),
     openWriter: (to, _owner, call) =>
       requestControl(messenger, to, controlMessages.openSession, null, { ...call, failFast: true }),
   };

@@ -7,6 +7,7 @@ import type { AsyncContext } from '@cluster/sessions';
 import type { Serve } from './dispatcher.ts';
 import type { ClusterMessage } from './messages.ts';
 import type { PeerContext } from './ports.ts';
+import { type BoundMark, actorOf, markOf } from './session-owner.ts';
 import { identityOf } from './writer-wire.ts';
 
 /** The sender of the query that is being handled. */
@@ -14,6 +15,8 @@ export interface Caller {
   readonly actor: string;
   /** Another node has routed the query here, so it must not be forwarded. */
   readonly isRouted: boolean;
+  /** The session mark of the query. */
+  readonly mark?: BoundMark | undefined;
 }
 
 /** Checks the permissions of a sender. Null: the message is allowed. */
@@ -38,9 +41,15 @@ export class Callers {
     return this.#context?.getStore();
   }
 
+  /** Adds the owner to a session mark that a handler has taken from its query. */
+  withOwner(session: BoundMark): BoundMark {
+    const mark = this.current?.mark;
+    return mark?.clientId === session.clientId ? { ...mark, ...session } : session;
+  }
+
   /** Runs work for a client. */
   during<T>(client: string, work: () => Promise<T>): Promise<T> {
-    const caller = { actor: identityOf('client', client), isRouted: false };
+    const caller = { actor: identityOf('client', client), isRouted: false, mark: this.current?.mark };
     return this.#context === undefined ? work() : this.#context.run(caller, work);
   }
 
@@ -62,8 +71,11 @@ export class Callers {
     if (refusal !== null) return { kind: 'QueryResult', nodeId: this.#nodeId, failure: failureOf(refusal) };
     // Before Node 24, the first use of a context permanently slows down every promise in the process.
     if (isBuiltIn || this.#context === undefined) return handle();
-    const sender = identityOf(context.role, context.from);
-    const actor = context.role === 'node' ? (message.actor ?? sender) : sender;
-    return this.#context.run({ actor, isRouted: message.routed }, handle);
+    const actor = actorOf(message, context);
+    const mark = markOf(message, actor) ?? undefined;
+    // A handler sees plain identities only.
+    if (mark?.owner !== undefined)
+      message.actor = actor === identityOf(context.role, context.from) ? null : actor;
+    return this.#context.run({ actor, isRouted: message.routed, mark }, handle);
   };
 }

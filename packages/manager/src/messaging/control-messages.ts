@@ -305,6 +305,18 @@ export const controlMessages = {
     request: extendedVoterReport,
     response: extendedVoterReport,
   },
+  /** Opens a client session that is bound to the sender's process: `session-owner.ts`. Null: a member does not support that. */
+  openBoundSession: {
+    id: extended(17),
+    from: all,
+    request: sessionOwner,
+    response: json(
+      'bound client session',
+      z.object({ clientId: z.int().min(1), owner: identity }).nullable(),
+    ),
+  },
+  /** Only a node that supports bound client sessions knows this message. */
+  boundSessionSupport: { id: extended(18), from: nodes, request: empty, response: empty },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

@@ -6,15 +6,18 @@ import { Deadline } from '../deadline.ts';
 import { askAnother, logMissing, managerError } from '../errors.ts';
 import { toNodeInfo } from '../membership/node-info.ts';
 import type { MembershipPort } from '../membership/ports.ts';
-import type { Callers } from '../messaging/callers.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
+import { actorOf, boundOwner, type BoundSession, markOf } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { dataGroup } from '../replication/durable-state.ts';
+import type { Replica } from '../replication/replica.ts';
+import { BoundSessionSupport } from './bound-session-support.ts';
 import type { ClientGuard } from './client-permissions.ts';
+import { splitIdempotencyKey } from './idempotency-key.ts';
 import { LogWrites } from './log-writes.ts';
 import type { RouteOptions } from './options.ts';
 import { QueryRouting, type QueryRoutingOptions } from './query-routing.ts';
@@ -26,7 +29,6 @@ import { RowStreams } from './row-streams.ts';
 export interface NodeQueriesOptions extends QueryRoutingOptions {
   readonly membership: Pick<MembershipPort, 'members'>;
   readonly guard: ClientGuard;
-  readonly callers: Callers;
   readonly inFlight: InFlightCalls;
   /** Calls wait until bootstrap has decided which Raft log the node uses. */
   readonly bootstrap: { readonly isDecided: boolean; decided(deadline: Deadline): Promise<void> };
@@ -43,12 +45,14 @@ export class NodeQueries {
   readonly #options: NodeQueriesOptions;
   readonly #rowStreams: RowStreams;
   readonly #writerOpens: TokenBuckets;
+  readonly #boundSessions: BoundSessionSupport;
 
   constructor(options: NodeQueriesOptions) {
     this.#options = options;
     const { context, replicas } = options;
     const { perSecond, burst, clientsMax } = context.config.sessionOpens;
     this.#writerOpens = new TokenBuckets({ perSecond, burst }, clientsMax);
+    this.#boundSessions = new BoundSessionSupport(options);
     this.routing = new QueryRouting(options);
     replicas.onChange((group) => {
       if (group !== dataGroup) return;
@@ -144,11 +148,10 @@ export class NodeQueries {
   }
 
   #query(sql: string, options: QueryOptions): Promise<QueryResult> {
-    const {
-      callers: { current: caller },
-      own,
-    } = this.#options;
-    return this.routing.main.query(sql, options, {
+    const { callers, own } = this.#options;
+    const caller = callers.current;
+    const session = caller && options.session && callers.withOwner(options.session);
+    return this.routing.main.query(sql, session ? { ...options, session } : options, {
       ownerId: this.#ownerOf(options.sessionId),
       own: own.data,
       actor: caller?.actor,
@@ -196,6 +199,7 @@ export class NodeQueries {
       this.routing.heartbeats.receive(from, heartbeat),
     );
     handleControl(messenger, controlMessages.openSession, (owner, peer) => this.#openWriter(owner, peer));
+    handleControl(messenger, controlMessages.openBoundSession, (owner, peer) => this.#openBound(owner, peer));
     handleControl(messenger, controlMessages.leader, (_request, { role, from }) => {
       return replicas.locate(this.#groupOf(identityOf(role, from)) ?? dataGroup).report().leaderId;
     });
@@ -238,18 +242,57 @@ export class NodeQueries {
   }
 
   async #serve(message: MessageOf<'Query'>, peer: PeerContext): Promise<ClusterMessageInput> {
-    const sender = identityOf(peer.role, peer.from);
-    const actor = peer.role === 'node' ? (message.actor ?? sender) : sender;
+    const actor = actorOf(message, peer);
     const { guard, replicas } = this.#options;
     const group = this.#groupOf(actor);
     if (group === dataGroup) return this.routing.main.serve(message, peer);
     const replica = group === undefined ? null : replicas.serving(group);
     if (replica === null)
-      return this.routing.forward({ ...message, actor }, peer, guard.databaseOf(actor), group ?? dataGroup);
+      return this.routing.forward(
+        { ...message, actor: this.#forwardedActor(message, actor) },
+        peer,
+        guard.databaseOf(actor),
+        group ?? dataGroup,
+      );
     return this.routing.ofShard(replica).serve({ ...message, routed: true }, peer);
   }
 
-  async #openWriter(named: string | null, { role, from, signal }: PeerContext): Promise<number> {
+  /** A read gets the plain identity: a downgraded node would not recognize the client in an owner, and would read the main database. */
+  #forwardedActor(message: MessageOf<'Query'>, actor: string): string {
+    const owner = markOf(message, actor)?.owner;
+    if (owner === undefined) return actor;
+    const { replicas } = this.#options;
+    const database =
+      replicas.databaseOf(this.#groupOf(actor) ?? dataGroup) ?? replicas.databases[0]?.database;
+    try {
+      return database?.classify(splitIdempotencyKey(message.sql).sql, message.params).readOnly === false
+        ? owner
+        : actor;
+    } catch {
+      // The replica reports the invalid statement.
+      return actor;
+    }
+  }
+
+  async #openWriter(named: string | null, peer: PeerContext): Promise<number> {
+    const { deadline, owner, replica } = await this.#admitOpen(named, peer);
+    return replica?.proposer.openWriter(owner, deadline) ?? this.routing.openRemoteWriter(owner, deadline);
+  }
+
+  async #openBound(named: string | null, peer: PeerContext): Promise<BoundSession | null> {
+    const { uniqueId } = this.#options.context;
+    if (uniqueId === undefined || !(await this.#boundSessions.isUniversal())) return null;
+    const { deadline, owner: identity, replica } = await this.#admitOpen(named, peer);
+    if (replica === null) return this.routing.openRemoteBound(identity, deadline);
+    const owner = boundOwner(identity, uniqueId());
+    return { clientId: await replica.proposer.openWriter(owner, deadline), owner };
+  }
+
+  /** Checks a request to open a client session. Without a replica, this node has to forward it. */
+  async #admitOpen(
+    named: string | null,
+    { role, from, signal }: PeerContext,
+  ): Promise<{ readonly owner: string; readonly replica: Replica | null; readonly deadline: Deadline }> {
     const {
       context: { clock, config },
       metrics,
@@ -273,7 +316,6 @@ export class NodeQueries {
         `This node has no usable replica of the database of ${owner}.`,
       );
     await replica?.longWrites?.writable(new Deadline(clock, config.attemptTimeoutMs, signal), 0.5);
-    const deadline = new Deadline(clock, config.queryTimeoutMs, signal);
-    return replica?.proposer.openWriter(owner, deadline) ?? this.routing.openRemoteWriter(owner, deadline);
+    return { owner, replica, deadline: new Deadline(clock, config.queryTimeoutMs, signal) };
   }
 }

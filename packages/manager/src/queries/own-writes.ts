@@ -43,6 +43,11 @@ export class OwnWrites {
     if (index !== null) this.#index = index > before ? Math.max(this.#index, index) : index;
   }
 
+  /** A linearizable read has covered all writes up to `required`. If its index is lower, the cluster has a new history. */
+  covered(required: number, { index }: WithIndex): void {
+    if (index !== null && index < required && this.#index === required) this.#index = index;
+  }
+
   /** This process has seen the write at this index in a change feed, so its later reads must see it too. */
   observed(index: number): void {
     this.#index = Math.max(this.#index, index);

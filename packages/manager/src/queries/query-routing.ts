@@ -5,11 +5,13 @@ import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, logMissing, managerError } from '../errors.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
+import type { Callers } from '../messaging/callers.ts';
 import type { Dispatcher, SendMessageOptions } from '../messaging/dispatcher.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { requestControl } from '../messaging/control.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
+import { type BoundSession, markFields } from '../messaging/session-owner.ts';
 import { dataGroup } from '../replication/durable-state.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { Replica } from '../replication/replica.ts';
@@ -26,6 +28,7 @@ export interface QueryRoutingOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly dispatcher: Dispatcher;
+  readonly callers: Callers;
   readonly balancer: BalancerPort;
   readonly replicas: Replicas;
   readonly knownVoters: KnownVoters;
@@ -56,6 +59,8 @@ export class QueryRouting {
       failover: replicas.remote(dataGroup).failover,
       port: {
         query: send,
+        openBound: (to, owner, call) =>
+          requestControl(messenger, to, controlMessages.openBoundSession, owner, call),
         openWriter: (to, owner, call) =>
           requestControl(messenger, to, controlMessages.openSession, owner, call),
       },
@@ -166,13 +171,25 @@ export class QueryRouting {
   ): Promise<ClusterMessage | undefined> {
     const { clock, config } = this.#options.context;
     const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, options.signal);
-    return this.#sentQueries.send(to, message, options, deadline);
+    const session = message.session && this.#options.callers.withOwner(message.session);
+    return this.#sentQueries.send(
+      to,
+      session ? { ...message, ...markFields(session) } : message,
+      options,
+      deadline,
+    );
   }
 
   /** Opens a client session at another node, in the Raft group of the database that the owner uses. */
   openRemoteWriter(owner: string, deadline: Deadline): Promise<number> {
     if (this.#options.knownVoters.hosts().length === 0) throw this.#noVoters('openSession');
     return this.#remote.openWriter(owner, deadline);
+  }
+
+  /** As `openRemoteWriter`, for a bound session. */
+  openRemoteBound(owner: string, deadline: Deadline): Promise<BoundSession | null> {
+    if (this.#options.knownVoters.hosts().length === 0) throw this.#noVoters('openSession');
+    return this.#remote.openBound(owner, deadline);
   }
 
   stop(): void {

@@ -19,6 +19,7 @@ import { splitIdempotencyKey } from './idempotency-key.ts';
 import type { LoadMeter } from './load.ts';
 import { errorForSender } from '../messaging/control.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
+import { actorOf, markOf } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import type { Priority } from '../types.ts';
 import { mayBeOfEarlierHistory } from '../replication/earlier-history.ts';
@@ -27,7 +28,7 @@ import type { OwnWrites, ReadNeeds } from './own-writes.ts';
 import { longMs } from '../replication/progress/replica-progress.ts';
 import { RecentMaximum } from './recent-maximum.ts';
 import { databaseError, rowsToSend } from './database-error.ts';
-import { type ReadRequest, ReadRouter, type ReadRouterOptions } from './read-router.ts';
+import { beyondLogHint, type ReadRequest, ReadRouter, type ReadRouterOptions } from './read-router.ts';
 import type { RemotePort } from './remote.ts';
 import { ReplicaChoice, type RouteRequest } from './replica-choice.ts';
 import { isClient, WritePipeline, type WritePipelineOptions } from './write-pipeline.ts';
@@ -214,7 +215,17 @@ export class QueryService {
         origin.isRouted === true
           ? this.#readHere({ sql, params, ...needs, key, caller, isPinned: true }, deadline.ofRead())
           : this.#readCoalesced(
-              { sql, params, ...needs, key, priority, sessionId, ownerId, caller },
+              {
+                sql,
+                params,
+                ...needs,
+                key,
+                priority,
+                sessionId,
+                ownerId,
+                caller,
+                own: options.minIndex ? undefined : own,
+              },
               deadline.ofRead(),
             );
       const result = await (readOnly
@@ -235,8 +246,7 @@ export class QueryService {
     const { clock, nodeId, load } = this.#options;
     try {
       const deadline = new Deadline(clock, message.timeoutMs, () => context.signal);
-      const sender = identityOf(context.role, context.from);
-      const actor = context.role === 'node' ? (message.actor ?? sender) : sender;
+      const actor = actorOf(message, context);
       const execute = (): Promise<QueryResult> =>
         message.routed
           ? this.#executeHere(message, actor, deadline)
@@ -322,7 +332,8 @@ export class QueryService {
   }
 
   async #gateway(message: MessageOf<'Query'>, actor: string, deadline: Deadline): Promise<QueryResult> {
-    const { sql, params, session, key, consistency, minIndex } = message;
+    const { sql, params, key, consistency, minIndex } = message;
+    const session = markOf(message, actor);
     // The sender retries a failed query, which is safe only with its own session mark.
     if (session === null && !this.#database().classify(splitIdempotencyKey(sql).sql, params).readOnly) {
       throw managerError(
@@ -341,7 +352,8 @@ export class QueryService {
   }
 
   async #executeHere(message: MessageOf<'Query'>, actor: string, deadline: Deadline): Promise<QueryResult> {
-    const { params, session } = message;
+    const { params } = message;
+    const session = markOf(message, actor);
     const { sql, idempotencyKey } = splitIdempotencyKey(message.sql);
     const database = this.#database();
     if (database.classify(sql, params).readOnly)
@@ -442,6 +454,7 @@ export class QueryService {
     if (replica === null) throw managerError('MANAGER_REPLICA_BEHIND', 'This node has no running replica.');
     if (request.consistency === 'stale' && !this.#isFresh) {
       metrics.add('reads_behind');
+      await replica.rejectIfFenced();
       throw managerError(
         'MANAGER_REPLICA_BEHIND',
         'The replication lag of this replica exceeds maxStalenessMs.',
@@ -514,7 +527,7 @@ export class QueryService {
         const isUnknown = minIndex > (replica?.log.status().lastIndex ?? Infinity);
         throw managerError(
           'MANAGER_REPLICA_BEHIND',
-          `This replica has applied index ${applied}, but the read requires index ${minIndex}.${isUnknown ? ' If no replica reaches it, the index is from a different cluster.' : ''}`,
+          `This replica has applied index ${applied}, but the read requires index ${minIndex}.${isUnknown ? beyondLogHint : ''}`,
         );
       }
       const leftMs = Math.min(longWrites ? longMs : Infinity, Math.max(0, giveUpMs - clock.nowMs()) + 1);

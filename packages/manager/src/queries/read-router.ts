@@ -18,9 +18,12 @@ import type { ReadNeeds } from './own-writes.ts';
 import type { BalancerPort, Route } from './ports.ts';
 import { queryMessage, type RemotePort } from './remote.ts';
 import type { ReplicaChoice, RouteRequest } from './replica-choice.ts';
+import type { OwnWrites } from './own-writes.ts';
 import type { RetryBudget } from './retry-budget.ts';
 
 export interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'ownerId' | 'key'> {
+  /** Set if `minIndex` comes from the caller's own writes only. */
+  readonly own?: Pick<OwnWrites, 'covered'> | undefined;
   readonly sql: string;
   readonly params: readonly SqlValue[];
   readonly priority: Priority | undefined;
@@ -58,6 +61,9 @@ export interface ReadRouterOptions {
   readonly onUnreachable?: (nodeId: string) => void;
 }
 
+/** Ends the error of a replica whose log is shorter than `minIndex`. Callers of other releases match it, so it must not change. */
+export const beyondLogHint = ' If no replica reaches it, the index is from a different cluster.';
+
 const isUnreachable = ({ code }: ClusterError): boolean =>
   code === 'MANAGER_PEER_LOST' || (code.startsWith('TRANSPORT_') && code !== 'TRANSPORT_REMOTE_ERROR');
 
@@ -84,6 +90,8 @@ export class ReadRouter {
     let last: ClusterError | undefined;
     /** Whether the last node failed without doing any work. */
     let isFree = false;
+    /** Read-your-writes falls back to a linearizable read once, because no replica may ever reach an index of an earlier history. */
+    let fallback: 'unused' | 'next' | 'used' = 'unused';
     for (;;) {
       deadline.check('MANAGER_QUERY_TIMEOUT', last);
       const route = pick({ readOnly: true, exclude: failed, ...request });
@@ -97,7 +105,16 @@ export class ReadRouter {
       }
       const sentMs = clock.nowMs();
       try {
-        return await this.#hedged(route, request, failed, deadline);
+        if (fallback !== 'next') return await this.#hedged(route, request, failed, deadline);
+        fallback = 'used';
+        const result = await this.#hedged(
+          route,
+          { ...request, consistency: 'linearizable' },
+          failed,
+          deadline,
+        );
+        request.own?.covered(request.minIndex, result);
+        return result;
       } catch (error) {
         last = databaseError(error);
       }
@@ -113,6 +130,10 @@ export class ReadRouter {
         (last.code === 'MANAGER_REPLICA_BEHIND' && clock.nowMs() - sentMs < attemptTimeoutMs / 2);
       if (isRejected) choice.refused(route.nodeId);
       isFree = isRejected || (isClient && isUnavailable(last));
+      if (fallback === 'unused' && request.own !== undefined && last.message.endsWith(beyondLogHint)) {
+        fallback = 'next';
+        isFree = true;
+      }
       if (isFree) continue;
       if (!budget.withdraw(clock.nowMs())) {
         metrics.add('retries_refused');

@@ -7,11 +7,12 @@
 import { type Clock, ClusterError, describeError } from '@cluster/core';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
 import type { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
+import { isUnknownType, managerError } from '../errors.ts';
 import type { MessageOf } from '../messaging/messages.ts';
+import { type BoundMark, type BoundSession, plainMark } from '../messaging/session-owner.ts';
 import type { Priority } from '../types.ts';
 import type { Failover } from '../replication/failover.ts';
-import { Writer } from '../replication/writer.ts';
+import { isSessionLost, sessionLost, Writer } from '../replication/writer.ts';
 
 export interface RemoteCall {
   readonly priority?: Priority | undefined;
@@ -23,6 +24,8 @@ export interface RemotePort {
   query(to: string, message: MessageOf<'Query'>, call: RemoteCall): Promise<MessageOf<'QueryResult'>>;
   /** @param owner the identity for which it is opened; null = this process itself. */
   openWriter(to: string, owner: string | null, call: RemoteCall): Promise<number>;
+  /** As `openWriter`, for a bound session. Null: the cluster does not support them. */
+  openBound?(to: string, owner: string | null, call: RemoteCall): Promise<BoundSession | null>;
 }
 
 export interface QueryToSend {
@@ -39,7 +42,7 @@ export interface QueryToSend {
 /** The codec is fastest with all fields, in this order. */
 export const queryMessage = (
   { sql, params, consistency, minIndex, actor, key, routed }: QueryToSend,
-  session: SessionMark | null,
+  session: BoundMark | null,
   timeoutMs: number,
 ): MessageOf<'Query'> => ({
   kind: 'Query',
@@ -47,8 +50,8 @@ export const queryMessage = (
   params: [...params],
   consistency,
   minIndex,
-  session,
-  actor,
+  session: session && plainMark(session),
+  actor: session?.owner ?? actor,
   key,
   routed,
   timeoutMs,
@@ -70,7 +73,11 @@ export class RemoteQueries {
 
   constructor(options: RemoteOptions) {
     this.#options = options;
-    this.#writer = new Writer(options.clock, (deadline) => this.openWriter(null, deadline));
+    this.#writer = new Writer(
+      options.clock,
+      (deadline) => this.openWriter(null, deadline),
+      options.port.openBound && ((deadline) => this.openBound(null, deadline)),
+    );
   }
 
   /** Executes any statement, exactly once. @param session default: the next mark of this process's own client session. */
@@ -85,7 +92,7 @@ export class RemoteQueries {
     try {
       return await this.#writer.use(deadline, (mark) => {
         isSent = true;
-        return this.#askAs(query, mark, priority, deadline);
+        return this.#askAs(query, mark, priority, deadline, true);
       });
     } catch (error) {
       throw (
@@ -100,23 +107,39 @@ export class RemoteQueries {
   }
 
   openWriter(owner: string | null, deadline: Deadline): Promise<number> {
+    return this.#open(deadline, (to, call) => this.#options.port.openWriter(to, owner, call));
+  }
+
+  /** Null: the cluster does not support bound sessions. */
+  openBound(owner: string | null, deadline: Deadline): Promise<BoundSession | null> {
+    return this.#open(deadline, async (to, call) => {
+      try {
+        return (await this.#options.port.openBound?.(to, owner, call)) ?? null;
+      } catch (error) {
+        if (isUnknownType(error)) return null;
+        throw error;
+      }
+    });
+  }
+
+  #open<T>(deadline: Deadline, request: (to: string, call: RemoteCall) => Promise<T>): Promise<T> {
     return this.#options.failover.call(deadline, true, (to, timeoutMs) =>
-      this.#options.port
-        .openWriter(to, owner, { signal: deadline.signal, timeoutMs })
-        .catch((error: unknown) => {
-          const isBlocked = remoteCodeOf(error) === 'MANAGER_WRITES_BLOCKED';
-          this.#openBlocker = isBlocked ? managerError('MANAGER_WRITES_BLOCKED', describeError(error)) : null;
-          throw this.#openBlocker ?? error;
-        }),
+      request(to, { signal: deadline.signal, timeoutMs }).catch((error: unknown) => {
+        const isBlocked = remoteCodeOf(error) === 'MANAGER_WRITES_BLOCKED';
+        this.#openBlocker = isBlocked ? managerError('MANAGER_WRITES_BLOCKED', describeError(error)) : null;
+        throw this.#openBlocker ?? error;
+      }),
     );
   }
 
   async #askAs(
     query: QueryToSend,
-    session: SessionMark,
+    session: BoundMark,
     priority: Priority | undefined,
     deadline: Deadline,
+    isImplicit = false,
   ): Promise<QueryResult> {
+    let refusedBy: Set<string> | undefined;
     const seeksLeader = !query.routed || this.#options.staysAtNode !== true;
     const answer = await this.#options.failover.call(
       deadline,
@@ -129,9 +152,13 @@ export class RemoteQueries {
         });
         if (result.failure === null) return result;
         const failure = new ClusterError(result.failure);
-        if (failure.code !== 'MANAGER_SESSION_EXPIRED' || attempt === 1) throw failure;
-        // An earlier attempt may have been executed before the client session expired.
-        throw managerError('MANAGER_SESSION_EXPIRED', failure.message, { cause: failure, retry: 'unsafe' });
+        if (!isSessionLost(failure.code, isImplicit)) throw failure;
+        // A downgraded node rejects a bound session, but another node may still know the outcome of an earlier attempt.
+        if (attempt > 1 && isImplicit && session.owner !== undefined && refusedBy?.has(to) !== true) {
+          (refusedBy ??= new Set()).add(to);
+          throw managerError('MANAGER_NO_ENDPOINT', failure.message, { cause: failure, retry: 'unsafe' });
+        }
+        throw sessionLost(failure, attempt > 1);
       },
     );
     const { columns, rows, rowsAffected, lastInsertRowid, nodeId, index } = answer;

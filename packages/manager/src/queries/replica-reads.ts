@@ -117,6 +117,7 @@ export class ReplicaReads {
       await replica.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
       await replica.shard?.decided(deadline);
     } else if (!replica.freshness.isFresh) {
+      await replica.rejectIfFenced();
       throw managerError(
         'MANAGER_REPLICA_BEHIND',
         'The replication lag of this replica exceeds maxStalenessMs.',

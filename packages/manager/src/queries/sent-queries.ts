@@ -7,6 +7,8 @@ import type { Database, SessionMark } from '@cluster/transactions';
 import type { Deadline } from '../deadline.ts';
 import type { SendMessageOptions } from '../messaging/dispatcher.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../messaging/messages.ts';
+import { markFields } from '../messaging/session-owner.ts';
+import { isSessionLost, sessionLost } from '../replication/writer.ts';
 import type { OwnWrites } from './own-writes.ts';
 
 type QueryMessage = Extract<ClusterMessageInput, { kind: 'Query' }>;
@@ -59,10 +61,11 @@ export class SentQueries {
     if (message.session) return (await own.write(() => ask({}))).answer;
     const written = await own.write(() =>
       withMark(deadline, async (mark) => {
-        const answered = await ask({ session: mark });
+        const answered = await ask(markFields(mark));
         const failure = answered.answer?.kind === 'QueryResult' ? answered.answer.failure : null;
         // Thrown so that the client session is replaced.
-        if (failure?.code === 'MANAGER_SESSION_EXPIRED') throw new ClusterError(failure);
+        if (failure && isSessionLost(failure.code, !message.actor))
+          throw sessionLost(new ClusterError(failure), false);
         return answered;
       }),
     );

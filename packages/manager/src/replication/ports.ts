@@ -195,7 +195,13 @@ export interface LogComponent {
 }
 
 /** What the features use: `complete-components.ts` fills in the optional members. */
-export type LogPort = Required<LogComponent>;
+export type LogPort = Required<LogComponent> & {
+  /**
+   * Waits until bootstrap has confirmed that this log is the cluster's; null if it has. Until then, a read barrier proves nothing.
+   * @throws ClusterError `MANAGER_SPLIT_BRAIN`, `MANAGER_NO_LEADER`
+   */
+  admitRead?(options: Parameters<LogComponent['barrier']>[0]): Promise<void> | null;
+};
 
 /** Changes the members of a Raft group, whichever node is its leader. */
 export interface RosterComponent {

@@ -11,6 +11,7 @@ import type { SessionMark, WriteSharing } from '@cluster/transactions';
 import type { Committed, LogPort } from './ports.ts';
 import { Deadline, renewed } from '../deadline.ts';
 import { asClusterError, managerError, type ManagerErrorDetails } from '../errors.ts';
+import { type BoundMark, identityIn, plainMark } from '../messaging/session-owner.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import { untilFree, Writer } from './writer.ts';
 import { mayBeOfEarlierHistory } from './earlier-history.ts';
@@ -121,7 +122,7 @@ export class Proposer {
 
   /** Whether Raft has assigned this id to a client session of this node. */
   isOwn(clientId: number): boolean {
-    return this.#options.log.sessionOwner(clientId) === this.#options.self;
+    return identityIn(this.#options.log.sessionOwner(clientId) ?? '') === this.#options.self;
   }
 
   /** Runs the work with the next mark of this node's own client session. */
@@ -157,7 +158,7 @@ export class Proposer {
     const { leftMs: timeoutMs, signal } = deadline;
     return (
       detour?.()?.proposeAs(command, session, deadline) ??
-      log.propose(command, { session, timeoutMs, signal })
+      log.propose(command, { session: plainMark(session), timeoutMs, signal })
     );
   }
 
@@ -190,7 +191,7 @@ export class Proposer {
 
   /** Lets only the owner of a client session, according to the Raft log, use it. @param actors one of them must be the owner. */
   async authorize(
-    { clientId }: SessionMark,
+    { clientId, owner: claimed }: BoundMark,
     actors: string | readonly string[],
     deadline: Deadline,
   ): Promise<void> {
@@ -202,19 +203,18 @@ export class Proposer {
       const owner = log.sessionOwner(clientId);
       if (owner !== undefined) {
         const known = typeof actors === 'string' ? [actors] : actors;
-        if (known.includes(owner)) return;
+        const identity = identityIn(owner);
+        const isOfActor = known.includes(identity);
+        if (owner === (claimed ?? identity)) {
+          if (isOfActor) return;
+        } else if (isOfActor || claimed !== undefined) throw sessionExpired(clientId);
         throw managerError(
           'MANAGER_SESSION_FORBIDDEN',
           `Client session ${clientId} does not belong to ${known[0]}.`,
         );
       }
       const { appliedIndex } = log.status();
-      if (hasCaughtUp || appliedIndex >= clientId)
-        throw managerError(
-          'MANAGER_SESSION_EXPIRED',
-          `Client session ${clientId} has expired, or was opened before the cluster was restored.`,
-          { retry: 'safe' },
-        );
+      if (hasCaughtUp || appliedIndex >= clientId) throw sessionExpired(clientId);
       if (clock.nowMs() >= giveUpMs || mayBeOfEarlierHistory(clientId, appliedIndex)) {
         const timeoutMs = Math.max(1, Math.min(deadline.leftMs, attemptTimeoutMs / 4));
         hasCaughtUp = await log.barrier({ timeoutMs, signal: deadline.signal }).then(
@@ -250,6 +250,13 @@ export class Proposer {
     }
   }
 }
+
+const sessionExpired = (clientId: number): ClusterError =>
+  managerError(
+    'MANAGER_SESSION_EXPIRED',
+    `Client session ${clientId} has expired, or was opened before the cluster was restored.`,
+    { retry: 'safe' },
+  );
 
 const callOf = ({ leftMs: timeoutMs, signal }: Deadline): { timeoutMs: number; signal?: AbortSignal } =>
   signal === undefined ? { timeoutMs } : { timeoutMs, signal };

@@ -1,5 +1,5 @@
 /** Proposes commands through another member of a Raft group, for a node that has no replica or a detached one. */
-import type { CallOptions } from '@cluster/core';
+import { type CallOptions, ClusterError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
 import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
@@ -8,12 +8,13 @@ import { type ControlMessage, handleControl, requestControl, settled, unwrap } f
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { Settled } from '../messaging/control-schemas.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import { type BoundMark, boundOwner, identityIn, withOwner } from '../messaging/session-owner.ts';
 import { Failover, type FailoverOptions } from './failover.ts';
 import type { Committed } from './ports.ts';
 import type { Replica } from './replica.ts';
-import { Writer } from './writer.ts';
+import { isSessionLost, sessionLost, Writer } from './writer.ts';
 
-export interface RemoteLogOptions extends FailoverOptions {
+export interface RemoteLogOptions extends FailoverOptions, Pick<NodeContext, 'uniqueId'> {
   readonly group: number;
   readonly messenger: Pick<MessengerComponent, 'request'>;
   /** The identity of this node. */
@@ -28,7 +29,17 @@ export class RemoteLog {
   constructor(options: RemoteLogOptions) {
     this.#options = options;
     this.failover = new Failover(options);
-    this.#writer = new Writer(options.clock, (deadline) => this.openWriter(options.self, deadline));
+    const { clock, self, uniqueId } = options;
+    this.#writer = new Writer(
+      clock,
+      (deadline) => this.openWriter(self, deadline),
+      // Every release that serves these calls accepts any owner, and compares it exactly.
+      uniqueId &&
+        (async (deadline) => {
+          const owner = boundOwner(self, uniqueId());
+          return { clientId: await this.openWriter(owner, deadline), owner };
+        }),
+    );
   }
 
   /** Proposes an application command exactly once. @param session default: the next mark of this node's own client session. */
@@ -36,7 +47,7 @@ export class RemoteLog {
     const { self } = this.#options;
     if (session !== undefined) return this.proposeAs(command, session, deadline, self);
     return this.#writer.use(deadline, async (mark) => {
-      const { isHeld, committed } = await this.#forward(command, mark, deadline, self);
+      const { isHeld, committed } = await this.#forward(command, mark, deadline, mark.owner ?? self);
       if (isHeld) throw managerError('MANAGER_DATA_HELD', 'A transaction holds the write lock.');
       return committed;
     });
@@ -45,9 +56,9 @@ export class RemoteLog {
   /** @param owner the identity that must own the client session. Null continues a proposal that the local replica had accepted. */
   async proposeAs(
     command: Uint8Array,
-    session: SessionMark,
+    session: BoundMark,
     deadline: Deadline,
-    owner: string | null = null,
+    owner: string | null = session.owner ?? null,
   ): Promise<Committed> {
     return (await this.#forward(command, session, deadline, owner)).committed;
   }
@@ -58,20 +69,21 @@ export class RemoteLog {
     return this.request(controlMessages.groupSession, deadline, (timeoutMs) => ({ group, owner, timeoutMs }));
   }
 
-  /** Sends a request to one member after another, until one has served it. */
+  /** Sends a request to one member after another, until one has served it. @param isBound whether it is in a bound session. */
   request<Request, Value>(
     message: ControlMessage<Request, Settled<Value>>,
     deadline: Deadline,
     body: (timeoutMs: number) => Request,
+    isBound = false,
   ): Promise<Value> {
     return this.failover.call(deadline, true, (to, timeoutMs, attempt) =>
-      this.#send(to, message, body(timeoutMs), { timeoutMs, signal: deadline.signal }, attempt),
+      this.#send(to, message, body(timeoutMs), { timeoutMs, signal: deadline.signal }, attempt, isBound),
     );
   }
 
   async #forward(
     payload: Uint8Array,
-    { clientId, sequence }: SessionMark,
+    { clientId, sequence, owner: bound }: BoundMark,
     deadline: Deadline,
     owner: string | null,
   ): Promise<{ readonly isHeld: boolean; readonly committed: Committed }> {
@@ -81,10 +93,15 @@ export class RemoteLog {
       term,
       isHeld,
       payload: result,
-    } = await this.request(controlMessages.groupProposal, deadline, (timeoutMs) => ({
-      ...request,
-      timeoutMs,
-    }));
+    } = await this.request(
+      controlMessages.groupProposal,
+      deadline,
+      (timeoutMs) => ({
+        ...request,
+        timeoutMs,
+      }),
+      owner === bound,
+    );
     return { isHeld, committed: { index, term, result } };
   }
 
@@ -94,15 +111,14 @@ export class RemoteLog {
     body: Request,
     call: CallOptions,
     attempt: number,
+    isBound: boolean,
   ): Promise<Value> {
     const response = await requestControl(this.#options.messenger, to, message, body, {
       ...call,
       failFast: true,
     });
-    const hasExpired = 'failure' in response && response.failure.code === 'MANAGER_SESSION_EXPIRED';
-    // An earlier attempt may have been applied before the session expired.
-    if (hasExpired && attempt > 1)
-      throw managerError('MANAGER_SESSION_EXPIRED', response.failure.message, { retry: 'unsafe' });
+    if ('failure' in response && isSessionLost(response.failure.code, isBound))
+      throw sessionLost(new ClusterError(response.failure), attempt > 1);
     return unwrap(response);
   }
 }
@@ -122,7 +138,8 @@ export function serveRemoteLogs(
     settled(nodeId, async () => {
       const { group, owner, payload, session, timeoutMs } = request;
       const [replica, deadline] = [replicaOf(group), new Deadline(clock, timeoutMs, signal)];
-      if (owner !== null) await replica.proposer.authorize(session, owner, deadline);
+      if (owner !== null)
+        await replica.proposer.authorize(withOwner(session, owner), identityIn(owner), deadline);
       const { index, term, result } = await (owner === null
         ? replica.proposer.proposeAs(payload, session, deadline)
         : replica.propose(payload, deadline, { session, isRetried: true }));

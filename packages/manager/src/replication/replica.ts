@@ -2,7 +2,7 @@
 import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
+import { codeOf, managerError } from '../errors.ts';
 import { Freshness } from './freshness.ts';
 import type { Committed, LogPort } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
@@ -105,9 +105,23 @@ export class Replica {
 
   /** Resolves once this replica has applied every acknowledged write, and its data is verified. */
   barrier(call: Parameters<LogPort['barrier']>[0], mayRedirect = false): Promise<number> {
+    const admitted = this.log.admitRead?.(call);
+    if (admitted) {
+      const deadline = new Deadline(this.#options.clock, call.timeoutMs ?? Infinity, call.signal);
+      return admitted.then(() =>
+        this.barrier({ ...call, timeoutMs: Math.max(1, deadline.leftMs) }, mayRedirect),
+      );
+    }
     const applied = this.longWrites?.readBarrier(call, mayRedirect) ?? this.log.barrier(call);
     const verified = this.verified(call);
     return verified === undefined ? applied : Promise.all([applied, verified]).then(([index]) => index);
+  }
+
+  /** Names the real cause when a replica is stale because its node is fenced. @throws ClusterError `MANAGER_SPLIT_BRAIN` */
+  rejectIfFenced(): Promise<void> | undefined {
+    return this.log.admitRead?.({ timeoutMs: 0 })?.catch((error: unknown) => {
+      if (codeOf(error) === 'MANAGER_SPLIT_BRAIN') throw error;
+    });
   }
 
   /**

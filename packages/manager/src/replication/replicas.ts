@@ -300,6 +300,7 @@ export class Replicas {
       group: id,
       messenger,
       self: this.self,
+      uniqueId: context.uniqueId,
       clock: context.clock,
       attemptTimeoutMs: context.config.attemptTimeoutMs,
       targets: {

@@ -104,6 +104,8 @@ export class Shard {
         barrier: (timeoutMs, done) =>
           void complete(async () => {
             const replica = current();
+            const admitted = replica.log.admitRead?.({ timeoutMs });
+            if (admitted) await admitted;
             await Promise.all([replica.log.barrier({ timeoutMs }), replica.verified?.({ timeoutMs })]);
           }, done),
       },

@@ -4,13 +4,16 @@
  * writes gets a client ID from `openSession()`.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import type { SessionMark } from '@cluster/transactions';
 import { Sequencer } from './sequencer.ts';
 import { WaitQueue } from '../base/semaphore.ts';
 import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import type { BoundMark, BoundSession } from '../messaging/session-owner.ts';
 
 const openTimeoutMs = 60_000;
 const heldPauseMs = 5;
+/** How often a writer with an unbound session asks whether the cluster has been upgraded. */
+const bindRetryMs = 5000;
 
 /**
  * Retries the work while a transaction holds the write lock.
@@ -35,41 +38,60 @@ export async function untilFree<T>(
 /** The sequence numbers of one client id, and the writes that wait for one. */
 export class Marks {
   readonly #sequencer: Sequencer;
-  readonly #queue: WaitQueue<SessionMark>;
+  readonly #queue: WaitQueue<BoundMark>;
 
-  constructor(clock: Clock, clientId: number) {
+  constructor(clock: Clock, clientId: number, owner?: string) {
     this.#sequencer = new Sequencer(clientId);
     this.#queue = new WaitQueue(clock, () => {
       const sequence = this.#sequencer.take();
-      return sequence === null ? null : { clientId, sequence };
+      if (sequence === null) return null;
+      return owner === undefined ? { clientId, sequence } : { clientId, sequence, owner };
     });
   }
 
   /** Null: the write has to wait. */
-  takeNow(): SessionMark | null {
+  takeNow(): BoundMark | null {
     return this.#queue.takeNow();
   }
 
-  wait(deadline: Deadline): Promise<SessionMark> {
+  wait(deadline: Deadline): Promise<BoundMark> {
     return this.#queue.wait(deadline, 'MANAGER_OVERLOADED');
   }
 
   /** To be called once for each mark: when its result is known, or is not needed any more. */
-  settle({ sequence }: SessionMark): void {
+  settle({ sequence }: BoundMark): void {
     this.#sequencer.settle(sequence);
     this.#queue.wake();
   }
 }
 
+/** Resolves to null if the cluster does not support bound sessions. */
+type OpenBound = (deadline: Deadline) => Promise<BoundSession | null>;
+
+/** An implicit session that has another owner has expired too: the cluster has a new history, and has used the ID again. */
+export const isSessionLost = (code: string, isImplicit: boolean): boolean =>
+  code === 'MANAGER_SESSION_EXPIRED' || (isImplicit && code === 'MANAGER_SESSION_FORBIDDEN');
+
+/** @param isInDoubt whether an earlier attempt may have been applied before the session was lost. */
+export const sessionLost = (cause: ClusterError, isInDoubt: boolean): ClusterError =>
+  cause.code === 'MANAGER_SESSION_EXPIRED' && !isInDoubt
+    ? cause
+    : managerError('MANAGER_SESSION_EXPIRED', cause.message, { cause, retry: isInDoubt ? 'unsafe' : 'safe' });
+
 export class Writer {
   readonly #clock: Clock;
   readonly #open: (deadline: Deadline) => Promise<number>;
+  readonly #openBound: OpenBound | undefined;
+  /** When to try again to replace an unbound session; null: never. */
+  #bindAtMs: number | null = null;
   #marks: Marks | null = null;
   #opening: Promise<Marks> | null = null;
 
-  constructor(clock: Clock, open: (deadline: Deadline) => Promise<number>) {
+  /** @param openBound for a writer that can outlive the Raft log. */
+  constructor(clock: Clock, open: (deadline: Deadline) => Promise<number>, openBound?: OpenBound) {
     this.#clock = clock;
     this.#open = open;
+    this.#openBound = openBound;
   }
 
   /** Null: there is no client id yet. */
@@ -81,7 +103,7 @@ export class Writer {
    * Runs `work` with the next mark. If a transaction held the write lock, it runs again, because that refusal is the cached result
    * of the first mark.
    */
-  use<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
+  use<T>(deadline: Deadline, work: (mark: BoundMark) => Promise<T>): Promise<T> {
     return untilFree(deadline, () => this.useOnce(deadline, work));
   }
 
@@ -92,9 +114,11 @@ export class Writer {
    */
   async useOnce<T>(
     deadline: Deadline,
-    work: (mark: SessionMark) => Promise<T>,
-    taken?: { readonly marks: Marks; readonly mark: SessionMark },
+    work: (mark: BoundMark) => Promise<T>,
+    taken?: { readonly marks: Marks; readonly mark: BoundMark },
   ): Promise<T> {
+    if (this.#marks !== null && this.#bindAtMs !== null && this.#clock.nowMs() >= this.#bindAtMs)
+      void this.#bind();
     for (let isFirst = true; ; isFirst = false) {
       const given = isFirst ? taken : undefined;
       const marks = given?.marks ?? this.#marks ?? (await this.#opened(deadline));
@@ -114,9 +138,28 @@ export class Writer {
 
   #opened(deadline: Deadline): Promise<Marks> {
     // All waiting calls share it, so it must not end with the deadline of the first one.
-    this.#opening ??= this.#open(new Deadline(this.#clock, openTimeoutMs, undefined))
-      .then((clientId) => (this.#marks = new Marks(this.#clock, clientId)))
-      .finally(() => (this.#opening = null));
+    this.#opening ??= this.#openAny(new Deadline(this.#clock, openTimeoutMs, undefined)).finally(
+      () => (this.#opening = null),
+    );
     return deadline.limit(this.#opening, 'MANAGER_NO_LEADER');
+  }
+
+  async #openAny(deadline: Deadline): Promise<Marks> {
+    const bound = this.#openBound && (await this.#openBound(deadline));
+    const clientId = bound?.clientId ?? (await this.#open(deadline));
+    this.#bindAtMs = bound === null ? this.#clock.nowMs() + bindRetryMs : null;
+    return (this.#marks = new Marks(this.#clock, clientId, bound?.owner));
+  }
+
+  /** Replaces an unbound session in the background. Writes in flight finish in the old one. */
+  async #bind(): Promise<void> {
+    const unbound = this.#marks;
+    this.#bindAtMs = null;
+    const bound = await this.#openBound?.(new Deadline(this.#clock, bindRetryMs, undefined)).catch(
+      () => null,
+    );
+    if (this.#marks !== unbound) return;
+    if (bound) this.#marks = new Marks(this.#clock, bound.clientId, bound.owner);
+    else this.#bindAtMs = this.#clock.nowMs() + bindRetryMs;
   }
 }

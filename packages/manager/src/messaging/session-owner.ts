@@ -1,0 +1,52 @@
+/**
+ * Binds an implicit client session to the process that opened it.
+ *
+ * A client ID is a log index, and processes may share a certificate. A cluster that is rebuilt, or put back from cold copies, assigns
+ * the same IDs again, so a surviving process would get the cached results of another one. The owner of a bound session therefore has
+ * a unique suffix, as in `client/web#3f9c07d1a2b4.0`, which only that process knows and sends with each write. A log ID would not do,
+ * because a copy keeps it.
+ *
+ * In a `Query`, the owner travels in `actor`. Within a node, it is part of the session mark.
+ */
+import type { SessionMark } from '@cluster/transactions';
+import type { MessageOf } from './messages.ts';
+import type { PeerContext } from './ports.ts';
+import { identityOf } from './writer-wire.ts';
+
+export interface BoundSession {
+  readonly clientId: number;
+  readonly owner: string;
+}
+
+/** A session mark, with the owner if its session is bound. */
+export interface BoundMark extends SessionMark {
+  readonly owner?: string;
+}
+
+export const boundOwner = (identity: string, uniqueId: string): string => `${identity}#${uniqueId}`;
+
+/** The certificate identity in an owner, bound or not. */
+export function identityIn(owner: string): string {
+  const end = owner.indexOf('#');
+  return end < 0 ? owner : owner.slice(0, end);
+}
+
+/** Adds the owner to a mark, if it is a bound one. */
+export const withOwner = (mark: SessionMark, owner: string): BoundMark =>
+  owner.includes('#') ? { clientId: mark.clientId, sequence: mark.sequence, owner } : mark;
+
+/** The mark as Raft and the messages take it. */
+export const plainMark = (mark: BoundMark): SessionMark =>
+  mark.owner === undefined ? mark : { clientId: mark.clientId, sequence: mark.sequence };
+
+/** The fields of a `Query` that carry a mark. */
+export const markFields = (mark: BoundMark): { readonly session: SessionMark; readonly actor?: string } =>
+  mark.owner === undefined ? { session: mark } : { session: plainMark(mark), actor: mark.owner };
+
+/** The identity for which a query runs. Only a node may act for another. */
+export const actorOf = ({ actor }: MessageOf<'Query'>, { role, from }: PeerContext): string =>
+  role === 'node' && actor !== null ? identityIn(actor) : identityOf(role, from);
+
+/** The mark of a query. An owner counts only if it has the identity for which the query runs, because it is forwarded as the actor. */
+export const markOf = ({ actor, session }: MessageOf<'Query'>, identity: string): BoundMark | null =>
+  session !== null && actor !== null && identityIn(actor) === identity ? withOwner(session, actor) : session;
