@@ -5,8 +5,9 @@
  * command of a closed session is refused. The core remembers these commands since it started. For commands that were
  * applied before the start, a duplicate is recognised by an earlier entry with the same session and sequence.
  */
-import { copyOf } from './bytes.ts';
+import { copyOf, plainCopyOf } from './bytes.ts';
 import { changesGone } from './errors.ts';
+import { hasSoleMember } from './core/configuration.ts';
 import type { RaftCore } from './core/raft-core.ts';
 import type { AppliedEntry } from './core/types.ts';
 
@@ -17,7 +18,7 @@ export interface AppliedCommands {
   readonly nextIndex: number;
 }
 
-type Source = Pick<RaftCore, 'log' | 'appliedIndex' | 'recoveredIndex' | 'wasSkipped'>;
+type Source = Pick<RaftCore, 'configuration' | 'log' | 'appliedIndex' | 'recoveredIndex' | 'wasSkipped'>;
 
 export class AppliedLog {
   readonly #core: Source;
@@ -37,6 +38,7 @@ export class AppliedLog {
   read(fromIndex: number, bytesMax: number): AppliedCommands {
     const { log, appliedIndex } = this.#core;
     if (fromIndex < log.firstIndex) throw changesGone(this.#groupId, fromIndex, log.firstIndex);
+    const copy = hasSoleMember(this.#core.configuration) ? copyOf : plainCopyOf;
     const commands: AppliedEntry[] = [];
     let [nextIndex, bytes] = [fromIndex, 0];
     for (; nextIndex <= appliedIndex; nextIndex++) {
@@ -45,7 +47,7 @@ export class AppliedLog {
       const { index, term, session, command } = entry;
       bytes += command.length;
       if (commands.length > 0 && bytes > bytesMax) break;
-      commands.push({ index, term, session, command: copyOf(command) });
+      commands.push({ index, term, session, command: copy(command) });
     }
     return { commands, nextIndex };
   }

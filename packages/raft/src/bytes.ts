@@ -9,6 +9,9 @@ const textDecoder = new TextDecoder('utf-8', { fatal: true });
 /** A copy with its own `ArrayBuffer`. A Buffer stays a Buffer, although its own `slice` would not copy. */
 export const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.call(bytes);
 
+/** As `copyOf`, but never a Buffer. */
+export const plainCopyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
+
 export class ByteWriter {
   #bytes: Uint8Array;
   #view: DataView;

@@ -88,6 +88,11 @@ export interface StateMachine {
    * `byteOffset`, and must not modify, transfer or retain a command. Default: false.
    */
   readonly sharedCommands?: boolean | undefined;
+  /**
+   * Passes every command as a plain `Uint8Array`, as a Raft group with several members always does. By default, a sole member
+   * passes a proposed `Buffer` as a `Buffer`, and warns once, because a replay does not.
+   */
+  readonly plainCommands?: boolean | undefined;
   /** Takes and installs snapshots. Without it, the log is never compacted. */
   readonly snapshots?: StateImages | undefined;
   /** The former name of `snapshots`. If both are set, this one is used. */
@@ -109,6 +114,7 @@ export interface SimpleStateMachine {
   /**
    * Applies one committed command. The return value is the `result` of `propose()`; nothing means an empty result.
    * Throwing stops the replica, and every replica gets the same command. So reject a command by returning a result.
+   * Do not rely on `command` being a `Buffer`: decode text with `TextDecoder`, not with `toString()`.
    */
   apply(command: Uint8Array): Uint8Array | void | PromiseLike<Uint8Array | void>;
   /** Serializes the whole state. If it throws, no snapshot is taken this time, and the replica continues. */

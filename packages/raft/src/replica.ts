@@ -41,6 +41,7 @@ import {
 } from './config.ts';
 import type { RaftConfigInput } from './generated/options.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
+import { hasSoleMember } from './core/configuration.ts';
 import { RaftCore } from './core/raft-core.ts';
 import type { Rules } from './core/rules.ts';
 import { ownerBytesMax } from './core/sessions.ts';
@@ -134,6 +135,7 @@ export class RaftReplica {
       groupId: this.config.groupId,
       clock,
       markShared: ports.markShared,
+      isSoleMember: () => hasSoleMember(this.core.configuration),
       log: (level, message, more) => this.#log(level, message, more),
     });
     const { applyEveryMs = 0 } = this.config;
@@ -229,7 +231,9 @@ export class RaftReplica {
    * @returns a function that stops waiting: `done` then gets RAFT_ABORTED.
    */
   propose(command: Uint8Array, options: ProposeOptions, done: Done<ProposalResult>): () => void {
-    const session = options.session ?? null;
+    const given = options.session ?? null;
+    // The caller may reuse its object, or have more in it. Other replicas would see neither.
+    const session = given && { clientId: given.clientId, sequence: given.sequence };
     const max = this.config.commandBytesMax;
     if (command.length > max) return refuse(done, errors.commandTooLarge(command.length, max));
     if (session !== null && !isSession(session)) return refuse(done, errors.sessionInvalid());

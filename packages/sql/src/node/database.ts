@@ -390,6 +390,7 @@ export class SqliteDatabase implements Database {
   };
 
   readonly stateMachine: StateMachine = {
+    plainCommands: true,
     restore: (done) =>
       this.#writer.call('restore', [], (outcome) => {
         if (!outcome.ok) return done(outcome);

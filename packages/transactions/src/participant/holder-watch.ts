@@ -3,7 +3,7 @@
  *
  * The watch wraps the state machine of the database to notice when entries have been applied. It passes all calls on unchanged.
  */
-import { type Clock, type Done, snapshotsOf, type TimerHandle } from '@cluster/core';
+import { callRestore, type Clock, type Done, snapshotsOf, type TimerHandle } from '@cluster/core';
 import { transactionsError } from '../errors.ts';
 import { transactionOfTurn } from '../outcome/transaction-id.ts';
 import type { AppliedEntry, StateMachine } from '../ports/database.ts';
@@ -108,7 +108,12 @@ export class HolderWatch {
       };
     const images = snapshotsOf(inner);
     return {
-      restore: (done) => inner.restore(recordApplied(done, ({ appliedIndex }) => appliedIndex, 0)),
+      plainCommands: inner.plainCommands,
+      restore: (done) =>
+        callRestore(
+          inner,
+          recordApplied(done, ({ appliedIndex }) => appliedIndex, 0),
+        ),
       apply: (batch, done) =>
         inner.apply(batch, (outcome) => {
           if (outcome.ok) {

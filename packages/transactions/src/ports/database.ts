@@ -58,6 +58,11 @@ export interface StateMachine {
     },
     done: Done<readonly Uint8Array[]>,
   ): void;
+  /**
+   * Passes every command as a plain `Uint8Array`, as a Raft group with several members always does. By default, a sole member
+   * passes a proposed `Buffer` as a `Buffer`, and warns once, because a replay does not.
+   */
+  readonly plainCommands?: boolean | undefined;
   /** Snapshots. Without them the Raft log is never compacted. */
   readonly snapshots?: StateImages | undefined;
   /** The former name of `snapshots`. If both are set, this one is used. */

@@ -1,0 +1,13 @@
+import { type Task, wait } from '@cluster/core';
+import type { ByteSource, StateImages } from '../ports.ts';
+
+/** Makes the calls to the state machine that a log compaction needs, and stores nothing. */
+export function* dryRunCompaction(images: StateImages, flushes: boolean): Task<void> {
+  if (flushes) return yield* wait<void>((done) => images.flush?.(done));
+  const image = yield* wait<ByteSource>((done) => images.take(done));
+  try {
+    while ((yield* wait<Uint8Array | null>((done) => image.next(done))) !== null);
+  } finally {
+    image.close();
+  }
+}
