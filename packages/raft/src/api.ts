@@ -94,6 +94,8 @@ export interface RaftStatus {
   readonly isLogIncomplete?: boolean;
   /** Set from a restore or recovery until the voters have agreed on the index at which the log continues. Proposals wait. */
   readonly awaitsJump?: boolean;
+  /** The consecutive failures of snapshots or flushes, and the latest reason. Absent after a success, or a minute without a failure. */
+  readonly snapshotFailures?: { readonly count: number; readonly reason: string };
   /** The snapshot that this node is receiving or installing. */
   readonly receiving?: SnapshotProgress | null;
 }

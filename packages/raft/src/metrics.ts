@@ -24,6 +24,7 @@ export interface RaftMetrics {
   readonly entriesAppended: Counter;
   readonly bytesAppended: Counter;
   readonly logLosses: Counter;
+  readonly snapshotFailures: Counter;
   readonly proposalMs: Histogram;
   readonly readMs: Histogram;
   readonly appendMs: Histogram;
@@ -72,6 +73,7 @@ export function raftMetrics(metrics: Metrics = silentMetrics, groupId = 0): Raft
       'raft_log_losses',
       'Starts with a Raft log that was corrupt or had lost durable writes.',
     ),
+    snapshotFailures: counter('raft_snapshot_failures', 'Snapshots and state machine flushes that failed.'),
     proposalMs: histogram(
       'raft_proposal_duration_ms',
       'Proposal latency on this node, from submission to result.',

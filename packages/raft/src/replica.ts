@@ -71,7 +71,9 @@ import type {
   WithSimpleStateMachine,
 } from './ports.ts';
 import { recoverSessions } from './session-recovery.ts';
+import { dryRunCompaction } from './snapshots/dry-run.ts';
 import { type AppliedState, noSnapshots, SnapshotExecutor } from './snapshots/executor.ts';
+import { FailureStreak } from './snapshots/failure-streak.ts';
 import { StateMachineCaller } from './state-machine-caller.ts';
 import { recoverState } from './state-recovery.ts';
 import { namedRaftView } from './view.ts';
@@ -102,6 +104,7 @@ export class RaftReplica {
   readonly #stateMachine: StateMachineCaller;
   readonly #throttle: ApplyThrottle | null;
   readonly #snapshots: SnapshotExecutor | null;
+  readonly #snapshotFailures = new FailureStreak();
   readonly #clockWatch: ClockWatch | null;
   readonly #linkMonitor: LinkMonitor | undefined;
   #stopMonitoring: (() => void) | undefined;
@@ -422,6 +425,7 @@ export class RaftReplica {
     const { corruption } = this.core;
     const repair = corruption === null ? null : { reason: corruption };
     const receiving = isStopped ? null : this.core.receiving(this.#ports.clock.nowMs());
+    const snapshotFailures = this.#snapshotFailures.current(this.#ports.clock.nowMs());
     const progress = {
       commitIndex,
       appliedIndex,
@@ -431,6 +435,7 @@ export class RaftReplica {
       snapshot,
       repair,
       receiving,
+      ...(snapshotFailures && { snapshotFailures }),
     };
     return Object.assign(where, members, progress, Object.assign(this.#storages(), this.#contacts()));
   }
@@ -505,6 +510,7 @@ export class RaftReplica {
       },
       dispatch: (input) => {
         if (this.#phase !== 'running') return;
+        if (input.type === 'META_SAVED') this.#snapshotFailures.end();
         if (input.type === 'SNAPSHOT_INSTALLED') this.#offerFlush();
         this.#dispatch(input);
       },
@@ -668,12 +674,20 @@ export class RaftReplica {
       case 'flushState':
       case 'saveMeta':
         return this.#snapshots?.execute(effect);
+      case 'dryRunCompaction':
+        return this.#dryRunCompaction(effect.flushes);
+      case 'jumpForgone':
+        return this.#log(
+          'warn',
+          'the restored Raft log reuses its old indexes, because snapshots fail: restart all clients, or their writes may be dropped as duplicates',
+        );
       case 'changed':
         return this.#calls.changed(effect.ref, effect.outcome);
       case 'snapshotEnded':
         return this.#calls.snapshotEnded(effect.ref, effect.outcome);
       case 'snapshotTaken':
       case 'snapshotInstalled':
+        this.#snapshotFailures.end();
         return this.#publish(eventBodyOf(effect));
       case 'membersChanged': {
         const { voters, learners } = effect.configuration;
@@ -688,6 +702,8 @@ export class RaftReplica {
         return this.#publish(eventBodyOf(effect));
       }
       case 'snapshotFailed':
+        this.#metrics.snapshotFailures.add();
+        this.#snapshotFailures.add(effect.reason, this.#ports.clock.nowMs());
         this.#log('warn', 'Raft snapshot failed', { reason: effect.reason });
         return this.#publish(eventBodyOf(effect));
       case 'stateCorrupt':
@@ -738,6 +754,16 @@ export class RaftReplica {
         );
       }
     }
+  }
+
+  #dryRunCompaction(flushes: boolean): void {
+    const { images } = this.#stateMachine;
+    if (images === undefined) return;
+    runTask(dryRunCompaction(images, flushes), (outcome) => {
+      if (this.#phase !== 'running') return;
+      if (outcome.ok) return this.#dispatch({ type: 'DRY_RUN_PASSED' });
+      this.#dispatch({ type: 'SNAPSHOT_FAILED', reason: outcome.error.message, code: outcome.error.code });
+    });
   }
 
   #dispatch(input: RaftInput): void {

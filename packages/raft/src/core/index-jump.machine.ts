@@ -11,6 +11,8 @@ export type IndexJumpEvent =
    * was restored itself or leads, so its configuration is the right one for the snapshot.
    */
   | { readonly type: 'TARGET_KNOWN'; readonly isCommitted: boolean; readonly knowsVoters: boolean }
+  /** This node leads, its log has no target, and its dry runs have shown whether it can compact. */
+  | { readonly type: 'DRY_RUN_ENDED'; readonly hasPassed: boolean }
   /** The snapshot or compaction metadata with the target as its index is durable. */
   | { readonly type: 'COMPACTED' }
   /** The log no longer ends with a jump entry: a snapshot has replaced it, or a leader that cannot jump has continued it. */
@@ -19,8 +21,14 @@ export type IndexJumpEvent =
 /** The index jump of one replica after a restore or recovery. */
 export const indexJumpMachine = setup({
   types: { events: {} as IndexJumpEvent },
-  actions: { compactToTarget: effect(), continueAtTarget: effect() },
+  actions: {
+    proposeTarget: effect(),
+    forgoJump: effect(),
+    compactToTarget: effect(),
+    continueAtTarget: effect(),
+  },
   guards: {
+    canCompact: ({ event }) => event.type === 'DRY_RUN_ENDED' && event.hasPassed,
     mayJump: ({ event }) => event.type === 'TARGET_KNOWN' && event.isCommitted && event.knowsVoters,
   },
 }).createMachine({
@@ -29,8 +37,12 @@ export const indexJumpMachine = setup({
   states: {
     undecided: {
       description:
-        'The log ends with jump entries, and proposals are held. A leader appends only the target, and commits it like any entry (thesis 3.6.2).',
-      on: { TARGET_KNOWN: { guard: 'mayJump', target: 'compacting' }, SUPERSEDED: 'ended' },
+        'The log ends with jump entries, and proposals are held. After a dry run of the compaction, a leader appends the target or forgoes the jump, and commits that like any entry (thesis 3.6.2).',
+      on: {
+        DRY_RUN_ENDED: [{ guard: 'canCompact', actions: 'proposeTarget' }, { actions: 'forgoJump' }],
+        TARGET_KNOWN: { guard: 'mayJump', target: 'compacting' },
+        SUPERSEDED: 'ended',
+      },
     },
     compacting: {
       description:

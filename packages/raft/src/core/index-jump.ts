@@ -5,11 +5,13 @@
  * restored log used those indexes again, a write could be deduplicated against another client's. After the jump, every
  * earlier position is below the start of the log. etcd does the same with `--bump-revision`.
  *
- * Each voter is restored on its own, so the voters choose the target afterwards, in two phases:
+ * Each voter is restored on its own, so the voters choose the target afterwards, in three phases:
  *
- * 1. While a log ends with jump entries, a leader appends nothing but the target: the first one in its log, or a new one.
- *    Raft commits one of them.
- * 2. A replica that knows the committed target compacts its state with that index and the last restored term. This drops the
+ * 1. A leader whose log has no target repeats the request, which commits the restored entries. It applies them, and makes a dry
+ *    run of the compaction. If that keeps failing, it forgoes the jump by appending an ordinary entry.
+ * 2. Otherwise a leader appends nothing but the target: the first one in its log, or a new one. No log has both a target and that
+ *    ordinary entry, so Raft commits only one outcome.
+ * 3. A replica that knows the committed target compacts its state with that index and the last restored term. This drops the
  *    jump entries, and leaves the same log on all replicas.
  *
  * Dropping them lowers the last term, which the election restriction relies on (thesis 3.6.1). Two rules replace it. A node that
@@ -34,6 +36,26 @@ export interface IndexJumpCheckpoint {
   readonly machine: InstanceCheckpoint;
   readonly target: number;
   readonly clock: JumpClock;
+  /** Absent in traces of older releases. */
+  readonly attempts?: Attempts;
+}
+
+/** What this process has learned about its ability to compact. */
+interface Attempts {
+  hasPassedDryRun: boolean;
+  failedDryRuns: number;
+  hasFailedCompaction: boolean;
+}
+
+const noAttempts: Attempts = { hasPassedDryRun: false, failedDryRuns: 0, hasFailedCompaction: false };
+/** One transient failure must not cost the protection of the jump. */
+const dryRunsMax = 3;
+
+/** What the jump needs from the leader's part of the core. */
+export interface IndexJumpHooks {
+  readonly jumped: (nowMs: number, out: Out) => void;
+  /** @param jumpEntry null for an ordinary first entry. */
+  readonly append: (jumpEntry: Uint8Array | null, nowMs: number, out: Out) => void;
 }
 
 /** What a leader draws the target from. */
@@ -46,16 +68,17 @@ interface JumpClock {
 export class IndexJump {
   readonly #shared: Shared;
   readonly #applying: Applying;
-  readonly #onJumped: (nowMs: number, out: Out) => void;
+  readonly #hooks: IndexJumpHooks;
   /** Null while no jump is in progress. */
   #machine: MachineInstance<typeof indexJumpMachine, RaftEffect> | null = null;
   #target = 0;
+  #attempts: Attempts = { ...noAttempts };
   #clock: JumpClock = { seed: 0, wallOffsetMs: 0 };
 
-  constructor(shared: Shared, applying: Applying, onJumped: (nowMs: number, out: Out) => void) {
+  constructor(shared: Shared, applying: Applying, hooks: IndexJumpHooks) {
     this.#shared = shared;
     this.#applying = applying;
-    this.#onJumped = onJumped;
+    this.#hooks = hooks;
   }
 
   /** @param wallMs 0 without a wall clock. */
@@ -74,14 +97,52 @@ export class IndexJump {
     return this.#applying.appliedIndex >= jumpEntriesOf(this.#shared.log).restored.index;
   }
 
-  /** The contents of a new leader's first entry; null if it has no target to propose. */
-  proposal(nowMs: number): Uint8Array | null {
-    const { awaitsJump, config, log, term } = this.#shared;
+  /** Jump entries are committed, and an ordinary compaction could drop them. */
+  get holdsCompaction(): boolean {
+    const { awaitsJump, commitIndex, log } = this.#shared;
+    return this.#machine !== null && awaitsJump && commitIndex > jumpEntriesOf(log).restored.index;
+  }
+
+  get needsDryRun(): boolean {
+    return this.#mayDecide && !this.#hasVerdict && this.isApplied;
+  }
+
+  /** The target is committed, but this replica has failed to compact. It keeps retrying. */
+  get isStalled(): boolean {
+    return this.#attempts.hasFailedCompaction && this.base !== null;
+  }
+
+  /** A target in the log may be committed, and other replicas may have jumped to it. */
+  get #mayDecide(): boolean {
+    const { corruption, isLeader, isTransferring, log } = this.#shared;
+    return isLeader && !isTransferring && corruption === null && jumpEntriesOf(log).proposal === null;
+  }
+
+  get #hasVerdict(): boolean {
+    return this.#attempts.hasPassedDryRun || this.#attempts.failedDryRuns >= dryRunsMax;
+  }
+
+  dryRunEnded(hasPassed: boolean): void {
+    if (hasPassed) this.#attempts.hasPassedDryRun = true;
+    else this.#attempts.failedDryRuns++;
+  }
+
+  compactionFailed(): void {
+    this.#attempts.hasFailedCompaction = this.base !== null;
+  }
+
+  /** The contents of a new leader's first entry: the target that it knows, or the request. Null if the log does not jump. */
+  get firstEntry(): Uint8Array | null {
+    const { awaitsJump, config, log } = this.#shared;
     if (!awaitsJump || !config.takesSnapshots) return null;
+    return encodeJump(this.base?.index ?? jumpEntriesOf(log).proposal?.target ?? 0);
+  }
+
+  #drawProposal(nowMs: number): Uint8Array {
+    const { config, log, term } = this.#shared;
     const { seed, wallOffsetMs } = this.#clock;
     const prng = Prng.fromSeed(seed, `jump ${config.nodeId} ${term}`);
-    const { proposal } = jumpEntriesOf(log);
-    return encodeJump(proposal?.target ?? drawTarget(log.lastIndex, nowMs + wallOffsetMs, prng));
+    return encodeJump(drawTarget(log.lastIndex, nowMs + wallOffsetMs, prng));
   }
 
   /**
@@ -89,7 +150,7 @@ export class IndexJump {
    * snapshot. No entry after the jump has the last restored term, so only the target can precede an append with that term.
    */
   notice(message: RaftMessage, nowMs: number, out: Out): void {
-    if (this.#machine === null) return;
+    if (this.#machine === null || !this.#shared.awaitsJump) return;
     const { restored, proposal } = jumpEntriesOf(this.#shared.log);
     if (message.type === 'appendAccepted' && message.match === proposal?.target)
       this.#learn(message.match, true, nowMs, out);
@@ -107,6 +168,8 @@ export class IndexJump {
     if (this.#machine === null) (this.#machine = this.#newMachine()).start(undefined, nowMs, out);
     const { proposal } = jumpEntriesOf(log);
     if (proposal !== null) this.#learn(proposal.target, proposal.index <= commitIndex, nowMs, out);
+    else if (this.#mayDecide && this.#hasVerdict)
+      this.#machine.send({ type: 'DRY_RUN_ENDED', hasPassed: this.#attempts.hasPassedDryRun }, nowMs, out);
   }
 
   /** The state is durable with the target as its index. */
@@ -131,20 +194,30 @@ export class IndexJump {
   #newMachine(): MachineInstance<typeof indexJumpMachine, RaftEffect> {
     const shared = this.#shared;
     return new MachineInstance('indexJump', shared.steppers.indexJump, ({ type }, nowMs, out) => {
+      if (type === 'proposeTarget') return this.#hooks.append(this.#drawProposal(nowMs), nowMs, out);
+      if (type === 'forgoJump') {
+        out.emit({ type: 'jumpForgone' });
+        return this.#hooks.append(null, nowMs, out);
+      }
       const { restored } = jumpEntriesOf(shared.log);
       if (type === 'compactToTarget') return shared.commitTo(restored.index);
       const { configuration } = shared.membership;
       shared.rebase({ index: this.#target, term: restored.term }, { configuration }, out);
       shared.commitTo(this.#target);
       this.#applying.load(this.#target, this.#applying.sessionRecords());
-      this.#onJumped(nowMs, out);
+      this.#hooks.jumped(nowMs, out);
     });
   }
 
   /** @returns undefined while no jump is requested. */
   checkpoint(): IndexJumpCheckpoint | undefined {
     if (this.#machine === null) return undefined;
-    return { machine: this.#machine.checkpoint(), target: this.#target, clock: this.#clock };
+    return {
+      machine: this.#machine.checkpoint(),
+      target: this.#target,
+      clock: this.#clock,
+      attempts: { ...this.#attempts },
+    };
   }
 
   restore(from: IndexJumpCheckpoint | undefined): void {
@@ -153,5 +226,6 @@ export class IndexJump {
     (this.#machine = this.#newMachine()).restore(from.machine);
     this.#target = from.target;
     this.#clock = from.clock;
+    this.#attempts = { ...(from.attempts ?? noAttempts) };
   }
 }

@@ -69,6 +69,7 @@ export type RaftInput =
       readonly message: RaftMessage;
       readonly label?: Label | undefined;
     }
+  | { readonly type: 'DRY_RUN_PASSED' }
   /** The connection to a peer broke. This is only a hint: the peer may still be running. */
   | { readonly type: 'PEER_LOST'; readonly peer: string }
   /** The round-trip time to a peer has changed; 0 if it is negligible, and null if it is no longer known. */
@@ -192,6 +193,10 @@ export type RaftEffect =
   | { readonly type: 'removeSnapshots' }
   /** Answered by STATE_FLUSHED or SNAPSHOT_FAILED. */
   | { readonly type: 'flushState' }
+  /** Flushes, or takes a snapshot and discards it. Answered by DRY_RUN_PASSED or SNAPSHOT_FAILED. */
+  | { readonly type: 'dryRunCompaction'; readonly flushes: boolean }
+  /** This leader cannot compact its restored log, which therefore keeps its indexes. */
+  | { readonly type: 'jumpForgone' }
   /** Answered by META_SAVED or SNAPSHOT_FAILED. */
   | { readonly type: 'saveMeta'; readonly meta: SnapshotMeta }
   | { readonly type: 'stateCorrupt'; readonly reason: string }
@@ -227,7 +232,8 @@ export const raftCompletions: Completions<RaftInput, RaftEffect> = {
   FAILED: [['persist', 'apply', 'installSnapshot'], 'sequence'],
   IMAGE_TAKEN: ['takeSnapshot'],
   SNAPSHOT_SAVED: ['takeSnapshot'],
-  SNAPSHOT_FAILED: [['takeSnapshot', 'writePiece', 'flushState', 'saveMeta']],
+  SNAPSHOT_FAILED: [['takeSnapshot', 'writePiece', 'flushState', 'saveMeta', 'dryRunCompaction']],
+  DRY_RUN_PASSED: ['dryRunCompaction'],
   SNAPSHOT_READ: ['readSnapshot', 'to'],
   PIECE_WRITTEN: ['writePiece'],
   SNAPSHOT_CHECKED: ['checkSnapshot'],

@@ -43,13 +43,20 @@ export interface JumpEntries {
   readonly proposal: { readonly index: number; readonly target: number } | null;
 }
 
-export function jumpEntriesOf(log: LogView): JumpEntries {
+export function jumpEntriesOf(log: LogView, lastIndex = log.lastIndex): JumpEntries {
   let proposal: JumpEntries['proposal'] = null;
-  for (let index = log.lastIndex; ; index--) {
+  for (let index = lastIndex; ; index--) {
     const target = targetOf(log.entryAt(index));
     if (target === null) return { restored: { index, term: log.termAt(index) ?? 0 }, proposal };
     if (target > 0) proposal = { index, target };
   }
+}
+
+/** The last restored term of a log whose leader has forgone the jump; null unless that may still be uncommitted. */
+export function termBeforeForgoneJump(log: LogView, commitIndex: number): number | null {
+  for (let index = log.lastIndex; index >= Math.max(commitIndex, log.firstIndex); index--)
+    if (targetOf(log.entryAt(index)) !== null) return jumpEntriesOf(log, index).restored.term;
+  return null;
 }
 
 /**

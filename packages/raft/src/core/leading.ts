@@ -57,13 +57,18 @@ export class Leading {
 
   /** Entries of earlier leaders are committed only together with an entry of this term (thesis 3.6.2, 6.4). */
   #appendFirstEntry(nowMs: number, out: Out): void {
-    const { shared, replication, registration, indexJump } = this.#parts;
+    this.appendNoop(this.#parts.indexJump.firstEntry, nowMs, out);
+  }
+
+  /** @param jumpEntry null for an ordinary first entry. */
+  appendNoop(jumpEntry: Uint8Array | null, nowMs: number, out: Out): void {
+    const { shared, replication, registration } = this.#parts;
     const noop = {
       index: shared.log.lastIndex + 1,
       term: shared.term,
       kind: 'noop',
       session: null,
-      command: indexJump.proposal(nowMs) ?? registration.firstEntry(nowMs),
+      command: jumpEntry ?? registration.firstEntry(nowMs),
     } as const;
     replication.append([noop], out);
   }

@@ -153,10 +153,20 @@ export class MessageHandler {
       following.reset();
       this.#raise({ type: 'HIGHER_TERM' }, nowMs, out);
     }
-    if (message.term === shared.term) this.#parts.indexJump.notice(message, nowMs, out);
+    if (message.term === shared.term) this.#noticeJump(from, message, nowMs, out);
     const problem = this.#handle(from, message, label, nowMs, out);
     if (problem !== null) this.reject(from, problem, out);
     shared.persistHardState(out);
+  }
+
+  /** A leader that fails to compact would hold proposals forever, so it transfers leadership to a follower that has jumped. */
+  #noticeJump(from: string, message: RaftMessage, nowMs: number, out: Out): void {
+    const { shared, indexJump, readRounds } = this.#parts;
+    indexJump.notice(message, nowMs, out);
+    if (!indexJump.isStalled || !shared.isLeader) return;
+    if (message.type !== 'appendAccepted' || message.match !== indexJump.base?.index) return;
+    readRounds.lease.giveUp();
+    shared.send(out, from, { type: 'timeoutNow', term: shared.term });
   }
 
   /** Rejects a message with a different log ID. All of it is ignored, even its term. The sender is told this node's log ID. */
@@ -271,8 +281,12 @@ export class MessageHandler {
     shared.leaderId = from;
     this.#hearLeader(nowMs);
     // A replica that is about to jump must acknowledge nothing that the jump drops. The leader sends the entries again.
-    if (message.type === 'append')
-      return indexJump.base === null ? following.append(from, message, out) : null;
+    // One that fails to compact rejects the entries after the jump, so that it is sent a snapshot.
+    if (message.type === 'append') {
+      const { base, isStalled } = indexJump;
+      const mayRespond = base === null || (isStalled && message.prevIndex >= base.index);
+      return mayRespond ? following.append(from, message, out) : null;
+    }
     if (message.type === 'confirm') return this.#confirm(from, message.round, out);
     if (message.type === 'timeoutNow') return this.#campaignImmediately(nowMs, out);
     if (message.type === 'snapshotPiece') return snapshots.offered(from, message, nowMs, out);

@@ -77,9 +77,10 @@ export class Parts {
     this.sending = new Sending(this.shared, () => this.snapshots);
     this.replication = new Replication(this.shared, this.sending);
     this.applying = new Applying(this.shared);
-    this.indexJump = new IndexJump(this.shared, this.applying, (nowMs, out) =>
-      this.leading.restart(nowMs, out),
-    );
+    this.indexJump = new IndexJump(this.shared, this.applying, {
+      jumped: (nowMs, out) => this.leading.restart(nowMs, out),
+      append: (jumpEntry, nowMs, out) => this.leading.appendNoop(jumpEntry, nowMs, out),
+    });
     this.snapshots = new Snapshots(this.shared, this.applying, this.indexJump, {
       inUse: () => this.sending.inUse,
       needed: () => [...this.sending.awaited.map(({ index }) => index), ...this.replication.returning],

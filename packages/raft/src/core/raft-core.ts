@@ -308,6 +308,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
         return;
       case 'STATE_FLUSHED':
         return this.#parts.snapshots.completed('FLUSHED', nowMs, out);
+      case 'DRY_RUN_PASSED':
+        return this.#parts.snapshots.completed(input.type, nowMs, out);
       case 'META_SAVED':
         return this.#parts.snapshots.completed('RECORDED', nowMs, out);
       case 'SNAPSHOTS_REMOVED':

@@ -16,6 +16,9 @@ export type SnapshotEvent =
   | { readonly type: 'WANTED' }
   /** The state machine can flush, and the log has grown or depends on a snapshot. */
   | { readonly type: 'COMPACTION_DUE' }
+  /** The leader of a restored log has to know whether it can compact. */
+  | { readonly type: 'DRY_RUN_DUE' }
+  | { readonly type: 'DRY_RUN_PASSED' }
   /** Everything that was applied when the flush began is durable. */
   | { readonly type: 'FLUSHED' }
   /** The metadata of the flushed entries is durable. */
@@ -58,6 +61,9 @@ export const snapshotMachine = setup({
     keep: effect(),
     reportFailure: effect(),
     flushState: effect(),
+    dryRun: effect(),
+    passDryRun: effect(),
+    failDryRun: effect(),
     saveMeta: effect(),
     compact: effect(),
     postpone: effect(),
@@ -83,8 +89,19 @@ export const snapshotMachine = setup({
       on: {
         WANTED: 'taking',
         COMPACTION_DUE: 'flushing',
+        DRY_RUN_DUE: 'dryRunning',
         UNNEEDED: 'removing',
         OFFERED: { target: 'receiving', actions: 'begin' },
+      },
+    },
+    dryRunning: {
+      description:
+        'Before an index jump, the state machine flushes, or takes a snapshot that is discarded. No entry is applied meanwhile (thesis 5.1, 5.2).',
+      entry: 'dryRun',
+      exit: 'resumeApplying',
+      on: {
+        DRY_RUN_PASSED: { target: 'idle', actions: 'passDryRun' },
+        FAILED: { target: 'idle', actions: 'failDryRun' },
       },
     },
     flushing: {

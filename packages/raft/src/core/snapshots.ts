@@ -79,6 +79,8 @@ export interface SnapshotHooks {
 
 // After a failure, no snapshot is taken automatically for this time, because the cause will probably last.
 const retryMs = 5000;
+// Writes wait for the dry run of an index jump.
+const dryRunRetryMs = 500;
 
 export class Snapshots implements SnapshotSource {
   readonly #shared: Shared;
@@ -181,7 +183,7 @@ export class Snapshots implements SnapshotSource {
     }
   }
 
-  #nextStep(nowMs: number): 'WANTED' | 'COMPACTION_DUE' | 'UNNEEDED' | null {
+  #nextStep(nowMs: number): 'WANTED' | 'COMPACTION_DUE' | 'DRY_RUN_DUE' | 'UNNEEDED' | null {
     const { config, flushes, corruption } = this.#shared;
     const { appliedIndex } = this.#applying;
     const compaction = this.#compaction;
@@ -190,6 +192,8 @@ export class Snapshots implements SnapshotSource {
       if (!this.#jump.isApplied || nowMs < this.#notBeforeMs) return null;
       return flushes ? 'COMPACTION_DUE' : 'WANTED';
     }
+    if (this.#jump.holdsCompaction)
+      return this.#jump.needsDryRun && nowMs >= this.#notBeforeMs ? 'DRY_RUN_DUE' : null;
     if (appliedIndex === 0 || appliedIndex < compaction.knownFromIndex) return null;
     if (flushes && this.#areFilesUnneeded()) return 'UNNEEDED';
     if (this.#waitingRefs.length > 0) return 'WANTED';
@@ -259,7 +263,7 @@ export class Snapshots implements SnapshotSource {
 
   /** A step that reports no result has completed. */
   completed(
-    type: 'IMAGE_TAKEN' | 'FLUSHED' | 'RECORDED' | 'REMOVED' | 'INSTALLED',
+    type: 'IMAGE_TAKEN' | 'FLUSHED' | 'RECORDED' | 'REMOVED' | 'INSTALLED' | 'DRY_RUN_PASSED',
     nowMs: number,
     out: Out,
   ): void {
@@ -274,6 +278,7 @@ export class Snapshots implements SnapshotSource {
 
   failed({ reason }: Input<'SNAPSHOT_FAILED'>, nowMs: number, out: Out): void {
     this.#failure = reason;
+    this.#jump.compactionFailed();
     if (this.#incoming !== null) this.#incoming.writing = false;
     this.#machine.send({ type: 'FAILED' }, nowMs, out);
   }
@@ -355,6 +360,15 @@ export class Snapshots implements SnapshotSource {
         if (shared.corruption !== null) return this.quarantine(out);
         out.emit({ type: 'snapshotTaken', id: this.#saved });
         return this.#answerWaiting({ status: 'taken', index: this.#saved.index }, out);
+      case 'dryRun':
+        shared.holdsApplying = true;
+        return out.emit({ type: 'dryRunCompaction', flushes: shared.flushes });
+      case 'passDryRun':
+        return this.#jump.dryRunEnded(true);
+      case 'failDryRun':
+        this.#jump.dryRunEnded(false);
+        this.#notBeforeMs = nowMs + dryRunRetryMs;
+        return out.emit({ type: 'snapshotFailed', reason: this.#failure });
       case 'flushState':
         this.#compaction.pending = this.#meta();
         return out.emit({ type: 'flushState' });

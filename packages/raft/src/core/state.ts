@@ -4,7 +4,7 @@
  */
 import { assert } from '@cluster/core';
 import { Durability, type DurabilityCheckpoint } from './durability.ts';
-import { jumpMin, targetOf } from './jump-entries.ts';
+import { jumpMin, targetOf, termBeforeForgoneJump } from './jump-entries.ts';
 import { Links, type LinksCheckpoint } from './links.ts';
 import { type LogCheckpoint, RaftLog } from './log.ts';
 import { Membership, type MembershipCheckpoint } from './membership.ts';
@@ -146,9 +146,10 @@ export class Shared {
   isUpToDate({ lastIndex, lastTerm }: Pick<VoteRequest, 'lastIndex' | 'lastTerm'>): boolean {
     const { log } = this;
     if (lastIndex + jumpMin / 2 < log.base.index) return false;
-    return (
-      log.isUpToDate(lastIndex, lastTerm) || (this.awaitsJump && lastIndex > log.lastIndex + jumpMin / 2)
-    );
+    if (log.isUpToDate(lastIndex, lastTerm)) return true;
+    if (lastIndex <= log.lastIndex + jumpMin / 2) return false;
+    // Only a jump puts the last restored term that far ahead. It proves that the entry which forgoes the jump was never committed.
+    return this.awaitsJump || lastTerm === termBeforeForgoneJump(log, this.commitIndex);
   }
 
   get mayQuiesce(): boolean {

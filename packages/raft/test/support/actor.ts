@@ -101,6 +101,8 @@ export class Actor {
         return [{ type: 'SNAPSHOT_INSTALLED' }];
       case 'apply':
       case 'changed':
+      case 'dryRunCompaction':
+      case 'jumpForgone':
       case 'flushState':
       case 'keepSnapshots':
       case 'leaderChanged':

@@ -352,6 +352,8 @@ export class Stage {
       case 'installSnapshot':
       case 'keepSnapshots':
       case 'removeSnapshots':
+      case 'dryRunCompaction':
+      case 'jumpForgone':
       case 'flushState':
       case 'saveMeta':
       // The state machines of the stories never become corrupt.

@@ -1,14 +1,16 @@
 /**
  * Simulates the first start of a restored Raft log, whose voters agree on an index jump. They start at different times, with
  * different clocks. Leaders are crashed or cut off around the jump, so that several targets compete. Finally a minority stays down.
+ * In some runs, snapshots and flushes fail, so that leaders that forgo the jump compete with those that propose a target.
  */
-import { type Disk, Prng } from '@cluster/core';
+import { ClusterError, type Disk, type Done, Prng } from '@cluster/core';
 import {
   type Entry,
   type LogStorage,
   type RaftChannel,
   type RaftConfigInput,
   SnapshotFiles,
+  type StateImages,
   WriteAheadLog,
 } from '@cluster/raft';
 import { encodeJump, RaftReplica, type Rules } from '@cluster/raft/internal';
@@ -29,6 +31,7 @@ export interface RestoreMutant {
 export const restoreInvariants = {
   oneTarget: 'all replicas jump to the same index',
   jumpsFirst: 'no position is issued before the jump',
+  oneOutcome: 'either all replicas jump, or none',
   runs: 'no replica stops by itself',
   serves: 'a majority serves, and its replicas catch up',
 } as const;
@@ -43,7 +46,14 @@ interface Node {
   phase?: string;
 }
 
-const counted = ['acknowledged', 'jumpsAlone', 'jumpsBySnapshot', 'competingTargets', 'leadersBehindJump'];
+const counted = [
+  'acknowledged',
+  'jumpsAlone',
+  'jumpsBySnapshot',
+  'competingTargets',
+  'leadersBehindJump',
+  'jumpsForgone',
+];
 const faultsMs = 4000;
 const settleMs = 20_000;
 const restoredTerm = 7;
@@ -71,6 +81,10 @@ class RestoreRun {
   readonly #clients: Client[] = [];
   readonly #proposed = new Set<string>();
   #target: number | null = null;
+  /** The nodes that cannot compact while the faults last. */
+  readonly #failing: readonly string[];
+  #hasWarned = false;
+  #hasReusedIndex = false;
   #operations = 0;
 
   constructor(seed: number, { trace, started }: SeedOptions, mutant: RestoreMutant | undefined) {
@@ -88,6 +102,7 @@ class RestoreRun {
     }));
     this.#flushes = prng.chance(0.5);
     this.#config = { preVote: prng.chance(0.8), checkQuorum: prng.chance(0.8) };
+    this.#failing = prng.chance(0.4) ? this.#names.filter(() => prng.chance(0.6)) : [];
   }
 
   *play(): Scenario<SeedResult> {
@@ -101,6 +116,8 @@ class RestoreRun {
     for (let i = 1; i <= 2; i++) world.spawn(`client${i}`, (ports) => this.#client(ports));
     world.onStep(() => {
       for (const node of this.#nodes) this.#observe(node);
+      if (this.#hasReusedIndex && this.#target !== null)
+        world.fail(restoreInvariants.oneOutcome, `an old index is used despite a jump to ${this.#target}`);
     });
     yield* pass(faultsMs + 1);
     world.heal();
@@ -127,17 +144,19 @@ class RestoreRun {
     const world = this.#world;
     const core = world.isUp(node.name) ? node.replica?.core : undefined;
     if (core === undefined || core.lastIndex === 0) return;
-    const phase = `${core.role} ${core.awaitsJump} ${core.awaitsJump && core.commitIndex > restored.length}`;
+    const phase = `${core.role} ${core.awaitsJump} ${core.awaitsJump && `${core.lastIndex}/${core.commitIndex}`}`;
     if (phase === node.phase) return;
     const hasJumped = node.phase?.includes(' true ') === true && !core.awaitsJump;
     node.phase = phase;
     if (hasJumped && core.log.termAt(core.log.firstIndex - 1) === restoredTerm)
       this.#jumped(node, core.log.firstIndex - 1);
     if (core.role !== 'leader') return;
-    if (core.awaitsJump) this.#proposed.add(String(core.log.entryAt(core.lastIndex)?.command));
+    const last = String(core.log.entryAt(core.lastIndex)?.command);
+    const isDryRun = last === String(encodeJump(0));
+    if (core.awaitsJump && !isDryRun) this.#proposed.add(last);
     if (core.awaitsJump && this.#proposed.size > 1) world.counters.add('competingTargets');
     if (core.awaitsJump && this.#target !== null) world.counters.add('leadersBehindJump');
-    if ((core.awaitsJump || hasJumped) && world.prng.chance(0.5))
+    if ((core.awaitsJump || hasJumped) && world.prng.chance(isDryRun ? 0.1 : 0.5))
       world.after(world.prng.exponential(3), () => this.#disturb(node.name));
   }
 
@@ -199,14 +218,24 @@ class RestoreRun {
         snapshots: new SnapshotFiles({ disk }),
         stateMachine: {
           ...inner,
-          images: images && { ...images, flush: this.#flushes ? images.flush : undefined },
+          images: images && this.#snapshots(name, images),
           apply: (batch, done) => {
             const early = [...batch.entries, ...batch.sessions].find(
               ({ index }) => index >= restored.length && index < 2 ** 20,
             );
-            if (early !== undefined)
+            this.#hasReusedIndex ||= early !== undefined;
+            if (early !== undefined && !this.#hasWarned)
               world.fail(restoreInvariants.jumpsFirst, `${name} applies entry ${early.index}`);
             inner.apply(batch, done);
+          },
+        },
+        logger: {
+          log: (_level: string, message: string) => {
+            if (!message.includes('restart all clients')) return;
+            this.#hasWarned = true;
+            world.counters.add('jumpsForgone');
+            if (!this.#failing.includes(name))
+              world.fail(restoreInvariants.jumpsFirst, `${name} forgoes the jump, although it can compact`);
           },
         },
         seed,
@@ -224,6 +253,24 @@ class RestoreRun {
       this.#requests.serve(ports, replica, (key) => database.state.registers.get(key) ?? unwritten);
     });
     return { stop: () => replica.stop() };
+  }
+
+  #snapshots(name: string, images: StateImages): StateImages {
+    const orFail = <T>(done: Done<T>, work: () => void): void => {
+      if (!this.#failing.includes(name) || this.#world.nowMs >= faultsMs) return work();
+      const error = new ClusterError({
+        code: 'RAFT_SNAPSHOT_FAILED',
+        fault: 'environment',
+        message: 'Injected fault.',
+        advice: 'Retry.',
+      });
+      done({ ok: false, error });
+    };
+    return {
+      ...images,
+      take: (done) => orFail(done, () => images.take(done)),
+      flush: this.#flushes ? (done) => orFail(done, () => images.flush?.(done)) : undefined,
+    };
   }
 
   /** In some terms, a leader reaches only some followers, or none. */
