@@ -1,6 +1,7 @@
 /** Helpers for the other @cluster packages. The main entry exports them, but the users' reference omits them. */
 export { abortable, interruptible, onAbort, withFirstAbort } from './abort.ts';
 export { resolveAliases, settingAliases, snapshotsOf, withAliases } from './aliases.ts';
+export { callRestore } from './call-restore.ts';
 export { isLogger } from './any-logger.ts';
 export { argumentCheck, argumentError, callOptions, callOptionSchemas } from './arguments.ts';
 export { fromBase64, toBase64 } from './base64.ts';

@@ -3,6 +3,7 @@
  * error that names the state machine and the entries that it was given. A call that takes long is logged.
  */
 import {
+  callRestore,
   callUser,
   type Clock,
   ClusterError,
@@ -15,7 +16,7 @@ import {
   snapshotsOf,
   type TimerHandle,
 } from '@cluster/core';
-import { copyOf } from './bytes.ts';
+import { copyOf, plainCopyOf } from './bytes.ts';
 import { stateMachineFailed } from './errors.ts';
 import type { AppliedState } from './snapshots/executor.ts';
 import type {
@@ -33,6 +34,8 @@ export interface StateMachineCallerOptions {
   readonly groupId: number;
   readonly clock: Clock;
   readonly markShared?: RaftPorts['markShared'];
+  /** Whether this replica is the only member of its Raft group. Default: false. */
+  readonly isSoleMember?: () => boolean;
   readonly log: Logger['log'];
 }
 
@@ -46,6 +49,7 @@ export class StateMachineCaller implements StateMachine {
   /** The call in flight: its name, or the batch that is applied. The state machine gets one call at a time. */
   #inFlight: { readonly call: string | ApplyBatch } | null = null;
   #timer: TimerHandle | null = null;
+  #hasWarnedOfReplay = false;
 
   constructor(options: StateMachineCallerOptions) {
     this.#options = options;
@@ -88,10 +92,10 @@ export class StateMachineCaller implements StateMachine {
   }
 
   restore: StateMachine['restore'] = (done) =>
-    this.#call('restore()', (answer) => this.#stateMachine.restore(answer), problemInState, done);
+    this.#call('restore()', (answer) => callRestore(this.#stateMachine, answer), problemInState, done);
 
   apply: StateMachine['apply'] = (shared, done) => {
-    const batch = this.#stateMachine.sharedCommands === true ? this.#markedShared(shared) : copied(shared);
+    const batch = this.#forStateMachine(shared);
     this.#call<readonly Uint8Array[]>(
       batch,
       (answer) => this.#stateMachine.apply(batch, answer),
@@ -106,9 +110,20 @@ export class StateMachineCaller implements StateMachine {
     if (this.#stateMachine instanceof SimpleStateMachineAdapter) this.#stateMachine.stop();
   }
 
-  #markedShared(batch: ApplyBatch): ApplyBatch {
+  /** Only the leader that proposed a command has it in the caller's class. Followers and a replay read a plain `Uint8Array`. */
+  #forStateMachine(batch: ApplyBatch): ApplyBatch {
+    const { plainCommands, sharedCommands } = this.#stateMachine;
+    const keepsClass = plainCommands !== true && this.#options.isSoleMember?.() === true;
+    if (keepsClass && !this.#hasWarnedOfReplay && hasSubclass(batch)) {
+      this.#hasWarnedOfReplay = true;
+      this.#options.log(
+        'warn',
+        'apply() gets a Buffer now, but a plain Uint8Array after a restart or with more members: propose a plain Uint8Array, and decode it with TextDecoder',
+      );
+    }
+    if (sharedCommands !== true) return mapCommands(batch, keepsClass ? copyOf : plainCopyOf);
     for (const { command } of batch.entries) this.#options.markShared?.(command.buffer);
-    return batch;
+    return keepsClass || !hasSubclass(batch) ? batch : mapCommands(batch, plainView);
   }
 
   /** The image is the application's code too. A failure while it is read fails the snapshot. */
@@ -196,7 +211,7 @@ export class StateMachineCaller implements StateMachine {
         this.#options.log(
           'warn',
           `state machine call has not completed after ${longMs / 1000} s: no further entries are applied until it does`,
-          { call: nameOf(watched.call) },
+          { call: nameOf(watched.call), ...(watched.call === 'restore()' && { hint: restoreHint }) },
         );
     });
   }
@@ -204,11 +219,24 @@ export class StateMachineCaller implements StateMachine {
 
 const isAny = (): null => null;
 
-const copied = ({ entries, sessions, lastIndex }: ApplyBatch): ApplyBatch => ({
+const restoreHint =
+  'restore(done) must call `done`; in { apply, snapshot, restore }, apply() must have only one parameter';
+
+/** Compares names, because a test runner may give the application another realm's `Uint8Array`. */
+const hasSubclass = ({ entries }: ApplyBatch): boolean =>
+  entries.some(({ command }) => command.constructor.name !== 'Uint8Array');
+
+const plainView = ({ buffer, byteOffset, length }: Uint8Array): Uint8Array =>
+  new Uint8Array(buffer, byteOffset, length);
+
+const mapCommands = (
+  { entries, sessions, lastIndex }: ApplyBatch,
+  map: (command: Uint8Array) => Uint8Array,
+): ApplyBatch => ({
   entries: entries.map(({ index, term, command, session }) => ({
     index,
     term,
-    command: copyOf(command),
+    command: map(command),
     session,
   })),
   sessions,

@@ -1,6 +1,7 @@
 /** Reading applied commands from a log that predates this process. */
 import { expect, it } from 'vitest';
 import { AppliedLog } from '../src/applied-commands.ts';
+import { votersOnly } from '../src/core/configuration.ts';
 import type { Entry } from '../src/index.ts';
 import { text, words } from './support/ledger.ts';
 
@@ -34,6 +35,7 @@ it('omits duplicates from before the restart, and reports when the log starts af
       },
       appliedIndex: 10,
       recoveredIndex: 8,
+      configuration: votersOnly(['a']),
       wasSkipped: (index) => index === 9,
     },
     3,

@@ -1,5 +1,5 @@
 /** The Raft groups of a node under the control of bootstrap: tracks whether they have data, gates writes, and replaces them while they are empty. */
-import { type Clock, snapshotsOf } from '@cluster/core';
+import { callRestore, type Clock, snapshotsOf } from '@cluster/core';
 import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
@@ -75,8 +75,9 @@ export class LocalLogs {
   watching(inner: StateMachine, mayBeDiscarded: boolean): StateMachine {
     const images = snapshotsOf(inner);
     return {
+      plainCommands: inner.plainCommands,
       restore: (done) =>
-        inner.restore((outcome) => {
+        callRestore(inner, (outcome) => {
           if (outcome.ok && outcome.value.appliedIndex > 0) this.#hasContent = true;
           done(outcome);
         }),
