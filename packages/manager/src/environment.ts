@@ -1,5 +1,5 @@
 /** The environment of a manager. `open-node.ts` builds it for real and simulated nodes; tests provide fakes. */
-import type { Recording } from '@cluster/core';
+import type { ClusterError, Recording } from '@cluster/core';
 import type { Components, OnComponentFailed } from './components.ts';
 import type { NodeContext } from './context.ts';
 import type { Shard } from './replication/shard.ts';
@@ -9,6 +9,8 @@ import type { Tracing } from './tracing/tracing.ts';
 export interface AdminServerPort {
   open(): Promise<void>;
   close(): Promise<void>;
+  /** Fails the liveness probe from now on, so that the orchestrator restarts the process. */
+  failLiveness?(error: ClusterError): void;
 }
 
 /** Everything that a manager needs from outside. */

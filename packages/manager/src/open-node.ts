@@ -296,6 +296,7 @@ async function openNode(
       messenger,
       problems: parts.diskProblems,
       logs: ownLogs,
+      applyLag: { nodeId, clock, logger, messenger, maxStalenessMs: config.maxStalenessMs, logs: opened },
     });
     return {
       membership,

@@ -15,6 +15,7 @@ import { logEvent } from './events/event-log.ts';
 import { watchIntegrity } from './events/integrity-watch.ts';
 import { NodeEvents } from './events/node-events.ts';
 import { snapshotsTo } from './health/cluster-status.ts';
+import { needsRestart } from './health/liveness.ts';
 import { HealthReporter } from './health/node-health.ts';
 import { PeerWatch } from './health/peer-watch.ts';
 import { Departure } from './leave/departure.ts';
@@ -469,6 +470,13 @@ export class Runtime {
     );
     for (const { name, log } of replicas.groups)
       watchIntegrity(name, log, this.metrics, (change) => events.publish(change));
+    // A restart would lose a Raft log in memory.
+    if (config.dataDir !== undefined)
+      for (const log of components.logs.values())
+        log.onEvent((change) => {
+          if (change.type === 'Failed' && needsRestart(change.error))
+            context.admin?.failLiveness?.(change.error);
+        });
     const { prefer } = config.leadership ?? {};
     const logs = (): (LogPort | null)[] => [
       ...replicas.all.map(({ log }) => log),

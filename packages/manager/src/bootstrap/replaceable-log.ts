@@ -37,6 +37,7 @@ export class ReplaceableLog {
   readonly #gate: Gate;
   readonly #listeners: ((change: LogChange) => void)[] = [];
   #current: LogPort | null = null;
+  #failure: LogChange | null = null;
   #whileClosed = noStatus;
 
   constructor(first: LogPort, gate: Gate) {
@@ -88,7 +89,11 @@ export class ReplaceableLog {
       applied: (fromIndex) => current().applied(fromIndex),
       backup: async (options) => current().backup(options),
       transferLeadership: async (to, options) => current().transferLeadership(to, options),
-      onEvent: (listener) => void this.#listeners.push(listener),
+      onEvent: (listener) => {
+        this.#listeners.push(listener);
+        // The replay of the log may have failed while the other components were opening.
+        if (this.#failure !== null) void Promise.resolve(this.#failure).then(listener);
+      },
       stop: async () => this.#current?.stop(),
     };
     this.follow(first);
@@ -101,6 +106,7 @@ export class ReplaceableLog {
 
   follow(log: LogPort): void {
     this.#current = log;
+    this.#failure = null;
     log.onEvent((change) => {
       const isOfLeadership = change.type === 'LeaderChanged' || change.type === 'RoleChanged';
       if (this.#current === log && !(isOfLeadership && this.#gate.isMasked())) this.emit(change);
@@ -123,6 +129,7 @@ export class ReplaceableLog {
   }
 
   emit(change: LogChange): void {
+    if (change.type === 'Failed') this.#failure = change;
     for (const listener of this.#listeners) listener(change);
   }
 }

@@ -29,6 +29,7 @@ export const healthCheckNames = [
   'members',
   'paths',
   'eventLoop',
+  'snapshots',
 ] as const;
 
 /**
@@ -49,6 +50,7 @@ export const healthCheckNames = [
  * - `partition`: with `quorum`, this node is on the majority side.
  * - `members`, `paths`: the other nodes, and the network paths to them.
  * - `eventLoop`: in the last 30 s, this process has not stalled for longer than 1.5 s and `stallToleranceMs`.
+ * - `snapshots`: snapshots and flushes do not keep failing, so the Raft logs can be compacted.
  */
 export type HealthCheckName = (typeof healthCheckNames)[number];
 
@@ -116,6 +118,8 @@ export interface HealthInput {
   readonly logFailure: ClusterError | null;
   /** The other Raft groups whose log has stopped at this node. */
   readonly failedGroups?: ReadonlyMap<string, ClusterError> | undefined;
+  /** The Raft groups of data at this node, by database name. */
+  readonly groups?: readonly { readonly name: string; readonly status: LogStatus }[] | undefined;
   /** The corrupt parts of this node's replicas. */
   readonly corruption?: readonly { readonly error: ClusterError }[];
   /** The databases whose replica has diverged, while no majority agrees on their contents. */
@@ -189,6 +193,7 @@ function ownChecks(input: HealthInput): HealthCheck[] {
     ...(log === null ? [] : [...replicaChecks(log), ...identityChecks(log.status, input.isInMemory)]),
     ...voteChecks(input),
     ...diskChecks(input),
+    ...snapshotChecks(input),
     ...choiceChecks(input),
     ...quorumChecks(input),
   ];
@@ -250,6 +255,19 @@ function diskChecks({ diskProblems = [], writeObstacle }: HealthInput): HealthCh
   const details = [...waiting.map(describeDiskProblem), writeObstacle?.message ?? []].flat();
   const isRequired = diskProblems.some(({ task }) => task === 'log');
   return details.length === 0 ? [] : [{ name: 'disk', ok: false, detail: details.join(' '), isRequired }];
+}
+
+/** A single failure is retried without a report, unless writes wait for it. */
+function snapshotChecks({ groups = [] }: HealthInput): HealthCheck[] {
+  return groups.flatMap(({ name, status: { awaitsJump = false, snapshotFailures } }): HealthCheck[] => {
+    const { count = 0, reason = '' } = snapshotFailures ?? {};
+    if (count < (awaitsJump ? 1 : 2)) return [];
+    const effect = awaitsJump
+      ? 'its restored Raft log accepts no writes'
+      : 'its Raft log may grow, and replicas may not catch up';
+    const detail = `snapshots or flushes of ${name} fail (${count} in a row), so ${effect}: ${reason}`;
+    return [{ name: 'snapshots', ok: false, detail, isRequired: awaitsJump }];
+  });
 }
 
 /** The role of this node in the replicated log. */

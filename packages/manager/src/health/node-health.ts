@@ -170,6 +170,7 @@ export class HealthReporter {
         node === null || (data === null && node.reports.hasHeardVoter)
           ? []
           : node.replicas.groups.flatMap(({ name, log }) => corruptParts(name, log.status())),
+      groups: node?.replicas.groups.map(({ name, log }) => ({ name, status: log.status() })),
       failedGroups: node?.reports.failures,
       logFailure: started?.replicas.failure ?? null,
       voters: node?.knownVoters.all() ?? [],

@@ -52,12 +52,20 @@ interface Answer {
   readonly type?: string;
 }
 
-type Page = (manager: PortableManager, options: AdminServerOptions) => Answer | Promise<Answer>;
+type Page = (
+  manager: PortableManager,
+  options: AdminServerOptions,
+  failure: ClusterError | null,
+) => Answer | Promise<Answer>;
 
 const probesAndMetrics: Readonly<Record<string, Page>> = {
-  // Liveness only means that the node responds: a restart would fix neither peers nor disks.
-  '/livez': ({ state }) =>
-    state === 'failed' ? { status: 503, text: 'failed\n' } : { status: 200, text: 'ok\n' },
+  // Liveness fails only if a restart can help: it would fix neither peers nor disks.
+  '/livez': ({ state }, _options, failure) => {
+    if (state === 'failed') return { status: 503, text: 'failed\n' };
+    return failure === null
+      ? { status: 200, text: 'ok\n' }
+      : { status: 503, text: `failed: ${failure.code}\n` };
+  },
   '/startupz': ({ state }) =>
     state === 'created' || state === 'starting'
       ? { status: 503, text: `${state}\n` }
@@ -100,6 +108,7 @@ export class AdminServer {
   readonly #options: AdminServerOptions;
   readonly #port: Server | null;
   #closeSocket: (() => Promise<void>) | null = null;
+  #failure: ClusterError | null = null;
 
   constructor(options: AdminServerOptions) {
     this.#options = options;
@@ -142,6 +151,10 @@ export class AdminServer {
     };
   }
 
+  failLiveness(error: ClusterError): void {
+    this.#failure ??= error;
+  }
+
   async close(): Promise<void> {
     const port = this.#port;
     const closeSocket = this.#closeSocket;
@@ -177,7 +190,7 @@ export class AdminServer {
           send(response, { status: 405, text: 'This endpoint is read-only: use GET.\n' });
         else if (!Object.hasOwn(pages, path))
           send(response, { status: 404, text: `Available endpoints: ${Object.keys(pages).join(', ')}.\n` });
-        else void answer(response, () => (pages[path] as Page)(options.manager(), options));
+        else void answer(response, () => (pages[path] as Page)(options.manager(), options, this.#failure));
       },
     );
     const isPort = Object.keys(commands).length === 0;

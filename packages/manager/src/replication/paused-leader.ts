@@ -1,7 +1,11 @@
-/** Transfers leadership away from a node whose Raft log or database waits for its disk. It still sends heartbeats, so no election replaces it. */
+/**
+ * Transfers leadership away from a node that waits for its disk, or whose state machine hangs. It still sends heartbeats, so no
+ * election replaces it.
+ */
 import type { Clock, TimerHandle } from '@cluster/core';
 import { isPause } from '../base/disk-problem.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import { ApplyLag, type ApplyLagOptions } from './apply-lag.ts';
 import type { DiskProblems } from './disk-problems.ts';
 import type { LogPort } from './ports.ts';
 
@@ -15,32 +19,44 @@ export interface PausedLeaderOptions {
   readonly problems: Pick<DiskProblems, 'current' | 'onChange'>;
   readonly logs: () => readonly (LogPort | null)[];
   readonly messenger: Pick<MessengerComponent, 'isConnected'>;
+  /** Without it, only disk problems cause a transfer. */
+  readonly applyLag?: ApplyLagOptions;
 }
 
 export class PausedLeader {
   readonly #options: PausedLeaderOptions;
+  readonly #lag: ApplyLag | undefined;
   #timer: TimerHandle | null = null;
   #attempts = 0;
   #isStopped = false;
 
   constructor(options: PausedLeaderOptions) {
     this.#options = options;
+    this.#lag = options.applyLag && new ApplyLag(options.applyLag, () => this.#schedule());
     options.problems.onChange(() => this.#schedule());
     this.#schedule();
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.#lag?.stop();
     this.#timer?.cancel();
   }
 
   get #isPaused(): boolean {
-    return !this.#isStopped && this.#options.problems.current.some(isPause);
+    return this.#options.problems.current.some(isPause);
+  }
+
+  /** The voters that should lead instead of this node. */
+  #successors(log: LogPort | null): readonly string[] {
+    if (log === null) return [];
+    return this.#isPaused ? log.status().voters : (this.#lag?.votersAhead(log) ?? []);
   }
 
   #schedule(): void {
     this.#timer?.cancel();
-    if (!this.#isPaused) return void (this.#attempts = 0);
+    const isUnfit = this.#isPaused || this.#options.logs().some((log) => this.#successors(log).length > 0);
+    if (this.#isStopped || !isUnfit) return void (this.#attempts = 0);
     const waitMs = Math.min(delayMs.max, delayMs.min * 2 ** this.#attempts);
     this.#timer = this.#options.clock.setTimer(
       waitMs,
@@ -50,10 +66,12 @@ export class PausedLeader {
 
   async #transfer(): Promise<void> {
     const { logs, messenger, nodeId } = this.#options;
-    const led = logs().filter((log): log is LogPort => log?.status().role === 'leader');
+    const led = logs().filter(
+      (log): log is LogPort => log?.status().role === 'leader' && this.#successors(log).length > 0,
+    );
     const attempt = led.length > 0 ? this.#attempts++ : 0;
     const transfers = led.map(async (log) => {
-      const others = log.status().voters.filter((id) => id !== nodeId && messenger.isConnected(id));
+      const others = this.#successors(log).filter((id) => id !== nodeId && messenger.isConnected(id));
       const to = others[attempt % others.length];
       if (to !== undefined) await log.transferLeadership(to, { timeoutMs });
     });

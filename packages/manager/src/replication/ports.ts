@@ -52,6 +52,8 @@ export interface LogStatus {
       readonly totalBytes: number;
     } | null;
   }[];
+  /** The recent consecutive failures of snapshots or flushes, and the latest reason. */
+  readonly snapshotFailures?: { readonly count: number; readonly reason: string };
   /** Set while the state machine is corrupt, and waits for a snapshot. */
   readonly repair?: { readonly reason: string } | null;
   /** The local Raft log may have lost acknowledged entries, and has not caught up yet. */

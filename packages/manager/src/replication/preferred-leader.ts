@@ -9,7 +9,7 @@ import { type Clock, describeError, type Logger, type TimerHandle } from '@clust
 import type { LogPort } from './ports.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { tagNames } from '../membership/node-info.ts';
+import { tagNames, unreadyAmong } from '../membership/node-info.ts';
 
 const pollMs = 5000;
 const pauseMaxMs = 300_000;
@@ -62,15 +62,16 @@ export class PreferredLeader {
     if (!this.#isStopped) this.#timer = clock.setTimer(this.#pauseMs, () => void this.#poll());
   }
 
-  /** The nodes in the preferred datacenter that no rolling restart is taking down. */
+  /** The nodes in the preferred datacenter that are ready, and that no rolling restart is taking down. */
   #findEligible(): readonly string[] {
     const { balancer, membership, messenger, nodeId, prefer } = this.#options;
     const leaving = balancer.endpoints().filter(({ state }) => state === 'draining');
+    const unready = unreadyAmong(membership.members());
     return membership
       .members()
       .filter(({ state, tags }) => state === 'Alive' && tags[tagNames.datacenter] === prefer)
       .map(({ id }) => id)
-      .filter((id) => id === nodeId || messenger.isConnected(id))
+      .filter((id) => id === nodeId || (messenger.isConnected(id) && !unready.includes(id)))
       .filter((id) => leaving.every((one) => one.nodeId !== id));
   }
 
