@@ -81,5 +81,5 @@ export const stillRunning = (nodeId: string): ClusterError =>
 export const splitBrain = (): ClusterError =>
   managerError(
     'MANAGER_SPLIT_BRAIN',
-    'This node refuses writes: it has met a different cluster that takes precedence.',
+    'This node refuses reads and writes: it has met a different cluster that takes precedence.',
   );
