@@ -1,5 +1,7 @@
+import { chunkSource, complete, readChunks } from '@cluster/core';
 import { describe, expect, test } from 'vitest';
 import { databaseConformance, type DatabaseFixture } from '../src/database.ts';
+import type { SessionRecord, StateMachine } from '../src/index.ts';
 import { KvDatabase } from './kv-database.ts';
 
 const fixture: DatabaseFixture = {
@@ -59,4 +61,58 @@ test.each([
     databaseConformance(broken).map(({ run }) => run().then(() => '', String)),
   );
   expect(failures.join('\n')).toContain(reason);
+});
+
+describe('snapshots', () => {
+  const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+  const joined = (chunks: readonly Uint8Array[]) =>
+    decode(Uint8Array.from(chunks.flatMap((one) => [...one])));
+
+  /** @param stores which of the installed sessions survive a restart. */
+  function install(textOf: typeof joined, stores = (sessions: readonly SessionRecord[]) => sessions) {
+    const disks = new Map<
+      string,
+      { text: string; appliedIndex: number; sessions: readonly SessionRecord[] }
+    >();
+    const withSnapshots = withBug((database, name) => {
+      const parts: Partial<StateMachine> = {
+        restore: (done) => {
+          const value = disks.get(name) ?? { text: '[]', appliedIndex: 0, sessions: [] };
+          database.values = new Map(JSON.parse(value.text));
+          done({ ok: true, value });
+        },
+        snapshots: {
+          take: (done) =>
+            done({
+              ok: true,
+              value: chunkSource([new TextEncoder().encode(JSON.stringify([...database.values]))]),
+            }),
+          install: ({ index, sessions }, source, done) =>
+            void complete(async () => {
+              const text = textOf(await readChunks(source));
+              database.values = new Map(JSON.parse(text));
+              disks.set(name, { text, appliedIndex: index, sessions: stores(sessions) });
+            }, done),
+        },
+      };
+      Object.assign(database.stateMachine, parts);
+    });
+    const cases = databaseConformance({
+      ...withSnapshots,
+      write: 'ADD longer-key-é 1',
+      read: 'GET longer-key-é',
+    });
+    return cases.find(({ name }) => name.includes('snapshot'))!.run();
+  }
+
+  test('a database that joins the chunks passes', () => expect(install(joined)).resolves.toBeUndefined());
+
+  test('one that expects its own chunks fails', () =>
+    expect(install(([first]) => decode(first!))).rejects.toThrow('JSON'));
+
+  test('one that decodes each chunk as text fails', () =>
+    expect(install((chunks) => chunks.map(decode).join(''))).rejects.toThrow('the state after install()'));
+
+  test('one that drops the client sessions fails', () =>
+    expect(install(joined, () => [])).rejects.toThrow('client sessions after install()'));
 });

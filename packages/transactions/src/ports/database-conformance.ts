@@ -1,5 +1,5 @@
 /** A conformance suite for implementations of the `Database` port. It needs no cluster: it plays the part of Raft itself. */
-import { snapshotsOf, toPromise } from '@cluster/core';
+import { chunkSource, readChunks, rechunk, snapshotsOf, toPromise } from '@cluster/core';
 import type { SqlValue, StatementResult } from '../sql/sql.ts';
 import { isSqlValue } from '../sql/sql-values.ts';
 import type { ByteSource, Database, SessionChange, SessionMark, SessionRecord } from './database.ts';
@@ -46,18 +46,31 @@ function expectEqual(actual: unknown, expected: unknown, what: string): void {
   expectThat(show(actual) === show(expected), `${what} is ${show(actual)}, expected ${show(expected)}`);
 }
 
+function expectSession(actual: readonly SessionRecord[], expected: SessionRecord, when: string): void {
+  const summary = ({ clientId, owner, results }: SessionRecord): unknown => [
+    clientId,
+    owner,
+    results.map(({ sequence, result }) => [sequence, [...result]]),
+  ];
+  expectEqual(actual.map(summary), [summary(expected)], `the list of client sessions ${when}`);
+}
+
 /** One database, driven as Raft drives it. */
 class Replica {
   readonly database: Database;
-  readonly restored: Restored;
+  restored: Restored = { appliedIndex: 0, sessions: [] };
   readonly #read: string;
-  index: number;
+  index = 0;
+  #isReleased = false;
 
-  constructor(database: Database, restored: Restored, read: string) {
+  constructor(database: Database, read: string) {
     this.database = database;
-    this.restored = restored;
     this.#read = read;
-    this.index = restored.appliedIndex;
+  }
+
+  async restore(): Promise<void> {
+    this.restored = await toPromise<Restored>((done) => this.database.stateMachine.restore(done));
+    this.index = this.restored.appliedIndex;
   }
 
   async apply(
@@ -73,6 +86,27 @@ class Replica {
     );
     expectEqual(results.length, commands.length, 'the number of results of apply()');
     return results;
+  }
+
+  /** @returns the client session that the database must now have. */
+  async applyInNewSession(command: Uint8Array): Promise<SessionRecord> {
+    const [clientId, owner] = [this.index + 1, 'client/app'];
+    const [result] = await this.apply([command], { clientId, sequence: 1 }, [
+      { type: 'open', clientId, index: clientId, owner },
+    ]);
+    return {
+      clientId,
+      owner,
+      lastIndex: this.index,
+      results: [{ sequence: 1, result: new Uint8Array(result ?? []) }],
+    };
+  }
+
+  /** A node calls `released()` once for each `restore()`. */
+  async release(): Promise<void> {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
+    await this.database.released?.();
   }
 
   async rows(): Promise<readonly (readonly SqlValue[])[]> {
@@ -154,12 +188,9 @@ const scenarios: Readonly<Record<string, (scenario: Scenario) => Promise<void>>>
     setUp,
   }) => {
     const empty = await first.rows();
-    const clientId = first.index + 1;
-    const [result] = await first.apply([encode()], { clientId, sequence: 1 }, [
-      { type: 'open', clientId, index: clientId, owner: 'client/app' },
-    ]);
+    const session = await first.applyInNewSession(encode());
     const rows = await first.rows();
-    await first.database.released?.();
+    await first.release();
     const restarted = await open('first');
     const { appliedIndex, sessions } = restarted.restored;
     if (appliedIndex === 0) {
@@ -168,15 +199,7 @@ const scenarios: Readonly<Record<string, (scenario: Scenario) => Promise<void>>>
     }
     expectEqual(appliedIndex, first.index, 'the applied index after a restart');
     expectEqual(await restarted.rows(), rows, 'the state after a restart');
-    expectEqual(
-      sessions.map((session) => [
-        session.clientId,
-        session.owner,
-        session.results.map((one) => [one.sequence, [...one.result]]),
-      ]),
-      [[clientId, 'client/app', [[1, [...(result ?? [])]]]]],
-      'the list of client sessions after a restart',
-    );
+    expectSession(sessions, session, 'after a restart');
   },
 
   'installs a point-in-time snapshot in place of its state, if it has `snapshots`': async ({
@@ -187,16 +210,26 @@ const scenarios: Readonly<Record<string, (scenario: Scenario) => Promise<void>>>
   }) => {
     const images = snapshotsOf(first.database.stateMachine);
     if (images === undefined) return;
-    await first.apply([encode(), encode()]);
+    await first.apply([encode()]);
+    const session = await first.applyInNewSession(encode());
     const [index, rows] = [first.index, await first.rows()];
     const snapshot = await toPromise<ByteSource>((done) => images.take(done));
     await first.apply([encode()]);
+    const stored = chunkSource(rechunk(await readChunks(snapshot)));
     const second = await open('second');
     await second.apply([...setUp, encode()]);
     await toPromise<void>((done) =>
-      snapshotsOf(second.database.stateMachine)?.install({ index, sessions: [] }, snapshot, done),
+      snapshotsOf(second.database.stateMachine)?.install({ index, sessions: [session] }, stored, done),
     );
     expectEqual(await second.rows(), rows, 'the state after install()');
+    await second.release();
+    const restarted = await open('second');
+    const { appliedIndex, sessions } = restarted.restored;
+    // A node installs its snapshot again if the database is behind it.
+    if (appliedIndex < index) return;
+    expectEqual(appliedIndex, index, 'the applied index after install() and a restart');
+    expectEqual(await restarted.rows(), rows, 'the state after install() and a restart');
+    expectSession(sessions, session, 'after install() and a restart');
   },
 
   'returns the same rows from `readNow` and `rows` as from `read`, if it has them': async ({
@@ -218,20 +251,20 @@ const scenarios: Readonly<Record<string, (scenario: Scenario) => Promise<void>>>
   },
 };
 
-/** The test cases that every `Database` must pass. They work with any test runner. */
+/**
+ * The test cases that every `Database` must pass. They work with any test runner, and need no cluster.
+ * `checkConformance` of `@cluster/manager/conformance` tests the database in real nodes.
+ */
 export function databaseConformance(fixture: DatabaseFixture): readonly DatabaseConformanceCase[] {
   return Object.entries(scenarios).map(([name, scenario], number) => ({
     name,
     run: async () => {
-      const opened: Database[] = [];
-      const open = async (replica: string): Promise<Replica> => {
-        const database = await fixture.open(`case-${number}-${replica}`);
-        opened.push(database);
-        return new Replica(
-          database,
-          await toPromise<Restored>((done) => database.stateMachine.restore(done)),
-          fixture.read,
-        );
+      const opened: Replica[] = [];
+      const open = async (label: string): Promise<Replica> => {
+        const replica = new Replica(await fixture.open(`case-${number}-${label}`), fixture.read);
+        opened.push(replica);
+        await replica.restore();
+        return replica;
       };
       try {
         const first = await open('first');
@@ -246,7 +279,7 @@ export function databaseConformance(fixture: DatabaseFixture): readonly Database
           encode: () => first.database.encodeWrite(fixture.write, []),
         });
       } finally {
-        for (const database of opened) await database.released?.();
+        for (const replica of opened) await replica.release();
       }
     },
   }));
