@@ -12,6 +12,7 @@ export const mainNames: Readonly<Record<string, readonly string[]>> = {
     'issueNodeCertificate',
     'issueClientCertificate',
     'openTelemetry',
+    'checkConformance',
   ],
   raft: ['startRaft', 'Raft', 'SimpleStateMachine', 'channelOver'],
   sessions: ['localSessions'],

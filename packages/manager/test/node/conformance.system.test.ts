@@ -1,0 +1,62 @@
+import { existsSync } from 'node:fs';
+import { KvDatabase } from '@cluster/transactions/testing';
+import { describe, expect, test } from 'vitest';
+import { checkConformance, type ConformanceFixture } from '../../src/node/conformance/index.ts';
+import { type Bug, portFixture, simpleFixture } from './conformance-fixtures.ts';
+
+const broken = (rule: string) => `Rule "${rule}" is broken`;
+
+describe('the conformance suite', () => {
+  test.each<[string, ConformanceFixture]>([
+    ['a simple state machine', simpleFixture()],
+    ['a durable state machine', portFixture()],
+    [
+      'a database without snapshots',
+      { open: () => ({ database: new KvDatabase(), read: 'GET x' }), write: (n) => `ADD x ${n}` },
+    ],
+  ])('passes %s', async (_, fixture) => {
+    await expect(checkConformance(fixture)).resolves.toBeUndefined();
+  });
+
+  test.each<[Bug, string]>([
+    ['merges on install', 'install-replaces'],
+    ['drops sessions on install', 'install-sessions'],
+    ['truncates its index to 32 bits', 'applied-index'],
+    ['keeps only the last result', 'session-results'],
+    ['ignores closed sessions', 'closed-sessions'],
+    ['relies on chunk boundaries', 'snapshot-chunks'],
+    ['reads the clock', 'determinism'],
+  ])('fails a durable state machine that %s, and closes it', async (bug, rule) => {
+    const locks = new Set<string>();
+    await expect(checkConformance(portFixture(bug, locks))).rejects.toThrow(broken(rule));
+    expect([...locks]).toEqual([]);
+  });
+
+  test('fails a fixture whose read() sees nothing, and removes its files', async () => {
+    const [fixture, dirs] = [simpleFixture(), new Set<string>()];
+    const open = async (dir: string) => {
+      dirs.add(dir);
+      return { ...(await fixture.open(dir)), read: () => 0 };
+    };
+    await expect(checkConformance({ ...fixture, open })).rejects.toThrow(broken('writes'));
+    expect([...dirs].map(existsSync)).toEqual([false, false, false]);
+  });
+
+  test('times out if a call never completes', async () => {
+    const stateMachine = { restore: (_done: unknown) => {}, apply: (_batch: unknown, _done: unknown) => {} };
+    const fixture = { open: () => ({ stateMachine, read: () => 0 }), write: String, stepTimeoutMs: 1000 };
+    await expect(checkConformance(fixture)).rejects.toThrow(/"lifecycle".*timed out after 1000 ms/);
+  });
+
+  test.each([
+    ['fixture', undefined],
+    ['fixture.setUp', { ...simpleFixture(), setUp: 'CREATE' }],
+    ['fixture.open()', { ...simpleFixture(), open: () => new KvDatabase() }],
+    ['fixture.write()', { ...simpleFixture(), write: () => 1 }],
+  ])('names an invalid %s', async (name, fixture) => {
+    await expect(checkConformance(fixture as never)).rejects.toMatchObject({
+      code: 'MANAGER_ARGUMENT_INVALID',
+      message: expect.stringContaining(name),
+    });
+  });
+});
