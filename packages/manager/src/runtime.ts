@@ -407,6 +407,7 @@ export class Runtime {
                 messenger,
                 members,
                 replicas,
+                reports,
                 requireRoster,
                 bootstrap,
                 isLeaveBlocked: () => departure.isBlocking,

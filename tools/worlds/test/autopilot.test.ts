@@ -18,6 +18,9 @@ describe('planted bugs in automatic voter management are found', () => {
     { mutant: mutants.removedFirst, invariant: invariants.noShrinking },
     { mutant: mutants.replacedAtOnce, invariant: invariants.patience },
     { mutant: mutants.datacentersIgnored, invariant: invariants.converges },
+    { mutant: mutants.stalledLearnerKept, invariant: invariants.converges },
+    { mutant: mutants.failedSpareRetried, invariant: invariants.converges },
+    { mutant: mutants.downtimeForgotten, invariant: invariants.converges },
   ])(
     '$mutant.name',
     ({ mutant, invariant }) => {

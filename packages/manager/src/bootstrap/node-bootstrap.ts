@@ -24,7 +24,15 @@ import { decodeClaim, encodeClaim } from './log-claim.ts';
 import { isForeign, logIdOf, type LogReport } from './precedence.ts';
 import { Rejoin, type RejoinOptions } from './rejoin.ts';
 import type { ReplaceableQuorum } from './replaceable-quorum.ts';
-import { foreignPeers, isForeignNode, knowsLogIds, removalOf, secondCluster, votersOf } from './survey.ts';
+import {
+  foreignPeers,
+  hasForeignLog,
+  isForeignNode,
+  knowsLogIds,
+  removalOf,
+  secondCluster,
+  votersOf,
+} from './survey.ts';
 
 export interface NodeBootstrapOptions
   extends CallGateOptions, ClusterUsageOptions, GossipPeersOptions, RejoinOptions {
@@ -40,6 +48,8 @@ export interface BootstrapHealth {
   readonly foreignMembers: readonly string[];
   /** The members of the cluster for which this node has fenced itself. */
   readonly fencedBy: readonly string[];
+  /** This node is not a member, and cannot become one with the Raft log that it has. */
+  readonly hasForeignLog: boolean;
   /** Why a node without data does not bootstrap a cluster. */
   readonly obstacle: string | null;
   /** Why the search for the lost voters fails; null if there is no such search. */
@@ -214,6 +224,7 @@ export class NodeBootstrap {
     return {
       foreignMembers: foreignPeers(situation.claim, situation.peers).map(({ id }) => id),
       fencedBy: situation.stored.fencedBy,
+      hasForeignLog: hasForeignLog(situation),
       obstacle: obstacleOf(situation, survey),
       rejoinProblem: this.#rejoin.problem,
     };

@@ -195,6 +195,16 @@ export function isForeignNode(situation: Situation, nodeId: string): boolean {
   return stored.fencedBy.includes(nodeId) || isForeign(ours, claimOf(nodeId));
 }
 
+/** Whether this node is not a member, and still has the log of another cluster than the one that it follows, as after a recovery. */
+export function hasForeignLog(situation: Situation): boolean {
+  const { log, peers } = situation;
+  if (log?.standing !== 'none' || log.id === null) return false;
+  const voters = votersOf(situation);
+  return foreignPeers({ type: 'kept', log: log.id, isStored: true }, peers).some(({ id }) =>
+    voters.includes(id),
+  );
+}
+
 /** Two logs can be told apart only after their first elections. The initial voters share one log, whatever its ID is. */
 export function knowsLogIds({ claim, peers }: Situation, initialVoters: readonly string[]): boolean {
   const others = peers.flatMap((peer) =>

@@ -91,6 +91,8 @@ export interface ChoiceHealth {
   readonly isShared: boolean;
   /** The members of the cluster for which this node has fenced itself. */
   readonly fencedBy?: readonly string[];
+  /** This node is not a member, and has the Raft log of a different cluster. */
+  readonly hasForeignLog?: boolean;
   /** Why a node without data does not bootstrap a cluster. */
   readonly obstacle?: string | null;
   readonly expectedVoters?: number | undefined;
@@ -413,6 +415,11 @@ function choiceChecks({ choice, log, members, nodeId, voters }: HealthInput): He
     checks.push({ name: 'strangers', ok: false, detail, isRequired: true });
   } else if (foreignMembers.length > 0)
     fail('strangers', `split brain: a different cluster runs on ${foreignMembers.join(', ')}: ${advice}`);
+  if (choice.hasForeignLog === true)
+    fail(
+      'storage',
+      'this node has the Raft log of a different cluster, and cannot become a voter: if that data is no longer needed, restart it with an empty data directory',
+    );
   const [holder] = voters;
   const others = members.filter(
     ({ id, state, transportAddr }) => id !== holder && state === 'Alive' && transportAddr !== null,

@@ -9,14 +9,18 @@ import {
   type Tracer,
 } from '@cluster/core';
 import { type AutopilotEvent, autopilotMachine } from './autopilot.machine.ts';
+import { type Backlog, CatchUp } from './catch-up.ts';
+import { Downtimes, type Liveness } from './downtimes.ts';
 import { type Change, hasQuorum, nextChange, type Server } from './plan.ts';
 
 /** A node as the leader sees it at this moment. */
-export type ObservedServer = Omit<Server, 'health' | 'isNewest'> & {
-  readonly isUp: boolean;
-  /** It has left, and another voter waits to leave. If it is down, it is replaced without waiting for `replaceAfterMs`. */
-  readonly isOverdue?: boolean;
-};
+export type ObservedServer = Omit<Server, 'health' | 'isNewest' | 'isStalled' | 'failures'> &
+  Liveness & {
+    /** For a staged learner that has responded in this term. */
+    readonly backlog?: Backlog | undefined;
+    /** It has left while another voter waits to leave, or is staged with the Raft log of a different cluster. If it is down, it is replaced without waiting for `replaceAfterMs`. */
+    readonly isOverdue?: boolean;
+  };
 
 /** What the leader of the data group sees. */
 export interface LeaderView {
@@ -37,6 +41,8 @@ export interface AutopilotPorts {
   readonly secondMs?: number;
   /** Null unless this node leads. */
   readonly view: () => LeaderView | null;
+  /** The voters and staged learners. Null unless this node follows a leader. */
+  readonly followerView: () => readonly Liveness[] | null;
   /** Asks a spare whether it may be promoted. Gossip only nominates it. */
   readonly isEligible: (nodeId: string, done: Done<boolean>) => void;
   /** Fails unless this node still leads: a former leader must not act on its outdated plan. */
@@ -56,6 +62,11 @@ const seconds = {
   stable: 10,
   /** How long a surplus voter stays after an operator has added one, who may be about to remove another. */
   surplus: 10,
+  /** A learner is stalled after `replaceAfterMs` without progress, within these bounds. */
+  stallMin: 10,
+  stallMax: 60,
+  /** How long a new leader waits for the response of a member that was down before. */
+  confirm: 1,
   /** A longer gap between two observations means that this process was paused. */
   gap: 2,
 };
@@ -65,10 +76,14 @@ export class AutopilotEngine {
   readonly #ports: AutopilotPorts;
   readonly #core: MachineCore<typeof autopilotMachine>;
   readonly #driver: Driver<AutopilotEvent, MachineEffect<typeof autopilotMachine>>;
-  /** Since when this leader has seen each node up, or down. */
-  #since = new Map<string, { readonly isUp: boolean; readonly atMs: number }>();
+  /** Since when this leader has seen each node up. */
+  #upSinceMs = new Map<string, number>();
+  readonly #downtimes = new Downtimes();
+  readonly #catchUp: CatchUp;
   readonly #skippedUntilMs = new Map<string, number>();
-  #observed = { term: 0, atMs: 0 };
+  #observed = { term: 0, atMs: 0, hasLeader: false };
+  /** How long this node has led without an election or a pause. */
+  #ledMs = 0;
   #newest: string | null = null;
   #promoted: string | null = null;
   #keepsSurplusUntilMs = 0;
@@ -78,6 +93,9 @@ export class AutopilotEngine {
 
   constructor(ports: AutopilotPorts) {
     this.#ports = ports;
+    this.#catchUp = new CatchUp(
+      Math.min(Math.max(ports.replaceAfterMs, this.#ms('stallMin')), this.#ms('stallMax')),
+    );
     this.#core = new MachineCore(ports.planted?.machine ?? autopilotMachine, {
       backoffMs: this.#ms('backoff'),
     });
@@ -105,6 +123,7 @@ export class AutopilotEngine {
     if (this.#isStopped) return;
     const { clock, expect, nodeId, planted } = this.#ports;
     const view = this.#ports.view();
+    this.#advanceTimers(view);
     const servers = this.#withHealth(view);
     if (servers.some(({ id, role }) => role === 'staged' && id !== this.#promoted))
       this.#keepsSurplusUntilMs = clock.nowMs() + this.#ms('surplus');
@@ -127,28 +146,48 @@ export class AutopilotEngine {
     }
   }
 
+  #advanceTimers(view: LeaderView | null): void {
+    const nowMs = this.#ports.clock.nowMs();
+    const { atMs, hasLeader, term } = this.#observed;
+    const nodes = view?.servers ?? this.#ports.followerView();
+    const wasPaused = nowMs - atMs >= this.#ms('gap') + (term === 0 ? this.#ms('observe') : 0);
+    const elapsedMs = hasLeader && !wasPaused ? nowMs - atMs : 0;
+    const hasLed = view?.term === term && !wasPaused;
+    this.#observed = { term: view?.term ?? 0, atMs: nowMs, hasLeader: nodes !== null };
+    this.#ledMs = hasLed ? this.#ledMs + elapsedMs : 0;
+    if (!hasLed) this.#upSinceMs.clear();
+    if (nodes !== null) this.#downtimes.update(nodes, elapsedMs, hasLed);
+    if (view !== null) this.#catchUp.update(view.servers, view.term, hasLed ? elapsedMs : 0);
+  }
+
   #withHealth(view: LeaderView | null): readonly Server[] {
-    const { clock, replaceAfterMs } = this.#ports;
-    const nowMs = clock.nowMs();
-    // Only downtime that this leader has witnessed counts.
-    const isContinuous = view?.term === this.#observed.term && nowMs - this.#observed.atMs < this.#ms('gap');
-    const before = isContinuous ? this.#since : null;
-    this.#observed = { term: view?.term ?? 0, atMs: nowMs };
-    this.#since = new Map();
+    const nowMs = this.#ports.clock.nowMs();
     for (const [id, untilMs] of this.#skippedUntilMs) if (untilMs <= nowMs) this.#skippedUntilMs.delete(id);
     this.#newest = view?.servers.find(({ role }) => role === 'staged')?.id ?? this.#newest;
-    return (view?.servers ?? [])
+    const servers = (view?.servers ?? [])
       .filter(({ id, role }) => role !== 'spare' || !this.#skippedUntilMs.has(id))
-      .toSorted((a, b) => (a.id < b.id ? -1 : 1))
-      .map(({ isUp, isOverdue = false, ...observed }): Server => {
-        const server = { ...observed, isNewest: observed.id === this.#newest };
-        const known = before?.get(server.id);
-        const since = known?.isUp === isUp ? known : { isUp, atMs: nowMs };
-        this.#since.set(server.id, since);
-        const forMs = nowMs - since.atMs;
-        if (isUp) return { ...server, health: forMs >= this.#ms('stable') ? 'stable' : 'up' };
-        return { ...server, health: isOverdue || forMs >= replaceAfterMs ? 'failed' : 'down' };
-      });
+      .toSorted((a, b) => (a.id < b.id ? -1 : 1));
+    this.#upSinceMs = new Map(
+      servers.filter(({ isUp }) => isUp).map(({ id }) => [id, this.#upSinceMs.get(id) ?? nowMs]),
+    );
+    return servers.map((server) => ({
+      ...server,
+      health: this.#healthOf(server, nowMs),
+      isNewest: server.id === this.#newest,
+      isStalled: this.#catchUp.isStalled(server.id),
+      failures: this.#catchUp.failuresOf(server.id),
+    }));
+  }
+
+  #healthOf({ id, isOverdue = false }: ObservedServer, nowMs: number): Server['health'] {
+    const { replaceAfterMs } = this.#ports;
+    const downMs = this.#downtimes.of(id);
+    const upSinceMs = this.#upSinceMs.get(id);
+    if (downMs === undefined) return nowMs - (upSinceMs ?? nowMs) >= this.#ms('stable') ? 'stable' : 'up';
+    const isConfirmed = this.#ledMs >= Math.min(replaceAfterMs, this.#ms('confirm'));
+    return (isOverdue && upSinceMs === undefined) || (isConfirmed && downMs >= replaceAfterMs)
+      ? 'failed'
+      : 'down';
   }
 
   #make(change: Change): void {

@@ -80,7 +80,8 @@ export const autopilotMachine = setup({
       },
     },
     removing: {
-      description: 'Removes a failed or surplus member, once the remaining voters vote in every Raft group.',
+      description:
+        'Removes a failed, stalled or surplus member, once the remaining voters vote in every Raft group.',
       // OBSERVED: one change at a time.
       on: { CHANGE_COMMITTED: 'watching', CHANGE_FAILED: 'backingOff' },
     },

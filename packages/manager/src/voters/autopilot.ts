@@ -9,9 +9,13 @@ import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { RequireRoster } from '../replication/data-roster.ts';
+import { dataGroupName, replicaIn } from '../replication/fault-tolerance.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
+import type { VoterReports } from '../replication/voter-reports.ts';
 import { AutopilotEngine, type LeaderView, type ObservedServer } from './autopilot-engine.ts';
+import type { Backlog } from './catch-up.ts';
+import type { Liveness } from './downtimes.ts';
 import { bestSpare, type Change, type Server } from './plan.ts';
 
 export interface AutopilotOptions {
@@ -20,12 +24,16 @@ export interface AutopilotOptions {
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
+  readonly reports: VoterReports;
   readonly requireRoster: RequireRoster;
   /** Whether the node runs and is not about to leave. */
   readonly isOpen: () => boolean;
   /** Whether a voter is waiting to leave, because too few others would remain. */
   readonly isLeaveBlocked: () => boolean;
-  readonly bootstrap: { isForeign(nodeId: string): boolean };
+  readonly bootstrap: {
+    isForeign(nodeId: string): boolean;
+    readonly health: { readonly hasForeignLog: boolean } | null;
+  };
   readonly onBug: (error: unknown) => void;
 }
 
@@ -33,6 +41,8 @@ export interface AutopilotOptions {
 const silentMsMin = 5000;
 /** How long the other Raft groups get to demote a failed voter. It may still respond to them. */
 const demotionMs = 5000;
+/** Raft and the autopilot read the clock at slightly different moments. */
+const clockErrorMs = 50;
 const call = { timeoutMs: 2000, failFast: true };
 
 export const isManaged = (member?: MemberView): boolean =>
@@ -48,6 +58,14 @@ export const isEligible = (
 const placeOf = (member?: MemberView): Pick<Server, 'datacenter' | 'rack'> => ({
   datacenter: member?.tags[tagNames.datacenter] ?? '',
   rack: member?.tags[tagNames.rack] ?? '',
+});
+
+const backlogOf = (
+  { matchIndex, snapshot }: NonNullable<LogStatus['followers']>[number],
+  commitIndex: number,
+): Backlog => ({
+  entries: commitIndex - matchIndex,
+  snapshotBytes: snapshot && snapshot.phase !== 'preparing' ? snapshot.totalBytes - snapshot.bytes : Infinity,
 });
 
 /** Tells a node that an operator removes it, so that it is not promoted again before its next start. */
@@ -108,6 +126,7 @@ export class Autopilot {
       tracer,
       onBug,
       view: () => this.#view(),
+      followerView: () => this.#followerView(),
       isEligible: (id, done) => void complete(() => isEligible(messenger, id), done),
       change: (change, done) => void complete(() => this.#change(change), done),
     });
@@ -116,7 +135,7 @@ export class Autopilot {
       this.#isWithdrawn ||= isWithdrawn;
       // A node that is a member here, and a spare to the leader, belongs to a different cluster or has yet to learn of its removal.
       const isSpare = replicas.openLog !== null && replicas.data === null;
-      return isOpen() && isSpare && !this.#isWithdrawn;
+      return isOpen() && isSpare && !this.#isWithdrawn && bootstrap.health?.hasForeignLog !== true;
     });
   }
 
@@ -152,7 +171,15 @@ export class Autopilot {
       (id): ObservedServer => {
         const member = members.get(id);
         const role = voters.includes(id) ? 'voter' : staging.includes(id) ? 'staged' : 'spare';
-        const heardMsAgo = followers.find((follower) => follower.nodeId === id)?.heardMsAgo ?? null;
+        const follower = followers.find(({ nodeId }) => nodeId === id);
+        const heardMsAgo = follower?.heardMsAgo ?? null;
+        // Raft counts the election as a contact.
+        const isUnheard =
+          follower?.matchIndex === 0 &&
+          nowMs - (heardMsAgo ?? Infinity) <= this.#leading.sinceMs + clockErrorMs;
+        const isForeign =
+          role === 'staged' &&
+          status.strangers?.some(({ log, nodeId }) => nodeId === id && log !== null) === true;
         // A member must respond to Raft, because it may still gossip after its log has failed. Gossip only notices a crash sooner.
         const isResponsive = (heardMsAgo ?? nowMs - this.#leading.sinceMs) < silentMsMax;
         const isGone =
@@ -160,11 +187,34 @@ export class Autopilot {
           (heardMsAgo ?? Infinity) > silentMsMax / 2;
         const isUp =
           role === 'spare' ? member?.state === 'Alive' : id === context.nodeId || (isResponsive && !isGone);
-        const isOverdue = member?.state === 'Left' && isLeaveBlocked();
-        return { id, role, isUp, isOverdue, ...placeOf(member), isManaged: isManaged(member) };
+        const isOverdue = isForeign || (member?.state === 'Left' && isLeaveBlocked());
+        const backlog = follower && isUp && !isUnheard ? backlogOf(follower, commitIndex) : undefined;
+        return {
+          id,
+          role,
+          isUp,
+          isUnheard,
+          incarnation: member?.incarnation,
+          isOverdue,
+          backlog,
+          ...placeOf(member),
+          isManaged: isManaged(member),
+        };
       },
     );
     return { term, isCommitted: membersIndex <= commitIndex, servers };
+  }
+
+  #followerView(): readonly Liveness[] | null {
+    const { membership, replicas, reports } = this.#options;
+    const status = replicas.data?.log.status();
+    if (status === undefined || status.leaderId === null) return null;
+    const [members, { all }] = [membership.members(), reports];
+    return [...status.voters, ...(status.staging ?? [])].map((id) => {
+      const { incarnation, state } = members.find((member) => member.id === id) ?? {};
+      const hasFailed = replicaIn(all.get(id), dataGroupName)?.state === 'failed';
+      return { id, incarnation, isUp: (state === 'Alive' || state === 'Suspect') && !hasFailed };
+    });
   }
 
   async #change({ action, nodeId, reason }: Change): Promise<void> {
@@ -192,7 +242,9 @@ export class Autopilot {
       // The removal may be committed although the other Raft groups did not follow in time.
       const { voters, learners } = log.status();
       if (action === 'remove' && !signal.aborted && ![...voters, ...learners].includes(nodeId)) {
-        logger.log(reason === 'failed' ? 'warn' : 'info', 'removed a voter', { nodeId, reason });
+        if (reason === 'stalled')
+          logger.log('warn', 'cancelled the promotion of a spare that does not catch up', { nodeId });
+        else logger.log(reason === 'failed' ? 'warn' : 'info', 'removed a voter', { nodeId, reason });
         if (members.isGone(nodeId)) members.drop(nodeId, 'members').catch(() => undefined);
       }
     }

@@ -16,13 +16,17 @@ export interface Server {
   readonly isManaged: boolean;
   /** It is the voter that was promoted last, by the autopilot or by `addNode`. */
   readonly isNewest?: boolean;
+  /** It is staged, and has stopped catching up. */
+  readonly isStalled?: boolean;
+  /** How often it was staged and removed again since it last became a voter. */
+  readonly failures?: number;
 }
 
 /** One change of the Raft configuration. */
 export interface Change {
   readonly action: 'promote' | 'remove';
   readonly nodeId: string;
-  readonly reason: 'grow' | 'replace' | 'spread' | 'failed' | 'surplus';
+  readonly reason: 'grow' | 'replace' | 'spread' | 'failed' | 'stalled' | 'surplus';
 }
 
 const isUp = ({ health }: Server): boolean => health === 'up' || health === 'stable';
@@ -56,9 +60,15 @@ const mostDispensable = (voters: readonly Server[], leaderId: string): Server | 
       (voter.isNewest === true ? 0.2 : voter.health === 'stable' ? 0.1 : 0),
   );
 
+/** A spare that has failed to catch up gets its next turn after all others. */
+function leastFailed(spares: readonly Server[]): readonly Server[] {
+  const fewest = spares.reduce((least, { failures = 0 }) => Math.min(least, failures), Infinity);
+  return spares.filter(({ failures = 0 }) => failures === fewest);
+}
+
 /** The spare that spreads the voters best. */
 export const bestSpare = (spares: readonly Server[], voters: readonly Server[]): Server | undefined =>
-  cheapest(spares, (spare) => crowding([...voters, spare]));
+  cheapest(leastFailed(spares), (spare) => crowding([...voters, spare]));
 
 /** Whether a majority of the voters is up. */
 export function hasQuorum(servers: readonly Server[]): boolean {
@@ -81,12 +91,14 @@ export function nextChange(servers: readonly Server[], expect: number, leaderId:
   const failed = voters.filter(({ health }) => health === 'failed');
   const sound = voters.filter(({ health }) => health !== 'failed');
   const spares = servers.filter((server) => server.role === 'spare' && server.isManaged && isUp(server));
-  if (staged.length > 0)
-    return change(
-      'remove',
-      staged.find(({ health }) => health === 'failed'),
-      'failed',
-    );
+  if (staged.length > 0) {
+    const lost = staged.find(({ health }) => health === 'failed');
+    if (lost !== undefined) return change('remove', lost, 'failed');
+    // A stalled learner may yet catch up, so it stays unless it blocks another change.
+    const others = servers.filter(({ role }) => role !== 'staged');
+    const stalled = staged.find(({ isStalled }) => isStalled === true);
+    return stalled && nextChange(others, expect, leaderId) ? change('remove', stalled, 'stalled') : null;
+  }
   if (voters.length > expect && failed.length > 0) return change('remove', failed[0], 'failed');
   if (sound.length < expect) {
     // Two voters are less available than one, so the cluster grows only if it can reach the next odd size.
@@ -100,9 +112,6 @@ export function nextChange(servers: readonly Server[], expect: number, leaderId:
     const removed = mostDispensable([...voters, spare], leaderId);
     return removed === undefined ? Infinity : crowding(without([...voters, spare], removed));
   };
-  const best = cheapest(
-    spares.filter(({ health }) => health === 'stable'),
-    afterSwap,
-  );
-  return best !== undefined && afterSwap(best) < crowding(voters) ? change('promote', best, 'spread') : null;
+  const helpful = spares.filter((spare) => spare.health === 'stable' && afterSwap(spare) < crowding(voters));
+  return change('promote', cheapest(leastFailed(helpful), afterSwap), 'spread');
 }

@@ -49,3 +49,30 @@ export const datacentersIgnored: AutopilotMutant = {
       ),
   },
 };
+
+export const stalledLearnerKept: AutopilotMutant = {
+  name: 'a learner that never catches up stays staged',
+  planted: {
+    plan: (servers, ...rest) =>
+      nextChange(
+        servers.map((server) => ({ ...server, isStalled: false })),
+        ...rest,
+      ),
+  },
+};
+
+export const failedSpareRetried: AutopilotMutant = {
+  name: 'a spare that has failed to catch up is chosen again before the others',
+  planted: {
+    plan: (servers, ...rest) =>
+      nextChange(
+        servers.map((server) => ({ ...server, failures: 0 })),
+        ...rest,
+      ),
+  },
+};
+
+export const downtimeForgotten: AutopilotMutant = {
+  name: 'every election restarts the replacement timer',
+  forgetsDowntime: true,
+};

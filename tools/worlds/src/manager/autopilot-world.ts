@@ -18,6 +18,8 @@ export interface AutopilotMutant {
   readonly name: string;
   readonly planted?: AutopilotPorts['planted'];
   readonly replaceAfterMs?: number;
+  /** Every election seems to restart all nodes. */
+  readonly forgetsDowntime?: boolean;
 }
 
 export const autopilotInvariants = {
@@ -35,6 +37,7 @@ const mustHappen = [
   'replace',
   'spread',
   'failed',
+  'stalled',
   'surplus',
   'elections',
   'nodesLost',
@@ -61,6 +64,12 @@ class Run {
   readonly #staged = new Set<string>();
   /** When a leader last saw each node up. */
   readonly #seenUpMs = new Map<string, number>();
+  readonly #onElection = new Map<string, () => void>();
+  /** A spare that responds, but never catches up. */
+  readonly #stuck: string | null;
+  /** While a voter is lost, the others elect more often than `replaceAfterMs`. */
+  readonly #electsOften: boolean;
+  #electedMs = 0;
   #leader: string | null = null;
   #term = 0;
   #changedMs = 0;
@@ -76,6 +85,8 @@ class Run {
     const datacenters = prng.between(1, 3);
     const place = () => ({ datacenter: `dc${prng.below(datacenters)}`, rack: `rack${prng.below(2)}` });
     this.#places = new Map(Array.from({ length: size }, (_, i) => [`n${i + 1}`, place()]));
+    this.#stuck = !this.#isWatched && size >= this.#expect + 3 && prng.chance(0.4) ? 'n2' : null;
+    this.#electsOften = prng.chance(0.3);
   }
 
   *play(): Scenario<SeedResult> {
@@ -123,11 +134,13 @@ class Run {
       secondMs: times.secondMs,
       ...(this.#mutant.planted === undefined ? {} : { planted: this.#mutant.planted }),
       view: () => this.#viewOf(name),
+      followerView: () => this.#followerViewOf(name),
       isEligible: (id, done) => later(() => done({ ok: true, value: this.#reaches(name, id) })),
       change: (change, done) => this.#change(name, change, (outcome) => later(() => done(outcome))),
       onBug: (error) => this.#world.fail('no core throws', `${name}: ${String(error)}`),
     });
     engine.observe();
+    this.#onElection.set(name, () => void clock.setTimer(0, () => engine.observe()));
     return { stop: () => engine.stop() };
   }
 
@@ -145,15 +158,26 @@ class Run {
   /** Elects a leader when needed, and promotes learners. A leader without a quorum stays until another one is elected. */
   #tick(): void {
     this.#world.after(times.tickMs, () => this.#tick());
-    if (this.#leader === null || !this.#hasQuorum(this.#leader)) {
+    const isDeposed =
+      this.#electsOften &&
+      this.#world.nowMs - this.#electedMs > times.replaceAfterMs / 2 &&
+      [...this.#lost].some((id) => this.#voters.has(id));
+    if (this.#leader === null || isDeposed || !this.#hasQuorum(this.#leader)) {
       const next = this.#prng.pick([...this.#voters].filter((voter) => this.#hasQuorum(voter)));
-      if (next === undefined || !this.#prng.chance(0.3)) return;
+      if (next === undefined || !(isDeposed || this.#prng.chance(0.3))) return;
       [this.#leader, this.#term] = [next, this.#term + 1];
       this.#world.counters.add('elections');
+      this.#electedMs = this.#world.nowMs;
+      for (const voter of this.#voters) if (this.#reaches(next, voter)) this.#onElection.get(voter)?.();
       return;
     }
     for (const id of this.#staged)
-      if (this.#reaches(this.#leader, id) && this.#prng.chance(0.1) && this.#staged.delete(id))
+      if (
+        id !== this.#stuck &&
+        this.#reaches(this.#leader, id) &&
+        this.#prng.chance(0.1) &&
+        this.#staged.delete(id)
+      )
         this.#voters.add(id);
   }
 
@@ -163,9 +187,23 @@ class Run {
       const isUp = this.#reaches(name, id);
       if (isUp) this.#seenUpMs.set(id, this.#world.nowMs);
       const role = this.#voters.has(id) ? 'voter' : this.#staged.has(id) ? 'staged' : 'spare';
-      return { id, role, isUp, isManaged: true, ...place } as const;
+      return { id, role, isUp, incarnation: this.#incarnationOf(id), isManaged: true, ...place } as const;
     });
     return { term: this.#term, isCommitted: true, servers };
+  }
+
+  /** Gossip spreads what any leader has seen: a node that was up has a new incarnation. */
+  #incarnationOf(id: string): number {
+    return this.#mutant.forgetsDowntime === true ? this.#term : (this.#seenUpMs.get(id) ?? 0);
+  }
+
+  #followerViewOf(name: string): ReturnType<AutopilotPorts['followerView']> {
+    if (this.#leader === null || !this.#voters.has(name) || !this.#reaches(name, this.#leader)) return null;
+    return [...this.#voters, ...this.#staged].map((id) => ({
+      id,
+      isUp: this.#reaches(name, id),
+      incarnation: this.#incarnationOf(id),
+    }));
   }
 
   #change(name: string, { action, nodeId, reason }: Change, done: Done<void>): void {
@@ -201,9 +239,13 @@ class Run {
 
   #open(): string | null {
     const voters = [...this.#voters];
-    if (voters.length !== this.#expect || this.#staged.size > 0 || voters.some((id) => this.#lost.has(id)))
+    if (
+      voters.length !== this.#expect ||
+      [...this.#staged].some((id) => id !== this.#stuck) ||
+      voters.some((id) => this.#lost.has(id))
+    )
       return `the voters are ${voters.join(', ')}`;
-    const live = [...this.#places.keys()].filter((id) => !this.#lost.has(id));
+    const live = [...this.#places.keys()].filter((id) => !this.#lost.has(id) && id !== this.#stuck);
     const datacenters = (ids: readonly string[]): number =>
       new Set(ids.map((id) => this.#places.get(id)?.datacenter)).size;
     return datacenters(voters) < Math.min(this.#expect, datacenters(live))
