@@ -31,12 +31,16 @@ export class Clients {
   history = new History();
   /** Whether the clients begin operations. */
   isActive = false;
+  /** False while a new, empty cluster is set up. */
+  expectsTables = true;
   readonly locks: Locks;
   /** Until this time the clients hardly pause. */
   #busyUntilMs = 0;
   readonly #deployment: Deployment;
   readonly #prng: Prng;
-  readonly #positions = new Positions();
+  #positions: Positions | null = new Positions();
+  /** The processes of the operations in flight that hold positions. */
+  readonly #positionHolders = new Map<string, Operation['process']>();
   readonly #sessions = new Sessions();
   readonly #serving = new Set<Caller>();
   #operations = 0;
@@ -45,9 +49,9 @@ export class Clients {
     statements: (operation, writes) => (writes ? append(operation) : read(operation)),
     streams: stream,
     idempotent: (operation) => append(operation, { idempotencyKey: operation.id }, 2),
-    numbered: (operation) => this.#positions.numbered(operation),
-    ownWrites: (operation) => this.#positions.ownWrites(operation),
-    changes: (operation) => this.#positions.changes(operation),
+    numbered: (operation) => this.#withPositions('numbered', operation),
+    ownWrites: (operation) => this.#withPositions('ownWrites', operation),
+    changes: (operation) => this.#withPositions('changes', operation),
     sessions: (operation) => this.#sessions.call(operation),
     listeners: (operation) => this.#sessions.listen(operation),
     sessionEnds: (operation) => this.#sessions.end(operation),
@@ -84,6 +88,17 @@ export class Clients {
     if (!this.#deployment.mix.hasService) return;
     const process = this.#deployment.addService();
     process.clock.setTimer(50, () => void this.#run(process));
+  }
+
+  /** The application discards its stored log positions, as `backups.md` demands before indexes are used again. */
+  async dropPositions(): Promise<void> {
+    this.#positions = null;
+    while ([...this.#positionHolders.values()].some(({ isAlive }) => isAlive))
+      await this.#deployment.world.wait(50);
+  }
+
+  resumePositions(): void {
+    this.#positions = new Positions();
   }
 
   /** The current workloads that can run in this process. */
@@ -126,7 +141,7 @@ export class Clients {
       deployment.world.counters.add(workload);
     } catch (error) {
       deployment.note(`  ${id} (${workload}) fails: ${errorText(error).slice(0, 200)}`);
-      if (workload === 'statements' && errorText(error).includes('no such table'))
+      if (workload === 'statements' && this.expectsTables && errorText(error).includes('no such table'))
         void deployment.fail(invariants.dataKept, `${id} failed: ${errorText(error)}`);
       if (blamesOlderRelease(error))
         void deployment.fail(invariants.sameRelease, `${id} failed: ${errorText(error)}`);
@@ -135,6 +150,15 @@ export class Clients {
         void deployment.fail(invariants.available, `${id} failed: ${errorText(error)}`);
       throw error;
     }
+  }
+
+  #withPositions(workload: keyof Positions, operation: Operation): Promise<unknown> {
+    if (this.#positions === null) return append(operation);
+    this.#positionHolders.set(operation.id, operation.process);
+    const ended = (): boolean => this.#positionHolders.delete(operation.id);
+    const running = this.#positions[workload](operation);
+    running.then(ended, ended);
+    return running;
   }
 
   async #run(process: Caller): Promise<void> {

@@ -21,6 +21,7 @@ const mustHappen = [
   ['nemesis', 'killTolerated', 'breakLink', 'cutOffMinority', 'outage', 'loseDisk', 'loseQuorum'],
   ['fillDisks', 'failDisks', 'corruptLog', 'corruptDatabase', 'backup', 'restore', 'restoreWrongBackup'],
   ['restoreStaging', 'startEmptyCluster', 'wipeQuorum'],
+  ['putBackColdCopies', 'bootstrapAgain', 'reuseSessionIds', 'wipeFormerVoter'],
   ['redeploySeed', 'redeployStateless', 'loseUnusedMajority', 'loseUsedMajority'],
 ].flat();
 

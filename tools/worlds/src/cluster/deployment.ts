@@ -77,6 +77,10 @@ export class Deployment {
     return [...this.machines.values()].filter(({ isEnabled, isStranger }) => isEnabled && !isStranger);
   }
 
+  get runningServices(): readonly ClientProcess[] {
+    return [...this.services.values()].filter(({ isStopping }) => !isStopping);
+  }
+
   get hasAutopilot(): boolean {
     return this.form === 'expect' || this.form === 'alone';
   }

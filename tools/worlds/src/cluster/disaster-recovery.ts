@@ -38,7 +38,7 @@ export function restoreTo(
   );
 }
 
-const recordsOf = ({ clients, revoked }: Operator): DurableRecords => ({
+export const recordsOf = ({ clients, revoked }: Operator): DurableRecords => ({
   usedKeys: [...clients.locks.usedKeys],
   revoked: [...revoked],
 });
@@ -71,12 +71,15 @@ export async function takeBackup(operator: Operator): Promise<Backup | undefined
 export const backup: Procedure = async (operator) => void (await takeBackup(operator));
 
 /**
- * Stops every node for good, while the service keeps running. What the clients have seen so far must be consistent.
+ * Stops these nodes for good, while the service keeps running. What the clients have seen so far must be consistent.
  * @param records what the next cluster must still have.
  */
-async function endCluster(operator: Operator, records: DurableRecords): Promise<readonly Machine[]> {
+export async function endCluster(
+  operator: Operator,
+  records: DurableRecords,
+  members = operator.deployment.members,
+): Promise<readonly Machine[]> {
   const { clients, deployment } = operator;
-  const { members } = deployment;
   deployment.disturb();
   clients.spike(20);
   await operator.wait(10);
@@ -93,7 +96,7 @@ async function endCluster(operator: Operator, records: DurableRecords): Promise<
 }
 
 /** Reads the data of a new cluster, which the clients are already using. */
-async function readNewCluster(operator: Operator, voters: readonly Machine[]): Promise<Lists> {
+export async function readNewCluster(operator: Operator, voters: readonly Machine[]): Promise<Lists> {
   const { deployment } = operator;
   const lists = new Map<number, readonly string[]>();
   for (const database of deployment.databases)
@@ -128,7 +131,7 @@ export const restoreTwice: Procedure = async (operator) => {
 };
 
 /** The clients get positions that no backup has, one of them in a new process. */
-async function workOn(operator: Operator): Promise<void> {
+export async function workOn(operator: Operator): Promise<void> {
   operator.clients.connect();
   await operator.wait(100);
   operator.clients.spike(100);
@@ -227,8 +230,18 @@ async function checkRecovered(
     await deployment.fail(invariants.serializable, `${unwritten} was recovered, but its write had failed`);
 }
 
-/** All voters but one are lost for good, or return with empty disks. The status of the survivor must name `cluster recover`. */
-async function loseQuorum(operator: Operator, returnWiped: boolean): Promise<void> {
+interface QuorumLoss {
+  /** The lost voters return with empty disks. */
+  readonly returnWiped: boolean;
+  /** The spares keep running on their data directories. */
+  readonly keepsSpares?: boolean;
+}
+
+/** All voters but one are lost. The status of the survivor must name `cluster recover`. */
+export async function loseQuorum(
+  operator: Operator,
+  { returnWiped, keepsSpares = false }: QuorumLoss,
+): Promise<void> {
   const { deployment, prng } = operator;
   if (!isRedundant(operator)) return;
   await workOn(operator);
@@ -257,8 +270,11 @@ async function loseQuorum(operator: Operator, returnWiped: boolean): Promise<voi
     return advice.test(text) ? null : `the quorum is lost for good, and ${survivor.name} says: ${text}`;
   });
   const [survived, { history }] = [await readSurvivor(operator, survivor), operator.clients];
+  const spares = deployment.members.filter((one) => keepsSpares && one !== survivor && !lost.includes(one));
+  if (spares.length > 0) operator.did('recoverBesideSpares', namesOf(spares).join());
+  const stopped = deployment.members.filter((machine) => !spares.includes(machine));
   const machines = [
-    ...(await endCluster(operator, records)),
+    ...(await endCluster(operator, records, stopped)),
     ...(returnWiped ? [] : lost.map(() => deployment.add({}))),
   ];
   await recoverFrom(deployment, survivor);
@@ -266,6 +282,7 @@ async function loseQuorum(operator: Operator, returnWiped: boolean): Promise<voi
   deployment.form = 'expect';
   const { voters: expect, replaceAfterMs } = deployment.mix;
   const seeds = deployment.seedsAmong([survivor, ...machines.filter((machine) => machine !== survivor)]);
+  seeds.push(...spares.map(({ address }) => address));
   for (const machine of machines) {
     if (machine !== survivor) machine.wipe();
     machine.settings = { ...machine.settings, voters: { expect, replaceAfterMs }, join: seeds };
@@ -278,6 +295,6 @@ async function loseQuorum(operator: Operator, returnWiped: boolean): Promise<voi
 export const disasters = {
   restore: (operator) => restore(operator, false),
   restoreWrongBackup: (operator) => restore(operator, true),
-  loseQuorum: (operator) => loseQuorum(operator, false),
-  wipeQuorum: (operator) => loseQuorum(operator, true),
+  loseQuorum: (operator) => loseQuorum(operator, { returnWiped: false }),
+  wipeQuorum: (operator) => loseQuorum(operator, { returnWiped: true }),
 } satisfies Record<string, Procedure>;

@@ -63,6 +63,11 @@ export class History {
     );
   }
 
+  /** The elements of all writes that have been acknowledged so far. */
+  acknowledged(): string[] {
+    return [this.#initial, ...this.#transactions].filter(({ status }) => status === 'ok').flatMap(elementsOf);
+  }
+
   /** The elements of the single statements that began after `first` had ended, and were acknowledged before `last` began. */
   statementsBetween(first: Pending, last: Pending): string[] {
     return this.#transactions

@@ -114,6 +114,27 @@ const loseMachine: Procedure = async (operator) => {
   if (!deployment.hasAutopilot || prng.chance(0.5)) await reconfigure(operator, 'remove', machine);
 };
 
+/** A voter is lost for good, while the others elect a leader more often than `replaceAfterMs`. A spare must still replace it. */
+export const loseVoterDuringElections: Procedure = async (operator) => {
+  const { deployment } = operator;
+  const { hasAutopilot, members, mix, world } = deployment;
+  const status = await whenTolerant(operator);
+  if (status === null || !hasAutopilot || members.length <= mix.voters) return;
+  const [lost, ...voters] = operator.votersIn(status) as [Machine, ...Machine[]];
+  operator.did('loseVoterDuringElections', lost.name);
+  deployment.disturb();
+  lost.kill(true);
+  await operator.expect(invariants.votersRestored, 2 * mix.replaceAfterMs + 40_000, async () => {
+    const seen = await pick(operator.prng, voters).call((manager) => manager.leadership.status());
+    if (seen.ok && !seen.value.voters.includes(lost.name)) return null;
+    world.partition(namesOf(members).map((name) => [name]));
+    await operator.wait(25 * mix.heartbeatMs);
+    world.perform({ type: 'calm' });
+    await operator.wait(4000);
+    return `${lost.name} is still a voter`;
+  });
+};
+
 const breakLink: Procedure = async (operator) => {
   const { clients, deployment, prng } = operator;
   const { members, world } = deployment;

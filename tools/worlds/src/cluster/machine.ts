@@ -88,6 +88,14 @@ export class Machine {
     this.settings = { ...this.settings, bootstrap: 'never' };
   }
 
+  /** Copies the data directory of a stopped node. @param directory takes its databases. */
+  copyDisk(directory: string): { putBack(): void } {
+    const disk = this.#world.diskOf(this.name);
+    const names = disk.names.copy();
+    copyDatabases(this.databaseDirectory ?? '', directory);
+    return { putBack: () => disk.restore({ names, database: directory }) };
+  }
+
   /** `rm -r` in the data directory of a stopped node. */
   removeDirectory(path: string): void {
     const { names } = this.#world.diskOf(this.name);

@@ -22,6 +22,8 @@ const prepend = (file: string, head: string, statement: string): Patch => ({
 const startsWith = ({ rounds }: Plan, action: Action, times = 1): boolean =>
   (rounds[0]?.actions.filter((one) => one === action).length ?? 0) >= times;
 
+const endsWith = ({ rounds }: Plan, action: Action): boolean => rounds.at(-1)?.actions[0] === action;
+
 const isQuiet = ({ rounds }: Plan): boolean => rounds[0]?.test !== 'nemesis';
 
 export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
@@ -174,6 +176,43 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     patches: [{ file: 'node/recovery-plan.ts', find: 'shards ?? stored', replace: 'shards ?? []' }],
     breaks: [invariants.recoveryComplete, invariants.recovers],
     needs: (plan) => startsWith(plan, 'loseQuorum') && plan.voters === 3 && plan.shards > 0,
+  },
+  sessionsUnbound: {
+    name: 'processes with one certificate share a write session after its ID was issued again',
+    patches: [{ file: 'messaging/session-owner.ts', find: /#\$\{uniqueId\}/, replace: '#0' }],
+    breaks: [invariants.ownResult, invariants.serializable],
+    needs: (plan) => endsWith(plan, 'putBackColdCopies') || endsWith(plan, 'bootstrapAgain'),
+  },
+  rollbackRejected: {
+    name: 'a spare rejects the control store forever after cold copies were put back',
+    patches: [{ file: 'coordination/open-coordination.ts', find: /followsRollback: .*/, replace: '' }],
+    breaks: [invariants.available, invariants.serves],
+    needs: (plan) => endsWith(plan, 'putBackColdCopies') && plan.workloads.includes('locks'),
+  },
+  lockOutlivesVoters: {
+    name: 'a spare keeps its lock when all stateless voters restart',
+    patches: [prepend('coordination/stateless-voters.ts', 'function watchStatelessVoters', 'return')],
+    breaks: [invariants.oneHolder],
+    needs: ({ stateless }) =>
+      stateless?.use === 'locks' &&
+      stateless.form === 'expect' &&
+      stateless.nodes > 3 &&
+      !stateless.losesMajority,
+  },
+  formerVoterBlocks: {
+    name: 'after a recovery, the leader keeps promoting a spare that has the old Raft log',
+    patches: [
+      prepend('bootstrap/survey.ts', 'function hasForeignLog', 'return false'),
+      prepend('voters/catch-up.ts', 'failuresOf', 'return 0'),
+    ],
+    breaks: [invariants.votersRestored],
+    needs: (plan) => endsWith(plan, 'recoverBesideFormerVoter'),
+  },
+  electionsResetDowntime: {
+    name: 'every election restarts the replacement timer',
+    patches: [prepend('voters/downtimes.ts', 'update', 'if (!hasLed) this.#down.clear()')],
+    breaks: [invariants.votersRestored],
+    needs: (plan) => endsWith(plan, 'loseVoterDuringElections'),
   },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',

@@ -38,6 +38,8 @@ export class Operator {
   readonly clients: Clients;
   readonly prng: Prng;
   readonly backups: Backup[] = [];
+  /** The nodes that the operator has added as learners. */
+  readonly learners = new Set<string>();
   /** The certificates that the operator has revoked. */
   revoked = new Set<string>();
   /** A recovery has lost the control store, and with it the outcomes of prepared transactions. */
@@ -191,8 +193,14 @@ export class Operator {
 
   /** Every workload must soon succeed at one node, and in each process of the service. */
   async expectClientsServed(): Promise<void> {
-    const hosts = [this.anyMember(), ...this.deployment.services.values()];
+    const hosts = [this.anyMember(), ...this.deployment.runningServices];
     await Promise.all(hosts.map((host) => this.expectService(invariants.serves, [host])));
+  }
+
+  async stopService(service: ClientProcess): Promise<void> {
+    service.isStopping = true;
+    const result = await service.call((client) => client.stop());
+    if (!result.ok) await this.deployment.fail(invariants.serves, result.error);
   }
 
   /** Ends all faults, and waits until every node is ready. */

@@ -1,15 +1,23 @@
 /** What a seed has drawn before it runs. It does not depend on the code under test, so a sweep can skip the seeds that cannot matter to it. */
 import { Prng } from '@cluster/core';
 import { backup, disasters, restoreTwice } from './disaster-recovery.ts';
-import { incidents } from './incidents.ts';
+import { incidents, loseVoterDuringElections } from './incidents.ts';
 import { drawMix, drawStatelessPlan, type Mix, pick, sample, widenMix } from './mix.ts';
 import { procedures, revoke } from './procedures.ts';
 import { foundings } from './raft-groups.ts';
+import { historyReplacements } from './replaced-history.ts';
 
 const planned = { ...procedures, backup };
 const unplanned = { ...incidents, ...disasters };
 const further = { ...foundings, restoreTwice, loseQuorum: disasters.loseQuorum };
-export const actions = { ...planned, ...unplanned, ...further, revoke };
+export const actions = {
+  ...planned,
+  ...unplanned,
+  ...further,
+  ...historyReplacements,
+  loseVoterDuringElections,
+  revoke,
+};
 export type Action = keyof typeof actions;
 
 /** Some planned changes, or one incident. */
@@ -38,6 +46,21 @@ export function drawBasicPlan(seed: number): Plan {
   return { ...mix, rounds: Array.from({ length: prng.between(2, 3) }, drawRound) };
 }
 
+/** It follows all other rounds, whose schedules therefore do not depend on it. */
+function drawLastRound(seed: number, { form, nodes, replaceAfterMs, voters }: Mix): Round[] {
+  const prng = Prng.fromSeed(seed, 'replaced history');
+  const replacesVoters = (form === 'expect' || form === 'alone') && voters >= 3;
+  if (!prng.chance(0.35))
+    return replacesVoters && nodes > voters && replaceAfterMs === 10_000 && prng.chance(0.5)
+      ? [{ actions: ['loseVoterDuringElections'], test: null }]
+      : [];
+  const action =
+    replacesVoters && prng.chance(0.5)
+      ? 'recoverBesideFormerVoter'
+      : pick<Action>(prng, ['putBackColdCopies', 'bootstrapAgain']);
+  return [{ actions: [action], test: null }];
+}
+
 export function drawPlan(seed: number): Plan {
   const prng = Prng.fromSeed(seed, 'wider plan');
   const basic = drawBasicPlan(seed);
@@ -55,5 +78,6 @@ export function drawPlan(seed: number): Plan {
   if (action !== null) rounds[prng.below(rounds.length)] = { actions: [action], test: null };
   const [first] = rounds as [Round];
   if (prng.chance(0.15)) rounds[0] = { ...first, actions: ['revoke', ...first.actions] };
+  rounds.push(...drawLastRound(seed, basic));
   return { ...widenMix(prng, basic), startsCoordinated: action !== 'enableCoordination', rounds };
 }

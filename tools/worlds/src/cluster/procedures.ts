@@ -29,6 +29,7 @@ export async function reconfigure(
   { name }: Machine,
 ): Promise<void> {
   const { mix, shell } = operator.deployment;
+  if (change === 'addLearner') operator.learners.add(name);
   const attempt = async (at: Machine): Promise<Result<unknown>> => {
     if (mix.prefersCommands && change !== 'addLearner') {
       const result = await shell.run(change, name, '--data', dataDirOf(at));

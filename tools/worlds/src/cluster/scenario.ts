@@ -45,10 +45,7 @@ export async function runScenario(operator: Operator, rounds: readonly Round[]):
     const result = await deployment.shell.run('status', '--data', dataDirOf(operator.anyMember()));
     return result.ok ? null : result.error;
   });
-  for (const service of deployment.services.values()) {
-    const result = await service.call((client) => client.stop());
-    if (!result.ok) await deployment.fail(invariants.serves, result.error);
-  }
+  for (const service of deployment.runningServices) await operator.stopService(service);
 }
 
 /** Nodes that retry or forward in a loop show as CPU load. */

@@ -1,6 +1,6 @@
 /**
  * The README's form: nodes without a database or a data directory, which all know one seed address. They are redeployed one at a time in any
- * order, and in the end a majority of the voters may crash together.
+ * order, and in the end a majority of the voters may crash together, or all of them while a spare holds a lock.
  */
 import { invariants } from './invariants.ts';
 import { type Machine, namesOf } from './machine.ts';
@@ -41,6 +41,32 @@ export async function runStateless(operator: Operator, plan: StatelessPlan): Pro
   // Restarted nodes that meet only each other may form a second cluster, which must not be used: see `start.md`.
   isLoaded = false;
   if (plan.losesMajority) await loseMajority(operator, plan);
+  else if (plan.use === 'locks' && plan.form === 'expect') await restartVoters(operator, plan);
+}
+
+/** The voters bootstrap a new cluster, which knows nothing of the lock that a spare holds. */
+async function restartVoters(operator: Operator, plan: StatelessPlan): Promise<void> {
+  const { clients, deployment } = operator;
+  const status =
+    (await operator.whenReady(1)) ?? (await deployment.fail(invariants.serves, 'status() fails'));
+  const voters = operator.votersIn(status);
+  const spare = deployment.members.find((machine) => !voters.includes(machine));
+  if (spare === undefined) return;
+  const lockAt = (machine: Machine, durationMs: number): Promise<void> =>
+    operator.expectCall(invariants.serves, machine, 'locks', () =>
+      clients.locks.hold(machine.process as NodeProcess, durationMs),
+    );
+  await lockAt(spare, 10_000);
+  operator.did('restartStatelessVoters', `${spare.name} holds the lock`);
+  deployment.expectsErrors = true;
+  for (const voter of voters) voter.kill();
+  await operator.wait(100);
+  for (const voter of voters) {
+    voter.settings = { ...voter.settings, join: voters.map(({ address }) => address) };
+    voter.start();
+  }
+  await lockAt(voters[0] as Machine, 0);
+  await expectOneCluster(operator, plan);
 }
 
 async function use(

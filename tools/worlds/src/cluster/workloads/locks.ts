@@ -16,6 +16,7 @@ export class Locks {
   usedKeys = new Set<number>();
   readonly #deployment: Deployment;
   readonly #latest = new Map<string, { readonly grant: Grant; readonly process: Process<unknown> }>();
+  readonly #tokens = new Map<string, number>();
 
   constructor(deployment: Deployment) {
     this.#deployment = deployment;
@@ -25,6 +26,11 @@ export class Locks {
   holderOf(name: string): string | undefined {
     const latest = this.#latest.get(name);
     return latest?.process.isAlive === true && latest.grant.isHeld() ? latest.process.name : undefined;
+  }
+
+  /** After cold copies were put back, tokens are issued again: see `backups.md`. */
+  forgetTokens(): void {
+    this.#tokens.clear();
   }
 
   async lock({ api: { leases }, prng, process }: NodeOperation): Promise<void> {
@@ -82,7 +88,7 @@ export class Locks {
   #granted(name: string, grant: Grant, process: Process<unknown>): void {
     // After a pause, the lock may be lost before the caller sees it.
     if (!grant.isHeld()) return;
-    const [holder, fence] = [this.holderOf(name), this.#latest.get(name)?.grant.fence ?? 0];
+    const [holder, fence] = [this.holderOf(name), this.#tokens.get(name) ?? 0];
     if (holder !== undefined)
       void this.#deployment.fail(invariants.oneHolder, `${holder} and ${process.name} hold the lock ${name}`);
     if (grant.fence <= fence)
@@ -91,5 +97,6 @@ export class Locks {
         `${process.name} got token ${grant.fence} of ${name} after ${fence}`,
       );
     this.#latest.set(name, { grant, process });
+    this.#tokens.set(name, grant.fence);
   }
 }
