@@ -186,6 +186,7 @@ export class Deployment {
       directory: this.newDirectory(),
       log: (level, message) => {
         this.note(`  ${machine.name} ${level}: ${message}`);
+        machine.hasRaftLog ||= message.includes('"LeaderChanged"');
         if (level === 'error' && !this.expectsErrors)
           void this.fail(invariants.noErrors, `${machine.name}: ${message}`);
       },

@@ -24,6 +24,8 @@ export class Machine {
   settings: ManagerConfigInput;
   /** Whether the supervisor keeps a process running. */
   isEnabled = false;
+  /** Its log output has shown it as a member, so its disk has a Raft log even if it is a spare now. */
+  hasRaftLog = false;
   /** The latest process, which may have ended. */
   process: NodeProcess | null = null;
   /** Why the latest process has exited by itself. */
@@ -84,6 +86,7 @@ export class Machine {
   /** Replaces the disk. The guides then call for `bootstrap: 'never'`. */
   wipe(): void {
     this.kill();
+    this.hasRaftLog = false;
     this.#world.diskOf(this.name).wipe();
     this.settings = { ...this.settings, bootstrap: 'never' };
   }

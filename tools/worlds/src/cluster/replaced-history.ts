@@ -28,11 +28,10 @@ const replicasIn = ({ deployment, learners }: Operator, { nodes }: ClusterStatus
       learners.has(name) || nodes.some(({ id, health }) => id === name && health?.role !== 'none'),
   );
 
-/** Starts a spare or gateway, unless one runs. @returns the status once all nodes are ready. */
+/** Starts a spare or gateway, unless one without a Raft log runs. @returns the status once all nodes are ready. */
 async function withSpare(operator: Operator): Promise<ClusterStatus | null> {
   const status = await operator.whenReady();
-  if (status === null || replicasIn(operator, status).length < operator.deployment.members.length)
-    return status;
+  if (status === null || operator.deployment.members.some(({ hasRaftLog }) => !hasRaftLog)) return status;
   operator.start(operator.newMachine(namesOf(operator.votersIn(status))));
   await operator.settle();
   return operator.whenReady();
@@ -109,7 +108,8 @@ const putBackColdCopies: Procedure = async (operator) => {
   await workOn(operator);
   const pool = await openPool(operator);
   await clients.dropPositions();
-  const replicas = new Set([...copied, ...replicasIn(operator, (await operator.whenReady()) ?? status)]);
+  // A former voter may know of the voters' later starts, and would report the copies as rolled back.
+  const replicas = new Set([...copied, ...deployment.members.filter(({ hasRaftLog }) => hasRaftLog)]);
   operator.did('putBackColdCopies', namesOf(copied).join());
   deployment.expectsErrors = true;
   await endCluster(operator, records, [...replicas]);
