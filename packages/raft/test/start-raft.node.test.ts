@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { decodeTrace, type Logger } from '@cluster/core';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { channelOver, type Raft, type SimpleStateMachine } from '../src/index.ts';
+import { channelOver, type ChannelTransport, type Raft, type SimpleStateMachine } from '../src/index.ts';
 import { startRaft, type StartRaftOptions } from '../src/node.ts';
 import { text, words } from './support/ledger.ts';
 import { directory, transports } from './support/node-fixtures.ts';
