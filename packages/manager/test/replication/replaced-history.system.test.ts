@@ -137,7 +137,8 @@ describe('a client session ID that the new history assigns again', () => {
   it('reports a write that was in flight as in doubt', async () => {
     const { cluster, replace, valuesOf, write } = await setUp();
     const client = await simulatedClient(cluster, 'old', ['n1']);
-    await write(client, 'before');
+    // The client sends an unknown statement as a read first, so it has to know this one.
+    await write(client, 'a');
     const inFlight = client.query('ADD a 1').catch((error: unknown) => error);
     await replace();
     expect(await cluster.world.settle(inFlight)).toMatchObject({
