@@ -2,21 +2,21 @@
 import { engineDatabase, type EngineRequest, type QueryEngine } from '@cluster/manager/node';
 import { ClassicLevel } from 'classic-level';
 
-const binary = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
+type Data = string | Uint8Array;
 // No UTF-8 string contains the byte 0xff, so the metadata sorts after all data.
 const meta = (key = '') => Buffer.from(`\xff${key}`, 'latin1');
 
-export async function open(path: string): Promise<QueryEngine<[Uint8Array, Uint8Array]>> {
-  const db = new ClassicLevel<string | Uint8Array>(path);
+export async function open(path: string): Promise<QueryEngine<[Data, Data]>> {
+  const db = new ClassicLevel<Data, Data>(path, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
   await db.open();
-  const scan = (range = {}) => db.iterator<Uint8Array, Uint8Array>({ ...binary, lt: meta(), ...range });
+  const scan = (range = {}) => db.iterator({ lt: meta(), highWaterMarkBytes: 2 ** 20, ...range });
   return {
     async apply(batch) {
       const changed = new Map<string, string | null>(); // a command must see the earlier ones of its batch
       const results = batch.entries.map(({ command: { statement, params } }) => {
         const [key = '', value = ''] = params.map(String);
         const before = statement !== 'APPEND' ? '' : changed.has(key) ? changed.get(key) : db.getSync(key);
-        const after = statement === 'DEL' ? null : (before ?? '') + value;
+        const after = statement === 'DEL' ? null : String(before ?? '') + value;
         changed.set(key, after);
         return { columns: ['length'], rows: [[after?.length ?? 0]] };
       });
@@ -25,24 +25,25 @@ export async function open(path: string): Promise<QueryEngine<[Uint8Array, Uint8
         if (value === null) write.del(key);
         else write.put(key, value);
       for (const [key, value] of batch.complete(results))
-        if (value === null) write.del(meta(key), binary);
-        else write.put(meta(key), value, binary);
+        if (value === null) write.del(meta(key));
+        else write.put(meta(key), value);
       await write.write();
     },
     async read({ statement, params }) {
-      const key = Buffer.from(String(params[0]));
-      const found = await scan(statement === 'GET' ? { gte: key, lte: key } : { gt: key, limit: 1000 }).all();
-      return { columns: ['key', 'value'], rows: found.map((row) => row.map(String)) };
+      const key = String(params[0]);
+      const found = statement === 'GET' ? [[key, db.getSync(key)]] : scan({ gt: key, limit: 1000 }).all();
+      const rows = (await found).filter(([, value]) => value !== undefined);
+      return { columns: ['key', 'value'], rows: rows.map((row) => row.map(String)) };
     },
-    metadata: () => db.values<Uint8Array, Uint8Array>({ ...binary, gte: meta() }),
+    metadata: () => db.values<Data, Uint8Array>({ gte: meta() }),
     snapshot: () => scan(), // an iterator is a point-in-time view
     async install(batches) {
       await db.clear();
       for await (const records of batches)
-        await records.reduce((write, [key, value]) => write.put(key, value, binary), db.batch()).write();
+        await records.reduce((write, [key, value]) => write.put(key, value), db.batch()).write();
     },
     // A synced write alone would miss the previous log file. It reports any error of the compaction.
-    flush: () => db.compactRange('', '').then(() => db.del(meta(), { ...binary, sync: true })),
+    flush: () => db.compactRange('', '').then(() => db.del(meta(), { sync: true })),
     close: () => db.close(),
   };
 }

@@ -23,7 +23,6 @@ export type EngineResult = Partial<StatementResult> | Error | undefined;
 const values = z.array(
   z.custom<SqlValue>(isSqlValue, 'must be a string, number, bigint, boolean, Uint8Array or null'),
 );
-const commandSchema = z.tuple([z.string(), values]);
 const resultSchema = z.strictObject({
   columns: z.array(z.string()).default([]),
   rows: z.array(values).default([]),
@@ -31,6 +30,14 @@ const resultSchema = z.strictObject({
   lastInsertRowid: z.union([z.number(), z.bigint(), z.null()]).default(null),
 });
 type StoredResult = [string[], SqlValue[][], number, StatementResult['lastInsertRowid']] | [string, string];
+
+/** Every replica checks every command, for which a schema is too slow. */
+const isCommand = (fields: unknown): fields is [string, SqlValue[]] =>
+  Array.isArray(fields) &&
+  fields.length === 2 &&
+  typeof fields[0] === 'string' &&
+  Array.isArray(fields[1]) &&
+  fields[1].every(isSqlValue);
 
 /** A parameter has the class that the caller passed, or the one that a decoder chose, depending on the node. */
 export const requestOf = (statement: string, params: readonly SqlValue[]): EngineRequest => ({
@@ -59,7 +66,8 @@ export class EngineCodec {
   /** Null for other bytes, which `propose()` can append. */
   decodeCommand(command: Uint8Array): EngineRequest | null {
     try {
-      return requestOf(...commandSchema.parse(this.#packer.unpack(command)));
+      const fields = this.#packer.unpack(command);
+      return isCommand(fields) ? requestOf(...fields) : null;
     } catch {
       return null;
     }

@@ -111,7 +111,9 @@ function decodeBatch(batch: EngineBatch, codec: EngineCodec): EngineBatch<Engine
     index,
     command: codec.decodeCommand(command),
   }));
-  const entries = decoded.flatMap(({ index, command }) => (command === null ? [] : { index, command }));
+  const entries = decoded.filter(
+    (entry): entry is { index: number; command: EngineRequest } => entry.command !== null,
+  );
   const count = entries.length;
   return {
     entries,

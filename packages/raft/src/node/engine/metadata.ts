@@ -10,6 +10,7 @@
  * Each batch deletes the index key of its predecessor. A power failure may keep an unsynced batch and lose an earlier one, for example
  * just after LevelDB has switched log files. Two index keys then remain, and reveal the gap.
  */
+import { BlockCopier } from '@cluster/core';
 import { ByteReader, ByteWriter, u32At } from '../../bytes.ts';
 import type { SessionRecord } from '../../core/types.ts';
 import { crc32c } from '../../crc32c.ts';
@@ -25,13 +26,19 @@ const indexKey = (index: number): string => `i${index}`;
 const sessionKey = (clientId: number): string => `s${clientId}`;
 const resultKey = (clientId: number, sequence: number): string => `r${clientId}.${sequence % slots}`;
 
+// An ArrayBuffer for each small value would cost more than its encoding.
+const scratch = new ByteWriter(1024);
+const copier = new BlockCopier();
+
 function encode(kind: number, integers: readonly number[], blob?: Uint8Array): Uint8Array {
-  const writer = new ByteWriter(5 + 8 * integers.length + (blob === undefined ? 0 : 4 + blob.length));
+  const size = 5 + 8 * integers.length + (blob === undefined ? 0 : 4 + blob.length);
+  const writer = size <= scratch.capacity ? scratch : new ByteWriter(size);
+  writer.reset();
   writer.u8(kind);
   for (const integer of integers) writer.u64(integer);
   if (blob !== undefined) writer.blob(blob);
   writer.u32(crc32c(writer.view()));
-  return writer.view();
+  return writer === scratch ? copier.copy(writer.view()) : writer.view();
 }
 
 const encodeSession = (index: number, clientId: number, owner = ''): Uint8Array =>
