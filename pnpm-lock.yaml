@@ -590,6 +590,9 @@ importers:
       '@photostructure/sqlite':
         specifier: 'catalog:'
         version: 2.6.0
+      classic-level:
+        specifier: 'catalog:'
+        version: 3.0.0
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.3

@@ -21,17 +21,21 @@ it('bench raft loads our default configuration, the baseline and etcd, in every 
   expect(config['ours']).toEqual(raftConfigSchema.parse({ nodeId: 'n1', voters: ['n1', 'n2', 'n3'] }));
   const figures = ['', ', p50', ', p99', ', CPU of all servers'];
   const cases = (kind: string): string[] => figures.map((figure) => `${kind}, 1 client${figure}`);
-  expect(rows.map((row) => row.case)).toEqual([
+  const ofEachStore = [
     ...cases('puts'),
     'puts, 32 clients, first 100 ms of new servers',
     ...cases('linearizable reads'),
+  ];
+  expect(rows.map((row) => row.case)).toEqual([
+    ...ofEachStore,
+    ...ofEachStore.map((what) => `LevelDB, ${what}`),
   ]);
   const hasEtcd = notes.length === 0;
   // What an operation costs is counted over all of them; a starved machine may complete none in the time that is measured.
   const costs = rows.filter((row) => row.case.endsWith('CPU of all servers'));
-  expect(costs.map(({ ours }) => ours > 0)).toEqual([true, true]);
+  expect(costs.map(({ ours }) => ours > 0)).toEqual([true, true, true, true]);
   for (const { case: what, limit, peers } of rows) {
-    expect([what, limit === null]).toEqual([what, what.startsWith('linearizable reads')]);
+    expect([what, limit === null]).toEqual([what, !what.startsWith('puts')]);
     expect([what, Object.keys(peers)]).toEqual([what, hasEtcd ? ['etcd'] : []]);
   }
   expect(readdirSync(folder)).toEqual([]);

@@ -20,6 +20,7 @@ import {
   type Cluster,
   issueServers,
   type OurCluster,
+  type ProfiledCluster,
   type RestartableCluster,
   serverNames,
   type Site,
@@ -29,6 +30,7 @@ import {
   startPeer,
 } from './clusters.ts';
 import { clientHost, type FailoverScene, measureFailover } from './failover.ts';
+import { startLevelDb } from './leveldb.ts';
 import type { RaftBenchOptions } from './options.ts';
 import { isPutPeer, type PutPeerName, putPeers } from './peers/all.ts';
 import { measureRestart } from './restart.ts';
@@ -39,7 +41,7 @@ import { measureSteady } from './steady.ts';
 const equalTimings = { heartbeatMs: 50, electionMs: 250 } as const;
 const warmUpClients = { many: 32, few: 4 } as const;
 
-const takesReads = (name: StoreName): boolean => ['ours', 'before', 'etcd'].includes(name);
+const takesReads = (name: StoreName): boolean => ['ours', 'leveldb', 'before', 'etcd'].includes(name);
 
 /** Whether its servers need JIT warm-up. */
 const compiles = (name: StoreName): boolean => !['etcd', 'libraft'].includes(name);
@@ -79,7 +81,7 @@ class RaftBench {
     this.#options = options;
     this.#say = say;
     const isWanted = options.beside === undefined;
-    for (const name of isWanted ? options.peers.filter(isPutPeer) : [])
+    for (const name of isWanted && options.cases.includes('memory') ? options.peers.filter(isPutPeer) : [])
       if (putPeers[name].isInstalled()) this.#putPeers.push(name);
       else this.#notes.push(`1 peer skipped: ${name}, which is not installed.`);
     this.#hasEtcd = isWanted && hasCommand('etcd', '--version');
@@ -88,7 +90,7 @@ class RaftBench {
 
   async run(): Promise<BenchResult> {
     const [options, say] = [this.#options, this.#say];
-    const { settings, beside, profile } = options;
+    const { settings, beside } = options;
     const parts: Measured[] = [];
     if (options.restart > 0)
       parts.push(await measureRestart(this.#site.place, this.#programs.lone, options, say));
@@ -96,7 +98,6 @@ class RaftBench {
       parts.push(await this.#withOurs((ours, client) => measureAway(ours, client, options, say)));
     if (parts.length === 0) {
       parts.push(await this.#loads());
-      if (profile !== undefined) await this.#withOurs((ours, client) => this.#profile(ours, client));
       if (options.failover > 0) parts.push(await this.#failover());
       if (options.steady > 0)
         parts.push(await this.#withOurs((ours, client) => measureSteady(ours, client, options, say)));
@@ -133,12 +134,23 @@ class RaftBench {
     };
   }
 
+  async #startOurStores(): Promise<ReadonlyMap<StoreName, ProfiledCluster>> {
+    const { cases, settings, beside } = this.#options;
+    const stores = new Map<StoreName, ProfiledCluster>();
+    if (cases.includes('memory'))
+      stores.set('ours', await startOurs(this.#site, this.#programs.server, settings));
+    if (cases.includes('leveldb') && beside === undefined)
+      stores.set('leveldb', await startLevelDb(this.#site, settings));
+    return stores;
+  }
+
   async #round(round: number): Promise<void> {
-    const { clients, rounds, settings } = this.#options;
-    const [site, { server, bare, before }] = [this.#site, this.#programs];
-    const clusters = new Map<StoreName, Cluster>([['ours', await startOurs(site, server, settings)]]);
-    if (before === undefined) clusters.set('bare', await startBare(site, bare));
-    else clusters.set('before', await startOurs(site, before, settings));
+    const { clients, rounds, settings, profile } = this.#options;
+    const [site, { bare, before }] = [this.#site, this.#programs];
+    const ours = await this.#startOurStores();
+    const clusters = new Map<StoreName, Cluster>(ours);
+    if (before !== undefined) clusters.set('before', await startOurs(site, before, settings));
+    else if (ours.has('ours')) clusters.set('bare', await startBare(site, bare));
     if (this.#hasEtcd) clusters.set('etcd', await startEtcd(site));
     for (const name of this.#putPeers) clusters.set(name, await startPeer(site.place, putPeers[name]));
     const client = this.#startClient();
@@ -154,16 +166,18 @@ class RaftBench {
         }
       }
     }
+    if (profile !== undefined && round === rounds - 1)
+      for (const [name, cluster] of ours) await this.#profile(name, cluster, client);
     await end();
   }
 
-  async #profile(ours: OurCluster, client: RaftClient): Promise<void> {
+  async #profile(store: StoreName, ours: ProfiledCluster, client: RaftClient): Promise<void> {
     const { profile, clients } = this.#options;
     const processes = [client.process, ...serverNames.map((name) => ours.process(name))];
     for (const kind of ['put', 'read'] as const) {
       for (const count of clients) {
-        const load = this.#loadOf('ours', await ours.leader(), kind, count);
-        await profiled(processes, profile, `raft-${kind}-${count}-leader-${load.server}`, () =>
+        const load = this.#loadOf(store, await ours.leader(), kind, count);
+        await profiled(processes, profile, `raft-${store}-${kind}-${count}-leader-${load.server}`, () =>
           client.run(load),
         );
       }

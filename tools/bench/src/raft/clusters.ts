@@ -28,11 +28,15 @@ export interface RestartableCluster extends Cluster {
   restart(server: string): Promise<void>;
 }
 
-export interface OurCluster extends RestartableCluster {
+/** A cluster whose servers can write CPU profiles. */
+export interface ProfiledCluster extends Cluster {
+  process(server: string): Remote;
+}
+
+export interface OurCluster extends RestartableCluster, ProfiledCluster {
   /** The highest term that any of its servers has seen. */
   term(): Promise<number>;
   status(server: string): Promise<RaftStatus>;
-  process(server: string): Remote;
 }
 
 /** The certificates of the servers, and of the `client` that loads them. */
@@ -50,7 +54,7 @@ export const serverNames = ['n1', 'n2', 'n3'] as const;
 const patienceMs = 20_000;
 
 /** Polls all servers until they agree on the leader. */
-async function agreed(ask: () => Promise<readonly (string | null)[]>): Promise<string> {
+export async function agreed(ask: () => Promise<readonly (string | null)[]>): Promise<string> {
   for (const endMs = performance.now() + patienceMs; performance.now() < endMs;) {
     const answers = await ask().catch(() => []);
     const [first = null] = answers;

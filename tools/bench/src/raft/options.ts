@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os';
 import { putPeerNames } from './peers/all.ts';
 
 export interface RaftBenchOptions {
+  /** Our stores: `memory` is a map behind Raft alone, and `leveldb` is the LevelDB example behind the manager. */
+  readonly cases: readonly string[];
   readonly rounds: number;
   readonly clients: readonly number[];
   readonly valueBytes: number;
@@ -35,6 +37,7 @@ export interface RaftBenchOptions {
 }
 
 export const raftDefaults: RaftBenchOptions = {
+  cases: ['memory', 'leveldb'],
   rounds: 3,
   clients: [1, 8, 32, 64, 256],
   valueBytes: 256,

@@ -18,7 +18,7 @@ export interface RaftRunResult extends RaftLoadResult {
 }
 
 /** `before`: our servers from another checkout. */
-export type StoreName = 'ours' | 'bare' | 'etcd' | 'before' | PutPeerName;
+export type StoreName = 'ours' | 'leveldb' | 'bare' | 'etcd' | 'before' | PutPeerName;
 
 /** By `store kind clients`, or `store first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
@@ -47,20 +47,28 @@ export function loadRows(
   firstCase: string,
   limitName: StoreName,
 ): BenchRow[] {
-  const stores = ['ours', limitName, 'etcd', ...putPeerNames];
-  const rows = (key: string, shown: readonly Figure<RaftRunResult>[]): BenchRow[] => {
-    const byStore = Object.fromEntries(stores.map((store) => [store, samples.get(`${store} ${key}`) ?? []]));
-    return comparedRows(byStore, limitName, shown);
+  const compare = (ours: StoreName, prefix: string, others: readonly StoreName[]): BenchRow[] => {
+    const rows = (key: string, shown: readonly Figure<RaftRunResult>[]): BenchRow[] => {
+      const of = (store: StoreName): RaftRunResult[] => samples.get(`${store} ${key}`) ?? [];
+      const byStore = { ours: of(ours), ...Object.fromEntries(others.map((store) => [store, of(store)])) };
+      return byStore.ours.length === 0 ? [] : comparedRows(byStore, limitName, shown);
+    };
+    const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] =>
+      clients.flatMap((count) =>
+        rows(`${kind} ${count}`, figures(`${prefix}${what}, ${clientsOf(count)}`, `${kind}s`)),
+      );
+    const first = rows('first', [throughput(prefix + firstCase, 'puts')]);
+    return [...rowsOf('put', 'puts'), ...first, ...rowsOf('read', 'linearizable reads')];
   };
-  const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] =>
-    clients.flatMap((count) => rows(`${kind} ${count}`, figures(`${what}, ${clientsOf(count)}`, `${kind}s`)));
-  const first = rows('first', [throughput(firstCase, 'puts')]);
-  return [...rowsOf('put', 'puts'), ...first, ...rowsOf('read', 'linearizable reads')];
+  return [
+    ...compare('ours', '', [limitName, 'etcd', ...putPeerNames]),
+    ...compare('leveldb', 'LevelDB, ', ['etcd']),
+  ];
 }
 
 /** Applies only to ours, not to the other contenders. */
 export function loadExpectations(samples: RaftSamples): Expectation[] {
-  const ours = [...samples].filter(([key]) => key.startsWith('ours ')).flatMap(([, results]) => results);
+  const ours = [...samples].filter(([key]) => /^(ours|leveldb) /.test(key)).flatMap(([, results]) => results);
   return [{ what: 'ours accepted every put and every read', held: ours.every(({ failed }) => failed === 0) }];
 }
 

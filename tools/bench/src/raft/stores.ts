@@ -4,6 +4,7 @@
  */
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { type Address, formatAddress } from '@cluster/core';
+import { ClusterClient } from '@cluster/manager/node';
 import { startTransport } from '@cluster/transport/node';
 import type { Place } from '../transport/contender.ts';
 import { rawTls } from '../transport/contenders/raw.ts';
@@ -19,14 +20,15 @@ export interface Store {
 }
 
 export interface StoreOptions {
-  readonly kind: 'ours' | 'etcd' | 'bare' | PutPeerName;
+  readonly kind: 'ours' | 'leveldb' | 'etcd' | 'bare' | PutPeerName;
   readonly place: Place;
   readonly servers: Readonly<Record<string, Address>>;
 }
 
 export async function openStore(options: StoreOptions): Promise<Store> {
   const { kind, servers } = options;
-  if (!isPutPeer(kind)) return { ours: openOurs, etcd: openEtcd, bare: openBare }[kind](options);
+  if (!isPutPeer(kind))
+    return { ours: openOurs, leveldb: openLevelDb, etcd: openEtcd, bare: openBare }[kind](options);
   const put = await putPeers[kind].connect(Object.values(servers)[0] as Address);
   return {
     put: (_server, key, value, done) => put(key, value, done),
@@ -45,6 +47,19 @@ async function openOurs({ place, servers }: StoreOptions): Promise<Store> {
   return {
     put: (server, key, value, done) => ask(server, requestTypes.put, putCommand(key, value), done),
     read: (server, key, done) => ask(server, requestTypes.read, Buffer.from(key, 'latin1'), done),
+  };
+}
+
+/** The client chooses the server. The example stores strings, so a value is ASCII text of the same size. */
+async function openLevelDb({ place: { clusterName, tls }, servers }: StoreOptions): Promise<Store> {
+  const nodes = Object.entries(servers).map(([nodeId, address]) => ({ nodeId, address }));
+  const client = await ClusterClient.connect({ clusterName, tls, nodes });
+  const textOf = (value: Uint8Array): string => Buffer.from(value).toString('base64').slice(0, value.length);
+  return {
+    put: (_server, key, value, done) =>
+      void tell(done, client.query('PUT', { params: [key, textOf(value)] })),
+    read: (_server, key, done) =>
+      void tell(done, client.query('GET', { params: [key], consistency: 'linearizable' })),
   };
 }
 

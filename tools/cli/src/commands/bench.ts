@@ -99,6 +99,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .option(
       '--cases <list>',
       'transport: only these of one-way, in-flight-64, in-flight-1, bulk-64KiB, bulk-1MiB, mixed, cold, large-heap, idle, stopped-reader; ' +
+        'raft: only these of memory, leveldb; ' +
         'manager: only these of calls, failover, idle, memory, proposals, replacement, transactions, watched; ' +
         'sql: only these of insert, read, query, execute, execute-insert, join, batch, batch-http, transaction, transaction-spread, transaction-http; ' +
         'sim: only these of pools, slow, deaths, deaf, mute, half-deaf, half-mute',
@@ -198,8 +199,14 @@ function benchmarks(
     },
     raft: () => {
       const { failover, steady, away, restart } = flags;
-      const given = { ...onDisk, failover, steady, away, restart, peers: peers(bench.raftDefaults.peers) };
-      return bench.benchRaft(override(base(bench.raftDefaults, bench.raftQuick), given), say);
+      const usual = bench.raftDefaults;
+      // Another checkout has no LevelDB server to compare with.
+      const chosen = {
+        cases: cases(beside === undefined ? usual.cases : ['memory']),
+        peers: peers(usual.peers),
+      };
+      const given = { ...onDisk, ...chosen, failover, steady, away, restart };
+      return bench.benchRaft(override(base(usual, bench.raftQuick), given), say);
     },
     manager: () => {
       const given = { ...onDisk, kills, sessions: flags.sessions, cases: cases(bench.managerDefaults.cases) };

@@ -1,0 +1,50 @@
+/** Three managers with the unchanged store of `docs/examples/leveldb`. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { type Address, formatAddress } from '@cluster/core';
+import { bundle } from '@cluster/programs';
+import { callAll, killAll, type Remote, totalOf } from '../process/remote.ts';
+import type { Place } from '../transport/contender.ts';
+import { agreed, type ProfiledCluster, serverNames, type Site } from './clusters.ts';
+
+const root = join(import.meta.dirname, '../../../..');
+
+/** @param raft overrides of the defaults. */
+export async function startLevelDb(
+  { place, identities }: Site,
+  raft: Readonly<Record<string, number>>,
+): Promise<ProfiledCluster> {
+  const { server, example } = await bundle({
+    programs: {
+      server: join(import.meta.dirname, 'leveldb-program.ts'),
+      example: join(root, 'docs/examples/leveldb/leveldb.ts'),
+    },
+    outdir: await place.directory('programs'),
+    // The example's directory has no node_modules.
+    packagesOf: { root: join(root, 'packages'), importer: import.meta.dirname },
+    outside: { 'classic-level': createRequire(import.meta.url).resolve('classic-level') },
+  });
+  const directory = await place.directory('leveldb', serverNames);
+  const remotes = new Map<string, Remote>(
+    serverNames.map((name) => [name, place.start(name, server, { args: [example] })]),
+  );
+  const servers: Record<string, Address> = {};
+  const seeds: string[] = [];
+  for (const [nodeId, remote] of remotes) {
+    const { clusterName, tls } = identities[nodeId] as Place;
+    const { gossip, transport } = await remote.call<Record<'gossip' | 'transport', Address>>('start', {
+      options: { nodeId, clusterName, tls, voters: serverNames, raft },
+      dir: join(directory, nodeId),
+      seeds,
+    });
+    servers[nodeId] = transport;
+    seeds.push(formatAddress(gossip));
+  }
+  return {
+    servers,
+    leader: () => agreed(() => callAll(remotes.values(), 'leader')),
+    process: (name) => remotes.get(name) as Remote,
+    stop: () => killAll(remotes.values()),
+    cpuUs: () => totalOf(remotes.values(), 'cpuUs'),
+  };
+}
