@@ -1,0 +1,199 @@
+/** Node processes with the LevelDB of `docs/examples/leveldb`, in a project that has the packed packages. */
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
+import { cpSync, mkdtempSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterStatus } from '@cluster/manager';
+import type * as Manager from '@cluster/manager/node';
+import { type Child, freePorts, Supervisor } from '@cluster/programs';
+import { onTestFailed, onTestFinished } from 'vitest';
+import { run } from '../../src/run.ts';
+import { clusterCommand, commandPackages, Processes } from '../command-processes.ts';
+import { installPacked, type Project, root } from '../testing.ts';
+
+export type Memory = Record<'heapUsed' | 'external' | 'rssAnon', number>;
+
+export interface CrashPoint {
+  readonly phase: 'write in flight' | 'write unacknowledged' | 'snapshot' | 'install';
+  /** In a write phase, only APPENDs count. */
+  readonly afterRecords: number;
+}
+
+type Reply = { readonly value?: unknown; readonly error?: string };
+type Message = (Reply & { readonly id: string }) | { readonly memory: Memory };
+
+export const voters: readonly string[] = ['n1', 'n2', 'n3'];
+const nodeIds = [...voters, 'n4'];
+
+export const command = (project: Project, ...args: readonly string[]): Promise<string> =>
+  new Processes(project.directory).run(...clusterCommand, ...args);
+
+/** Type-checks and compiles the example's files, so that no TypeScript loader counts towards the memory of a node. */
+export async function installExample(): Promise<Project> {
+  const project = await installPacked(commandPackages, ['classic-level', '@types/node']);
+  const example = join(root, 'docs/examples/leveldb');
+  cpSync(example, project.directory, { recursive: true });
+  cpSync(new URL('node.mjs', import.meta.url), join(project.directory, 'node.mjs'));
+  const flags = '--strict --skipLibCheck --module nodenext --target es2023 --lib esnext --types node';
+  const files = ['cluster.ts', 'recover.ts'];
+  const args = [...flags.split(' '), '--rewriteRelativeImportExtensions', ...files];
+  await run(join(root, 'node_modules/.bin/tsc'), args, project.directory);
+  await command(project, ...`certs certs --cluster shop --nodes ${nodeIds.join()} --clients web`.split(' '));
+  return project;
+}
+
+export class LevelCluster {
+  /** The packed package. */
+  readonly manager: typeof Manager;
+  onMemory = (_sample: Memory): void => undefined;
+  readonly #project: Project;
+  readonly #directory: string;
+  readonly #ports: readonly number[];
+  readonly #settings: object;
+  readonly #supervisor = new Supervisor();
+  readonly #nodes = new Map<string, Child<object, Message>>();
+  readonly #replies = new EventEmitter().setMaxListeners(0);
+
+  private constructor(project: Project, manager: typeof Manager, ports: readonly number[], settings: object) {
+    this.manager = manager;
+    this.#project = project;
+    this.#directory = mkdtempSync(join(project.directory, 'data-'));
+    this.#ports = ports;
+    this.#settings = settings;
+    onTestFinished(() => this.#supervisor.killAll());
+    onTestFailed(async () => {
+      for (const { exited } of this.#nodes.values()) console.error(await exited);
+    });
+  }
+
+  /** Starts three voters, which are killed at the end of the test. */
+  static async form(project: Project, settings: object): Promise<LevelCluster> {
+    const entry = createRequire(join(project.directory, 'node.mjs')).resolve('@cluster/manager/node');
+    const manager = (await import(entry)) as typeof Manager;
+    const cluster = new LevelCluster(project, manager, await freePorts(2 * nodeIds.length), settings);
+    await Promise.all(voters.map((id) => cluster.start(id, { bootstrap: undefined })));
+    await cluster.settle();
+    return cluster;
+  }
+
+  get running(): string[] {
+    return [...this.#nodes.values()].filter(({ running }) => running).map(({ name }) => name);
+  }
+
+  /** A node's data directory is named after its ID. */
+  path(...names: readonly string[]): string {
+    return join(this.#directory, ...names);
+  }
+
+  async connect(): Promise<Manager.ClusterClient> {
+    const file = (name: string): string => join(this.#project.directory, 'certs', name);
+    const client = await this.manager.ClusterClient.connect({
+      clusterName: 'shop',
+      tls: { ca: file('authority.crt'), cert: file('web.crt'), key: file('web.key') },
+      nodes: nodeIds.map((nodeId) => ({ nodeId, address: this.#address(nodeId, 'transport') })),
+      connectTimeoutMs: 60_000,
+      queryTimeoutMs: 600_000,
+    });
+    onTestFinished(() => client.stop());
+    return client;
+  }
+
+  /** Does not wait for the node, which may crash before it has started. */
+  spawn(nodeId: string, overrides: object = {}): void {
+    const options = {
+      nodeId,
+      dir: this.path(nodeId),
+      secrets: 'certs',
+      bind: this.#address(nodeId, 'gossip'),
+      transport: { bind: this.#address(nodeId, 'transport') },
+      join: nodeIds.map((id) => this.#address(id, 'gossip')),
+      voters: { expect: 3 },
+      bootstrap: 'never',
+      ...this.#settings,
+      ...overrides,
+    };
+    // Without the flag, major GCs take most of the CPU time: see docs/decisions/0018-buffer-reuse.md.
+    const args = ['--heap-growing-percent=200', 'node.mjs', JSON.stringify(options)];
+    const node = this.#supervisor.startNode<object, Message>(nodeId, args, {
+      cwd: this.#project.directory,
+      env: { NODE_OPTIONS: '', NODE_PATH: '' },
+    });
+    node.onMessage((message) => {
+      if ('memory' in message) this.onMemory(message.memory);
+      else this.#replies.emit(`${nodeId} ${message.id}`, message);
+    });
+    this.#nodes.set(nodeId, node);
+  }
+
+  start(nodeId: string, overrides?: object): Promise<void> {
+    this.spawn(nodeId, overrides);
+    return this.#reply(nodeId, 'started');
+  }
+
+  async kill(ids: readonly string[], signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    for (const id of ids) this.#node(id).kill(signal);
+    for (const id of ids)
+      assert.match(
+        await this.#node(id).exited,
+        signal === 'SIGKILL' ? /exited with SIGKILL/ : /exited with code 0/,
+      );
+  }
+
+  /** Waits until one of these nodes has killed itself in that phase. @returns its ID. */
+  async crashed(ids: readonly string[], { phase }: CrashPoint): Promise<string> {
+    const nodeId = await Promise.race(ids.map((id) => this.#node(id).exited.then(() => id)));
+    assert.match(await this.#node(nodeId).exited, /exited with SIGKILL/);
+    assert.equal(readFileSync(this.path(`${phase}.crash`), 'utf8'), nodeId);
+    return nodeId;
+  }
+
+  /** Calls a method of `node.mjs`. */
+  call<T>(nodeId: string, method: string, argument?: unknown): Promise<T> {
+    const id = randomUUID();
+    this.#node(nodeId).send({ id, method, argument });
+    return this.#reply(nodeId, id);
+  }
+
+  /** Waits until all running nodes are ready voters. @returns the leader. */
+  async settle(): Promise<string> {
+    for (const ids = this.running; ; await sleep(200)) {
+      const health = await Promise.all(ids.map((id) => this.call<{ ready: boolean }>(id, 'health')));
+      if (!health.every(({ ready }) => ready)) continue;
+      const { leaderId, survives, nodes } = await this.call<ClusterStatus>(ids[0] as string, 'status');
+      const allVote = nodes.every(({ id, votes }) => votes === ids.includes(id));
+      if (leaderId !== null && allVote && survives?.nodes === 1) return leaderId;
+    }
+  }
+
+  /** Waits until all running nodes have applied every write, so that none comes to need a snapshot. */
+  async caughtUp(): Promise<void> {
+    await Promise.all(this.running.map((id) => this.call(id, 'barrier')));
+  }
+
+  /** Waits until a node's Raft log no longer has this entry. */
+  async compacted(nodeId: string, index: number): Promise<void> {
+    await assert.rejects(async () => {
+      for (; ; await sleep(100)) await this.call(nodeId, 'readLog', index);
+    }, /MANAGER_CHANGES_GONE/);
+  }
+
+  async #reply<T>(nodeId: string, id: string): Promise<T> {
+    const [{ value, error }] = await Promise.race([
+      once(this.#replies, `${nodeId} ${id}`) as Promise<[Reply]>,
+      this.#node(nodeId).exited.then((description): [Reply] => [{ error: description }]),
+    ]);
+    if (error !== undefined) throw new Error(`${nodeId}: ${error}`);
+    return value as T;
+  }
+
+  #node(nodeId: string): Child<object, Message> {
+    return this.#nodes.get(nodeId) as Child<object, Message>;
+  }
+
+  #address(nodeId: string, port: 'gossip' | 'transport'): string {
+    return `127.0.0.1:${this.#ports[2 * nodeIds.indexOf(nodeId) + Number(port === 'transport')]}`;
+  }
+}
