@@ -48,6 +48,8 @@ export const isBytes = (value: unknown): value is Uint8Array => rules.bytes.acce
 const isWrite = (value: unknown): boolean => isStatement(value) || isBytes(value);
 
 function isReplica(value: unknown): boolean {
+  // A bare `Database` has `stateMachine` and `read` too.
+  if (rules.supplied('encodeWrite').accepts(value)) return false;
   const { database, stateMachine, read, close } = (value ?? {}) as Partial<ConformanceReplica>;
   return (
     (database === undefined) !== (stateMachine === undefined) &&
