@@ -147,7 +147,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   },
   indexesReused: {
     name: 'a restored log uses the indexes of its source again',
-    patches: [prepend('core/index-jump.ts', 'proposal', 'return null')],
+    patches: [prepend('core/index-jump.ts', 'get firstEntry', 'return null')],
     breaks: [invariants.positionsUnique, invariants.feedComplete, invariants.serializable, invariants.serves],
     needs: (plan) => startsWith(plan, 'restoreTwice'),
   },
