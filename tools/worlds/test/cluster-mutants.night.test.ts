@@ -24,6 +24,11 @@ const recordedSeeds: Readonly<Record<string, number>> = {
   startingSeemsOld: 172,
   foundersGuessed: 4060,
   shardsNotRecovered: 38,
+  sessionsUnbound: 67,
+  rollbackRejected: 67,
+  lockOutlivesVoters: 20,
+  formerVoterBlocks: 58,
+  electionsResetDowntime: 44_017,
 };
 const runsMax = 40;
 
