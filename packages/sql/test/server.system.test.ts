@@ -168,6 +168,51 @@ it('ends a transaction that is open for too long; its next statement reports tha
   expect([status, text]).toEqual([400, expect.stringContaining('STREAM_EXPIRED')]);
 });
 
+it('an expired stream accepts only ROLLBACK, and then continues with its settings', async () => {
+  const { baton } = await pipeline([execute('PRAGMA foreign_keys = OFF'), execute('BEGIN')]);
+  await pipeline([{ type: 'close' }], baton);
+  const [insert, rollback] = [execute('INSERT INTO t (a) VALUES (78)'), execute('ROLLBACK')];
+  for (const requests of [
+    [insert],
+    [insert, rollback],
+    [rollback, insert],
+    [execute('COMMIT')],
+    [execute('ROLLBACK TO a')],
+    [execute('ROLLBACK; SELECT 1')],
+    [{ type: 'describe', sql: 'SELECT 1' }],
+    [{ type: 'close' }],
+  ])
+    expect(await post('v3/pipeline', { baton, requests })).toEqual([
+      400,
+      expect.stringContaining('STREAM_EXPIRED'),
+    ]);
+  const skipped = {
+    type: 'batch',
+    batch: { steps: [{ ...rollback, condition: { type: 'is_autocommit' } }] },
+  };
+  for (const request of [{ type: 'describe', sql: 'ROLLBACK' }, skipped])
+    expect(await pipeline([request], baton)).toMatchObject({ baton, results: [{ type: 'ok' }] });
+  const batch = { steps: [rollback] };
+  const [, cursor] = await post('v3/cursor', { baton, batch });
+  const batons = [(JSON.parse(cursor.split('\n')[0] ?? '') as Answer).baton];
+  for (const requests of [
+    [rollback],
+    [{ type: 'sequence', sql: 'rollback transaction;' }],
+    [{ type: 'batch', batch }, { type: 'get_autocommit' }],
+    [
+      { type: 'store_sql', sql_id: 1, sql: 'ROLLBACK' },
+      { type: 'execute', stmt: { sql_id: 1 } },
+    ],
+  ]) {
+    const answer = await pipeline(requests, baton);
+    expect(answer.results).toMatchObject(requests.map(() => ({ type: 'ok' })));
+    batons.push(answer.baton);
+  }
+  const zero = { response: { result: { rows: [[{ value: '0' }]] } } };
+  const checks = [execute('PRAGMA foreign_keys'), execute('SELECT count(*) FROM t WHERE a = 78')];
+  for (const next of batons) expect((await pipeline(checks, next)).results).toMatchObject([zero, zero]);
+});
+
 it('rolls back the transaction of a client that disconnects while it waits for the write lock', async () => {
   const patient = await serveSql(manager, { bind: '127.0.0.1:0', transactionMaxMs: 60_000 });
   const begin = { baton: null, requests: [execute('BEGIN IMMEDIATE'), execute('DELETE FROM t')] };

@@ -41,6 +41,11 @@ const scriptLengthMax = 64 * 1024 * 1024;
 /** Once a response has reached its limit, longer error messages are left out. */
 const messageLengthMax = 1024;
 
+/** See the options of `serveSql()`. */
+export interface HranaOptions {
+  readonly integralFloatsAsIntegers?: boolean;
+}
+
 /** One stream: a connection, and the SQL that its client has stored. */
 export class HranaStream {
   readonly connection: Connection;
@@ -48,11 +53,10 @@ export class HranaStream {
   readonly #valueOf: (given: HranaValue) => GivenValue;
   #isClosed = false;
 
-  /** @param bindsIntegers see `integralFloatsAsIntegers` of `serveSql()`. */
   constructor(
     connection: Connection,
     store: StoredSql,
-    bindsIntegers: boolean = serverDefaults.integralFloatsAsIntegers,
+    { integralFloatsAsIntegers: bindsIntegers = serverDefaults.integralFloatsAsIntegers }: HranaOptions = {},
   ) {
     this.#valueOf = (given) => (bindsIntegers && given.type === 'float' ? given.value : valueOf(given));
     this.connection = connection;

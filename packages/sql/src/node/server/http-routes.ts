@@ -2,8 +2,15 @@
 import { ClusterError } from '@cluster/core';
 import * as z from 'zod';
 import type { SqlCluster } from '../clients/cluster.ts';
-import { errorOf } from './hrana.ts';
-import { batchRequest, cursorRequest, executeRequest, pipelineRequest } from './hrana-requests.ts';
+import { onlyRollsBack } from './expired-streams.ts';
+import { errorOf, type HranaStream } from './hrana.ts';
+import {
+  batchRequest,
+  cursorRequest,
+  executeRequest,
+  type HranaRequest,
+  pipelineRequest,
+} from './hrana-requests.ts';
 import { HttpError, invalidRequest } from './http-error.ts';
 import { parsed } from './json-input.ts';
 import { chunksOf } from './json-output.ts';
@@ -66,6 +73,19 @@ export class Routes {
   async answer(given: Request, limit: ResponseLimit): Promise<Response> {
     const owner = ownerOf(batonIn(given));
     if (owner === null) return this.#answer(given, limit);
+    try {
+      const response = await this.#forward(owner, given, limit);
+      const [first] = response.status === 400 ? (response.lines as { readonly code?: string }[]) : [];
+      if (first?.code !== 'STREAM_EXPIRED') return response;
+    } catch (error) {
+      if (!(error instanceof HttpError) || error.code !== 'STREAM_EXPIRED') throw error;
+    }
+    if (!onlyRollsBack(requestsIn(given))) throw expired();
+    return this.#answer(given, limit, true);
+  }
+
+  /** @param owner the node that keeps the stream, which may be this one. @throws HttpError */
+  async #forward(owner: string, given: Request, limit: ResponseLimit): Promise<Response> {
     const { nodeId, sqlStreams } = this.#cluster;
     if (sqlStreams === undefined || owner === nodeId) return this.#atOwner(given, limit);
     try {
@@ -99,18 +119,24 @@ export class Routes {
     throw expired();
   }
 
-  #answer(given: Request, limit: ResponseLimit): Promise<Response> {
+  #answer(given: Request, limit: ResponseLimit, isExpired = false): Promise<Response> {
     return this.#streams.serve(given.client, async () => ({
       status: 200,
-      lines: await this.#linesOf(given, limit),
+      lines: await this.#linesOf(given, limit, isExpired),
     }));
   }
 
-  async #linesOf({ route, client, body }: Request, limit: ResponseLimit): Promise<Response['lines']> {
+  async #linesOf(
+    { route, client, body }: Request,
+    limit: ResponseLimit,
+    isExpired: boolean,
+  ): Promise<Response['lines']> {
     const streams = this.#streams;
+    const take = (baton: string | undefined, onlyCloses = false): HranaStream =>
+      isExpired ? streams.replace(baton ?? '', client) : streams.take(baton, client, onlyCloses);
     if (route.endsWith('/cursor')) {
       const { baton, batch } = parsed(cursorRequest, body);
-      const stream = streams.take(baton, client);
+      const stream = take(baton);
       const entries = await stream.cursor(batch, limit);
       const head = { baton: streams.keep(stream), base_url: null };
       return (async function* () {
@@ -122,7 +148,7 @@ export class Routes {
       const { baton, requests } = parsed(pipelineRequest, body);
       // Clients close the stream of a transaction in a request of its own.
       const onlyCloses = baton !== undefined && requests.length === 1 && requests[0]?.type === 'close';
-      const stream = streams.take(baton, client, onlyCloses);
+      const stream = take(baton, onlyCloses);
       const reused = stream.store.reusedId(requests);
       if (reused !== null) {
         await streams.end(stream);
@@ -159,6 +185,16 @@ async function encoded({ status, lines }: Response): Promise<Uint8Array> {
     chunks.push(Buffer.from(chunk));
   }
   return Buffer.concat([...chunks, Buffer.from(']}')]);
+}
+
+/** None for a malformed body. */
+function requestsIn({ route, body }: Request): readonly HranaRequest[] {
+  try {
+    if (route.endsWith('/cursor')) return [{ type: 'batch', batch: parsed(cursorRequest, body).batch }];
+    return route.endsWith('/pipeline') ? parsed(pipelineRequest, body).requests : [];
+  } catch {
+    return [];
+  }
 }
 
 function batonIn({ body }: Pick<Request, 'body'>): string | undefined {

@@ -2,7 +2,8 @@
  * Hrana streams over HTTP. Each response carries a *baton*, with which the next request continues the stream, at any node behind a load balancer.
  *
  * A stream without a transaction and without stored SQL is stateless: the baton itself holds the connection's settings. Any other stays at its node,
- * which the baton names beside a secret, and other nodes forward its requests.
+ * which the baton names beside a secret, and other nodes forward its requests. That baton ends with the settings too, so they survive the
+ * loss of the stream.
  */
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -14,7 +15,8 @@ import {
   type ConnectionState,
   newConnectionState,
 } from '../clients/connection.ts';
-import { HranaStream } from './hrana.ts';
+import { LostConnection } from './expired-streams.ts';
+import { type HranaOptions, HranaStream } from './hrana.ts';
 import { HttpError } from './http-error.ts';
 import type { Flag } from '../clients/pragmas.ts';
 import { StoredSql } from './stored-sql.ts';
@@ -64,7 +66,7 @@ export const shuttingDown = (): HttpError =>
     'The node is shutting down, and has not executed the request. Retry it at another node.',
   );
 
-type StreamOptions = ConnectionOptions & { readonly integralFloatsAsIntegers?: boolean };
+type StreamOptions = ConnectionOptions & HranaOptions;
 
 /** The streams of one server. */
 export class Streams {
@@ -75,6 +77,8 @@ export class Streams {
   readonly #stored = new Shares(storedMax);
   readonly #idle = new Map<string, { readonly stream: HranaStream; readonly timer: NodeJS.Timeout }>();
   readonly #open = new Set<HranaStream>();
+  /** The batons of the expired streams that these replace. */
+  readonly #replaced = new WeakMap<HranaStream, string>();
   #isDraining = false;
   #isClosed = false;
 
@@ -137,6 +141,7 @@ export class Streams {
     client: string | null,
     state?: ConnectionState,
     store: StoredSql = this.newStore(client),
+    Kind: typeof Connection = Connection,
   ): HranaStream {
     if (!this.#shares.fits(client ?? '')) {
       const open = this.#shares.of(client ?? '');
@@ -148,9 +153,9 @@ export class Streams {
     }
     this.#shares.add(client ?? '');
     const stream = new HranaStream(
-      new Connection(this.#cluster, this.#options, client, state),
+      new Kind(this.#cluster, this.#options, client, state),
       store,
-      this.#options.integralFloatsAsIntegers,
+      this.#options,
     );
     this.#open.add(stream);
     return stream;
@@ -169,10 +174,20 @@ export class Streams {
     return found.stream;
   }
 
+  /** As {@link open}, in place of an expired stream. It gets a new baton only by executing `ROLLBACK`. @throws HttpError */
+  replace(baton: string, client: string | null): HranaStream {
+    const state = stateOf(baton.split(':').slice(3).join(':')) ?? undefined;
+    const stream = this.open(client, state, undefined, LostConnection);
+    this.#replaced.set(stream, baton);
+    return stream;
+  }
+
   /** @returns the baton for the next request. */
   keep(stream: HranaStream): string {
-    const baton = this.#batonFor(stream);
-    if (ownerOf(baton) === null || this.#isClosed) {
+    const expiredBaton = stream.connection.isAutocommit ? undefined : this.#replaced.get(stream);
+    this.#replaced.delete(stream);
+    const baton = expiredBaton ?? this.#batonFor(stream);
+    if (expiredBaton !== undefined || ownerOf(baton) === null || this.#isClosed) {
       void this.end(stream);
       return baton;
     }
@@ -189,9 +204,9 @@ export class Streams {
   }
 
   #batonFor({ connection, store }: HranaStream): string {
-    if (!connection.isAutocommit || store.size > 0)
-      return `node:${this.#cluster.nodeId ?? '-'}:${randomBytes(24).toString('base64url')}`;
     const baton = batonOf(connection.state);
+    if (!connection.isAutocommit || store.size > 0)
+      return `node:${this.#cluster.nodeId ?? '-'}:${randomBytes(24).toString('base64url')}:${baton}`;
     return baton === initialBaton ? fresh : baton;
   }
 
