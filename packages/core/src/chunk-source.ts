@@ -1,4 +1,5 @@
 /** Snapshot streams in memory, for the conformance suites. */
+import { complete } from './complete.ts';
 import type { Done } from './ports.ts';
 import { toPromise } from './task.ts';
 
@@ -24,10 +25,7 @@ export async function readChunks(source: ChunkSource): Promise<readonly Uint8Arr
 export function chunkSource(chunks: readonly Uint8Array[]): ChunkSource {
   let position = 0;
   return {
-    next: (done) => {
-      const value = chunks[position++]?.slice() ?? null;
-      void Promise.resolve().then(() => done({ ok: true, value }));
-    },
+    next: (done) => void complete(async () => chunks[position++]?.slice() ?? null, done),
     close: () => undefined,
   };
 }
