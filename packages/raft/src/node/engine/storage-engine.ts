@@ -32,7 +32,7 @@ export interface StorageEngine<
   metadata(): EngineIterable<Uint8Array>;
   /**
    * All data, without the metadata, from a point-in-time view. No batch is applied until the first record has been read, and later batches
-   * must not affect the remaining records.
+   * must not affect the remaining records. A new engine has none.
    */
   snapshot(): EngineIterable<Record>;
   /**
