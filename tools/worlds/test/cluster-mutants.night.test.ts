@@ -11,7 +11,7 @@ const recordedSeeds: Readonly<Record<string, number>> = {
   backupsMixed: 378,
   readyWithoutVote: 7231,
   controlStoreIgnored: 400,
-  recoveryNotAdvised: 33,
+  recoveryNotAdvised: 69,
   corruptPageAdopted: 2641,
   leaversNotReplaced: 2978,
   removedBeforePromotion: 2740,
