@@ -31,6 +31,8 @@ beforeAll(() => {
     INSERT INTO orders SELECT value, value % 100, value % 7 FROM json_each('[${Array.from({ length: 1000 }, (_, at) => at).join()}]');
     INSERT INTO users SELECT id, 'user ' || id FROM orders WHERE id < 100;
     INSERT INTO items SELECT id, 1, 'item ' || id FROM orders; INSERT INTO items SELECT id, 2, 'gift' FROM orders WHERE id % 3 = 0;
+    CREATE TABLE posts (id INTEGER PRIMARY KEY, tags TEXT); INSERT INTO posts (tags) VALUES ('["a"]'), ('["a","b"]'), ('[]');
+    CREATE VIEW tagged AS SELECT posts.id, value AS tag FROM posts, json_each(tags);
     ANALYZE`;
   replica.apply([entry(1, { sql, params: [], rules: introducedIn.scripts })]);
   [thread, plain] = [new Reader(replica.path, true), new Reader(replica.path)];
@@ -83,8 +85,33 @@ const cheap = [
   'SELECT DISTINCT what FROM lines WHERE who = 6 ORDER BY 1',
   'SELECT title FROM orders JOIN items ON of_order = id WHERE user = 7 UNION SELECT name FROM users WHERE id = 1',
   "SELECT count(*) FROM users JOIN orders ON user = users.id JOIN items ON of_order = orders.id WHERE users.id = 8 AND name = 'USER 8'",
+  "SELECT id FROM posts WHERE EXISTS (SELECT 1 FROM json_each(tags) WHERE value = 'b')",
+  "SELECT id FROM posts WHERE NOT EXISTS (SELECT 1 FROM json_each(tags) WHERE json_each.value = 'b' OR id = 9)",
+  "SELECT id FROM posts WHERE 'b' IN (SELECT value FROM json_each(tags))",
+  'SELECT id, (SELECT count(*) FROM json_tree(tags)) FROM posts',
+  'SELECT value, count(*) FROM posts, json_each(tags) -- a comment\n GROUP BY 1 ORDER BY 2 DESC',
+  `SELECT * FROM posts p LEFT JOIN json_each(p.tags) AS "A b" ON value = 'b' OR p.id = 1`,
+  "SELECT * FROM posts p LEFT JOIN json_each(p.tags) j WHERE value IS DISTINCT FROM 'a' OR p.id = 1;",
+  "SELECT name FROM posts p JOIN JSON_EACH(p.tags) j ON value > '' JOIN users u ON u.id = j.key LIMIT 2",
+  "SELECT count(*) FROM orders WHERE user IN (SELECT value FROM json_each('[1,2]'))",
+  'SELECT * FROM tagged',
+  "SELECT t.name, c.name FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table' ORDER BY t.rowid",
+  `WITH "list" AS (SELECT name, sql FROM "sqlite_master" WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite_%' ORDER BY name)
+     SELECT l.name, p.* FROM "list" AS l, pragma_table_info(l.name) AS "p" ORDER BY l.name, p.cid`,
+  'SELECT m.name, i.name FROM sqlite_schema m JOIN pragma_index_list(m.name) l JOIN pragma_index_info(l.name) i',
+  "SELECT t.name, c.name FROM pragma_table_list t, pragma_table_xinfo(t.name) c WHERE t.name = 'posts'",
+  'WITH RECURSIVE n (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < 5) SELECT x FROM n',
+  'WITH RECURSIVE up (id) AS (SELECT 205 UNION SELECT user FROM orders JOIN up USING (id)) SELECT id FROM up',
 ];
+const long = "json_each('[' || replace(hex(zeroblob(1000)), '0', '1,') || '1]')";
 const endless = [
+  `SELECT count(*) FROM ${long} a, ${long} b, ${long} c, ${long} d WHERE a.key + b.key + c.key + d.key < 0`,
+  `SELECT count(*) FROM ${long} a LEFT JOIN ${long} b ON b.key > 0 LEFT JOIN ${long} c ON c.key < 0 OR a.key < 0`,
+  `SELECT count(*) FROM (${long} a, ${long} b, ${long} c, ${long} d)`,
+  `SELECT count(*) FROM ${Array.from({ length: 16 }, (_, at) => `pragma_table_info('orders') t${at}`).join()}`,
+  'SELECT count(*) FROM posts, pragma_integrity_check',
+  'WITH n (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n) SELECT count(*) FROM n',
+  'WITH RECURSIVE n (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n LIMIT 2000) SELECT count(*) FROM n a, n b, n c, n d',
   'SELECT count(*) FROM orders a, orders b, orders c, orders d',
   'SELECT count(*) FROM orders a, orders b, orders c, orders d WHERE a.total + b.total + c.total + d.total < 0',
   'SELECT count(*) FROM orders a LEFT JOIN orders b ON b.total > -a.id LEFT JOIN orders c ON c.total > -b.id LEFT JOIN orders d ON d.total < -c.id',
@@ -114,6 +141,7 @@ it('the main thread runs the joins of ORMs, and no endless query', async () => {
     (await reads.read({ sql, params: [] }, 1e6, true))?.rows;
   for (const sql of cheap.slice(0, 2)) expect(expected(sql)).toMatchObject({ rows: await rowsOf(sql) });
   for (const sql of endless) expect(await rowsOf(sql)).toBeUndefined();
+  expect(await rowsOf('SELECT * FROM tagged')).toBeUndefined();
   reads.close();
 });
 
@@ -131,6 +159,11 @@ it.each([
   ['UPDATE orders SET total = total + 100 FROM items WHERE of_order = id AND n = 2 AND user IN (1, 2)', 6],
   ['INSERT INTO orders (total) SELECT 100 FROM orders JOIN items ON of_order = id WHERE user = 1', 13],
   ['WITH own AS (SELECT what FROM lines WHERE who = 1) INSERT INTO orders (total) SELECT 100 FROM own', 13],
+  ['INSERT INTO orders (total) SELECT 100 FROM posts, json_each(tags)', 3],
+  [
+    'UPDATE orders SET total = 100 WHERE EXISTS (SELECT 1 FROM json_each(json_array(user)) WHERE value = 1)',
+    10,
+  ],
 ])('%s runs once, without a dry run', (sql, rows) => {
   expect(inWriteTransaction(sql)).toMatchObject({ rowsAffected: rows });
   const changed = inWriteTransaction(sql, 'SELECT count(*) FROM orders WHERE total BETWEEN 100 AND 199');
@@ -142,6 +175,7 @@ it.each([
   'UPDATE orders SET total = (SELECT count(*) FROM orders a, orders b, orders c WHERE a.id <> orders.id)',
   'WITH x AS (SELECT 1) UPDATE orders SET total = (SELECT count(*) FROM main.orders a, main.orders b WHERE a.id <> orders.id)',
   'WITH RECURSIVE n (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n) INSERT INTO users (name) SELECT x FROM n, orders WHERE id = -x',
+  `INSERT INTO users (name) SELECT 1 FROM posts, ${long} a, ${long} b, ${long} c WHERE a.key + b.key + c.key < 0`,
 ])('%s is stopped, and leaves nothing', (sql) => {
   expect(inWriteTransaction(sql)).toBe(mayBeLong);
   const state = 'SELECT (SELECT count(*) FROM users), max(total), changes() FROM orders';

@@ -19,6 +19,8 @@ export interface ProgramLimits {
   readonly iterationsMax: number;
   /** Whether functions may take more than linear time in the length of their arguments, as `LIKE` does. */
   readonly allowsAnyFunction: boolean;
+  /** Whether each virtual table of the query is known to find its next row as quickly as a function returns. */
+  readonly allowsVirtualTables?: boolean;
 }
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
@@ -72,6 +74,8 @@ export function isBoundedProgram(
     if (isMeter(operation)) next = [];
     else if (isFunction(operation))
       next = limits.allowsAnyFunction || linearFunctions.test(p4 ?? '') ? [addr + 1] : null;
+    else if (limits.allowsVirtualTables === true && /^V(?:Open|Column|Filter|Next)$/.test(opcode))
+      next = opcode === 'VFilter' || opcode === 'VNext' ? [addr + 1, p2] : [addr + 1];
     else if (opcode === 'ResultRow' && until === 'row') next = [];
     else if (repeatsWithNulls(program, operation)) next = [];
     else if (isListStep || opcode === 'SorterNext') next = [addr + 1];

@@ -3,7 +3,8 @@
  *
  * Whether a join or an aggregate is cheap depends on the data, and only running it shows that. So each of its tables is shadowed by a common table
  * expression that calls a function for each visited row, and that function throws at the limit. The query runs in this form only if its bytecode shows
- * that no loop escapes the function: see `bounded-programs.ts`. Recursive and window queries and virtual tables fail that check.
+ * that no loop escapes the function: see `bounded-programs.ts`. Window queries and FTS5 fail that check. Table-valued functions and recursion
+ * get the meter from `metered-loops.ts`, but never on the main thread: a single step can parse a large JSON document.
  *
  * The Raft log gets a write as its client sent it. So a write runs under the meter only as a trial, which takes the place of a dry run.
  */
@@ -14,6 +15,7 @@ import type { Statement } from '../../statements.ts';
 import { isBoundedProgram, isLimitedLoop, type ProgramLimits, rowMeter } from './bounded-programs.ts';
 import type { Connection } from './connection.ts';
 import { withCommonTables } from './internal-tables.ts';
+import { withMeteredLoops } from './metered-loops.ts';
 import { haveSameAccess, isProportionalApartFrom } from './plans.ts';
 import { quotedName, rowIdOf } from './row-ids.ts';
 
@@ -98,7 +100,9 @@ export class RowMeter {
     limits: ProgramLimits,
   ): string | null {
     try {
-      const metered = withCommonTables(unqualified(sql), this.#shadowsOf(sources));
+      const shadows = this.#shadowsOf(sources);
+      const shadowed = shadows.length === 0 ? sql : withCommonTables(unqualified(sql), shadows);
+      const metered = limits.allowsVirtualTables === true ? withMeteredLoops(shadowed) : shadowed;
       return isBoundedProgram(this.#connection.programOf(metered), until, limits) ? metered : null;
     } catch {
       // For example, the query has a common table expression with the name of a table.
@@ -121,18 +125,25 @@ export class RowMeter {
   #compile(original: string): Metered | null {
     try {
       const { statement, sources } = this.#connection.prepareQuery(original);
-      const sql = this.rewrite(original, sources, 'end', threadLimits);
+      const allowsVirtualTables = ![...sources].some((source) => this.#hasLongSteps(source));
+      const sql = this.rewrite(original, sources, 'end', { ...threadLimits, allowsVirtualTables });
       return sql === null ? null : { sql, columns: statement.typedColumns };
     } catch {
       return null;
     }
   }
 
+  /** An integrity check or a full-text search can read any amount of data for one row. */
+  #hasLongSteps(source: string): boolean {
+    const virtual = "SELECT 1 FROM temp.pragma_table_list WHERE name = ? COLLATE NOCASE AND type = 'virtual'";
+    return /^pragma_\w+_check$/i.test(source) || this.#connection.all(virtual, source).length > 0;
+  }
+
   #compileWrite(original: string): Metered | null {
     const connection = this.#connection;
     try {
       const shadows = this.#shadowsOf(connection.prepareQuery(original, 'write').sources);
-      const text = unqualified(original);
+      const text = withMeteredLoops(unqualified(original));
       const sql = /^with\b/i.test(text)
         ? withCommonTables(text, shadows)
         : `WITH ${shadows.join(', ')} ${text}`;
