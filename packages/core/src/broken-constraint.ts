@@ -45,6 +45,7 @@ function constraintIn(message: string): BrokenConstraint | null {
 /** The constraint that a statement violated, or null for any other error. Also accepts errors of `@libsql/client`. */
 export function brokenConstraint(error: unknown): BrokenConstraint | null {
   const { code, message } = (error ?? {}) as { readonly code?: unknown; readonly message?: unknown };
-  const isRefusal = code === 'SQL_REJECTED' || code === 'SQLITE_CONSTRAINT';
+  const isRefusal =
+    code === 'SQL_REJECTED' || (typeof code === 'string' && code.startsWith('SQLITE_CONSTRAINT'));
   return isRefusal && typeof message === 'string' ? constraintIn(message) : null;
 }

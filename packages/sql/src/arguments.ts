@@ -99,6 +99,7 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       consistency,
       bind: rules.name,
       integralFloatsAsIntegers: rules.flag,
+      extendedErrorCodes: rules.flag,
       connectionsMax: rules.whole(2),
       idleTimeoutMs: rules.whole(1, 86_400_000),
       drainDelayMs: rules.whole(0),

@@ -15,6 +15,7 @@ export const connectionDefaults = { transactionMaxMs: 10_000, consistency: 'line
 export const serverDefaults = {
   bind: '127.0.0.1:8080',
   integralFloatsAsIntegers: false,
+  extendedErrorCodes: false,
   connectionsMax: 4096,
   idleTimeoutMs: 75_000,
 } as const;

@@ -16,6 +16,7 @@ export const sqlSettings = {
   'sql.drainDelayMs': 'number',
   'sql.consistency': 'string',
   'sql.integralFloatsAsIntegers': 'boolean',
+  'sql.extendedErrorCodes': 'boolean',
 } as const;
 
 const defaultPort = 8080;

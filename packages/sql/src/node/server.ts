@@ -27,6 +27,11 @@ export interface ServeSqlOptions extends ConnectionOptions {
    * `4711` instead of `4711.0`. Give all servers the same value. Default false, as in libSQL.
    */
   readonly integralFloatsAsIntegers?: boolean;
+  /**
+   * Reports a constraint violation with its extended code, such as `SQLITE_CONSTRAINT_UNIQUE`, instead of `SQLITE_CONSTRAINT`. Payload needs that to
+   * recognise a duplicate. Give all servers the same value. Default false.
+   */
+  readonly extendedErrorCodes?: boolean;
   /** `host:port`; port 0 picks a free one. Default `127.0.0.1:8080`. A non-loopback address needs `tls` and a token. */
   readonly bind?: string;
   /** The `authToken` of clients with all permissions. Without any token, every local process has them. */

@@ -140,7 +140,7 @@ class InProcessClient implements LibsqlClient {
   }
 
   async executeMultiple(sql: string): Promise<void> {
-    await this.#call((connection) => connection.executeAll(sql));
+    await this.#call((connection) => connection.executeAll(wellFormed(sql)));
   }
 
   async sync(): Promise<undefined> {
@@ -198,7 +198,7 @@ class InProcessTransaction implements LibsqlTransaction {
   }
 
   async executeMultiple(sql: string): Promise<void> {
-    await this.#use((connection) => connection.executeAll(sql));
+    await this.#use((connection) => connection.executeAll(wellFormed(sql)));
   }
 
   async commit(): Promise<void> {
@@ -268,8 +268,8 @@ function statementOf(given: LibsqlInStatement | [string, LibsqlInArgs?]): BoundS
   const [sql, args = []] =
     typeof given === 'string' ? [given] : Array.isArray(given) ? given : [given.sql, given.args];
   return Array.isArray(args)
-    ? numbered(sql, { args: args.map(valueOf) })
-    : numbered(sql, {
+    ? numbered(wellFormed(sql), { args: args.map(valueOf) })
+    : numbered(wellFormed(sql), {
         named: Object.fromEntries(Object.entries(args).map(([name, value]) => [name, valueOf(value)])),
       });
 }
@@ -278,8 +278,11 @@ function valueOf(value: LibsqlInValue): SqlValue {
   if (value instanceof Date) return value.getTime();
   // Copied, because the caller may reuse its buffer before the statement runs.
   if (value instanceof ArrayBuffer) return new Uint8Array(value.slice(0));
-  return value instanceof Uint8Array ? new Uint8Array(value) : value;
+  return value instanceof Uint8Array ? new Uint8Array(value) : wellFormed(value);
 }
+
+/** As on a local file, half of a surrogate pair becomes U+FFFD. Other values are validated later. */
+const wellFormed = <T>(value: T): T | string => (typeof value === 'string' ? value.toWellFormed() : value);
 
 function resultSet(
   { columns, types = [], rows: typed, rowsAffected, lastInsertRowid }: SqlSuccess,

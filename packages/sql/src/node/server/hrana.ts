@@ -44,6 +44,7 @@ const messageLengthMax = 1024;
 /** See the options of `serveSql()`. */
 export interface HranaOptions {
   readonly integralFloatsAsIntegers?: boolean;
+  readonly extendedErrorCodes?: boolean;
 }
 
 /** One stream: a connection, and the SQL that its client has stored. */
@@ -51,14 +52,20 @@ export class HranaStream {
   readonly connection: Connection;
   readonly store: StoredSql;
   readonly #valueOf: (given: HranaValue) => GivenValue;
+  /** An error of a statement, as the client gets it. */
+  readonly #reported: (error: unknown) => unknown;
   #isClosed = false;
 
   constructor(
     connection: Connection,
     store: StoredSql,
-    { integralFloatsAsIntegers: bindsIntegers = serverDefaults.integralFloatsAsIntegers }: HranaOptions = {},
+    {
+      integralFloatsAsIntegers: bindsIntegers = serverDefaults.integralFloatsAsIntegers,
+      extendedErrorCodes = serverDefaults.extendedErrorCodes,
+    }: HranaOptions = {},
   ) {
     this.#valueOf = (given) => (bindsIntegers && given.type === 'float' ? given.value : valueOf(given));
+    this.#reported = extendedErrorCodes ? withExtendedCode : (error) => error;
     this.connection = connection;
     this.store = store;
   }
@@ -83,7 +90,9 @@ export class HranaStream {
       case 'batch':
         return { result: await this.#runBatch(given.batch, limit) };
       case 'sequence':
-        await this.connection.executeAll(this.store.sqlOf(given));
+        await this.connection.executeAll(this.store.sqlOf(given)).catch((error: unknown) => {
+          throw this.#reported(error);
+        });
         return {};
       case 'describe':
         return { result: await this.#describe(this.store.sqlOf(given), limit) };
@@ -116,7 +125,11 @@ export class HranaStream {
 
   async #run(stmt: HranaStatement, limit: ResponseLimit): Promise<ReturnType<typeof resultOf>> {
     const bound = this.#bound(stmt);
-    return resultOf(await limit.run(bound.sql, () => this.connection.execute(bound)), stmt.want_rows);
+    try {
+      return resultOf(await limit.run(bound.sql, () => this.connection.execute(bound)), stmt.want_rows);
+    } catch (error) {
+      throw this.#reported(error);
+    }
   }
 
   async #runBatch({ steps }: Batch, limit: ResponseLimit): Promise<BatchResult> {
@@ -188,7 +201,8 @@ export class HranaStream {
     if (failure?.at !== -1) into.step_results[begin] = resultOf(noRows);
     for (const [at, result] of results.entries())
       into.step_results[begin + 1 + at] = resultOf(result, steps[begin + 1 + at]?.stmt.want_rows);
-    if (failure !== undefined) into.step_errors[begin + 1 + failure.at] = countedError(failure.error, limit);
+    if (failure !== undefined)
+      into.step_errors[begin + 1 + failure.at] = countedError(this.#reported(failure.error), limit);
     into.step_results[failure === undefined ? commit : commit + 1] = resultOf(noRows);
     return commit + 1;
   }
@@ -299,6 +313,12 @@ export function errorOf(
   return { message: reason, code, constraint };
 }
 
+/** Hrana has one field for the code. */
+function withExtendedCode(error: unknown): unknown {
+  if (!(error instanceof SqliteError) || error.extendedCode === undefined) return error;
+  return new SqliteError(error.extendedCode, error.reason, { cause: error });
+}
+
 /** A message can quote SQL of any length. */
 function countedError(cause: unknown, limit: ResponseLimit): ReturnType<typeof errorOf> {
   const error = errorOf(cause);
@@ -319,7 +339,8 @@ function valueOf(given: HranaValue): GivenValue {
     case 'float':
       return Number.isSafeInteger(given.value) ? new WholeReal(given.value) : given.value;
     case 'text':
-      return given.value;
+      // As on a local file, half of a surrogate pair becomes U+FFFD.
+      return given.value.toWellFormed();
   }
 }
 

@@ -70,7 +70,7 @@ export class StoredSql {
     const { sql } = this.#resolved(given);
     if (sql === undefined)
       throw new SqliteError('SQLITE_ERROR', 'the request has neither SQL nor a stored sql_id');
-    return withCheckedSize(sql);
+    return withCheckedSize(sql).toWellFormed();
   }
 
   #resolved<T extends Text>(given: T): T {

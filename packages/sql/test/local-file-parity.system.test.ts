@@ -1,0 +1,81 @@
+// What libSQL clients get from a node, compared with what they get from a local file.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { brokenConstraint, silentLogger } from '@cluster/core';
+import { ClusterNetworkManager } from '@cluster/manager/node';
+import { type Client, createClient, type LibsqlError } from '@libsql/client';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { libsqlClient, sqlite } from '../src/node.ts';
+import { serveSql, type ServeSqlOptions } from '../src/node/server.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'sql-parity-'));
+const file = createClient({ url: `file:${join(directory, 'local.db')}` });
+let manager: ClusterNetworkManager;
+beforeAll(async () => {
+  manager = await ClusterNetworkManager.create({
+    database: sqlite({ dir: join(directory, 'node') }),
+    logger: silentLogger,
+  });
+  await manager.start();
+});
+afterAll(async () => {
+  file.close();
+  await manager.stop();
+  rmSync(directory, { recursive: true });
+});
+
+async function connect(scheme: string, options: ServeSqlOptions = {}): Promise<Client> {
+  const server = await serveSql(manager, { bind: '127.0.0.1:0', ...options });
+  const client = createClient({ url: server.url.replace('http', scheme) });
+  onTestFinished(() => {
+    client.close();
+    return server.close();
+  });
+  return client;
+}
+
+async function storeCutText(client: Client): Promise<readonly unknown[]> {
+  const cut = '👍 good 👍'.slice(1, -1);
+  await client.executeMultiple(`DROP TABLE IF EXISTS t; CREATE TABLE t (a); INSERT INTO t VALUES ('${cut}')`);
+  await client.execute({ sql: 'INSERT INTO t VALUES (?)', args: [cut] });
+  await client.batch([{ sql: `INSERT INTO t VALUES (:cut), ('${cut}')`, args: { cut } }], 'write');
+  const { rows } = await client.execute({ sql: 'SELECT hex(a) FROM t WHERE a = ?', args: [cut] });
+  return rows.map((row) => row[0]);
+}
+
+it.each(['http', 'ws', 'in process'])(
+  '%s: text that is cut inside an emoji is stored and found',
+  async (way) => {
+    const stored = await storeCutText(way === 'in process' ? libsqlClient(manager) : await connect(way));
+    expect(stored).toHaveLength(4);
+    expect(stored).toEqual(await storeCutText(file));
+  },
+);
+
+async function violations(client: Client): Promise<readonly LibsqlError[]> {
+  await client.executeMultiple(
+    'DROP TABLE IF EXISTS t; CREATE TABLE t (a UNIQUE NOT NULL CHECK (a > 0)); INSERT INTO t VALUES (1)',
+  );
+  const errors: LibsqlError[] = [];
+  const keep = (error: unknown): void => void errors.push(error as LibsqlError);
+  for (const rest of ['(1)', '(1) RETURNING a', '(NULL)', '(0)']) {
+    const sql = `INSERT INTO t VALUES ${rest}`;
+    await client.execute(sql).catch(keep);
+    await client.batch([sql], 'write').catch(keep);
+    await client.executeMultiple(sql).catch(keep);
+  }
+  return errors;
+}
+
+it.each(['http', 'ws'])(
+  '%s: errors have the extended code only with `extendedErrorCodes`',
+  async (scheme) => {
+    const local = await violations(file);
+    const usual = await violations(await connect(scheme));
+    const extended = await violations(await connect(scheme, { extendedErrorCodes: true }));
+    expect(usual.map(({ code }) => code)).toEqual(Array(12).fill('SQLITE_CONSTRAINT'));
+    expect(extended.map(({ code }) => code)).toEqual(local.map(({ extendedCode }) => extendedCode));
+    expect(extended.map(brokenConstraint)).toEqual(usual.map(brokenConstraint));
+  },
+);
