@@ -114,6 +114,7 @@ it.each([
   ['DATETIME', '2024-02-29T11:00:00Z', 'v', '2024-02-29T11:00:00Z'],
   ['TIMETZ', '10:00:00+02', 'time(v)', '08:00:00'],
   ['MONEY', '-$1,234.50', 'v', -1234.5],
+  ['MONEY', '$1234.50', 'v', 1234.5],
   ['BIGINT', '-9223372036854775808', 'v', -(2n ** 63n)],
   ['FLOAT8', '-Infinity', 'v', -Infinity],
   ['REAL', '0.1000000000000000055', 'v', 0.1],
@@ -139,12 +140,25 @@ it.each([
 });
 
 it.each([
+  ['DATETIME', '0000-00-00 00:00:00'],
+  ['DATE', '1990-05-00'],
+  ['TIMESTAMP', '2024-01-31 10:00:00 -0600 CST'],
+  ['TIMESTAMP', '2024-01-31 10:00:00,123'],
+  ['TIMESTAMP', '2024-01-31 10:00 PM'],
+  ['TIMESTAMP', '2024-01-31T10:00+01:00[Europe/Paris]'],
+  ['SMALLDATETIME', 'Jan 31 2024 10:00AM'],
+  ['MONEY', '12,50 €'],
+  ['SERIAL', 'SN-1'],
+])('a %s column stores %s unchanged, as 0.4 did, and warns', async (type, field) => {
+  expect(await importValue(type, field)).toEqual([expect.stringContaining(field)]);
+  expect((await manager.query('SELECT v FROM fresh')).rows).toEqual([[field], [field]]);
+});
+
+it.each([
   ['MONEY', '1,5', 'not a number'],
   ['BIGINT', '12345678901234567890', '64-bit integer'],
   ['DATE', '2023-02-29', 'not a date'],
-  ['DATETIME', '0000-00-00 00:00:00', 'not a date'],
   ['TIMESTAMP', '2024-01-31 10:00:00 CST', 'not a date'],
-  ['TIMESTAMP', '2024-01-31 10:00 PM', 'not a date'],
 ])('a %s column rejects %s', async (type, field, cause) => {
   await expect(importValue(type, field)).rejects.toThrow(cause);
 });
@@ -160,6 +174,10 @@ const layouts: [name: string, csv: string, table: string, options?: CsvImportOpt
   ['a title with a date', 'Report,,2024-01-31\na,b,c\nx,y,z\n', 'a|b|c / x|y|z'],
   ['a title with a gap', 'Report,,draft\na,b,c\n1,y,z\n', 'a|b|c / 1|y|z'],
   ['a header with a gap', 'a,,c\nx,y,z\nu,v,w\n', 'a|column2|c / x|y|z / u|v|w'],
+  ['a header with a gap and a year', 'a,,2024\nx,y,z\nu,v,w\n', 'a|column2|2024 / x|y|z / u|v|w'],
+  ['a header with a gap above a missing number', 'a,,c\nx,y,n/a\nu,v,1\n', 'a|column2|c / x|y|n/a / u|v|1'],
+  ['a tab at the end of each line', 'a,b,c\t\nx,y,z\t\n', 'a|b|c / x|y|z'],
+  ['a TSV name that ends with a comma', 'a,\tb\nx\ty\n', 'a,|b / x|y'],
   ['a name and a row that look like NULL', 'a,NA\nNA,NA\n', 'a|NA / null|null', { nullText: 'NA' }],
   ['one column with empty values', 'a\n\n""\nx\n', 'a / null /  / x', { nullText: '' }],
 ];

@@ -22,6 +22,10 @@ export const isValue = (field: string | null): boolean => /^[-+]?\d[\d\s.,:/TZ+-
 const filled = (fields: Fields): number => fields.filter(isFilled).length;
 const known = (fields: Fields, { columns }: LayoutHints): number =>
   fields.filter((field) => isFilled(field) && columns.has(columnKey(field))).length;
+/** For a record that was split at tabs: whether the first tab follows another delimiter. */
+const isAligned = (fields: Fields): boolean => fields.length > 1 && /[,;|]$/.test(fields[0] ?? '');
+/** Likewise: whether every tab is next to another delimiter, or at an end of the line. */
+const isPadded = (fields: Fields): boolean => !/[^,;|]\t[^,;|]/.test(fields.filter(isFilled).join('\t'));
 
 /** The delimiter that gives the table's column names, or else the one with which most records have the same number of fields. */
 export function delimiterOf(
@@ -29,24 +33,26 @@ export function delimiterOf(
   hints: LayoutHints,
 ): string {
   const scores: { readonly delimiter: string; readonly count: number; readonly width: number }[] = [];
+  // Other delimiters trim a tab after the only name, and would seem to fit.
+  const isSingle = hints.columns.size === 1 && recordsWith('\t')[0]?.length === 1;
   for (const delimiter of delimiters) {
     const records = recordsWith(delimiter).filter((fields) => fields.some(isFilled));
     const [first = []] = records;
-    if (known(first, hints) === first.length && first.length > (hints.columns.size === 1 ? 0 : 1))
-      return delimiter;
+    if (known(first, hints) === first.length && first.length > (isSingle ? 0 : 1)) return delimiter;
     const widths = records.map(({ length }) => length);
     const singles = widths.filter((width) => width === 1).length;
     // A file with one column may have a delimiter in some of its values, or in all but its header.
     if (first.length === 1 && singles > 1 && singles > widths.length / 2) continue;
     // These tabs only align the fields.
-    if (delimiter === '\t' && first.length > 1 && /[,;|]$/.test(first[0] ?? '')) continue;
+    if (delimiter === '\t' && isAligned(first) && 2 * records.filter(isAligned).length > records.length)
+      continue;
     for (const width of new Set(widths))
       if (width > 1) scores.push({ delimiter, width, count: widths.filter((one) => one === width).length });
   }
   const [best] = scores.sort((a, b) => b.count - a.count || b.width - a.width);
   const tied = new Set(scores.flatMap(({ delimiter, count }) => (count === best?.count ? delimiter : [])));
   // Text often has commas, and rarely tabs.
-  if (tied.has('\t')) return '\t';
+  if (tied.has('\t') && !recordsWith('\t').every(isPadded)) return '\t';
   if (tied.size > 1)
     hints.warn(
       `The delimiter is ambiguous, and "${best?.delimiter}" was used. Name it with \`--delimiter\`.`,
@@ -70,7 +76,27 @@ export function headerIndex(records: readonly Fields[], hints: LayoutHints): num
   const areNames = full !== -1 && filled(names) === widthOf(names) && !names.some(isValue);
   const titles = records.slice(at, full);
   const isTitle = first.some(isValue) || (below.some(isValue) && !titles.flat().some(isValue));
-  return areNames && isTitle && !isIndexed && titles.length <= titlesMax ? full : at;
+  if (!areNames || !isTitle || isIndexed || titles.length > titlesMax) return at;
+  if (hints.columns.size > 0) return known(names, hints) > known(first, hints) ? full : at;
+  const couldBeHeader = records
+    .slice(at)
+    .every((row) => widthOf(row) <= widthOf(first) && row.length >= widthOf(first));
+  return !couldBeHeader || isClearlyTitle(first, names.filter(isFilled), records.slice(full + 1)) ? full : at;
 }
 
 const titlesMax = 5;
+const timestamp = /^\d{4}-\d\d-\d\d[ T]\d\d:/;
+const missingValue = /^(?:[-?.]*|#?n\/?a|nan|null|none|unknown|tbd|\\N)$/i;
+
+/** A header with an unnamed column looks like a title. In doubt it counts as the header, because skipping it loses rows. */
+function isClearlyTitle(first: Fields, names: readonly string[], rows: readonly Fields[]): boolean {
+  const columns = names.map((_, at) =>
+    rows.map((row) => row[at] ?? '').filter((one) => !missingValue.test(one)),
+  );
+  const isData = names.some(
+    (name, at) => missingValue.test(name) || timestamp.test(name) || columns[at]?.includes(name),
+  );
+  if (isData || new Set(names.map(columnKey)).size < names.length) return false;
+  const dates = first.filter((field) => isValue(field) && /\d[-./]\d+[-./]\d/.test(field ?? ''));
+  return dates.length === 1 || columns.some((fields) => fields.length > 0 && fields.every(isValue));
+}

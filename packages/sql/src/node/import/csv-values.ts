@@ -1,9 +1,10 @@
 /**
  * Converts CSV fields by the declared type of their column. SQLite would store `t`, `1,5` or `31/01/2024` as text in any column, where conditions,
  * sums and date functions then misread it. So a value is converted if it has one meaning, and is otherwise rejected or reported.
+ * Scheduled jobs depend on what loads today, so a new check may only warn.
  */
 import type { SqlValue } from '@cluster/transactions';
-import { sqliteDate, sqliteTime } from './csv-dates.ts';
+import { isUnambiguousDate, sqliteDate, sqliteTime } from './csv-dates.ts';
 
 /** A column of the table, with its declared type. */
 export interface CsvColumn {
@@ -36,13 +37,17 @@ export type Conversion = (field: string, doubt: (problem: string) => void) => Sq
 
 const numberTypes =
   /\b(?:u?(?:tiny|small|medium|big|huge)?(?:int(?:eger)?|serial|money)|real|float|double|dec(?:imal)?|numeric|number)\d*\b/i;
+/** These reject any text. The other numeric types store it with a warning, unless it is a {@link misreadNumber}. */
+export const strictNumberTypes: RegExp =
+  /\b(?:(?:tiny|small|medium|big)?int(?:eger|\d)?|real|float|double|decimal|numeric)\b/i;
+const misreadNumber = /^(?:[-+]?\d+,\d+|nan)$/i;
 const plainNumber = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?$/i;
 const groupedNumbers = {
   '.': /^[-+]?\d{1,3}(?:[,'\s]\d{3})+(?:\.\d*)?$/,
   ',': /^[-+]?\d{1,3}(?:[.'\s]\d{3})+(?:,\d*)?$/,
 };
-/** PostgreSQL's `money` in the C and US locales. */
-const dollars = /^-?\$\d{1,3}(?:,\d{3})*\.\d\d$/;
+/** PostgreSQL's `money` in the C and US locales, with or without its thousands separators. */
+const dollars = /^-?\$(?:\d{1,3}(?:,\d{3})+|\d+)\.\d\d$/;
 /** Unix times and Julian days. Spreadsheets count days with five digits, which SQLite would misread. */
 const numericDate = /^(?!\d{5}(?:\.|$))-?\d+(?:\.\d+)?$/;
 const compactDate = /^[12]\d{3}(?:0[1-9]|1[0-2])[0-3]\d(?:\d{6})?$/;
@@ -81,7 +86,7 @@ function conversionOfType(type: string, format: ValueFormat): Conversion {
   if (affinityOf(type) === 'text' || type.endsWith(']')) return (field) => field;
   if (numberTypes.test(type)) return numberConversion(type, format);
   if (/^bool/i.test(type)) return toBoolean;
-  if (/^(?:(?:small)?date(?!range)|timestamp)/i.test(type)) return toDate;
+  if (/^(?:(?:small)?date(?!range)|timestamp)/i.test(type)) return dateConversion(type);
   if (/^time(?:tz)?\b/i.test(type)) return toTime;
   if (/blob|bytea|binary/i.test(type)) return (field) => blobOf(field) ?? field;
   return toOtherType;
@@ -109,17 +114,26 @@ const toBoolean: Conversion = (field, doubt) => {
   return field;
 };
 
-const toDate: Conversion = (field, doubt) => {
-  if (compactDate.test(field))
-    doubt('was stored as a number, which date functions do not read as YYYYMMDD. Write dates as YYYY-MM-DD');
-  return (
-    (numericDate.test(field) ? field : sqliteDate(field)) ??
-    new InvalidValue(
-      'is not a date that SQLite reads',
-      'Write dates as YYYY-MM-DD and time zones as +HH:MM, name the text for NULL (`--null`), or declare the column as TEXT.',
-    )
-  );
-};
+function dateConversion(type: string): Conversion {
+  const isStrict = !/^small/i.test(type);
+  return (field, doubt) => {
+    if (compactDate.test(field))
+      doubt(
+        'was stored as a number, which date functions do not read as YYYYMMDD. Write dates as YYYY-MM-DD',
+      );
+    const date = numericDate.test(field) ? field : sqliteDate(field);
+    if (date !== null) return date;
+    if (isStrict && !isUnambiguousDate(field))
+      return new InvalidValue(
+        'is not a date that SQLite reads',
+        'Write dates as YYYY-MM-DD and time zones as +HH:MM, name the text for NULL (`--null`), or declare the column as TEXT.',
+      );
+    doubt(
+      'was stored unchanged, but date functions do not read it. Write dates as YYYY-MM-DD HH:MM:SS+HH:MM',
+    );
+    return field;
+  };
+}
 
 const toTime: Conversion = (field, doubt) => {
   const time = sqliteTime(field) ?? sqliteDate(field);
@@ -129,7 +143,7 @@ const toTime: Conversion = (field, doubt) => {
 };
 
 function numberConversion(type: string, { decimal, delimiter }: ValueFormat): Conversion {
-  const [affinity, isMoney] = [affinityOf(type), /money/i.test(type)];
+  const [affinity, isMoney, isStrict] = [affinityOf(type), /money/i.test(type), strictNumberTypes.test(type)];
   // Spreadsheets separate fields with semicolons where the comma is the decimal separator.
   const mayGroup = decimal === undefined && (delimiter === ';' || affinity === 'integer');
   return (field, doubt) => {
@@ -137,6 +151,12 @@ function numberConversion(type: string, { decimal, delimiter }: ValueFormat): Co
       isMoney && dollars.test(field) ? field.replaceAll(/[$,]/g, '') : numberOf(field.trim(), decimal);
     if (number === null && /^[-+]?inf(?:inity)?$/i.test(field))
       return field[0] === '-' ? -Infinity : Infinity;
+    if (number === null && !isStrict && !misreadNumber.test(field)) {
+      doubt(
+        'is not a number in the expected format, and was not converted. Sums and comparisons may misread it',
+      );
+      return field;
+    }
     if (number === null)
       return new InvalidValue(
         'is not a number',

@@ -5,15 +5,15 @@ import {
   type Decimal,
   InvalidValue,
   numberOf,
+  strictNumberTypes,
 } from '../import/csv-values.ts';
 
-const numberTypes = /\b(?:(?:tiny|small|medium|big)?int(?:eger|\d)?|real|float|double|decimal|numeric)\b/i;
 const date = /^\d{4}-\d\d-\d\d(?:$|[ T]\d\d:\d\d)|^(?!\d{5}(?:\.|$))-?\d+(?:\.\d+)?$/;
 
 export function legacyConversion({ type }: CsvColumn, decimal: Decimal | undefined): Conversion {
   const [isText, isNumber, isDate, isBoolean] = [
     /char|clob|text|^(?:any)?$/i,
-    numberTypes,
+    strictNumberTypes,
     /^(?:date|timestamp)/i,
     /^bool/i,
   ].map((one) => one.test(type));
