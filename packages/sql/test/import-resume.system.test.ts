@@ -15,6 +15,7 @@ import {
   sqlite,
 } from '../src/node.ts';
 import { ImportParts } from '../src/node/import/import-parts.ts';
+import type { Querying } from '../src/node/import/migrate.ts';
 import { DatabaseFile } from '../src/node/sqlite/driver.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'sql-resume-'));
@@ -122,6 +123,51 @@ describe.each<[string, Load]>([
     expect((await load({}, 'NA', 1000)).warnings).toEqual([expect.stringContaining('unfinished')]);
     await load();
     expect(await counts()).toEqual([1200, 1200]);
+  });
+});
+
+describe('overlapping imports of one file', () => {
+  const load: Load = (options) => importCsv(manager, 't', csv(), options);
+  const thirdPart = /INTO sql_imports SELECT '\w+', 2,/;
+  const removal = /DELETE FROM sql_imports WHERE script/;
+
+  /** An import that is suspended before its first matching statement, while the other work runs. */
+  function overlap(statement: RegExp, other: () => Promise<unknown>): Promise<ImportResult> {
+    let running: Promise<unknown> | undefined;
+    const query: Querying['query'] = async (sql, options) => {
+      if (statement.test(sql)) await (running ??= other());
+      return manager.query(sql, options);
+    };
+    return importCsv({ query }, 't', csv());
+  }
+
+  it('load no row again after one has finished', async () => {
+    await expect(overlap(thirdPart, load)).rejects.toThrow('concurrent import');
+    expect(await counts()).toEqual([600, 600]);
+    expect((await manager.query('SELECT name FROM sqlite_schema')).rows).toEqual([['t']]);
+  });
+
+  it('share the work if both begin', async () => {
+    await overlap(/INTO sql_imports/, () => interrupt(load));
+    expect(await counts()).toEqual([600, 600]);
+  });
+
+  it('start again only once after the table was emptied', async () => {
+    await interrupt(load);
+    await manager.query('DELETE FROM t');
+    await overlap(removal, () => interrupt(load));
+    expect(await counts()).toEqual([600, 600]);
+  });
+
+  it.each([thirdPart, /%references%/])('fail if another caller restarts before %s', async (statement) => {
+    const restart: Load = (options) => load({ ...options, unfinished: 'restart' });
+    await expect(overlap(statement, () => interrupt(restart))).rejects.toThrow('concurrent import');
+  });
+
+  it('keep the record of a later import', async () => {
+    await overlap(removal, () => load().then(() => interrupt(load)));
+    await load();
+    expect(await counts()).toEqual([1200, 600]);
   });
 });
 

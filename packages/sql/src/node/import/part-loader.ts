@@ -1,13 +1,14 @@
 /** Loads the parts of an import. Each is one write, which also records it as done. */
+import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError, describeError } from '@cluster/core';
 import { initialCounters, packScript, type PragmaStep, readOutcome, scriptSql } from '../../script.ts';
 import { succeeded } from '../clients/sqlite-error.ts';
-import { type InputKind, reworded } from './import-errors.ts';
+import { type InputKind, invalidInput, reworded } from './import-errors.ts';
 import { type ImportPart, joined, keysOff } from './import-parts.ts';
 import { foreignKeyWarnings } from './import-warnings.ts';
 import { type Querying, whenUpToDate } from './migrate.ts';
-import { partRecord, ProgressStore, type UnfinishedImport } from './progress-store.ts';
+import { isRecordConflict, partRecord, ProgressStore, type UnfinishedImport } from './progress-store.ts';
 import { type NextPart, type Partitioner, Resumption } from './resume.ts';
 import { ResumeGuard } from './resume-guard.ts';
 import type { ScriptStatement } from './script-reader.ts';
@@ -57,6 +58,11 @@ export class PartLoader {
   readonly #warnings = new Set<string>();
   #unfinished: Iterable<UnfinishedImport> = [];
   #resumption: Pick<Resumption<never>, 'id' | 'skipped'> = { id: '', skipped: 0 };
+  /** The run that this call begins, unless it joins another; see `progress-store.ts`. */
+  #run: number | null = randomInt(2 ** 47);
+  /** How many parts of that run are known to be loaded. */
+  #parts = 0;
+  #isOvertaken = false;
   #resumedAfter: number | null = null;
   /** Whether a failed write may still be applied. */
   #isInDoubt = false;
@@ -83,7 +89,7 @@ export class PartLoader {
       if (!ClusterError.is(error)) throw error;
       const resume = this.#statements > 0 ? ` Call it again with the same ${this.#kind} to resume.` : '';
       throw reworded(error, {
-        advice: `${error.advice} ${this.#loadedSoFar()}${resume}`,
+        advice: this.#isOvertaken ? error.advice : `${error.advice} ${this.#loadedSoFar()}${resume}`,
         stateChanged: this.#statements > 0 || this.#isInDoubt,
       });
     }
@@ -123,11 +129,12 @@ export class PartLoader {
       if (!hasBegun && (isEnd || parts.length > 0)) {
         hasBegun = true;
         if (!isEnd) await validate?.(resumption.partitioner as Used);
-        if (footprint !== null) await guard.resume(id, footprint).then(() => this.#resumed());
+        if (footprint !== null) await guard.resume(id, footprint).then(() => this.#resumed(guard.find(id)));
       }
       for (const part of parts) {
         const isOnly = isEnd && parts.length === 1 && part.number === 0;
         await this.#load(part, await guard.admit(id, part, isOnly));
+        this.#parts = part.number + 1;
         if (!isOnly) await guard.recount(id, part);
         this.#advance(part.statements);
       }
@@ -161,8 +168,17 @@ export class PartLoader {
         );
       }
     }
+    const { id } = this.#resumption;
+    // Another call may have begun to load the input a second time.
+    const current = this.#parts > 1 ? await this.#store.read(id).catch(() => null) : null;
+    if (
+      current !== null &&
+      current.run !== null &&
+      (current.run !== this.#run || current.digests.length < this.#parts)
+    )
+      throw this.#overtaken();
     try {
-      if (this.#resumption.id !== '') await this.#store.forget(this.#resumption.id);
+      if (id !== '') await this.#store.forget({ id, run: this.#run }, this.#parts);
     } catch (error) {
       if (!ClusterError.is(error)) throw error;
       // The record may be gone, so an error would invite a retry that loads everything twice.
@@ -176,7 +192,16 @@ export class PartLoader {
     };
   }
 
-  #resumed(): void {
+  #overtaken(): ClusterError {
+    this.#isOvertaken = true;
+    return invalidInput(
+      `A concurrent import of the same ${this.#kind} has finished, restarted or changed this import, so this call stopped.`,
+      'Check the result of the other import before you retry: once it has finished, a new import appends all rows again.',
+    );
+  }
+
+  #resumed(earlier: UnfinishedImport | undefined): void {
+    [this.#run, this.#parts] = [earlier?.run ?? null, earlier?.digests.length ?? 0];
     const { skipped } = this.#resumption;
     this.#mayViolateKeys = true;
     this.#resumedAfter = this.#countOf(skipped);
@@ -215,7 +240,7 @@ export class PartLoader {
   async #load(part: NextPart, counts: string): Promise<void> {
     const { sql, params, settings, number, digest } = part;
     const { id } = this.#resumption;
-    const mark = partRecord(id, number, digest);
+    const mark = partRecord({ id, run: this.#run }, number, digest);
     const text = `${settings}${mark}${counts}\n${sql}`;
     this.#mayViolateKeys ||= settings.includes(keysOff);
     for (let attempt = 1, isInDoubt = false; ; attempt++) {
@@ -224,7 +249,15 @@ export class PartLoader {
         return;
       } catch (error) {
         // The response to an earlier attempt was lost, or another call loads the same script.
-        if ((await this.#store.digests(id).catch(() => []))[number] === digest) return;
+        const record = await this.#store.read(id).catch(() => null);
+        if (record?.digests[number] === digest) {
+          if (number === 0) this.#run = record.run;
+          if ((record.run ?? this.#run) === this.#run) return;
+        }
+        if (record !== null && isRecordConflict(error)) {
+          this.#isInDoubt = isInDoubt;
+          throw this.#overtaken();
+        }
         const mayRetry = ClusterError.is(error) && error.retry !== 'useless' && attempt < attemptsMax;
         isInDoubt ||= ClusterError.is(error) && error.retry === 'unsafe';
         if (!mayRetry) {

@@ -1,4 +1,8 @@
-/** The tables in which the cluster tracks unfinished imports. An import's ID is the digest of its first part. */
+/**
+ * The tables in which the cluster tracks unfinished imports. An import's ID is the digest of its first part, so concurrent calls with one input share
+ * a record. Each pass over the input also has a random run ID. Every change of the record is conditional on it, so that a slow call can neither
+ * continue a run that has ended nor remove the record of a later one.
+ */
 import { ClusterError } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
 import type { RowCounts } from './footprint.ts';
@@ -14,8 +18,16 @@ CREATE TABLE IF NOT EXISTS ${counts} (script TEXT, name TEXT, rows_before INTEGE
 /** An earlier release, or a user, removes only the parts. */
 const deleteOrphans = `DELETE FROM ${counts} WHERE script NOT IN (SELECT script FROM ${parts})`;
 
-export interface UnfinishedImport {
+/** The row of the counts whose `rows_before` is the run ID. No table can have this name, so 0.5 takes it for a dropped one. */
+const runRow = 'sqlite_run';
+
+export interface ImportRun {
   readonly id: string;
+  /** Null if 0.5 or older began the import. */
+  readonly run: number | null;
+}
+
+export interface UnfinishedImport extends ImportRun {
   /** Of its loaded parts. */
   readonly digests: readonly string[];
   /** Empty if an earlier release began the import. */
@@ -40,9 +52,22 @@ export async function rowsOrNull(
   }
 }
 
-/** The SQL that records a part as loaded. It fails if the part is recorded already. */
-export const partRecord = (id: string, number: number, digest: string): string =>
-  `${create}; ${number === 0 ? `${deleteOrphans}; ` : ''}INSERT INTO ${parts} VALUES ('${id}', ${number}, '${digest}');`;
+/** The SQL condition that this run has the record, and has loaded exactly so many parts. */
+const isAt = ({ id, run }: ImportRun, loaded: number): string =>
+  `(SELECT max(part) FROM ${parts} WHERE script = ${quotedText(id)}) IS ${loaded - 1}
+   AND (SELECT rows_before FROM ${counts} WHERE script = ${quotedText(id)} AND name = '${runRow}') IS ${run}`;
+
+/** The SQL that records a part as loaded. It violates the primary key unless the part is the next one of this run. */
+export function partRecord({ id, run }: ImportRun, number: number, digest: string): string {
+  const insert = `INSERT INTO ${parts} SELECT '${id}', ${number}, '${digest}'`;
+  return number === 0
+    ? `${create}; ${deleteOrphans}; ${insert}; REPLACE INTO ${counts} VALUES ('${id}', '${runRow}', ${run}, NULL, 0);`
+    : `${create}; ${insert} WHERE NOT (${isAt({ id, run }, number)}); ${insert};`;
+}
+
+/** Whether a write has failed at its {@link partRecord}. */
+export const isRecordConflict = (error: unknown): boolean =>
+  ClusterError.is(error) && error.message.includes(`${parts}.script`);
 
 /** The SQL that records the row counts after so many statements. */
 export const countsRecord = (id: string, tables: UnfinishedImport['tables'], statements: number): string =>
@@ -66,16 +91,27 @@ export class ProgressStore {
     if (ids.length > 0) await rowsOrNull(cluster, `DELETE FROM ${parts} WHERE 0`);
     const found: UnfinishedImport[] = [];
     for (const id of ids.map(String)) {
-      const select = `SELECT name, rows_before, rows_min, statements FROM ${counts} WHERE script = ?`;
-      const recorded = ((await rowsOrNull(cluster, select, id)) ?? []) as readonly CountsRow[];
-      found.push({
-        id,
-        digests: await this.digests(id),
-        tables: new Map(recorded.map(([name, before, rows]) => [name, { before, rows }])),
-        statements: recorded.reduce((most, row) => Math.max(most, row[3]), 0),
-      });
+      const record = await this.read(id);
+      if (record.digests.length > 0) found.push(record);
     }
     return found;
+  }
+
+  /** Without a record, it has no digests. The run is read last, so the digests are never those of a later one. */
+  async read(id: string): Promise<UnfinishedImport> {
+    const digests = await this.digests(id);
+    const select = `SELECT name, rows_before, rows_min, statements FROM ${counts} WHERE script = ?`;
+    const recorded = ((await rowsOrNull(this.#cluster, select, id)) ?? []) as readonly CountsRow[];
+    const tables = new Map(recorded.map(([name, before, rows]) => [name, { before, rows }]));
+    const run = tables.get(runRow)?.before ?? null;
+    tables.delete(runRow);
+    return {
+      id,
+      run,
+      digests,
+      tables,
+      statements: recorded.reduce((most, row) => Math.max(most, row[3]), 0),
+    };
   }
 
   async digests(id: string): Promise<readonly string[]> {
@@ -83,10 +119,14 @@ export class ProgressStore {
     return ((await rowsOrNull(this.#cluster, select, id)) ?? []).map(String);
   }
 
-  /** Removes the record of an import, and with the last one the tables. */
-  async forget(id: string): Promise<void> {
+  /**
+   * Removes the record of an import, and with the last one the tables.
+   * @param loaded the record stays unless it is that of this run, with so many parts. Null removes any.
+   */
+  async forget(record: ImportRun, loaded: number | null): Promise<void> {
     const cluster = this.#cluster;
-    await cluster.query(`${create}; DELETE FROM ${parts} WHERE script = ${quotedText(id)}; ${deleteOrphans}`);
+    const condition = `script = ${quotedText(record.id)}${loaded === null ? '' : ` AND ${isAt(record, loaded)}`}`;
+    await cluster.query(`${create}; DELETE FROM ${parts} WHERE ${condition}; ${deleteOrphans}`);
     // The insert violates the primary key while another import has a record. Empty tables that remain after a failure do no harm.
     await cluster
       .query(`INSERT INTO ${parts} SELECT * FROM ${parts} LIMIT 1; DROP TABLE ${parts}; DROP TABLE ${counts}`)

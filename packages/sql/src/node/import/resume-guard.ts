@@ -36,8 +36,8 @@ export class ResumeGuard {
   readonly #cluster: Querying;
   readonly #store: ProgressStore;
   readonly #options: GuardOptions;
-  /** The IDs of the records to remove before the next write. */
-  readonly #obsolete: string[] = [];
+  /** The records to remove before the next write. */
+  readonly #obsolete: UnfinishedImport[] = [];
   /** The tables so far, and whether each has had a sample to compare with other imports. */
   readonly #seen = new Map<string, boolean>();
   readonly #unrecorded = new Map<string, TableFootprint>();
@@ -103,7 +103,8 @@ export class ResumeGuard {
       table.before = await this.#countIfPossible(name);
       table.rows = (table.rows ?? 0) + (table.before ?? 0);
     }
-    for (const obsolete of this.#obsolete.splice(0)) await this.#store.forget(obsolete);
+    for (const obsolete of this.#obsolete.splice(0))
+      await this.#store.forget(obsolete, this.#options.choice === 'restart' ? null : obsolete.digests.length);
     const record = countsRecord(id, this.#unrecorded, part.statements);
     this.#unrecorded.clear();
     return record;
@@ -169,7 +170,7 @@ export class ResumeGuard {
 
   #discard(record: UnfinishedImport): void {
     this.unfinished.delete(record);
-    this.#obsolete.push(record.id);
+    this.#obsolete.push(record);
   }
 
   /** A table that is too large to count within the query timeout can still be imported into. */
