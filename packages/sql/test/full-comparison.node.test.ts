@@ -27,9 +27,9 @@ afterEach(() => {
 });
 
 function nextStep(isFirst = false): Uint8Array {
-  return Object.assign(new EngineStatus(), { comparison: leader.engine.comparison }).encodeComparisonStep(
-    isFirst,
-  );
+  return Object.assign(new EngineStatus({ isDue: () => false, run: () => Promise.resolve() }), {
+    comparison: leader.engine.comparison,
+  }).encodeComparisonStep(isFirst);
 }
 
 function commit(command: Uint8Array): readonly [Applied, Applied] {

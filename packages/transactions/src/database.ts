@@ -24,6 +24,8 @@ export type {
   DatabaseRules,
   ComparisonState,
   DatabaseEngine,
+  IndexCheck,
+  IndexCheckHost,
   DataSample,
   ReplicaChecksums,
   StateMachine,

@@ -49,6 +49,8 @@ export type {
   DatabaseRules,
   ComparisonState,
   DatabaseEngine,
+  IndexCheck,
+  IndexCheckHost,
   DataSample,
   ReplicaChecksums,
   SessionChange,

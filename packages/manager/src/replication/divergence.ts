@@ -11,6 +11,7 @@ import { DivergenceSamples } from './divergence-samples.ts';
 import { DivergenceVote } from './divergence-vote.ts';
 import { EngineVersions, noEngine } from './engine-versions.ts';
 import { groupName } from './fault-tolerance.ts';
+import { IndexChecks } from './index-checks.ts';
 import type { LogPort } from './ports.ts';
 import type { VoterReports } from './voter-reports.ts';
 import type { Replicas } from './replicas.ts';
@@ -24,7 +25,7 @@ const call = { timeoutMs: 5000, failFast: true };
 export interface DivergenceOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
-  readonly replicas: Pick<Replicas, 'databases' | 'groups' | 'logOf'>;
+  readonly replicas: Pick<Replicas, 'databases' | 'groups' | 'logOf' | 'serving'>;
   readonly reports: Pick<VoterReports, 'all' | 'onReport'>;
   /** This replica and another differ. */
   readonly onDiverged: (problem: string) => void;
@@ -36,9 +37,10 @@ interface Watched {
   readonly checksums: ReplicaChecksums;
   readonly samples: DivergenceSamples;
   readonly vote: DivergenceVote;
-  /** Both are undefined for a database that does not name its engine. */
+  /** These are undefined for a database that does not name its engine. */
   readonly versions: EngineVersions | undefined;
   readonly comparison: Comparison | undefined;
+  readonly indexChecks: IndexChecks | undefined;
   unverifiedSinceMs: number | null;
   wasUnconfirmed: boolean;
 }
@@ -83,7 +85,8 @@ export class Divergence {
   stop(): void {
     this.#timer?.cancel();
     for (const unsubscribe of this.#unsubscribes.splice(0)) unsubscribe?.();
-    for (const { comparison, vote } of this.#watched.values()) {
+    for (const { comparison, indexChecks, vote } of this.#watched.values()) {
+      indexChecks?.stop();
       comparison?.stop();
       vote.stop();
     }
@@ -170,6 +173,9 @@ export class Divergence {
       vote,
       versions,
       comparison,
+      indexChecks:
+        versions &&
+        new IndexChecks({ context, shard, engine, versions, replica: () => replicas.serving(group), onBug }),
       unverifiedSinceMs: null,
       wasUnconfirmed: false,
     };
@@ -184,6 +190,7 @@ export class Divergence {
     for (const { checksums, comparison, vote } of this.#watched.values())
       if (!vote.isDeadlocked && (isSampleDue || checksums.engine?.comparisonState() !== 'compared'))
         comparison?.check();
+    for (const { indexChecks, vote } of this.#watched.values()) if (!vote.isDeadlocked) indexChecks?.poll();
     if (!isSampleDue) return;
     for (const { samples } of this.#watched.values())
       samples.compare(Math.max(0, Math.floor(context.wallClock.nowMs()))).catch(onBug);

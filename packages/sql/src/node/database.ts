@@ -44,6 +44,7 @@ import type { Applied } from './apply/worker/engine.ts';
 import { serveGateways } from './clients/gateway-service.ts';
 import { type Open, ReplicaFiles } from './files/replica-files.ts';
 import { BlockChecksums, endOfBlock } from './integrity/block-checksums.ts';
+import { StaleIndexes } from './integrity/stale-indexes.ts';
 import { inCurrentWording } from './legacy/error-wording.ts';
 import type { SqlPorts } from './ports.ts';
 import type { ReaderThread } from './reads/read-pool.ts';
@@ -154,6 +155,7 @@ export class SqliteDatabase implements Database {
   readonly #writer: WriterQueue;
   readonly #encoder: WriteEncoder;
   readonly #version = new ActiveVersion();
+  readonly #staleIndexes = new StaleIndexes(this);
   #schemaEpoch = 0;
   #hasAppliedElsewhere: (index: number) => Promise<boolean> = () => Promise.resolve(false);
   readonly #disk: DiskSpace;
@@ -191,7 +193,7 @@ export class SqliteDatabase implements Database {
       scrubBytesPerSecond,
       onClosing: () => this.#local.closed(),
     });
-    this.#checksums = new BlockChecksums(this.#files);
+    this.#checksums = new BlockChecksums(this.#files, this.#staleIndexes);
     this.#writer = new WriterQueue(this.#files);
     this.#encoder = new WriteEncoder(ports, this.#version, this.#checksums);
     this.#dryRuns =
@@ -394,7 +396,8 @@ export class SqliteDatabase implements Database {
     restore: (done) =>
       this.#writer.call('restore', [], (outcome) => {
         if (!outcome.ok) return done(outcome);
-        const { comparison, ...restored } = outcome.value;
+        const { comparison, hasComputedIndexes, ...restored } = outcome.value;
+        this.#staleIndexes.opened(hasComputedIndexes);
         this.#version.restored(restored.rules);
         this.#checksums.engine.comparison = comparison;
         this.#dryRuns?.removeCopies();
@@ -481,10 +484,11 @@ export class SqliteDatabase implements Database {
     await this.#files.replace();
     // The snapshot may come from a different cluster.
     this.#dryRuns?.schemaChanged();
-    const { comparison, rules } = await toPromise<ReturnType<WriterCalls['installed']>>((done) =>
-      this.#writer.call('installed', [index], done),
+    const { comparison, hasComputedIndexes, rules } = await toPromise<ReturnType<WriterCalls['installed']>>(
+      (done) => this.#writer.call('installed', [index], done),
     );
     this.#checksums.engine.comparison = comparison;
+    this.#staleIndexes.opened(hasComputedIndexes);
     this.#local.applied(['write']);
     this.#version.restored(rules);
   }

@@ -4,7 +4,7 @@
  * The manager never inspects SQL or commands. The database classifies statements, encodes a write as a deterministic command, and applies commands in
  * log order.
  */
-import type { ClusterError, Done } from '@cluster/core';
+import type { ClusterError, Done, Logger } from '@cluster/core';
 import type { QueryRows, SqlValue, StatementResult } from '../sql/sql.ts';
 import type { DatabaseHost } from './database-host.ts';
 import type { DatabaseTransactions } from './held-data.ts';
@@ -172,6 +172,26 @@ export interface DatabaseEngine {
    * of a block.
    */
   encodeComparisonStep(isFirst: boolean): Uint8Array;
+  /** Repairs the indexes that another version has built. */
+  readonly indexCheck?: IndexCheck;
+}
+
+/** Finds and rebuilds the stale indexes of one replica. The manager runs it once all members have the same engine version. */
+export interface IndexCheck {
+  /** Whether this replica may have a stale index. While it is true, `run` is retried with backoff. */
+  isDue(): boolean;
+  /** Checks the indexes, and rebuilds those that fail. */
+  run(host: IndexCheckHost): Promise<void>;
+}
+
+/** What the manager provides to an {@link IndexCheck}. */
+export interface IndexCheckHost {
+  /** Aborts when the node stops. */
+  readonly signal: AbortSignal;
+  /** Adds the name of the database to each line. */
+  readonly logger: Logger;
+  /** Runs a write on all replicas, through the Raft log. @throws ClusterError */
+  write(sql: string): Promise<void>;
 }
 
 /** The checksum of a part of a database's data. */

@@ -40,6 +40,15 @@ export const versionOf = (path: string): FileVersion => inspect(path, true, vers
 export const checkpointedVersionOf = (path: string): FileVersion =>
   inspect(`${pathToFileURL(path).href}?immutable=1`, true, versionIn);
 
+/** Lists the indexes whose entries SQLite computes: those with an expression, a condition or a virtual generated column. */
+export const computedIndexesSql = `SELECT s.name, s.tbl_name, s.sql FROM sqlite_schema AS s WHERE s.type = 'index' AND (
+  EXISTS (SELECT 1 FROM temp.pragma_index_list(s.tbl_name) AS i WHERE i.name = s.name AND i.partial)
+  OR EXISTS (SELECT 1 FROM temp.pragma_index_info(s.name) AS k
+    WHERE k.cid = -2 OR k.cid IN (SELECT c.cid FROM temp.pragma_table_xinfo(s.tbl_name) AS c WHERE c.hidden = 2)))`;
+
+export const hasComputedIndexes = (path: string): boolean =>
+  inspect(path, true, (file) => file.scalar(`SELECT count(*) FROM (${computedIndexesSql})`) !== 0n);
+
 /** Creates the database if the file is empty. The change of the journal mode is the only write that bypasses the WAL. */
 export const enableWal = (path: string): void =>
   inspect(path, false, (file) => file.exec('PRAGMA journal_mode = WAL'));

@@ -1,5 +1,5 @@
 /** The main thread's side of `divergence-check.ts`: keeps the checksums of recent blocks, and tells listeners of mismatches. */
-import type { DataSample, ReplicaChecksums } from '@cluster/transactions';
+import type { DataSample, IndexCheck, ReplicaChecksums } from '@cluster/transactions';
 import type { CopyMark } from '../../commands.ts';
 import type { Corruption } from './corruption.ts';
 import { firstComparisonBlock } from './comparison-commands.ts';
@@ -15,14 +15,15 @@ export const endOfBlock = (block: number): number =>
   block < firstComparisonBlock ? (block + 1) * 1024 : block - firstComparisonBlock;
 
 export class BlockChecksums implements ReplicaChecksums {
-  readonly engine: EngineStatus = new EngineStatus();
+  readonly engine: EngineStatus;
   readonly #files: ReplicaFiles;
   readonly #corruption: Corruption;
   readonly #sums = new Map<number, number>();
   readonly #listeners = new Set<(block: number) => void>();
   #mark: CopyMark | null = null;
 
-  constructor(files: ReplicaFiles) {
+  constructor(files: ReplicaFiles, indexCheck: IndexCheck) {
+    this.engine = new EngineStatus(indexCheck);
     this.#files = files;
     this.#corruption = files.corruption;
   }

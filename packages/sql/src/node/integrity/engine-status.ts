@@ -1,5 +1,5 @@
 /** The main thread's side of `full-comparison.ts`: tells the manager the SQLite version, and the next step of a comparison. */
-import type { ComparisonState, DatabaseEngine } from '@cluster/transactions';
+import type { ComparisonState, DatabaseEngine, IndexCheck } from '@cluster/transactions';
 import { sqliteVersion } from '../sqlite/driver.ts';
 import { type ComparisonStatus, encodeComparisonStep } from './comparison-commands.ts';
 
@@ -7,6 +7,11 @@ export class EngineStatus implements DatabaseEngine {
   readonly unannouncedVersion = 'SQLite 3.53.0';
   /** As the writer thread has last reported it. */
   comparison: ComparisonStatus = { state: 'compared' };
+  readonly indexCheck: IndexCheck;
+
+  constructor(indexCheck: IndexCheck) {
+    this.indexCheck = indexCheck;
+  }
 
   get version(): string {
     return `SQLite ${sqliteVersion()}`;

@@ -27,6 +27,7 @@ export interface WriterCalls extends Starting {
     readonly appliedIndex: number;
     readonly sessions: readonly SessionRow[];
     readonly rules: number;
+    readonly hasComputedIndexes: boolean;
     readonly comparison: ComparisonStatus;
   };
   apply(batch: Batch): Applied;
@@ -50,7 +51,7 @@ export interface WriterCalls extends Starting {
   pin(path: string): PinnedPages;
   unpin(path: string): void;
   /** Completes the installation of a snapshot that covers the Raft log up to `index`. */
-  installed(index: number): Pick<Applied, 'comparison' | 'rules'>;
+  installed(index: number): Pick<Applied, 'comparison' | 'rules'> & { readonly hasComputedIndexes: boolean };
 }
 
 /** Calls to a reader thread or process. */

@@ -2,7 +2,7 @@
 import type { MainFile } from '../../integrity/worker/checksum-recovery.ts';
 import { resultCodeOf } from '../../sqlite/driver.ts';
 import { type ApplyOptions, SqlEngine } from './engine.ts';
-import { checkStructure, isFileError } from '../../files/file-inspection.ts';
+import { checkStructure, hasComputedIndexes, isFileError } from '../../files/file-inspection.ts';
 import { type HolderMark, longTransactionMs, type WriterCalls } from '../../threads/messages.ts';
 import { type PinnedPages, PageChecksums } from '../../integrity/worker/page-checksums.ts';
 import { sampleRows } from '../../integrity/worker/row-scan.ts';
@@ -41,7 +41,11 @@ export class Writer implements WriterCalls {
   }
 
   restore(): ReturnType<WriterCalls['restore']> {
-    return { ...this.#engine.restore(), comparison: this.#engine.comparison };
+    return {
+      ...this.#engine.restore(),
+      comparison: this.#engine.comparison,
+      hasComputedIndexes: hasComputedIndexes(this.#file.path),
+    };
   }
 
   apply(...[batch]: Parameters<WriterCalls['apply']>): ReturnType<WriterCalls['apply']> {
@@ -120,7 +124,11 @@ export class Writer implements WriterCalls {
     const { appliedIndex, rules } = this.#engine.restore();
     if (appliedIndex < index) this.#engine.skipTo(index);
     this.flush();
-    return { rules, comparison: this.#engine.comparison };
+    return {
+      rules,
+      comparison: this.#engine.comparison,
+      hasComputedIndexes: hasComputedIndexes(this.#file.path),
+    };
   }
 
   close(): void {

@@ -1,0 +1,70 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Logger } from '@cluster/core';
+import { ClusterNetworkManager } from '@cluster/manager/node';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { sqlite } from '../src/node.ts';
+import { DatabaseFile } from '../src/node/sqlite/driver.ts';
+
+const patiently = { timeout: 50_000, interval: 50 };
+
+it('rebuilds the stale indexes, and reports the duplicates that prevent one rebuild', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'sql-stale-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const lines: Readonly<Record<string, unknown>>[] = [];
+  const logger: Logger = {
+    log: (level, message, fields) =>
+      void (message.includes('stale index') && lines.push({ level, ...fields })),
+  };
+  const start = async (): Promise<ClusterNetworkManager> => {
+    const node = await ClusterNetworkManager.create({
+      nodeId: 'a',
+      database: sqlite({ dir }),
+      queryTimeoutMs: 50_000,
+      logger,
+    });
+    await node.start();
+    return node;
+  };
+  const before = await start();
+  await before.query(`CREATE TABLE doubled (id, a);
+    CREATE UNIQUE INDEX blocked ON doubled (round(a, 1) DESC, id > 0) WHERE id < 9;
+    INSERT INTO doubled VALUES (1, 0.33), (2, 0.5), (3, NULL), (4, NULL), (9, 0.5);
+    CREATE TABLE t (a, b AS (round(a, 1)) UNIQUE);
+    CREATE INDEX "an expression" ON t (round(a, 1)); CREATE INDEX part ON t (a) WHERE round(a, 1) = 0.3; CREATE INDEX intact ON t (abs(a));
+    INSERT INTO t VALUES (0.33);
+    CREATE TABLE large (a); CREATE INDEX early ON large (round(a, 1)); CREATE INDEX late ON large (round(a, 1)) WHERE a > 200;
+    INSERT INTO large VALUES ${Array.from({ length: 201 }, (_, n) => `(${n}.33)`).join()}`);
+  await before.stop();
+  // As if another SQLite version kept more digits.
+  const file = new DatabaseFile(join(dir, 'data.db'));
+  file.editSchema(() => file.exec("UPDATE sqlite_schema SET sql = replace(sql, '(a, 1)', '(a, 2)')"));
+  file.exec('INSERT INTO doubled VALUES (5, 0.33)');
+  file.close();
+  rmSync(join(dir, 'data.db-checksums'));
+
+  await using manager = await start();
+  const column = async (sql: string): Promise<unknown[]> =>
+    (await manager.query(sql)).rows.map(([first]) => first);
+  await vi.waitFor(
+    () =>
+      expect(lines.flatMap(({ level, index }) => (level === 'info' ? String(index) : [])).sort()).toEqual([
+        'an expression',
+        'early',
+        'late',
+        'part',
+        'sqlite_autoindex_t_1',
+      ]),
+    patiently,
+  );
+  await expect(manager.query('INSERT INTO t VALUES (0.33)')).rejects.toThrow('UNIQUE');
+  const report = lines.find(({ level }) => level === 'error');
+  expect(report).toMatchObject({ index: 'blocked', table: 'doubled' });
+  expect(await column(String(report?.['duplicatesQuery']))).toEqual([1, 5]);
+  expect(await column('SELECT id FROM doubled')).toEqual([1, 2, 3, 4, 9, 5]);
+
+  await manager.query('DELETE FROM doubled WHERE rowid = 6');
+  await vi.waitFor(() => expect(lines.at(-1)).toMatchObject({ level: 'info', index: 'blocked' }), patiently);
+  expect(await column('SELECT * FROM pragma_integrity_check')).toEqual(['ok']);
+});
