@@ -32,7 +32,7 @@ it('rebuilds the stale indexes, and reports the duplicates that prevent one rebu
     CREATE UNIQUE INDEX blocked ON doubled (round(a, 1) DESC, id > 0) WHERE id < 9;
     INSERT INTO doubled VALUES (1, 0.33), (2, 0.5), (3, NULL), (4, NULL), (9, 0.5);
     CREATE TABLE t (a, b AS (round(a, 1)) UNIQUE);
-    CREATE INDEX "an expression" ON t (round(a, 1)); CREATE INDEX part ON t (a) WHERE round(a, 1) = 0.3; CREATE INDEX intact ON t (abs(a));
+    CREATE INDEX "an expression" ON t (round(a, 1)); CREATE INDEX part ON t (a) WHERE round(a, 1) = 0.3; CREATE INDEX intact ON t (abs(a)) WHERE a > 0 OR a IS NULL;
     INSERT INTO t VALUES (0.33);
     CREATE TABLE large (a); CREATE INDEX early ON large (round(a, 1)); CREATE INDEX late ON large (round(a, 1)) WHERE a > 200;
     INSERT INTO large VALUES ${Array.from({ length: 201 }, (_, n) => `(${n}.33)`).join()}`);

@@ -64,14 +64,27 @@ export class StaleIndexes implements IndexCheck {
       const findings = await this.#read(host, 'SELECT * FROM pragma_integrity_check(?)', table);
       // The findings of one index may have crowded out those of another.
       if (findings.length >= findingsMax) return indexes;
-      return indexes.filter(({ name }) =>
-        findings.some(([text]) => `${String(text)} `.includes(`index ${name} `)),
-      );
+      const stale: Index[] = [];
+      for (const index of indexes) {
+        const isNamed = findings.some(([text]) => `${String(text)} `.includes(`index ${index.name} `));
+        if (isNamed || (await this.#hasSurplusEntries(host, index))) stale.push(index);
+      }
+      return stale;
     } catch (error) {
       // An expression fails for some row. The rebuild reports which.
       if (isRejection(error)) return indexes;
       throw error;
     }
+  }
+
+  /** The integrity check overlooks the entries of a partial index whose rows no longer meet its condition. */
+  async #hasSurplusEntries(host: IndexCheckHost, { name, table, sql }: Index): Promise<boolean> {
+    const { where } = definitionOf(sql ?? '');
+    if (where === '') return false;
+    const count = (access: string): string =>
+      `(SELECT count(*) FROM ${quotedName(table)} ${access} WHERE ${where})`;
+    const differs = `${count(`INDEXED BY ${quotedName(name)}`)} <> ${count('NOT INDEXED')}`;
+    return (await this.#read(host, `SELECT 1 WHERE ${differs}`)).length > 0;
   }
 
   /** @returns false if the rows prevent it. */
