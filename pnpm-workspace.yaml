@@ -8,6 +8,8 @@ catalog:
   '@jest/globals': ^30.5.2
   '@libsql/client': ^0.18.0
   '@libsql/kysely-libsql': ^0.4.1
+  '@mikro-orm/core': ^6.6.0
+  '@mikro-orm/libsql': ^6.6.0
   '@nestjs/common': ^11.1.0
   '@peculiar/x509': ^2.2.0
   '@photostructure/sqlite': 2.6.0

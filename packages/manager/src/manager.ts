@@ -127,6 +127,13 @@ export class PortableManager implements AsyncDisposable {
       spans: this.#spans,
       wroteElsewhere: () => runtime.own.data.transactionEnded(),
       onBug: (error) => runtime.lifecycle.componentFailed(asClusterError(error)),
+      controlStore: () =>
+        this.state === 'stopping' ||
+        this.state === 'stopped' ||
+        this.state === 'failed' ||
+        this.state === 'left'
+          ? null
+          : (runtime.node?.components.coordination?.coordination.controlStore ?? null),
       hasReplica: () => (runtime.node?.replicas.serving(dataGroup) ?? null) !== null,
     });
   }

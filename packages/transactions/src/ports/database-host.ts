@@ -1,4 +1,5 @@
 import type { Clients, Logger, Metrics, Tracer } from '@cluster/core';
+import type { ControlStore } from '@cluster/leases';
 import type { TransactionManager } from '../service.ts';
 import type { QueryResult, QueryRows, SqlParams, SqlValue } from '../sql/sql.ts';
 
@@ -62,6 +63,8 @@ export interface DatabaseHost {
   wroteElsewhere(): void;
   /** Whether this node has a replica of the database that follows the leader. A removed voter keeps its data, but has none. */
   hasReplica?(): boolean;
+  /** For small records that the databases of all nodes share. Null if the node has no control store, or is not running. */
+  controlStore?(): Pick<ControlStore, 'read' | 'commit'> | null;
   /** Reports an internal error after which the database cannot serve its clients. The node fails, and its readiness with it. */
   readonly onBug?: (error: unknown) => void;
 }

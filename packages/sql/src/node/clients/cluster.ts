@@ -25,6 +25,7 @@ import { ScriptSupport } from '../legacy/script-support.ts';
 import { type LocalReplica, localReplicas } from '../transactions/local-replica.ts';
 import { whenUpToDate } from '../import/migrate.ts';
 import { Gateway } from './gateway.ts';
+import { SharedPragmas } from './rebuilds/shared-pragmas.ts';
 import { sleep, type SqlPorts } from '../ports.ts';
 import { systemPorts } from '../system-ports.ts';
 
@@ -61,6 +62,7 @@ export class ClusterAccess {
   readonly clock: Clock;
   readonly transactions: InteractiveTransactions;
   readonly spans: DatabaseSpans | undefined;
+  readonly pragmas: SharedPragmas;
   readonly #local: LocalReplica | undefined;
   readonly #scripts: ScriptSupport;
   #replicaSeenMs = -Infinity;
@@ -79,6 +81,7 @@ export class ClusterAccess {
     const clock = (this.clock = this.ports.clock);
     this.#scripts = new ScriptSupport(cluster, local, clock);
     this.spans = local?.host?.spans;
+    this.pragmas = new SharedPragmas(() => local?.host?.controlStore?.() ?? null, this.ports);
     this.transactions = new InteractiveTransactions({
       nodeId: cluster.nodeId ?? '',
       clock,

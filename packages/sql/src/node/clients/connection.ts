@@ -41,6 +41,9 @@ import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
 import { isRead, isWrite, type OpenTransaction } from './open-transaction.ts';
 import { defaultFlags, type Flags, meaningOf } from './pragmas.ts';
+import { oneConnectionAdvice, RebuildGuard } from './rebuilds/rebuild-guard.ts';
+import type { SharedPragma } from './rebuilds/shared-pragmas.ts';
+import { TransactionHistory } from './rebuilds/transaction-history.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
 import { checkCommands } from './syntax-errors.ts';
 import { LocalTransaction } from './transaction.ts';
@@ -75,6 +78,8 @@ interface Open {
   readonly savepoints: string[];
   /** Whether a savepoint has begun it. Releasing that one commits. */
   readonly isSavepoint: boolean;
+  /** Null: it never has to start again with foreign keys off. */
+  readonly history: TransactionHistory | null;
 }
 
 export const newConnectionState = (): ConnectionState => ({
@@ -101,6 +106,8 @@ export class Connection {
   readonly #access: ClusterAccess;
   readonly #transactionMaxMs: number;
   readonly #consistency: ReadConsistency;
+  /** Only for the streams of a server, whose clients spread a migration over many connections. */
+  readonly #rebuilds: RebuildGuard | null;
   #open: Open | null = null;
   /** Why the cluster has rolled the transaction back. Until the client ends it, its statements fail with this error. */
   #loss: SqliteError | null = null;
@@ -115,7 +122,8 @@ export class Connection {
     {
       transactionMaxMs = connectionDefaults.transactionMaxMs,
       consistency = connectionDefaults.consistency,
-    }: ConnectionOptions = {},
+      isStream = false,
+    }: ConnectionOptions & { readonly isStream?: boolean } = {},
     client: string | null = null,
     state: ConnectionState = newConnectionState(),
   ) {
@@ -124,6 +132,12 @@ export class Connection {
     this.state = state;
     this.#transactionMaxMs = transactionMaxMs;
     this.#consistency = consistency;
+    this.#rebuilds = isStream
+      ? new RebuildGuard(
+          (name) => this.#access.pragmas.status(client, name),
+          (sql, ...params) => this.#inspect({ kind: 'sql', sql, params }),
+        )
+      : null;
   }
 
   get isAutocommit(): boolean {
@@ -310,8 +324,16 @@ export class Connection {
     if (writes && open.isReadOnly)
       throw new SqliteError('SQLITE_READONLY', 'attempt to write in a read-only transaction');
     try {
-      return await open.transaction.run(step);
+      if (open.history !== null && mayRebuild(step) && (await this.#needsKeysOff([step]))) {
+        await this.#restartAsRebuild(open, open.history);
+        return await this.#run(step);
+      }
+      const result = await open.transaction.run(step);
+      open.history?.add(step, result);
+      return result;
     } catch (error) {
+      // A failed write may have kept some of its changes.
+      if (writes) open.history?.discard();
       const failure = SqliteError.from(error);
       if (this.#open !== open) throw failure;
       // After an error of SQLite itself, such as that of `OR ROLLBACK`, the connection is in autocommit mode.
@@ -323,15 +345,65 @@ export class Connection {
     }
   }
 
-  async #runAlone(step: Step): Promise<SqlSuccess> {
+  /** @throws SqliteError see {@link RebuildGuard.needsKeysOff} */
+  async #needsKeysOff(statements: readonly { readonly sql: string }[]): Promise<boolean> {
+    if (this.#rebuilds === null || !this.state.flags.foreign_keys) return false;
+    return (
+      (await this.#access.supportsScripts()) &&
+      this.#rebuilds.needsKeysOff(
+        statements.map(({ sql }) => sql),
+        this.#open !== null,
+      )
+    );
+  }
+
+  /** Runs an internal query on the latest data, whatever the consistency of the client's reads. */
+  async #inspect(step: SqlStep): Promise<SqlSuccess['rows']> {
+    if (this.#open !== null) return (await this.#open.transaction.run(step)).rows;
+    const script: Script = { steps: [step], counters: initialCounters, foreignKeys: 'on' };
+    const { results } = await this.#access.read(script, 'linearizable');
+    return succeeded(results.at(-1) ?? noRows).rows;
+  }
+
+  /** Replaces the transaction with one that has the same steps, and foreign keys off. */
+  async #restartAsRebuild({ savepoints, isSavepoint }: Open, history: TransactionHistory): Promise<void> {
+    const problem = `The transaction rebuilds a table, and could not be replayed with foreign keys off: ${oneConnectionAdvice}.`;
+    if (!history.isComplete) throw new SqliteError('SQLITE_ERROR', problem);
+    try {
+      await this.#rollback();
+      this.state.counters = history.counters;
+      await this.#begin('immediate', { isRebuild: true, isSavepoint });
+      if (this.#open === null) throw closed();
+      this.#open.savepoints.push(...savepoints);
+      if (!(await history.replay(this.#open.transaction))) throw new SqliteError('SQLITE_BUSY', problem);
+    } catch (error) {
+      this.#abandon();
+      this.#loss = SqliteError.from(error);
+      throw this.#loss;
+    }
+  }
+
+  async #runAlone(step: Step, isRetriedRename = false): Promise<SqlSuccess> {
     const { flags } = this.state;
     if (!(await this.#access.supportsScripts()))
       return runAlone(this.#access, step, flags.foreign_keys, this.#consistency);
+    const isRebuild = isRetriedRename || (mayRebuild(step) && (await this.#needsKeysOff([step])));
+    const isSingle = (): boolean => step.kind === 'sql' && parseStatements(step.sql).length === 1;
     const { results } = await this.#runScript(
       [step.kind === 'sql' ? { ...step, mayFail: true } : step],
-      this.#foreignKeys(false),
+      // Foreign keys cannot be checked halfway through a rebuild.
+      isRebuild && isSingle() ? 'off' : this.#foreignKeys(isRebuild),
     );
     const result = results.at(-1) ?? noRows;
+    if (
+      !result.ok &&
+      !isRebuild &&
+      flags.foreign_keys &&
+      mayRebuild(step) &&
+      isSingle() &&
+      (await this.#rebuilds?.isBlockedRename(step.sql, result)) === true
+    )
+      return this.#runAlone(step, true);
     if (result.ok || result.tooLarge !== true || isRead(step)) return succeeded(result);
     // Replicas store the results of a script. Those of an interactive transaction stay on this node, and may be larger.
     const {
@@ -396,7 +468,8 @@ export class Connection {
     if ((mode === 'readonly' && !steps.every(isRead)) || !(await this.#access.supportsScripts())) return null;
     let outcome: ScriptOutcome;
     try {
-      outcome = await this.#runScript(steps, this.#foreignKeys(isRebuild));
+      const keysOff = isRebuild || (steps.some(mayRebuild) && (await this.#needsKeysOff(statements)));
+      outcome = await this.#runScript(steps, this.#foreignKeys(keysOff));
     } catch (error) {
       if (ClusterError.is(error) && error.code === 'SQL_WRITE_TOO_LONG' && steps.length > 1) return null;
       return { results: [], failure: { at: 0, error: SqliteError.from(error) } };
@@ -457,7 +530,10 @@ export class Connection {
       const local = (transaction = new LocalTransaction(this.#access, replica, options));
       await local.begin(isImmediate);
     }
-    this.#open = { transaction, isReadOnly: mode === 'readonly', savepoints: [], isSavepoint };
+    const isReadOnly = mode === 'readonly';
+    const mayRestart = this.#rebuilds !== null && options.foreignKeys === 'on' && !isReadOnly;
+    const history = mayRestart ? new TransactionHistory(state.counters) : null;
+    this.#open = { transaction, isReadOnly, savepoints: [], isSavepoint, history };
     if (this.#isClosed) {
       this.#abandon();
       throw closed();
@@ -521,7 +597,16 @@ export class Connection {
     if (!this.isAutocommit && name !== 'foreign_keys')
       await this.#run({ kind: 'pragma', name, value: Number(isOn) });
     flags[name] = isOn;
+    // In SQLite, too, `defer_foreign_keys` ends with the next commit.
+    if (name !== 'defer_foreign_keys') await this.#share(name, isOn);
     return noRows;
+  }
+
+  /** Tells the client's later streams about a PRAGMA. */
+  async #share(name: SharedPragma, isOn: boolean): Promise<void> {
+    if (this.#rebuilds === null || this.#refusal('write') !== null) return;
+    if (isOn === defaultFlags[name]) this.#access.pragmas.reset(this.client, name);
+    else await this.#access.pragmas.change(this.client, name);
   }
 
   #flagSteps(): readonly Step[] {
@@ -531,17 +616,24 @@ export class Connection {
   }
 
   #foreignKeys(isRebuild: boolean): ForeignKeys {
-    if (this.state.flags.foreign_keys) return 'on';
-    return isRebuild ? 'rebuild' : 'off';
+    if (isRebuild) return 'rebuild';
+    return this.state.flags.foreign_keys ? 'on' : 'off';
   }
 
   /** @throws ClusterError `MANAGER_RIGHT_MISSING` */
   #checkPermission(to: 'read' | 'write'): void {
-    if (this.client === null) return;
-    const refusal = refusalFor(this.#access.cluster.clients, this.client, { to, database: mainParticipant });
+    const refusal = this.#refusal(to);
     if (refusal !== null) throw refusal;
   }
+
+  #refusal(to: 'read' | 'write'): ClusterError | null {
+    if (this.client === null) return null;
+    return refusalFor(this.#access.cluster.clients, this.client, { to, database: mainParticipant });
+  }
 }
+
+const mayRebuild = (step: Step): step is SqlStep =>
+  step.kind === 'sql' && parseStatements(step.sql).some(({ verb }) => verb === 'drop' || verb === 'alter');
 
 const closed = (): SqliteError => new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
 

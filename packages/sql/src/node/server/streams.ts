@@ -71,7 +71,7 @@ type StreamOptions = ConnectionOptions & HranaOptions;
 /** The streams of one server. */
 export class Streams {
   readonly #cluster: SqlCluster;
-  readonly #options: StreamOptions;
+  readonly #options: StreamOptions & { readonly isStream: true };
   /** The open streams, by client. */
   readonly #shares = new Shares(streamsMax);
   readonly #stored = new Shares(storedMax);
@@ -84,7 +84,7 @@ export class Streams {
 
   constructor(cluster: SqlCluster, options: StreamOptions) {
     this.#cluster = cluster;
-    this.#options = options;
+    this.#options = { ...options, isStream: true };
   }
 
   /** Runs work that counts against the client's fair share. */
