@@ -46,7 +46,8 @@ export const managerErrors = {
   },
   MANAGER_CONFORMANCE_FAILED: {
     fault: 'caller',
-    advice: 'Fix the state machine or its fixture. The conformance guide lists the usual cause for each rule.',
+    advice:
+      'Fix the state machine or its fixture. The conformance guide lists the usual cause for each rule.',
     retry: 'useless',
   },
   MANAGER_JOIN_IN_PROGRESS: {

@@ -198,6 +198,7 @@ function ownChecks(input: HealthInput): HealthCheck[] {
     ...snapshotChecks(input),
     ...choiceChecks(input),
     ...quorumChecks(input),
+    ...isolationChecks(input),
   ];
   if (stopped.length > 0) {
     const detail = stopped.map(({ name, error }) => `${name} has stopped: ${error.line}`).join(' ');
@@ -493,6 +494,17 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
     return typeof report === 'object' ? report.hasLeader : reachable.length >= majority;
   });
   return check(hasLeader, hasLeader ? detail : `${detail}, but none of them has a leader`);
+}
+
+/** A removed seed is not redialed. Some voters may still connect to it, but without gossip it has no address for the others. */
+function isolationChecks({ isConnected, log, members, nodeId, voters }: HealthInput): HealthCheck[] {
+  if (log !== null || members.some(({ id }) => id !== nodeId)) return [];
+  const others = voters.filter((id) => id !== nodeId);
+  const unreachable = others.filter((id) => !isConnected(id));
+  // With no connection at all, the quorum check gives the advice.
+  if (unreachable.length === 0 || unreachable.length === others.length) return [];
+  const detail = `gossip knows no other node, and there is no connection to ${unreachable.join(', ')}: add a running node to \`join\``;
+  return [{ name: 'quorum', ok: false, detail, isRequired: false }];
 }
 
 /** Problems of other nodes, which do not make this node unready. */

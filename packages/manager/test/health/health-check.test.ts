@@ -47,6 +47,14 @@ it('a corrupt replica makes the node not ready, and the reason says what to do',
   });
 });
 
+it('a spare outside gossip that only some voters have connected to is told to update `join`', () => {
+  const spare = { log: null, voters: ['n2', 'n3', 'n4'], isConnected: (id: string) => id !== 'n3' };
+  expect(assess(spare).status).toBe('healthy');
+  expect(assess({ ...spare, members: [info('n1', 'Alive')] }).checks.filter(({ ok }) => !ok)).toMatchObject([
+    { name: 'quorum', detail: expect.stringMatching(/no connection to n3: add a running node to `join`/) },
+  ]);
+});
+
 it.each([
   [['n1', 'n2', 'n3'], false],
   [['n2', 'n3', 'n4'], true],
