@@ -59,6 +59,7 @@ export const recordKinds: readonly RecordKindPolicy[] = [
   { span: 'life/', fate: 'rebuilt', showsUse: false, name: 'node leases' },
   { span: 'pruned', fate: 'rebuilt', showsUse: false, name: 'removal of ended node leases' },
   { span: 'failover/', fate: 'rebuilt', showsUse: false, name: 'failovers' },
+  { span: 'sql-pragmas/', fate: 'rebuilt', showsUse: false, name: 'PRAGMAs of migrations in progress' },
 ];
 
 export const keptSpans: readonly string[] = recordKinds

@@ -14,6 +14,8 @@ test('every kind of record in the sources is listed once', () => {
       ...readFileSync(join(parentPath, name), 'utf8').matchAll(/new RecordKind\(\s*'([^']+)'/g),
     ])
     .map(([, span = '']) => span);
+  // The SQL database writes its own kind, through `DatabaseHost.controlStore`.
+  declared.push('sql-pragmas/');
   expect(recordKinds.map(({ span }) => span).toSorted()).toEqual(declared.toSorted());
 });
 
