@@ -203,7 +203,7 @@ async function openNode(
     const { disk } = folder;
     parts.diskProblems.watch(databases);
     closers.push(() => parts.diskProblems.stop());
-    const { logs, opened, localLogs, isolation } = await openLocalLogs(disk, {
+    const { logs, opened, localLogs, isolation, onApply } = await openLocalLogs(disk, {
       ...parts,
       logger: packageLogger(logger),
       machines,
@@ -296,7 +296,15 @@ async function openNode(
       messenger,
       problems: parts.diskProblems,
       logs: ownLogs,
-      applyLag: { nodeId, clock, logger, messenger, maxStalenessMs: config.maxStalenessMs, logs: opened },
+      applyLag: {
+        nodeId,
+        clock,
+        logger,
+        messenger,
+        maxStalenessMs: config.maxStalenessMs,
+        logs: opened,
+        onApply,
+      },
     });
     return {
       membership,

@@ -45,6 +45,7 @@ export class LocalLogs {
   #isReplaying: boolean;
   #isRemoved = false;
   #refresh = (): void => undefined;
+  #onApply = (): void => undefined;
 
   constructor(options: LocalLogsOptions) {
     this.#options = options;
@@ -59,6 +60,11 @@ export class LocalLogs {
 
   onIsolationChanged(listener: () => void): void {
     this.#isolationListeners.push(listener);
+  }
+
+  /** Sets the listener that is called before a state machine gets a batch. */
+  onApply(listener: () => void): void {
+    this.#onApply = listener;
   }
 
   /** Puts an open log under the control of bootstrap. */
@@ -82,6 +88,7 @@ export class LocalLogs {
           done(outcome);
         }),
       apply: (batch, done) => {
+        this.#onApply();
         this.#hasContent ||= batch.entries.length > 0 || batch.sessions.length > 0;
         // Returned, so that Raft sees the rejection of an `async` method.
         if (this.#hasContent || !mayBeDiscarded) return inner.apply(batch, done);

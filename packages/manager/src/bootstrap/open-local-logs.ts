@@ -22,6 +22,7 @@ export interface OpenedLogs {
   readonly opened: ReadonlyMap<number, LogPort>;
   readonly localLogs: LocalLogsComponent;
   readonly isolation: Pick<LocalLogs, 'isIsolated' | 'onIsolationChanged'>;
+  readonly onApply: LocalLogs['onApply'];
 }
 
 interface Directory {
@@ -104,5 +105,5 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
     admit: (admission) => local.admit(admission),
     onFirstWrite: (refresh) => local.onFirstWrite(refresh),
   };
-  return { logs, opened, localLogs, isolation: local };
+  return { logs, opened, localLogs, isolation: local, onApply: (listener) => local.onApply(listener) };
 }

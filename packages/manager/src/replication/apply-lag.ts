@@ -21,6 +21,8 @@ export interface ApplyLagOptions {
   readonly maxStalenessMs: number;
   /** By Raft group. */
   readonly logs: ReadonlyMap<number, LogPort>;
+  /** Sets a listener for the start of each batch. An idle node does not poll. */
+  readonly onApply: (listener: () => void) => void;
 }
 
 /** A majority has applied this index, and this node has not. It outlasts the leadership, because the node may be elected again. */
@@ -37,16 +39,19 @@ export class ApplyLag {
   readonly #lags = new Map<LogPort, Lag>();
   /** The commit indexes at the last poll. A leader that has applied them sends no requests. */
   readonly #committed = new Map<LogPort, number>();
-  #timer: TimerHandle;
+  #timer: TimerHandle | null = null;
+  #isStopped = false;
 
   constructor(options: ApplyLagOptions, onChange: () => void) {
     this.#options = options;
     this.#onChange = onChange;
-    this.#timer = options.clock.setTimer(pollMs, () => this.#poll());
+    options.onApply(() => this.#schedule());
+    this.#schedule();
   }
 
   stop(): void {
-    this.#timer.cancel();
+    this.#isStopped = true;
+    this.#timer?.cancel();
   }
 
   /** The voters that have been ahead of this replica for too long; usually none. */
@@ -55,11 +60,16 @@ export class ApplyLag {
     return lag?.isOverdue === true && log.position().appliedIndex < lag.index ? lag.voters : [];
   }
 
+  #schedule(): void {
+    if (!this.#isStopped) this.#timer ??= this.#options.clock.setTimer(pollMs, () => this.#poll());
+  }
+
   #poll(): void {
     const { clock, logger, logs, maxStalenessMs } = this.#options;
-    this.#timer = clock.setTimer(pollMs, () => this.#poll());
+    this.#timer = null;
     for (const [group, log] of logs) {
       const { appliedIndex, commitIndex } = log.position();
+      if (appliedIndex < commitIndex) this.#schedule();
       const isBehind = appliedIndex < Math.min(commitIndex, this.#committed.get(log) ?? 0);
       this.#committed.set(log, commitIndex);
       const lag = this.#lags.get(log);
