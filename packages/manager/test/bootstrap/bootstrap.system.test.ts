@@ -84,17 +84,19 @@ it('the Raft log that has writes is kept, whichever node joins the other', async
 });
 
 it('two Raft logs that both have writes are not merged, and both nodes report it', async () => {
-  const [a, b] = [await start('a', { voters: ['a'] }), await start('b')];
+  const database = new KvDatabase();
+  const [a, b] = [await start('a', { voters: ['a'] }), await start('b', { database })];
   await Promise.all([a.query('SET key 1'), b.query('SET key 2')]);
   await expect(b.joinCluster(at(a))).rejects.toMatchObject({
     code: 'MANAGER_VOTERS_REQUIRED',
     message: expect.stringContaining('Cannot join a: that is a different cluster') as string,
   });
-  expect([await read(a, 'key'), await read(b, 'key')]).toEqual([1, 2]);
   for (const [node, other] of [[a, 'b'] as const, [b, 'a'] as const]) {
     await until(`${node.nodeId} names ${other}`, async () => 'strangers' in (await failing(node)));
     expect((await failing(node))['strangers']).toMatch(new RegExp(`^split brain: .* (on|of) ${other}: `));
   }
+  expect([await read(a, 'key'), database.values.get('key')]).toEqual([1, 2]);
+  await expect(read(b, 'key')).rejects.toMatchObject({ code: 'MANAGER_SPLIT_BRAIN' });
 });
 
 it('a node with a data directory accepts writes immediately, and one that has joined peers waits for them after a restart', async () => {
