@@ -11,7 +11,7 @@ import {
   type PlacementInput,
   placeSlots,
 } from '../src/slots/placement.ts';
-import { type SlotRecord, slotRecord } from '../src/slots/slot-record.ts';
+import { firstEpochAt, type SlotRecord, slotRecord } from '../src/slots/slot-record.ts';
 import { SmallCluster } from './small-cluster.ts';
 
 const leases = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i + 1}.life0001`);
@@ -278,4 +278,21 @@ test('a node that has crashed gets backup replicas if no other node can hold the
     await cluster.controller();
   }
   expect(cluster.slot(0)).toMatchObject({ owner: cluster.leaseOf('a'), copy: cluster.leaseOf('b') });
+});
+
+test('a slot that was rolled back starts above the epochs of the lost history, and below those of the next control store', () => {
+  const [era, day] = [1_700_000_000, 86_400];
+  const at = (seconds: number) => firstEpochAt(era, (era + seconds) * 1000);
+  const copied = { owner: 'old.00000001', copy: null, next: null, epoch: at(0), since: at(0) };
+  const able = ['new.00000001'];
+  const [placed] = placeSlots({
+    slots: [{ value: copied, revision: 1 }],
+    able,
+    targets: able,
+    stands: (lease) => able.includes(lease),
+    firstEpoch: at(65),
+  });
+  // In the lost history, the slot lost its state after a minute, and then moved a hundred times.
+  expect(placed?.record.since).toBeGreaterThan(at(60) + 100);
+  expect(at(day), 'with a clock that is a day ahead').toBeLessThan(firstEpochAt(era + 120, 0));
 });

@@ -18,7 +18,7 @@ export interface PlacementInput {
   readonly targets: readonly string[];
   /** Whether a lease has not ended. A valid lease that is not in `able` has to hand over its slots. */
   readonly stands: (lease: string) => boolean;
-  /** The epoch of a slot that gets its first owner now. */
+  /** The epoch of a slot that gets its first owner now, or has lost its state. */
   readonly firstEpoch: number;
 }
 
@@ -110,7 +110,7 @@ export function placeSlots(input: PlacementInput): readonly Placement[] {
         return written({ ...record, next: assignmentFor(record) });
       }
       const begun = begin(input, load, slot);
-      return begun === null ? null : written(reassigned(value, begun.record, true), true);
+      return begun === null ? null : written(reassigned(value, begun.record, input.firstEpoch), true);
     }
     const planned = next ?? value;
     const isFine =

@@ -16,12 +16,12 @@ import { pausesAfterCrashes } from './crashes.ts';
 import { type HomePolicy, moveSlots } from './home-placement.ts';
 import { balanceSlots, fitInCommit, type Placement, type PlacementInput, placeSlots } from './placement.ts';
 import { restartUnderWay, servingLeases } from './serving-leases.ts';
-import { slotCount, slotRecord } from './slot-record.ts';
+import { firstEpochAt, slotCount, slotRecord } from './slot-record.ts';
 
 /** Ports and settings of the slot reconcilers. */
 export interface SlotReconcilerOptions {
   readonly clock: Clock;
-  /** Measures how long ago a node crashed. Absent: crashes are ignored. */
+  /** Measures how long ago a node crashed, and keeps epochs rising across a rollback. Absent: both are ignored. */
   readonly wallClock?: WallClock;
   /** The minimum age of a lease before slots are moved to it, so that a node which comes and goes causes no moves. */
   readonly settleMs: number;
@@ -90,7 +90,6 @@ class LeaseAges {
 
 /** The reconcilers of the steps `sessions` and `load`, in this order. */
 export function sessionReconcilers(options: SlotReconcilerOptions): readonly Reconciler[] {
-  const count = options.slotCount ?? slotCount;
   const leaseAges = new LeaseAges(options);
   return [
     {
@@ -102,7 +101,7 @@ export function sessionReconcilers(options: SlotReconcilerOptions): readonly Rec
         const useful = settled.length > 1 && !isAnyLeaving(records, all) ? settled : reliable;
         // A backup replica needs a second node, even one that has crashed.
         const targets = useful.length > 1 ? useful : all;
-        const input = inputOf(records, count, all, targets);
+        const input = inputOf(records, options, all, targets);
         if (all.length > 0 && input.slots.every((held) => held === undefined)) {
           const gatherMs = leaseAges.gatherMs();
           if (gatherMs > 0) return done({ ok: true, value: { left: endedIn(records), againMs: gatherMs } });
@@ -118,7 +117,7 @@ export function sessionReconcilers(options: SlotReconcilerOptions): readonly Rec
         // coordinator's lease, changes the control store, and so triggers another pass.
         const by = restartUnderWay(context.records)?.by ?? null;
         if (context.records.stands(by)) return done({ ok: true, value: { left: new Set() } });
-        const input = inputOf(context.records, count, settled, settled);
+        const input = inputOf(context.records, options, settled, settled);
         const { homes } = options;
         const hasHomes = homes !== undefined && input.slots.some((held) => held?.value.home !== undefined);
         const moves = hasHomes ? moveSlots(input, homes, movesMax) : balanceSlots(input, movesMax);
@@ -130,7 +129,7 @@ export function sessionReconcilers(options: SlotReconcilerOptions): readonly Rec
 
 function inputOf(
   records: RecordsView,
-  count: number,
+  { slotCount: count = slotCount, wallClock }: SlotReconcilerOptions,
   able: readonly string[],
   targets: readonly string[],
 ): PlacementInput {
@@ -139,7 +138,7 @@ function inputOf(
     able,
     targets,
     stands: (lease) => records.stands(lease),
-    firstEpoch: (records.get(formatRecord)?.value.era ?? 0) * 2 ** 20 + 1,
+    firstEpoch: firstEpochAt(records.get(formatRecord)?.value.era ?? 0, wallClock?.nowMs() ?? 0),
   };
 }
 
