@@ -27,6 +27,8 @@ export function sqliteDate(text: string): string | null {
 
 /** Whether it begins with an ISO date that exists or has MySQL's zeros, and has no ambiguous time zone such as `CST`. */
 export function isUnambiguousDate(text: string): boolean {
+  // It would sort and compare as the same year AD.
+  if (text.endsWith(' BC')) return false;
   const [, day] = /^(\d{4}-\d\d-\d\d)(?:$|[ T]\d\d:\d\d)/.exec(text) ?? [];
   if (day === undefined || /^[\d:.]+ ?(?!UTC|GMT)[a-z]{3,5}$/i.test(text.slice(day.length + 1))) return false;
   return day.includes('-00') || sqliteDate(day) !== null;
