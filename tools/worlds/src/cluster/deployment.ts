@@ -42,6 +42,8 @@ export class Deployment {
   readonly services = new Map<string, ClientProcess>();
   readonly machines = new Map<string, Machine>();
   readonly timeline: string[] = [];
+  /** How often a leader has staged a spare. */
+  promotions = 0;
   /** The finished backups, by their paths. */
   readonly backupFiles = new Map<string, readonly Uint8Array[]>();
   /** A recovery from quorum loss changes it. */
@@ -187,6 +189,7 @@ export class Deployment {
       log: (level, message) => {
         this.note(`  ${machine.name} ${level}: ${message}`);
         machine.hasRaftLog ||= message.includes('"LeaderChanged"');
+        if (message.startsWith('promoting a spare')) this.promotions++;
         if (level === 'error' && !this.expectsErrors)
           void this.fail(invariants.noErrors, `${machine.name}: ${message}`);
       },

@@ -124,9 +124,13 @@ export const loseVoterDuringElections: Procedure = async (operator) => {
   operator.did('loseVoterDuringElections', lost.name);
   deployment.disturb();
   lost.kill(true);
+  const { promotions } = deployment;
   await operator.expect(invariants.votersRestored, 2 * mix.replaceAfterMs + 40_000, async () => {
     const seen = await pick(operator.prng, voters).call((manager) => manager.leadership.status());
     if (seen.ok && !seen.value.voters.includes(lost.name)) return null;
+    // A new leader sends its own snapshot, and the throttled transfer of an aged cluster can outlast these terms.
+    if (mix.isAged && deployment.promotions > promotions)
+      return `${lost.name} is still a voter, although a spare is staged`;
     world.partition(namesOf(members).map((name) => [name]));
     await operator.wait(25 * mix.heartbeatMs);
     world.perform({ type: 'calm' });
