@@ -12,6 +12,8 @@ export interface Pending {
   status: Transaction['status'];
   /** Only for a single statement: whether its caller is still waiting, and so may retry it. */
   isInFlight?: () => boolean;
+  /** The same for a command, which may be for a shard, and so is not expected in a change feed. */
+  isCommandInFlight?: () => boolean;
 }
 
 const elementsOf = ({ steps }: Pending): string[] =>
@@ -30,7 +32,9 @@ export class History {
     const next = new History();
     next.#clock = this.#clock;
     next.#isInitialKnown = false;
-    next.#transactions = this.#transactions.filter((one) => one.isInFlight?.() === true);
+    next.#transactions = this.#transactions.filter(
+      (one) => (one.isInFlight ?? one.isCommandInFlight)?.() === true,
+    );
     this.#transactions = this.#transactions.map((one) =>
       next.#transactions.includes(one) ? { ...one } : one,
     );

@@ -134,6 +134,7 @@ export async function readList({ api }: Operation, key: number, options: QueryOp
 export async function command(operation: NodeOperation, appends: boolean): Promise<void> {
   const { api, deployment, history, id, prng } = operation;
   const pending = history().begin(id);
+  pending.isCommandInFlight = () => operation.process.isAlive;
   await runStep(
     operation,
     pending,
@@ -146,7 +147,7 @@ export async function command(operation: NodeOperation, appends: boolean): Promi
       // This throws the statement's error.
       return database.decodeResult(result);
     },
-  );
+  ).finally(() => (pending.isCommandInFlight = () => false));
   history().end(pending, 'ok');
 }
 
