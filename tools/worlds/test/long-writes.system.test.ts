@@ -186,12 +186,12 @@ describe('a single stuck replica', () => {
     expect(await world.settle(outcome(at(follower).query('short')))).toBe(3);
   });
 
-  test('as the leader, does not keep a write waiting for ever', async () => {
+  test('as the leader, transfers leadership, so that a waiting write completes', async () => {
     const { world, at, leader, follower, unreadyWithin } = await cluster((name, its) =>
       name === its ? 1e7 : 0,
     );
     const long = outcome(at(follower).query('long'));
     expect(await unreadyWithin(14)).toEqual([leader]);
-    expect(await world.settle(long)).toBe('MANAGER_QUERY_TIMEOUT unsafe');
+    expect(await world.settle(long)).toBe(2);
   });
 });
