@@ -4,7 +4,7 @@
  */
 import { type Clock, toPromise, type WallClock } from '@cluster/core';
 import type { DatabaseHost } from '@cluster/transactions/database';
-import { z } from 'zod';
+import * as z from 'zod';
 import { sleep, type SqlPorts } from '../../ports.ts';
 
 export type SharedPragma = 'foreign_keys' | 'legacy_alter_table';
