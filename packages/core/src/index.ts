@@ -28,7 +28,8 @@ export { MachineTable, type PerformFor, type StateColumn, type TableCheckpoint }
 export type { PendingTimer } from './machine-timers.ts';
 export { memoryDisk, normalizePath } from './memory-disk.ts';
 export { histogramBounds, MetricsRegistry, seriesMax } from './metrics.ts';
-export { packPlain, parsePlain, plainDifference, plainEqual, stringifyPlain, unpackPlain } from './plain.ts';
+export { plainDifference, plainEqual } from './plain-equality.ts';
+export { packPlain, parsePlain, stringifyPlain, unpackPlain } from './plain.ts';
 export {
   diskError,
   type DiskErrorCode,

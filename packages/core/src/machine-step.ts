@@ -4,7 +4,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import type { Sink, Typed } from './core.ts';
 import type { TimerTable } from './machine-timers.ts';
-import { plainDifference } from './plain.ts';
+import { plainDifference } from './plain-equality.ts';
 import { type ActionOf, stateName, type Step, type StepAction } from './stepper.ts';
 
 /** Performs the actions of a step in order: sets and cancels timers, and passes named actions to `act`. */

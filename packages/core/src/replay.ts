@@ -1,7 +1,7 @@
 /** Replays a recorded core: restores a checkpoint, feeds the inputs that followed, and compares what it does with the record. */
 import type { ProtocolCore, Sink, Typed } from './core.ts';
 import { ClusterError } from './errors.ts';
-import { plainEqual } from './plain.ts';
+import { plainEqual } from './plain-equality.ts';
 import type { TraceCheckpoint, TraceRecord, TraceStep } from './trace.ts';
 
 /** The first step at which a replay diverged from its trace. */

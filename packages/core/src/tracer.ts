@@ -5,7 +5,7 @@
 import type { AnyStateMachine } from 'xstate';
 import type { ProtocolCore, Typed } from './core.ts';
 import { definitionOf, type MachineDefinition } from './machine-definition.ts';
-import { plainEqual } from './plain.ts';
+import { plainEqual } from './plain-equality.ts';
 import type {
   CoreState,
   PackStep,

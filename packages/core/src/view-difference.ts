@@ -1,5 +1,5 @@
 /** Finds what has changed in the view of a core from one step to the next. */
-import { plainEqual } from './plain.ts';
+import { plainEqual } from './plain-equality.ts';
 import type { TraceView } from './trace.ts';
 
 export class ViewDifference {

@@ -17,7 +17,8 @@ import {
   type OwnedCommit,
   type Snapshot,
 } from '@cluster/leases';
-import { isDecidedBy, parseTransactionId } from '../outcome/transaction-id.ts';
+import { isDecidedBy } from '../outcome/settle.ts';
+import { parseTransactionId } from '../outcome/transaction-id.ts';
 import { transactionRecord } from '../outcome/transaction-record.ts';
 import type { TransactionOutcome } from '../ports/participant.ts';
 import type { ParticipantCalls } from './transaction-engine.ts';

@@ -17,7 +17,12 @@ import {
   type Snapshot,
 } from '@cluster/leases';
 import type { TransactionOutcome } from '../ports/participant.ts';
-import { isDecidedBy, parseTransactionId } from './transaction-id.ts';
+import {
+  parseTransactionId,
+  type RecordsHistory,
+  recordsNameOf,
+  type TransactionId,
+} from './transaction-id.ts';
 import { transactionRecord } from './transaction-record.ts';
 
 /**
@@ -66,3 +71,11 @@ export function* settle(records: ControlStore, id: string): Task<TransactionOutc
 /** {@link settle} as a call. */
 export const settleOnce = (records: ControlStore, id: string, done: Done<TransactionOutcome | null>): void =>
   runTask(settle(records, id), done);
+
+/**
+ * Whether this control store decides the transaction. If so, it is aborted when the store has no decision and its lease has ended.
+ * @param isLeaseKnown whether the control store knows that lease. This matters for the ID of an older node, because another cluster
+ * may have been created in the same second.
+ */
+export const isDecidedBy = (history: RecordsHistory, id: TransactionId, isLeaseKnown: boolean): boolean =>
+  history.era === id.era && (id.records === null ? isLeaseKnown : id.records === recordsNameOf(history));

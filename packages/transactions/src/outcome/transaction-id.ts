@@ -51,14 +51,6 @@ export const formatTransactionId = ({
 }: Pick<TransactionId, 'era' | 'lease' | 'number'> & Partial<Pick<TransactionId, 'records'>>): string =>
   `${era}.${lease}.${records === null ? '' : `0${records}`}${number}`;
 
-/**
- * Whether this control store decides the transaction. If so, it is aborted when the store has no decision and its lease has ended.
- * @param isLeaseKnown whether the control store knows that lease. This matters for the ID of an older node, because another cluster
- * may have been created in the same second.
- */
-export const isDecidedBy = (history: RecordsHistory, id: TransactionId, isLeaseKnown: boolean): boolean =>
-  history.era === id.era && (id.records === null ? isLeaseKnown : id.records === recordsNameOf(history));
-
 /** Parses a transaction ID. Null if no cluster has generated it, as for a transaction that an operator has prepared by hand. */
 export function parseTransactionId(id: string): TransactionId | null {
   const [, era, lease, node, records = null, number] = pattern.exec(id) ?? [];

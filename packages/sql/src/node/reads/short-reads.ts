@@ -16,7 +16,6 @@ import { bound, Connection } from '../sqlite/connection.ts';
 import type { PreparedStatement } from '../sqlite/driver.ts';
 import { metaValue } from '../sqlite/internal-schema.ts';
 import { withoutInternalTables } from '../sqlite/internal-tables.ts';
-import { compilesAtOnce } from '../sqlite/plans.ts';
 import { RowMeter } from '../sqlite/row-meter.ts';
 import { RowCollector } from '../sqlite/rows.ts';
 import type { SqlPorts } from '../ports.ts';
@@ -226,4 +225,10 @@ function run(
     lastInsertRowid: null,
     ...(isTyped && { types: columns.map(({ type }) => type) }),
   };
+}
+
+/** Whether a query compiles quickly. SQLite expands a subquery at each reference, which is exponential in the depth of their nesting. */
+function compilesAtOnce(sql: string): boolean {
+  const selects = sql.match(/\bselect\b/gi)?.length ?? 0;
+  return selects < 2 || (sql.length / (4 * selects)) ** selects <= 1e6;
 }

@@ -182,12 +182,6 @@ export function withFewRows(sql: string): string {
   return rows > 2 ? sql.slice(0, cutAt) + sql.slice(endAt) : sql;
 }
 
-/** Whether a query compiles quickly. SQLite expands a subquery at each reference, which is exponential in the depth of their nesting. */
-export function compilesAtOnce(sql: string): boolean {
-  const selects = sql.match(/\bselect\b/gi)?.length ?? 0;
-  return selects < 2 || (sql.length / (4 * selects)) ** selects <= 1e6;
-}
-
 const changesTable = /^(Idx)?(Insert|Delete)$/;
 /** They write a row and its index entries, and record its rowid if the table has AUTOINCREMENT. */
 const writesRow = /^(Close|IdxInsert|Insert|Le|MakeRecord|NewRowid|NotNull|OpenWrite)$/;
