@@ -87,6 +87,9 @@ async function supervise() {
   voters.forEach(start);
   await allReady();
   const first = await nextJob();
+  // The ticks from before the cluster had formed run together. The kill is meant to interrupt only one job.
+  await sleep(1000);
+  while (started.some(({ tick }) => !finished.has(tick))) await sleep(10);
 
   const killed = await nextJob();
   await stop(killed.nodeId, 'SIGKILL');
