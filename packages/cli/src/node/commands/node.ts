@@ -200,7 +200,7 @@ async function run(
       `${manager.nodeId} gossips at ${host}:${port}; Ctrl-C leaves the cluster (pid ${process.pid})`,
     );
     const { inspectUrl } = manager;
-    if (inspectUrl !== null) say('info', `watch its steps: pnpm lab --live '${inspectUrl}'`);
+    if (inspectUrl !== null) say('info', `watch its steps: npx cluster-lab --live '${inspectUrl}'`);
     server = sql && (await openSqlPort(manager, sql));
     listening?.();
     if (server !== null) say('info', `serving SQL at ${server.url}`);
