@@ -1,4 +1,4 @@
-# The `cluster` command in a container. Build it in a directory that holds what `pnpm release` has written:
+# The `cluster` command in a container. Build it in a directory that holds what `pnpm tarballs` has written:
 #   docker build --file deploy/Dockerfile --tag db:1 release
 # The lockfile pins every dependency. To pin Node too, add `--build-arg NODE_IMAGE=node:24-slim@sha256:<digest>`.
 ARG NODE_IMAGE=node:24-slim

@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { bundleSingle, unbundled, zodNamesIn } from './bundle.ts';
 import { type Manifest, withPeers } from './manifest.ts';
 import { unpackedFolder, writeEntryFiles } from './repository-manifest.ts';
@@ -60,7 +60,9 @@ export async function writeRelease(options: ReleaseOptions): Promise<Release> {
   try {
     print('compiling');
     await compile(root);
+    print('collecting the files of each package, and building the lab');
     const staged = await stagePackages(root, work);
+    print('bundling');
     const whole = join(work, 'whole');
     await writeWholePackage('manager', staged, whole);
     copyLicences(root, whole);
@@ -73,8 +75,15 @@ export async function writeRelease(options: ReleaseOptions): Promise<Release> {
       const manifest = name === unbundled ? read : await bundleSingle(folder, read, zodNames);
       writeManifest(folder, withPeers(manifest));
     }
-    const single = await inParallel([...staged.values()], (folder) => pack(folder, join(target, 'single')));
-    const release = { whole: await pack(whole, target), single };
+    // The largest goes first, so that the other cores pack the rest meanwhile.
+    const folders = [whole, ...staged.values()];
+    let packed = 0;
+    const [first, ...single] = await inParallel(folders, async (folder) => {
+      const file = await pack(folder, folder === whole ? target : join(target, 'single'));
+      print(`packed ${++packed} of ${folders.length}: ${relative(target, file)}`);
+      return file;
+    });
+    const release = { whole: first as string, single };
     if (check) await inParallel([release.whole, ...single], (file) => checkPackage(root, file, print));
     return release;
   } finally {
@@ -100,10 +109,11 @@ export function clearRelease(target: string): void {
   rmSync(target, { recursive: true, force: true });
 }
 
-/** The directory will be deleted, so it must contain nothing but a previous release. */
+/** The directory will be deleted, so it must contain nothing but a previous release, and the file that macOS's Finder adds. */
 function checkTarget(target: string): void {
   const others = (existsSync(target) ? readdirSync(target) : []).filter(
-    (name) => !['single', 'image', basename(unpackedFolder)].includes(name) && !name.endsWith('.tgz'),
+    (name) =>
+      !['single', 'image', '.DS_Store', basename(unpackedFolder)].includes(name) && !name.endsWith('.tgz'),
   );
   if (others.length > 0)
     throw new RangeError(
