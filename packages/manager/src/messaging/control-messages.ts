@@ -317,6 +317,17 @@ export const controlMessages = {
   },
   /** Only a node that supports bound client sessions knows this message. */
   boundSessionSupport: { id: extended(18), from: nodes, request: empty, response: empty },
+  /** For `cluster trace`: a chunk of a redacted trace file. Without a `file`, the node captures its trace and lists its files. */
+  trace: {
+    id: extended(19),
+    from: nodes,
+    request: json('trace request', z.object({ file: z.string().max(128).nullable(), offset: index })),
+    response: result(
+      withPayload(
+        json('trace response', z.object({ files: z.array(z.string().max(128)).readonly() }), 16 * kibi),
+      ),
+    ),
+  },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */
