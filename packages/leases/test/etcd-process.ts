@@ -33,12 +33,13 @@ async function freePorts(count: number): Promise<readonly number[]> {
   return ports;
 }
 
-export async function startEtcd(count: number): Promise<EtcdCluster> {
+/** @param tlsFlags if given, clients connect with HTTPS. */
+export async function startEtcd(count: number, tlsFlags?: readonly string[]): Promise<EtcdCluster> {
   const folder = await mkdtemp(join(tmpdir(), 'manager-etcd-'));
   const ports = await freePorts(2 * count);
   const nodes = Array.from({ length: count }, (_, i) => ({
     name: `e${i}`,
-    client: `http://127.0.0.1:${ports[2 * i]}`,
+    client: `${tlsFlags ? 'https' : 'http'}://127.0.0.1:${ports[2 * i]}`,
     peer: `http://127.0.0.1:${ports[2 * i + 1]}`,
   }));
   const cluster = nodes.map(({ name, peer }) => `${name}=${peer}`).join();
@@ -53,6 +54,7 @@ export async function startEtcd(count: number): Promise<EtcdCluster> {
         ['--initial-cluster', cluster],
         ['--heartbeat-interval', '50', '--election-timeout', '500'],
         ['--logger', 'zap', '--log-level', 'panic'],
+        tlsFlags ?? [],
       ].flat();
       running = spawn('etcd', args, { stdio: 'ignore' });
     };

@@ -146,6 +146,22 @@ test.each(['etcdserver: mvcc: database space exceeded', 'etcdserver: too many re
   },
 );
 
+test.each([
+  [403, 'RBAC: access\r\n denied\u001B\n', 'RBAC: access denied', 'safe'],
+  [401, { error: 'missing API key' }, '{"error":"missing API key"}', 'safe'],
+  [502, 'x'.repeat(5000), 'x'.repeat(300), 'unsafe'],
+  [504, '', 'an empty body', 'unsafe'],
+  [200, { token: 'secret' }, 'JSON in an unexpected format', 'unsafe'],
+])(
+  'the response of a proxy with status %i is quoted on one bounded line',
+  async (status, body, quote, retry) => {
+    await expect(commit(storeWith(() => ({ status, body })))).rejects.toMatchObject({
+      message: `etcd returned HTTP ${status}: ${quote}.`,
+      retry,
+    });
+  },
+);
+
 test('a store restored from a backup is rejected, although etcd has a higher revision than before', async () => {
   let [revision, commits] = [100, 20];
   const guard = new RestoreGuard(

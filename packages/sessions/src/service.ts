@@ -244,7 +244,7 @@ export class SessionService implements Sessions {
     await deadline.sleep(pauseMs);
     if (this.#options.engine.isStopped)
       throw sessionsError('MANAGER_STOPPED', 'This node stopped while the call was in flight.');
-    deadline.check(code);
+    deadline.check(code, this.#options.controlStore.latestFailure ?? undefined);
   }
 
   async #ask(

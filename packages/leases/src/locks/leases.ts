@@ -12,6 +12,7 @@ import {
   waitRules,
 } from '@cluster/core';
 import { leasesError, lockLost, nodeStopped } from '../errors.ts';
+import { storeTimedOut } from '../store/control-store.ts';
 import { nodeOfLease } from '../store/keys.ts';
 import { Claims, type ClaimsOptions, releaseClaim } from './claims.ts';
 import type { Jobs, OnceKey, OnceOptions, OnceResult, OnceRun } from './jobs.ts';
@@ -264,7 +265,11 @@ export class Leases implements Locks<FencingToken> {
         timeoutMs === undefined || timeoutMs === Infinity
           ? null
           : this.#options.clock.setTimer(Math.max(0, timeoutMs), () =>
-              cancel(isQueued ? waitTimedOut(name, timeoutMs) : storeTimedOut(name, timeoutMs)),
+              cancel(
+                isQueued
+                  ? waitTimedOut(name, timeoutMs)
+                  : storeTimedOut(this.#options.controlStore, `request lock ${name}`, timeoutMs),
+              ),
             );
       const stopWaiting = onAbort(signal, () => cancel(aborted(signal as AbortSignal)));
       claim.begin();
@@ -306,15 +311,6 @@ export class Leases implements Locks<FencingToken> {
 
 const waitTimedOut = (name: string, timeoutMs: number): ClusterError =>
   leasesError('MANAGER_LEASE_TIMEOUT', `Timed out after ${timeoutMs} ms waiting for lock ${name}.`);
-
-const storeTimedOut = (name: string, timeoutMs: number): ClusterError =>
-  leasesError(
-    'MANAGER_LEASE_TIMEOUT',
-    `Could not request lock ${name}: the control store did not respond within ${timeoutMs} ms.`,
-    {
-      advice: 'Check that a majority of the voters, or etcd, is up. No state changed.',
-    },
-  );
 
 function holderIn({ places }: Line): (LeaseHolder & FencingToken) | null {
   const [first] = places.values();

@@ -1,7 +1,11 @@
 /** This node's callers of `once()`. Executes the actions of their machines against the control store. */
 import { ClusterError, type Done, Stepper, type WallClock } from '@cluster/core';
-import { leasesError } from '../errors.ts';
-import type { CommitResult, ControlStore, Snapshot } from '../store/control-store.ts';
+import {
+  type CommitResult,
+  type ControlStore,
+  type Snapshot,
+  storeTimedOut,
+} from '../store/control-store.ts';
 import { onceRecord } from '../store/keys.ts';
 import { CallMachines } from './call-machines.ts';
 import type { ClaimsOptions } from './claims.ts';
@@ -71,7 +75,8 @@ export class OnceKeys {
       machine.send('CANCELLED');
     };
     const waitMs = Math.max(0, Math.min(timeoutMs, limitMs));
-    const expire = (): void => cancel(timedOut(name, waitMs));
+    const expire = (): void =>
+      cancel(undecided(storeTimedOut(controlStore, `claim a key of job ${name}`, waitMs)));
     const timer = clock.setTimer(waitMs, expire);
     const finish: Done<boolean> = (outcome) => {
       isOver = true;
@@ -121,14 +126,6 @@ export class OnceKeys {
 
 const advice =
   'The job did not run here, but the key may be used up, so that it runs nowhere. A retry cannot run it twice.';
-
-const timedOut = (name: string, timeoutMs: number): ClusterError =>
-  undecided(
-    leasesError(
-      'MANAGER_LEASE_TIMEOUT',
-      `Could not claim a key of job ${name}: the control store did not respond within ${timeoutMs} ms.`,
-    ),
-  );
 
 const undecided = ({ code, fault, message, cause }: ClusterError): ClusterError =>
   new ClusterError({ code, fault, message, advice, cause, stateChanged: true, retry: 'safe' });

@@ -190,12 +190,19 @@ function parse(text: string): unknown {
   }
 }
 
-const failure = (cause: unknown, retry: 'safe' | 'unsafe'): ClusterError =>
-  new ClusterError({
+function failure(cause: unknown, retry: 'safe' | 'unsafe'): ClusterError {
+  const text = describeError(cause);
+  // OpenSSL wraps its reason in a thread ID, a function name and a source location.
+  const reason = /SSL routines:[^:]*:([^:]+)/.exec(text)?.[1];
+  return new ClusterError({
     code: 'ETCD_UNREACHABLE',
     fault: 'environment',
-    message: `${describeError(cause)}.`,
-    advice: 'Check `coordination.etcd.endpoints`, and that a majority of the etcd members is up.',
+    message: `${reason === undefined ? text : `the TLS connection failed: ${reason}`}.`,
+    advice:
+      reason !== undefined || text.includes('certificate')
+        ? 'Check `coordination.etcd.tls` and the scheme of the endpoints against the TLS flags of etcd.'
+        : 'Check `coordination.etcd.endpoints`, and that a majority of the etcd members is up.',
     retry,
     cause,
   });
+}

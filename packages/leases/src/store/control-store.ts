@@ -6,7 +6,7 @@
  * it. Each commit gets a revision, which increases and is never reused, so a write that is conditional on a revision
  * is a compare-and-swap.
  */
-import type { Done } from '@cluster/core';
+import type { ClusterError, Done } from '@cluster/core';
 import { leasesError } from '../errors.ts';
 
 /** A record as it is stored. */
@@ -98,6 +98,21 @@ export interface ControlStore {
   /** A hint at the leader of the store's Raft group. Null if unknown, or if it is not a cluster node, as with etcd. */
   leader(): string | null;
   stop(done: Done<void>): void;
+  /** The error of the latest request, if it failed. Calls that time out while they retry report it. */
+  readonly latestFailure?: ClusterError | null | undefined;
+}
+
+/** The error of a call that retried its requests until it timed out. */
+export function storeTimedOut(
+  { latestFailure: cause }: ControlStore,
+  action: string,
+  timeoutMs: number,
+): ClusterError {
+  const message = cause
+    ? `Could not ${action} within ${timeoutMs} ms: ${cause.message}`
+    : `Could not ${action}: the control store did not respond within ${timeoutMs} ms.`;
+  const advice = `${cause?.advice ?? 'Check that a majority of the voters, or etcd, is up.'} No state changed.`;
+  return leasesError('MANAGER_LEASE_TIMEOUT', message, { advice, ...(cause && { cause }) });
 }
 
 /**

@@ -29,6 +29,7 @@ import {
   type Snapshot,
   unwatchedPrefix,
 } from './control-store.ts';
+import { connectionError, grpc, grpcCodeOf, responseError } from './etcd-errors.ts';
 
 /** A server's response. An error instead means that no response arrived; with `retry: 'safe'` the request has not reached the server. */
 export interface EtcdAnswer {
@@ -56,7 +57,7 @@ export interface EtcdStoreOptions {
   readonly clock: Clock;
   readonly timings: Pick<LeaseTimings, 'callMs'>;
   readonly clusterName: string;
-  /** Needed if etcd checks roles, because the gateway ignores the name in a certificate. */
+  /** Needed if etcd checks roles, because its gateway does not authenticate users by certificate. */
   readonly login?: { readonly user: string; readonly password: string } | undefined;
   /** Called when etcd begins to fail or to refuse this node, at most once a minute. */
   readonly onProblem?: (error: ClusterError) => void;
@@ -99,17 +100,6 @@ const watchSchema = z.object({
   }),
 });
 const tokenSchema = z.object({ token: z.string().min(1) });
-const failureSchema = z.object({ code: z.number().default(0), message: z.string().default('') });
-
-// Status codes of gRPC, which the gateway passes on.
-const outOfResources = 8;
-const permissionDenied = 7;
-const unauthenticated = 16;
-const invalidArgument = 3;
-const failedPrecondition = 9;
-
-const whenOutOfResources =
-  'If etcd is out of space, compact and defragment it, then run `etcdctl alarm disarm`. If it is rate-limiting requests, retry later.';
 
 /**
  * Each commit also writes this key. etcd counts the writes of a key, and a backup keeps that count, while its revision may be raised
@@ -129,8 +119,7 @@ export class EtcdStore implements ControlStore {
   readonly #watches = new Set<Cancellable>();
   /** Null: this node has to log in first. Empty: etcd wants no token, because its authentication is off. */
   #token: string | null = null;
-  /** Why the last call has failed; null: it has not. */
-  #problem: string | null = null;
+  #latestFailure: ClusterError | null = null;
   #notifiedMs = -Infinity;
 
   constructor(options: EtcdStoreOptions) {
@@ -139,7 +128,11 @@ export class EtcdStore implements ControlStore {
   }
 
   get problem(): string | null {
-    return this.#problem;
+    return this.#latestFailure?.message ?? null;
+  }
+
+  get latestFailure(): ClusterError | null {
+    return this.#latestFailure;
   }
 
   read(spans: readonly string[], done: Done<Snapshot>): void {
@@ -300,10 +293,12 @@ export class EtcdStore implements ControlStore {
       return;
     }
     http.post(path, body, this.#headers, timings.callMs, (outcome) => {
-      if (!outcome.ok) return this.#end({ ok: false, error: unavailable(outcome.error) }, done);
+      if (!outcome.ok) return this.#end({ ok: false, error: connectionError(outcome.error) }, done);
       const answer = outcome.value;
       // etcd answers "invalid argument" to a token that is older than the last change of users or roles.
-      const isRefused = answer.status !== 200 && [unauthenticated, invalidArgument].includes(codeOf(answer));
+      const isRefused =
+        answer.status !== 200 &&
+        [grpc.unauthenticated, grpc.invalidArgument].includes(grpcCodeOf(answer.body));
       if (isRefused && login !== undefined && mayLogIn) {
         this.#token = null;
         return this.#call(path, body, schema, done);
@@ -315,8 +310,8 @@ export class EtcdStore implements ControlStore {
   /** Ends a call, and reports a persistent problem once. */
   #end<T>(outcome: Outcome<T>, done: Done<T>): void {
     const nowMs = this.#options.clock.nowMs();
-    const isNews = this.#problem === null && nowMs - this.#notifiedMs >= notifyIntervalMs;
-    this.#problem = outcome.ok ? null : outcome.error.message;
+    const isNews = this.#latestFailure === null && nowMs - this.#notifiedMs >= notifyIntervalMs;
+    this.#latestFailure = outcome.ok ? null : outcome.error;
     if (!outcome.ok && isNews) {
       this.#notifiedMs = nowMs;
       this.#options.onProblem?.(outcome.error);
@@ -329,13 +324,13 @@ export class EtcdStore implements ControlStore {
     if (login === undefined) return done({ ok: true, value: undefined });
     const body = { name: login.user, password: login.password };
     http.post('/v3/auth/authenticate', body, {}, timings.callMs, (outcome) => {
-      if (!outcome.ok) return this.#end({ ok: false, error: unavailable(outcome.error, 'safe') }, done);
+      if (!outcome.ok) return this.#end({ ok: false, error: connectionError(outcome.error, 'safe') }, done);
       // Its authentication is off. An operator may switch it on again at any time.
-      const isOff = codeOf(outcome.value) === failedPrecondition;
+      const isOff = grpcCodeOf(outcome.value.body) === grpc.failedPrecondition;
       const answer = isOff ? { ok: true as const, value: { token: '' } } : read(outcome.value, tokenSchema);
       if (!answer.ok) {
         const message = `etcd authentication failed for user ${login.user}: ${answer.error.message}`;
-        const advice = 'Check `user` and `password` of `coordination.etcd`.';
+        const { advice } = answer.error;
         const error = leasesError('MANAGER_RECORDS_UNAVAILABLE', message, { retry: 'safe', advice });
         return this.#end({ ok: false, error }, done);
       }
@@ -349,24 +344,9 @@ export class EtcdStore implements ControlStore {
 const commitsIn = ({ responses }: z.output<typeof txnSchema>): number =>
   responses.at(-1)?.response_range?.kvs[0]?.version ?? 0;
 
-const codeOf = ({ body }: EtcdAnswer): number => failureSchema.safeParse(body).data?.code ?? 0;
-
 function read<S extends z.ZodType>({ status, body }: EtcdAnswer, schema: S): Outcome<z.output<S>> {
   const checked = status === 200 ? schema.safeParse(body) : null;
-  if (checked?.success === true) return { ok: true, value: checked.data };
-  const { code, message } = failureSchema.safeParse(body).data ?? { code: 0, message: 'no JSON' };
-  const problem = `etcd returned HTTP ${status}: ${message.replace(/\.$/, '')}.`;
-  // etcd rejects these before it does anything. The caller may keep retrying, because an operator can correct the cause meanwhile.
-  const isRefused = [outOfResources, permissionDenied, unauthenticated, invalidArgument].includes(code);
-  const details = {
-    retry: isRefused ? 'safe' : 'unsafe',
-    ...(code === outOfResources && { advice: whenOutOfResources }),
-  } as const;
-  return { ok: false, error: leasesError('MANAGER_RECORDS_UNAVAILABLE', problem, details) };
+  return checked?.success === true
+    ? { ok: true, value: checked.data }
+    : { ok: false, error: responseError(status, body) };
 }
-
-const unavailable = (cause: ClusterError, retry = cause.retry): ClusterError =>
-  leasesError('MANAGER_RECORDS_UNAVAILABLE', `etcd is unreachable: ${cause.message}`, {
-    cause,
-    retry: retry === 'useless' ? 'unsafe' : retry,
-  });

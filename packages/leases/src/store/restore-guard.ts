@@ -102,6 +102,10 @@ export class RestoreGuard implements ControlStore {
     return watch;
   }
 
+  get latestFailure(): ClusterError | null | undefined {
+    return this.#store.latestFailure;
+  }
+
   leader(): string | null {
     return this.#store.leader();
   }
