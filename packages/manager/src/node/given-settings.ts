@@ -49,7 +49,7 @@ function withText(input: Settings): Settings {
 function withAdvertise(input: Settings, problems: ConfigProblems): Settings {
   if (input['advertise'] !== undefined) return input;
   try {
-    const advertise = inferAdvertise(input['bind']);
+    const advertise = inferAdvertise(input['bind'], input['join']);
     return advertise === undefined ? input : { ...input, advertise };
   } catch (error) {
     problems.add(error);

@@ -1,4 +1,5 @@
 /** Shorthand addresses that other servers accept too: `:7946`, a bare host, an IPv6 address without brackets. */
+import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { isWildcard, splitAddress } from '../config.ts';
 import { managerError } from '../errors.ts';
@@ -18,9 +19,9 @@ export interface AddressSettings {
 }
 
 /**
- * Completes the addresses. A node that binds all interfaces advertises the only address of this machine.
+ * Completes the addresses. A node that binds all interfaces advertises the one that {@link inferAdvertise} selects.
  * @param ownAddresses the addresses at which peers may reach this machine.
- * @throws ClusterError `MANAGER_CONFIG_INVALID` when it has several.
+ * @throws ClusterError `MANAGER_CONFIG_INVALID` if that address is ambiguous.
  */
 export function completeAddresses<Settings extends AddressSettings>(
   settings: Settings,
@@ -32,7 +33,7 @@ export function completeAddresses<Settings extends AddressSettings>(
     ...settings,
     ...present({
       bind,
-      advertise: withPort(advertise, gossipPort) ?? inferAdvertise(bind, ownAddresses),
+      advertise: withPort(advertise, gossipPort) ?? inferAdvertise(bind, join, ownAddresses),
       join: Array.isArray(join) ? join.map(seed) : join,
       // It is not exposed to more of the network than gossip is.
       transport: inside(
@@ -83,31 +84,42 @@ const parts = (address: unknown): { readonly host?: string; readonly port?: numb
 const hostOf = (address: unknown): string => parts(address).host ?? '127.0.0.1';
 
 /**
- * The address that a node with a wildcard `bind` advertises; undefined for any other.
- * @throws ClusterError `MANAGER_CONFIG_INVALID` if this machine has several.
+ * The address that a node with a wildcard `bind` advertises: the only one of this machine, or else the only one that is in `join`.
+ * Undefined for any other `bind`.
+ * @throws ClusterError `MANAGER_CONFIG_INVALID` if that is ambiguous.
  */
 export function inferAdvertise(
   bind: unknown,
+  join: unknown,
   ownAddresses: () => readonly string[] = addressesOfThisMachine,
 ): string | undefined {
   const { host = '', port = 0 } = parts(bind);
   if (!isWildcard(host) || port === 0) return undefined;
-  const addresses = ownAddresses();
-  const [only, ...others] = addresses;
-  if (only === undefined) return undefined;
-  if (others.length === 0) return `${only.includes(':') ? `[${only}]` : only}:${port}`;
+  // One address can be on several interfaces.
+  const all = [...new Set(ownAddresses())];
+  const preferred = all.some(isIPv4) ? all.filter(isIPv4) : all;
+  if (preferred.length === 0) return undefined;
+  const seeds = new Set((Array.isArray(join) ? join : []).map(hostOfSeed));
+  const bound = isIPv4(host) ? preferred : all;
+  const [only, ...others] =
+    preferred.length === 1 ? preferred : bound.filter((address) => seeds.has(address));
+  if (only !== undefined && others.length === 0) return `${isIPv6(only) ? `[${only}]` : only}:${port}`;
   throw managerError(
     'MANAGER_CONFIG_INVALID',
-    `This host has several addresses (${addresses.join(', ')}): set \`advertise\` to the one that other nodes should connect to.`,
+    `This host has several addresses (${preferred.join(', ')}): set \`advertise\` to the one that other nodes should connect to, or list exactly one of them in \`join\`.`,
   );
 }
 
-/** IPv6 addresses only if there are no others. */
+/** An IPv6 address is returned in its canonical form, as the interfaces report it. */
+function hostOfSeed(entry: unknown): string {
+  const address = hostOf(String(seed(entry)).replace(/^dns:/, ''));
+  return isIPv6(address) ? new SocketAddress({ address, family: 'ipv6' }).address : address;
+}
+
 function addressesOfThisMachine(): readonly string[] {
-  const all = Object.values(networkInterfaces())
-    .flatMap((addresses) => addresses ?? [])
-    // A link-local address is useless to nodes on another link.
-    .filter(({ internal, address }) => !internal && !address.startsWith('fe80:'));
-  const old = all.filter(({ family }) => family === 'IPv4');
-  return (old.length > 0 ? old : all).map(({ address }) => address);
+  const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  // A link-local address is useless to nodes on another link.
+  return all
+    .filter(({ internal, address }) => !internal && !address.startsWith('fe80:'))
+    .map(({ address }) => address);
 }

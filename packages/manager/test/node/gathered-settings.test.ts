@@ -7,6 +7,8 @@ import { managerConfigSchema, parseManagerConfig } from '../../src/config.ts';
 import { givenSettings, settings, variableOf } from '../../src/node/gathered-settings.ts';
 import { completeAddresses } from '../../src/node/short-addresses.ts';
 
+const withDockerBridge = () => ['172.17.0.1', '10.0.0.5', '2001:db8::1'];
+
 const folder = mkdtempSync(join(tmpdir(), 'settings-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 const file = (name: string, text: string): string => {
@@ -185,6 +187,23 @@ describe('an address', () => {
       advertise: '[2001:db8::1]:7946',
     });
   });
+
+  it.each([
+    [':7946', ['10.0.0.4:7946', '10.0.0.5:7946'], '10.0.0.5:7946'],
+    [':7000', ['db.example', '10.0.0.5', 'dns:10.0.0.5:7002'], '10.0.0.5:7000'],
+    ['[::]:7946', ['[2001:DB8:0::1]:7946'], '[2001:db8::1]:7946'],
+  ])('to advertise for %s is the one in %j', (bind, seeds, advertise) => {
+    expect(completeAddresses({ bind, join: seeds }, withDockerBridge)).toMatchObject({ advertise });
+  });
+
+  it.each([[['10.0.0.50']], [['10.0.0.5', '172.17.0.1']], [['2001:db8::1']], [['dns+srv:_gossip._tcp.db']]])(
+    'to advertise is ambiguous with the seeds %j',
+    (seeds) => {
+      expect(() => completeAddresses({ bind: ':7946', join: seeds }, withDockerBridge)).toThrow(
+        'several addresses',
+      );
+    },
+  );
 
   it('for messages binds the gossip interface, and the one for metrics binds all interfaces if so configured', () => {
     const transport = { bind: ':7947', advertise: 'a.example:99' };
