@@ -99,6 +99,10 @@ describe.skipIf(whyNoNamespaces() !== null && process.env['CI'] === undefined)(
           network.remove();
           project.remove();
         });
+        const runOn = (id: string, ...args: string[]) => {
+          const [command = '', ...prefix] = network.prefix(id);
+          return run(command, [...prefix, ...args], join(project.directory, id));
+        };
         await project.run('node_modules/.bin/cluster', ...certsArguments.trim().split(' '));
         for (const id of ids) {
           mkdirSync(join(project.directory, id));
@@ -106,6 +110,8 @@ describe.skipIf(whyNoNamespaces() !== null && process.env['CI'] === undefined)(
             cpSync(join(project.directory, 'secrets', file), join(project.directory, id, 'secrets', file));
           writeFileSync(join(project.directory, id, 'node.mjs'), program + load);
           await closeOtherPorts(network, id);
+          // Every Docker host has this address too.
+          await runOn(id, 'ip', 'address', 'add', '172.17.0.1/16', 'dev', 'eth0');
         }
         // The namespace of the nemesis's client gets a second address, which makes the advertised one ambiguous.
         const [enter = '', ...inClient] = network.prefix('client');
@@ -143,6 +149,11 @@ describe.skipIf(whyNoNamespaces() !== null && process.env['CI'] === undefined)(
 
         for (const id of ids) start(id);
         await expectWorking();
+        await vi.waitFor(async () => {
+          expect(await runOn('n2', '../node_modules/.bin/cluster', 'status')).toContain(
+            'writes survive the loss of any one voter',
+          );
+        }, patience);
         for (const id of ids) {
           const child = processes.get(id) as ChildProcess;
           child.kill('SIGTERM');
