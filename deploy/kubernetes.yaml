@@ -35,6 +35,9 @@ kind: Service
 metadata:
   name: db-sql
   namespace: shop
+  annotations:
+    # Traefik ignores `appProtocol` for an Ingress. It must also trust the CA: see docs/guides/deploy.md.
+    traefik.ingress.kubernetes.io/service.serversscheme: https
 spec:
   # Unlike `db`, it has only the pods that are ready.
   selector: { app: db }
