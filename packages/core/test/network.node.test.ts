@@ -1,3 +1,4 @@
+import { networkInterfaces } from 'node:os';
 import { afterEach, describe, expect, it } from 'vitest';
 import {
   type Address,
@@ -10,6 +11,12 @@ import {
   toPromise,
 } from '@cluster/core';
 import { resolveAddress, tcpStreams, udpDatagrams } from '@cluster/core/node';
+
+/** Many containers have no IPv6. */
+const hasIpv6 = Object.values(networkInterfaces())
+  .flat()
+  .some((one) => one?.address === '::1');
+const loopbacks = hasIpv6 ? ['127.0.0.1', '::1'] : ['127.0.0.1'];
 
 const closing: (() => void)[] = [];
 afterEach(() => {
@@ -56,21 +63,24 @@ async function udp(host: string, port = 0) {
 }
 
 describe('UDP datagrams', () => {
-  it.each(['127.0.0.1', '::1'])('are delivered over %s with their sender’s address', async (host) => {
+  it.each(loopbacks)('are delivered over %s with their sender’s address', async (host) => {
     const [a, b] = [await udp(host), await udp(host)];
     a.socket.send(text('ping'), b.socket.local);
     expect(await b.messages.take()).toEqual({ text: 'ping', from: a.socket.local });
     expect(a.socket.local.host).toBe(host);
   });
 
-  it('from IPv4 peers reach a socket bound to ::, and use the plain IPv4 address in both directions', async () => {
-    const [four, both] = [await udp('127.0.0.1'), await udp('::')];
-    four.socket.send(text('ping'), { host: '127.0.0.1', port: both.socket.local.port });
-    const { from } = await both.messages.take();
-    expect(from).toEqual(four.socket.local);
-    both.socket.send(text('pong'), from);
-    expect((await four.messages.take()).text).toBe('pong');
-  });
+  it.runIf(hasIpv6)(
+    'from IPv4 peers reach a socket bound to ::, and use the plain IPv4 address in both directions',
+    async () => {
+      const [four, both] = [await udp('127.0.0.1'), await udp('::')];
+      four.socket.send(text('ping'), { host: '127.0.0.1', port: both.socket.local.port });
+      const { from } = await both.messages.take();
+      expect(from).toEqual(four.socket.local);
+      both.socket.send(text('pong'), from);
+      expect((await four.messages.take()).text).toBe('pong');
+    },
+  );
 
   it('that cannot be sent are reported, and the socket stays usable', async () => {
     const [a, b] = [await udp('127.0.0.1'), await udp('127.0.0.1')];
@@ -144,7 +154,7 @@ async function dial(remote: Address, timeoutMs = 5000) {
 }
 
 describe('TCP streams', () => {
-  it.each(['127.0.0.1', '::1'])('carry bytes both ways over %s, also after a half-close', async (host) => {
+  it.each(loopbacks)('carry bytes both ways over %s, also after a half-close', async (host) => {
     const { listener, accepted } = await listen(host);
     const client = await dial(listener.local);
     const server = await accepted.take();
@@ -160,6 +170,23 @@ describe('TCP streams', () => {
     expect(await server.events.take()).toBe('close orderly');
     expect(server.stream.remote.host).toBe(host);
     expect(client.stream.remote).toEqual(listener.local);
+  });
+
+  it('keep earlier reads intact when a handler transfers its bytes', async () => {
+    const { listener, accepted } = await listen('127.0.0.1');
+    const client = await dial(listener.local);
+    const server = await accepted.take();
+    const reads = new Mailbox<Uint8Array>();
+    server.stream.handlers = { ...listenTo(server.events), onData: (bytes) => reads.put(bytes) };
+    const receive = (sent: string): Promise<Uint8Array> => (client.stream.write(text(sent)), reads.take());
+    const first = await receive('first');
+    const second = await receive('second');
+    try {
+      structuredClone(second, { transfer: [second.buffer as ArrayBuffer] });
+    } catch {
+      // From Node 21 on, shared memory is refused instead of copied.
+    }
+    expect([first, await receive('third')].map(untext)).toEqual(['first', 'third']);
   });
 
   it('apply backpressure when the peer does not read, and signal drain', async () => {

@@ -243,7 +243,8 @@ export class Calls {
       (isRead ? metrics.readMs : metrics.proposalMs).observe(tookMs);
       const { index, term } = answer;
       // A session keeps the result for retries and snapshots. The caller may modify or transfer its own copy.
-      const result = waiting.kind === 'sessionCommand' ? copyOf(answer.result) : answer.result;
+      const isShared = waiting.kind === 'sessionCommand' || answer.result.length === 0;
+      const result = isShared ? copyOf(answer.result) : answer.result;
       return waiting.done({ ok: true, value: { index, term, result } });
     }
     (isRead ? metrics.readsFailed : metrics.proposalsFailed).add();

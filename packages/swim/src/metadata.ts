@@ -42,7 +42,7 @@ export class Metadata {
 
   /** The value of a key in the map of a member (default: this one), as known here. */
   get(key: string, member: string = this.#self): Uint8Array | undefined {
-    return this.#layer?.map(member).entries.get(key)?.value ?? undefined;
+    return this.#layer?.map(member).entries.get(key)?.value?.slice();
   }
 
   /** Like `get`, decoded as UTF-8. */
@@ -55,7 +55,7 @@ export class Metadata {
   entries(member: string = this.#self): ReadonlyMap<string, Uint8Array> {
     const entries = new Map<string, Uint8Array>();
     for (const [key, { value }] of this.#layer?.map(member).entries ?? [])
-      if (value !== null) entries.set(key, value);
+      if (value !== null) entries.set(key, value.slice());
     return entries;
   }
 

@@ -2,7 +2,7 @@
 import { createSocket } from 'node:dgram';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
+import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClusterError, formatAddress, ListRecorder, MetricsRegistry, replay, Tracer } from '@cluster/core';
 import { parseSwimConfig, type Swim, type SwimConfigInput } from '@cluster/swim';
@@ -233,7 +233,30 @@ describe('starting', () => {
     expect(error.code).toMatch(/^DISK_/);
   });
 
-  it('on IPv6, joined by a seed in brackets and by a name, works', async () => {
+  it('keeps its events and metadata when the application transfers their bytes', async () => {
+    const take = (bytes: Uint8Array = new Uint8Array(0)): string =>
+      new TextDecoder().decode(structuredClone(bytes, { transfer: [bytes.buffer as ArrayBuffer] }));
+    const [ann, bob] = [await start({ name: 'ann' }), await start({ name: 'bob' })];
+    await bob.join([at(ann)]);
+    const heard: string[] = [];
+    for (const swim of [ann, bob])
+      swim.onEvent((event) => event.type === 'UserEvent' && heard.push(take(event.payload)));
+    for (const payload of ['', '', 'v2']) ann.sendEvent('deploy', payload);
+    await expect.poll(() => heard.toSorted()).toEqual(['', '', '', '', 'v2', 'v2']);
+    ann.metadata.set('zone', 'east');
+    expect([take(ann.metadata.get('zone')), take(ann.metadata.entries().get('zone'))]).toEqual([
+      'east',
+      'east',
+    ]);
+    await expect.poll(() => bob.metadata.getText('zone', 'ann')).toBe('east');
+  });
+
+  /** Many containers have no IPv6. */
+  const hasIpv6 = Object.values(networkInterfaces())
+    .flat()
+    .some((one) => one?.address === '::1');
+
+  it.runIf(hasIpv6)('on IPv6, joined by a seed in brackets and by a name, works', async () => {
     const seed = await start({ name: 'six', bind: { host: '::1', port: 0 } });
     const other = await start({ name: 'other', bind: { host: '::1', port: 0 } });
     expect(await other.join([`[::1]:${seed.self.address.port}`])).toBe(1);

@@ -374,7 +374,9 @@ export class ReadBuffer {
    */
   retain(payload: Uint8Array, isLent: boolean): Uint8Array {
     const bytes = this.#bytes;
-    if (payload.buffer !== bytes.buffer || payload.length === 0) return payload;
+    if (payload.buffer !== bytes.buffer) return payload;
+    // Even an empty view would let its holder transfer the read buffer.
+    if (payload.length === 0) return new Uint8Array(0);
     const at = payload.byteOffset - bytes.byteOffset;
     if (this.#copy === none) {
       this.#copiedFrom = at;

@@ -88,6 +88,8 @@ describe('two nodes over TLS', () => {
       };
       b.handle(64, transferred, { lent });
       for (let i = 0; i < calls; i++) await a.request('b', 64, bytes('first'));
+      for (const sent of ['', 'alone', ''])
+        expect(text(transferred(await a.request('b', 64, bytes(sent))))).toBe(sent);
       const texts = Array.from({ length: 300 }, (_, i) => `${i} `.repeat(i < 280 ? 1 + (i % 200) : 700));
       const answers = texts.map(async (sent) => text(transferred(await a.request('b', 64, bytes(sent)))));
       expect(await Promise.all(answers)).toEqual(texts);

@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { formatAddress, networkError } from '../port-errors.ts';
 import type { Address, DatagramHandlers, DatagramPort, DatagramSocket, Done } from '../ports.ts';
 import { addressProblem, mappedPrefix, plainHost } from './ip-address.ts';
+import { receivedBytes } from './mark-shared.ts';
 import { fromNetworkFailure } from './system-error.ts';
 
 /**
@@ -28,7 +29,7 @@ function bindUdp(local: Address, handlers: DatagramHandlers, done: Done<Datagram
   };
   socket.once('error', refuse);
   socket.on('message', (message, { address, port }) => {
-    handlers.onMessage(new Uint8Array(message.buffer, message.byteOffset, message.length), {
+    handlers.onMessage(receivedBytes(message), {
       host: plainHost(address),
       port,
     });

@@ -3,6 +3,7 @@ import { assert, type ClusterError } from '../errors.ts';
 import { formatAddress, networkError } from '../port-errors.ts';
 import type { Address, Done, Duplex, DuplexHandlers, DuplexListener, DuplexPort } from '../ports.ts';
 import { addressProblem, plainHost } from './ip-address.ts';
+import { receivedBytes } from './mark-shared.ts';
 import { fromNetworkFailure } from './system-error.ts';
 
 /** TCP over IPv4 and IPv6. Half-close is supported, and Nagle's algorithm is off. Callers resolve host names themselves. */
@@ -102,9 +103,7 @@ class TcpStream implements Duplex {
   /** Begins to pass events to the handlers. */
   open(): void {
     this.#socket
-      .on('data', (data: Buffer) =>
-        this.handlers.onData(new Uint8Array(data.buffer, data.byteOffset, data.length)),
-      )
+      .on('data', (data: Buffer) => this.handlers.onData(receivedBytes(data)))
       .on('end', () => this.handlers.onEnd())
       .on('drain', () => this.handlers.onDrain?.())
       .on('close', () => this.handlers.onClose(this.#error));

@@ -114,7 +114,7 @@ export class MetadataLayer {
       }
       case 'changed':
         for (const { key, value } of effect.changes)
-          this.#listeners.notify({ member: effect.owner, key, value: value ?? undefined });
+          this.#listeners.notify({ member: effect.owner, key, value: value?.slice() });
         return;
       case 'countRefused':
         if (effect.reason === 'too_large')

@@ -275,7 +275,9 @@ export class SerfLayer {
         const own = this.#untransmitted.get(effect.payload);
         if (own !== undefined) this.#untransmitted.set(own.payload, { ...own, lTime: effect.lTime });
         const atMs = this.#context.ports.clock.nowMs();
-        return this.#host.onUserEvent({ ...effect, type: 'UserEvent', member: null, atMs });
+        // The application may modify or transfer its payloads, and the core keeps this one for push/pull.
+        const payload = effect.payload.slice();
+        return this.#host.onUserEvent({ ...effect, payload, type: 'UserEvent', member: null, atMs });
       }
       case 'eventsMissed':
         this.#context.limitedLogger.log('warn', 'missed user events: they exceeded serf.eventBuffer', {
@@ -293,7 +295,9 @@ export class SerfLayer {
         return this.#deliver(effect.message, effect.deadlineMs);
       case 'deliverAnswer': {
         const { query, from, ack, payload } = effect;
-        return this.#open.get(query)?.answer({ type: ack ? 'ack' : 'response', from, payload });
+        return this.#open
+          .get(query)
+          ?.answer({ type: ack ? 'ack' : 'response', from, payload: payload.slice() });
       }
       case 'queryFinished': {
         const sink = this.#open.get(effect.query);
@@ -349,7 +353,8 @@ export class SerfLayer {
     if (message.name.startsWith(internalPrefix)) {
       return this.#internal.answer(message.name.slice(internalPrefix.length), message.payload, respond);
     }
-    const { name, payload, sourceNode: from } = message;
+    const { name, sourceNode: from } = message;
+    const payload = message.payload.slice();
     callUser(logger, 'query handler', this.#handlers.get(name), { name, payload, from, deadlineMs }, respond);
   }
 }

@@ -18,7 +18,7 @@ import {
   type DuplexHandlers,
   type DuplexListener,
 } from '@cluster/core';
-import { listenOptions, systemClock, withoutAsyncContext } from '@cluster/core/node';
+import { listenOptions, markShared, systemClock, withoutAsyncContext } from '@cluster/core/node';
 import { type Attempt, dialPlace, type Stop } from '../staggered-dial.ts';
 import { identityOf, isRefusal } from '../peer/lifecycle/identity.ts';
 import type { Certified } from '../peer/lifecycle/protocol.ts';
@@ -309,6 +309,8 @@ class TlsStream implements SecureStream {
     let failure: ClusterError | null = null;
     const handle = withTimeSlices(socket, (bytes) => this.handlers.onData(bytes));
     socket.on('data', (chunk: Uint8Array) => {
+      // From Node 26.10 on, socket reads share their memory.
+      if (chunk.length < chunk.buffer.byteLength) markShared(chunk.buffer);
       // As a plain array: methods of Buffer differ from it in what they copy.
       handle(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
       // Only a TCP socket can read into a given buffer, and not a stream through a relay.

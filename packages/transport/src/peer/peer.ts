@@ -588,6 +588,7 @@ export class Peer implements ConnectedPeer {
     if (call?.plan.until !== 'answer') return;
     if (type === frameTypes.response) {
       this.#local.metrics.requestDuration.observe(nowMs - call.startedMs);
+      if (call.plan.borrows) this.#local.ports.markShared?.(payload.buffer);
       call.succeed(call.plan.borrows ? payload : retain(payload));
     } else {
       const { code, message } = decodeRemoteError(payload);
