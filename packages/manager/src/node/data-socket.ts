@@ -56,6 +56,8 @@ export async function listenInFolder(
 
 /** Why a connection to the socket of a node has failed, as a sentence. */
 export function whyUnreachable(dataDir: string, cause: unknown): string {
+  if (process.platform === 'win32')
+    return `Cannot reach a node on ${dataDir}: this needs a Unix domain socket, which a node does not open on Windows. Run the node and the command in WSL.`;
   const { code } = cause as NodeJS.ErrnoException;
   if (code === 'EACCES') return `Permission denied for ${dataDir}: run the command as the user of the node.`;
   if (code === 'ECONNRESET' || code === 'EPIPE') return `The node on ${dataDir} closed the connection.`;
