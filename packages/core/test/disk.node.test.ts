@@ -184,16 +184,18 @@ describe('a directory-backed disk', () => {
   });
 
   it('makes new directory entries durable, up to the first existing ancestor', async () => {
-    const synced: string[] = [];
+    const synced: number[] = [];
     const { fsync } = fs;
     vi.spyOn(fs, 'fsync').mockImplementation((descriptor, done) => {
-      synced.push(pathOf(String(descriptor)).replace(realpathSync(folder), ''));
+      synced.push(fs.fstatSync(descriptor).ino);
       fsync(descriptor, done);
     });
     syncBuiltinESMExports();
     for (const path of ['a/b/c', 'a/b/c', 'a/b/d'])
       await ask<void>((done) => fileDisk(join(folder, 'data')).makeDirectory(path, done));
-    expect(synced).toEqual(['/data/a/b', '/data/a', '/data', '', '/data/a/b']);
+    expect(synced).toEqual(
+      ['data/a/b', 'data/a', 'data', '', 'data/a/b'].map((path) => statSync(join(folder, path)).ino),
+    );
   });
 
   it.skipIf(process.platform !== 'linux')(
@@ -226,7 +228,7 @@ describe('a directory-backed disk', () => {
     });
   });
 
-  it('reports a full volume as such', async () => {
+  it.skipIf(!fs.existsSync('/dev/full'))('reports a full volume as such', async () => {
     const file = await open(fileDisk('/dev'), 'full', false);
     await expect(write(file, 0, [1])).rejects.toMatchObject({ code: 'DISK_FULL', fault: 'environment' });
     await ask<void>((done) => file.close(done));

@@ -1,6 +1,6 @@
 import dns from 'node:dns';
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, isIP } from 'node:net';
 import { decodeTrace, toPromise } from '@cluster/core';
 import { rejection, until } from '@cluster/sim/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -87,7 +87,7 @@ describe('TCP probes of host names', () => {
       ) as [(typeof lookups)[0]];
       if (address === null)
         callback(Object.assign(new Error('getaddrinfo EAI_AGAIN'), { code: 'EAI_AGAIN' }));
-      else callback(null, [{ address, family: 4 }]);
+      else callback(null, [{ address, family: isIP(address) }]);
     };
     onTestFinished(() => {
       for (const { name } of lookups.slice()) finish(name, null);
@@ -126,8 +126,8 @@ describe('TCP probes of host names', () => {
     expect(await probeWith(null)).toBe(false);
     expect(await probeWith('127.0.0.1')).toBe(true);
     // The server does not listen at the new address, which takes effect one probe later.
-    expect(await probeWith('127.0.0.2')).toBe(true);
-    expect(await probeWith('127.0.0.2')).toBe(false);
+    expect(await probeWith('::1')).toBe(true);
+    expect(await probeWith('::1')).toBe(false);
   });
 
   it('retry failed names one at a time, in turn', async () => {
