@@ -175,7 +175,8 @@ async function pack(folder: string, target: string): Promise<string> {
   return join(target, packed.filename);
 }
 
-async function checkPackage(root: string, file: string, print: (line: string) => void): Promise<void> {
+/** Checks a tarball with publint and attw. @throws Error with their findings. */
+export async function checkPackage(root: string, file: string, print: (line: string) => void): Promise<void> {
   const tool = (name: string): string => join(root, 'tools/release/node_modules/.bin', name);
   await run(tool('publint'), ['run', '--strict', file], root);
   await run(tool('attw'), [file, '--profile', 'esm-only', '--no-emoji'], root);

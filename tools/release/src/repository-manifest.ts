@@ -73,7 +73,8 @@ async function writeFields(root: string, files: readonly string[], fields: objec
   return changed.length > 0;
 }
 
-const packageNames = (root: string): readonly string[] =>
+/** The directories of the published packages, without stray files such as `.DS_Store`. */
+export const packageNames = (root: string): readonly string[] =>
   readdirSync(join(root, 'packages')).filter((name) =>
     existsSync(join(root, 'packages', name, 'package.json')),
   );

@@ -1,13 +1,14 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { scope } from '../src/manifest.ts';
+import { packageNames } from '../src/repository-manifest.ts';
 import { readManifest } from '../src/whole-package.ts';
 import { root } from './testing.ts';
 
 it("the image's lockfile has what a node needs, in the versions that the workspace tests", () => {
   const needed: Record<string, string> = {};
-  for (const name of readdirSync(join(root, 'packages'))) {
+  for (const name of packageNames(root)) {
     const directory = join(root, 'packages', name);
     if (name === 'lab' || name === 'sim') continue;
     for (const dependency of Object.keys(readManifest(directory).dependencies ?? {})) {

@@ -14,7 +14,12 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { bundle, bundleSingle, zodNamesIn } from '../src/bundle.ts';
-import { installedFields, releasedVersion, writeEntryFiles } from '../src/repository-manifest.ts';
+import {
+  installedFields,
+  packageNames,
+  releasedVersion,
+  writeEntryFiles,
+} from '../src/repository-manifest.ts';
 import { type Manifest, withPeers } from '../src/manifest.ts';
 import { writeRelease } from '../src/release.ts';
 import { readManifest, writeWholePackage } from '../src/whole-package.ts';
@@ -196,7 +201,7 @@ it('individual packages share one zod, with only the parts that they use', async
 
 it('the packages import zod in the one way that keeps its sixty locales out of a bundle', () => {
   const root = join(import.meta.dirname, '../../../packages');
-  const imports = readdirSync(root).flatMap((name) =>
+  const imports = packageNames(dirname(root)).flatMap((name) =>
     readdirSync(join(root, name, 'src'), { recursive: true, encoding: 'utf8' })
       .filter((path) => path.endsWith('.ts'))
       .flatMap((path) => readFileSync(join(root, name, 'src', path), 'utf8').match(/.*'zod'.*/g) ?? []),
@@ -221,7 +226,7 @@ describe('the manifest of the repository', () => {
 
   it('each package has the version at the top of the changelog', () => {
     const root = join(import.meta.dirname, '../../..');
-    const versions = readdirSync(join(root, 'packages')).map(
+    const versions = packageNames(root).map(
       (name) => [name, readManifest(join(root, 'packages', name)).version] as const,
     );
     expect(versions).toEqual(versions.map(([name]) => [name, releasedVersion(root)]));
