@@ -13,12 +13,24 @@ export interface AdminServerPort {
   failLiveness?(error: ClusterError): void;
 }
 
+/** Saves the node's trace in its data directory. No method throws. */
+export interface TraceSaverPort {
+  /** Saves it before the application learns that the node has failed. */
+  failed(): void;
+  /** Saves it in the background. */
+  save(kind: 'failure'): Promise<unknown>;
+  /** Waits for the saves in flight. */
+  flush(): Promise<void>;
+}
+
 /** Everything that a manager needs from outside. */
 export interface Environment extends NodeContext {
   /** All replicated databases, the main one first. Each is the state machine of one Raft group. */
   readonly shards?: readonly Shard[] | undefined;
   /** Absent: no steps are kept for `dumpTrace()` or `inspectUrl`. */
   readonly recording?: Recording | undefined;
+  /** Absent: a failure leaves no trace file. */
+  readonly traceSaver?: TraceSaverPort | undefined;
   /** Absent: the node has no HTTP endpoints. */
   readonly admin?: AdminServerPort | undefined;
   /** Absent: no spans are recorded. */

@@ -9,6 +9,11 @@ export { engineDatabase, type EngineDatabaseOptions, type QueryEngine } from './
 export type { EngineRequest, EngineResult } from './node/engine-codec.ts';
 export { dataFolderAt } from './node/data-folder.ts';
 export { databaseDirectoriesOf, planRecovery, type RecoveryPlan } from './node/recovery-plan.ts';
+/** @internal */
+export { type CollectedTrace, collectTraces } from './node/traces/collect-traces.ts';
+export { saveCrashTrace } from './node/traces/trace-saver.ts';
+/** @internal */
+export { saveTrace } from './node/traces/trace-saver.ts';
 export type { TlsInput } from './node/tls.ts';
 export {
   type GivenSetting,

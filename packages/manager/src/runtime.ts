@@ -151,6 +151,10 @@ export class Runtime {
     );
     this.events = new NodeEvents(environment, this.metrics, this.leadership);
     this.events.hub.listen((event) => logEvent(logger, event));
+    this.events.hub.listen((event) => {
+      if (event.type === 'LogFailed' || (event.type === 'LifecycleChanged' && event.state === 'failed'))
+        environment.traceSaver?.failed();
+    });
     this.health = new HealthReporter({
       context: environment,
       lifecycle: this.lifecycle,
@@ -475,8 +479,9 @@ export class Runtime {
     if (config.dataDir !== undefined)
       for (const log of components.logs.values())
         log.onEvent((change) => {
-          if (change.type === 'Failed' && needsRestart(change.error))
-            context.admin?.failLiveness?.(change.error);
+          if (change.type !== 'Failed') return;
+          void context.traceSaver?.save('failure');
+          if (needsRestart(change.error)) context.admin?.failLiveness?.(change.error);
         });
     const { prefer } = config.leadership ?? {};
     const logs = (): (LogPort | null)[] => [
@@ -543,6 +548,7 @@ export class Runtime {
     // Databases open with their Raft log, so they may be open although the start has failed.
     const releases = shards.map(async ({ database }) => database.released?.());
     failures.push(...(await Promise.all(releases.map(settle))));
+    await this.#environment.traceSaver?.flush();
     // The data directory is unlocked last, so that the next manager cannot open a database that is still closing.
     failures.push(await settle(this.#components?.release()));
     const failure = failures.find((error) => error !== null);

@@ -18,6 +18,7 @@ import { recoverCommand } from './commands/recover.ts';
 import { restartCommand } from './commands/restart.ts';
 import { restoreCommand } from './commands/restore.ts';
 import { sqlCommand } from './commands/sql.ts';
+import { traceCommand } from './commands/trace.ts';
 import { walCommand } from './commands/wal.ts';
 import type { Context, MakeCommand } from './context.ts';
 import { runCommands } from './run-commands.ts';
@@ -36,6 +37,7 @@ export const operatorCommands = (nodeDefaults: { readonly database: boolean }): 
   restartCommand,
   configCommand,
   pathsCommand,
+  traceCommand,
   certsCommand,
   backupCommand,
   restoreCommand,

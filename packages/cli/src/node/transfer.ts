@@ -60,6 +60,22 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
   }
 }
 
+/** @returns the number of bytes. A reader that closes the pipe early has an incomplete file, so that is a failure. */
+export async function writeToStandardOutput(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): Promise<number> {
+  // The callback below reports the error.
+  process.stdout.on('error', () => undefined);
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    await new Promise<void>((resolve, reject) =>
+      process.stdout.write(chunk, (error) => (error ? reject(error) : resolve())),
+    );
+    bytes += chunk.length;
+  }
+  return bytes;
+}
+
 export const logsText = (logs: readonly BackupLog[]): string =>
   logs
     .map(

@@ -5,7 +5,7 @@ import type { AnyLogger } from '../any-logger.ts';
 import { argumentCheck, argumentError } from '../arguments.ts';
 import { guardedLogger } from '../loggers.ts';
 import { RingRecorder } from '../recorder.ts';
-import { traceHeader, type TraceSink } from '../trace.ts';
+import { traceHeader, type TraceRecord, type TraceSink } from '../trace.ts';
 import { Tracer } from '../tracer.ts';
 import {
   isSharedTrace,
@@ -98,6 +98,7 @@ function borrow(shared: Recording, { inspect }: TraceOptions, source: RecordingS
       return shared.inspectUrl;
     },
     dump: (path, options) => shared.dump(path, options),
+    redacted: shared.redacted,
     open: () => Promise.resolve(),
     async close() {
       isClosed = true;
@@ -140,6 +141,12 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
     checkpointBytesMax,
     sharedMs: stalls.wallMs,
   });
+  const records = (): Iterable<TraceRecord> => {
+    // A stall may have ended just now.
+    stalls.wallMs();
+    const note = `live node ${nodeId}; ${ring.dropped} older records were dropped`;
+    return ring.dump(traceHeader({ versions, config, note }));
+  };
   let server: InspectServer | undefined;
   let isClosed = false;
   const recording: Recording = {
@@ -155,12 +162,9 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
       checkArgument(z.string().min(1).optional(), path, 'dumpTrace(path)');
       const schema = z.strictObject({ values: z.boolean().optional() }).optional();
       const { values = false } = checkArgument(schema, dumpOptions, 'dumpTrace(options)') ?? {};
-      // A stall may have ended just now.
-      stalls.wallMs();
-      const note = `live node ${nodeId}; ${ring.dropped} older records were dropped`;
-      const records = ring.dump(traceHeader({ versions, config, note }));
-      return dumpRecords(values ? records : redactValues(records), path);
+      return dumpRecords(values ? records() : redactValues(records()), path);
     },
+    redacted: () => redactValues(records()),
     async open() {
       stalls.start();
       if (options.inspect !== true) return;

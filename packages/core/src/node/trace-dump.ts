@@ -8,7 +8,7 @@ import { fromDiskFailure } from './system-error.ts';
 const sliceMs = 4;
 const sliceCharactersMax = 256 * 1024;
 
-async function* slicesOf(records: Iterable<TraceRecord>): AsyncGenerator<string> {
+export async function* slicesOf(records: Iterable<TraceRecord>): AsyncGenerator<string> {
   let text = '';
   let endMs = systemClock.nowMs() + sliceMs;
   for (const record of records) {

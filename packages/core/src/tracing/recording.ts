@@ -1,7 +1,7 @@
 /** The portable half of `trace`, `inspect` and `dumpTrace()`, which are the same in every package. */
 import { ClusterError } from '../errors.ts';
 import type { Logger } from '../ports.ts';
-import type { TraceStep } from '../trace.ts';
+import type { TraceRecord, TraceStep } from '../trace.ts';
 import type { Tracer } from '../tracer.ts';
 
 /** How a running node records its steps for `cluster-lab`. */
@@ -68,6 +68,8 @@ export interface Recording {
    * @throws ClusterError `TRACE_DISABLED`, `CORE_ARGUMENT_INVALID` or a `DISK_*` code.
    */
   dump(path?: string, options?: DumpTraceOptions): Promise<string>;
+  /** The redacted records as they are now, after a header; absent if nothing is recorded. */
+  readonly redacted?: (() => Iterable<TraceRecord>) | undefined;
   /** Starts to watch for stalls, and starts the inspection server if `inspect` is set. */
   open(): Promise<void>;
   /** Stops what `open` has started. Idempotent. */

@@ -6,6 +6,7 @@ import type { SqlValue } from '@cluster/transactions';
 import * as z from 'zod';
 import { asClusterError, managerError } from '../errors.ts';
 import type { PortableManager } from '../manager.ts';
+import type { TraceService } from './traces/trace-service.ts';
 
 export type AdminCommand = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
@@ -38,6 +39,12 @@ const bodies = {
   certificate: z.strictObject({ id: z.string(), timeoutMs }),
   sql: z.strictObject({ sql: z.string(), params: params.default([]), timeoutMs }),
   connection: z.strictObject({ request: z.base64() }),
+  trace: z.strictObject({
+    nodeId: z.string().min(1).max(128),
+    file: z.string().max(128).nullable(),
+    offset: z.int().min(0),
+    timeoutMs: timeoutMs.unwrap(),
+  }),
   restart: z.strictObject({ delayMs: z.number().min(0).optional(), soakMs: z.number().min(0).optional() }),
 };
 
@@ -77,6 +84,13 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
     '/restart': (request, response) => restart(manager, request, response),
   };
 }
+
+/** Relays one request of `cluster trace`. */
+export const traceCommand = (traces: Pick<TraceService, 'request'>): AdminCommand =>
+  call(bodies.trace, async ({ nodeId, file, offset, ...options }) => {
+    const { files, payload } = await traces.request(nodeId, { file, offset }, options.timeoutMs);
+    return { files, base64: Buffer.from(payload).toString('base64') };
+  });
 
 type Given<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
 

@@ -20,14 +20,17 @@ import { HttpConnections, listenOptions } from '@cluster/core/node';
 import { isLoopback } from '../config.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { PortableManager } from '../manager.ts';
-import { adminCommands } from './admin-commands.ts';
+import { adminCommands, traceCommand } from './admin-commands.ts';
 import { metricsText } from './admin-metrics.ts';
 import { listenInFolder } from './data-socket.ts';
+import type { TraceService } from './traces/trace-service.ts';
 
 export interface AdminServerOptions {
   /** Called for each request, because the server exists before the manager. */
   readonly manager: () => PortableManager;
   readonly metrics: Pick<MetricsRegistry, 'prometheus'>;
+  /** Served only on the Unix socket. */
+  readonly traces: Pick<TraceService, 'request'>;
   /** Null: there is no port. */
   readonly bind: Address | null;
   /** Called if the port cannot be opened and the node continues without it. Null: the start fails instead. */
@@ -143,7 +146,11 @@ export class AdminServer {
   /** Opens the socket in the data directory, which this process has locked. */
   async openIn(dataDir: string): Promise<void> {
     if (process.platform === 'win32') return;
-    const server = this.#server(forOperators, adminCommands(this.#options.manager()));
+    const { manager, traces } = this.#options;
+    const server = this.#server(forOperators, {
+      ...adminCommands(manager()),
+      '/trace': traceCommand(traces),
+    });
     const close = await listenInFolder(server, dataDir, adminSocketName);
     this.#closeSocket = async () => {
       server.closeAllConnections();
@@ -181,6 +188,8 @@ export class AdminServer {
         const command =
           request.method === 'POST' && Object.hasOwn(commands, path) ? commands[path] : undefined;
         if (refusal !== null) send(response, { status: 403, text: `${refusal}\n` });
+        // The trace shows why a start takes long.
+        else if (command !== undefined && path === '/trace') void command(request, response);
         else if (command !== undefined)
           void untilStarted(options.manager()).then(
             () => command(request, response),

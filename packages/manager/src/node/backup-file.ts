@@ -14,8 +14,8 @@ import type { BackupOptions } from '../replication/backup.ts';
 import { listenInFolder, socketOfRunning, whyUnreachable } from './data-socket.ts';
 
 const mebibyte = 1024 * 1024;
-/** What a backup leaves free on the disk of a node, whose database rejects writes below half of it. */
-const reservedBytes = 32 * mebibyte;
+/** What a backup or a saved trace leaves free on the disk of a node, whose database rejects writes below half of it. */
+export const reservedBytes = 32 * mebibyte;
 
 /**
  * Writes to a temporary file first. The backup gets its name only when it is complete and on the disk.

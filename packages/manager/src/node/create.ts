@@ -1,5 +1,6 @@
 /** The manager on Node: real sockets, TLS and disk. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { BalancerConfigInput } from '@cluster/balancer';
 import {
@@ -54,6 +55,8 @@ import { knownSessionsFile } from './known-sessions.ts';
 import { nodePorts } from './ports.ts';
 import { CertificateRenewal } from './renewal.ts';
 import { hasFiles, type LoadedTls, loadTls, type TlsInput } from './tls.ts';
+import { TraceSaver, traceSavers } from './traces/trace-saver.ts';
+import { TraceService } from './traces/trace-service.ts';
 
 /** Settings of the underlying packages, except those that the manager sets itself. */
 interface SectionOptions {
@@ -217,7 +220,11 @@ export class ClusterNetworkManager extends PortableManager {
       config: { manager: withoutSecrets(config) },
     });
     const { tracer, logger: recordedLogger = logger } = recording;
+    const bootId = randomBytes(6).toString('hex');
+    const traceSaver = new TraceSaver({ nodeId, bootId, recording, logger });
+    const traces = new TraceService({ nodeId, bootId, recording, config });
     const admin = new AdminServer({
+      traces,
       manager: () => manager,
       metrics,
       bind: config.admin?.bind ?? null,
@@ -235,12 +242,21 @@ export class ClusterNetworkManager extends PortableManager {
       metrics,
       engine,
       admin,
+      bootId,
+      onLocked: (dataDir) => void (traceSaver.dataDir = dataDir),
     });
     const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
+    const node = composeNode({ ...parts, logger: recordedLogger, metrics, tracer }, ports);
     const manager: ClusterNetworkManager = new ClusterNetworkManager({
       readinessHolds: () => [...manager.#holds].map(({ reason }) => reason),
       onReadinessHolds: (listener) => void (manager.#onHolds = listener),
-      ...composeNode({ ...parts, logger: recordedLogger, metrics, tracer }, ports),
+      ...node,
+      open: async (signal, onFailed) => {
+        const components = await node.open(signal, onFailed);
+        traces.serve(components.messenger);
+        return components;
+      },
+      traceSaver,
       recording,
       admin,
       utilization: eventLoopUtilization(),
@@ -256,6 +272,7 @@ export class ClusterNetworkManager extends PortableManager {
     });
     manager.#renewal = renewal;
     manager.#admin = admin;
+    traceSavers.set(manager, traceSaver);
     return manager;
   }
 

@@ -30,6 +30,9 @@ export interface NodePortsInput {
   readonly engine: EngineStateMachine | undefined;
   /** Opens the admin socket in the data directory. */
   readonly admin: { openIn(dataDir: string): Promise<void> };
+  readonly bootId: string;
+  /** Called once this node has locked its data directory. */
+  readonly onLocked: (dataDir: string) => void;
 }
 
 export function nodePorts({
@@ -42,6 +45,8 @@ export function nodePorts({
   metrics,
   engine,
   admin,
+  bootId,
+  onLocked,
 }: NodePortsInput): NodePorts {
   const { clusterName, dataDir } = config;
   const takeFolder: NodePorts['takeFolder'] = async (databases) => {
@@ -53,6 +58,7 @@ export function nodePorts({
         markShared,
       });
     const lock = await takeDataFolder(dataDir, { clusterName, nodeId });
+    onLocked(dataDir);
     const directories = databases.flatMap(({ group, database: { logDir } }) =>
       logDir === undefined ? [] : [[group, dirname(logDir)] as const],
     );
@@ -96,7 +102,7 @@ export function nodePorts({
       BigInt(`0x${randomBytes(8).toString('hex')}`)
         .toString(36)
         .padStart(13, '0'),
-    bootId: randomBytes(6).toString('hex'),
+    bootId,
     takeFolder: async (databases) => {
       const folder = await takeFolder(databases);
       const release = async (): Promise<void> => {

@@ -18,7 +18,7 @@ import { WriteAheadLog } from '../wal/write-ahead-log.ts';
 
 /** The node that the new data directory is for. */
 export interface NewLogOwner {
-  /** The directory to write. It must not exist, or be empty apart from `lost+found`. */
+  /** The directory to write. It must not exist, or be empty apart from `lost+found` and `traces`. */
   readonly dataDir: string;
   /** The node that will start on this directory. */
   readonly nodeId: string;
@@ -27,8 +27,8 @@ export interface NewLogOwner {
 }
 
 const stagingName = '.restore.part';
-/** A new ext4 volume has `lost+found`, and an interrupted restore leaves its staging directory. */
-const ignoredNames: ReadonlySet<string> = new Set(['lost+found', stagingName]);
+/** A new ext4 volume has `lost+found`, a failed node leaves `traces`, and an interrupted restore leaves its staging directory. */
+const ignoredNames: ReadonlySet<string> = new Set(['lost+found', 'traces', stagingName]);
 
 /**
  * An existing directory is filled in place: it may be a mount point or a symbolic link, and its parent may be read-only.

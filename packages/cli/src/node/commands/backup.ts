@@ -11,6 +11,7 @@ import {
   withBackupFlags,
   withElapsedTime,
   withProgress,
+  writeToStandardOutput,
 } from '../transfer.ts';
 import { usageError } from '../usage.ts';
 
@@ -60,20 +61,6 @@ async function backUp(
   (file === '-' ? err : out)(
     json ? `${JSON.stringify({ file, bytes, logs })}\n` : line`${file}: ${bytes} bytes` + logsText(logs),
   );
-}
-
-/** @returns the number of bytes. A reader that closes the pipe early has no backup, so that is a failure. */
-async function writeToStandardOutput(chunks: AsyncIterable<Uint8Array>): Promise<number> {
-  // The callback below reports the error.
-  process.stdout.on('error', () => undefined);
-  let bytes = 0;
-  for await (const chunk of chunks) {
-    await new Promise<void>((resolve, reject) =>
-      process.stdout.write(chunk, (error) => (error ? reject(error) : resolve())),
-    );
-    bytes += chunk.length;
-  }
-  return bytes;
 }
 
 async function verify(file: string, { json }: BackupFlags, { out, err }: Context): Promise<void> {

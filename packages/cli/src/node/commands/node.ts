@@ -149,6 +149,7 @@ async function run(
   out: Context['out'],
   say: Say,
 ): Promise<number> {
+  const { saveCrashTrace, saveTrace } = await import('@cluster/manager/node');
   let failure: { readonly line: string; readonly exitCode: number } | null = null;
   const told = new Promise<'to end'>((resolve) => {
     const end = (): void => resolve('to end');
@@ -173,8 +174,16 @@ async function run(
       return false;
     }
   };
-  const dumpNow = (): void => void dump();
-  process.on('SIGUSR2', dumpNow);
+  const saved = (path: string | null): void => {
+    if (path !== null) say('info', `saved the trace to ${path}`);
+  };
+  const dumpNow = (): void => {
+    void dump();
+    void saveTrace(manager, 'signal').then(saved);
+  };
+  // A monitor leaves it to Node to print the error and exit.
+  const crashed = (error: unknown): void => saved(saveCrashTrace(manager, error));
+  process.on('SIGUSR2', dumpNow).on('uncaughtExceptionMonitor', crashed);
   // The signal that certificate renewal tools send. Without a handler it would end the process.
   const renew = (): void =>
     void manager.rotate().then(
@@ -207,11 +216,14 @@ async function run(
     if (seeds.length > 0) await manager.joinCluster(seeds);
     const cause = await Promise.race([told, failed]);
     if (cause === 'to end' && manager.state !== 'failed') await leave(manager, server);
+  } catch (error) {
+    await saveTrace(manager, 'failure');
+    throw error;
   } finally {
     await server?.close();
     isTraced = await dump();
     await manager.stop();
-    process.off('SIGHUP', renew).off('SIGUSR2', dumpNow);
+    process.off('SIGHUP', renew).off('SIGUSR2', dumpNow).off('uncaughtExceptionMonitor', crashed);
     await feed;
   }
   // The cast undoes TypeScript's narrowing: it may have been set meanwhile.

@@ -1,0 +1,153 @@
+// `cluster trace` on three embedded managers, which fail one after another.
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { decodeTrace, diskError, silentLogger } from '@cluster/core';
+import { askRunning, ClusterNetworkManager, type CreateOptions, saveCrashTrace } from '@cluster/manager/node';
+import { WriteAheadLog } from '@cluster/raft';
+import { sqlite } from '@cluster/sql';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { runCli } from '../src/node/program.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'trace-'));
+const started: ClusterNetworkManager[] = [];
+const node = (id: string): ClusterNetworkManager =>
+  started.findLast(({ nodeId }) => nodeId === id) as ClusterNetworkManager;
+const textOf = (path = ''): string => gunzipSync(readFileSync(path)).toString();
+const patiently = { timeout: 60_000, interval: 200 };
+
+async function cluster(...args: string[]): Promise<{ code: number; out: string; err: string }> {
+  const result = { out: '', err: '' };
+  const to = (stream: 'out' | 'err') => (text: string) => void (result[stream] += text);
+  return {
+    code: await runCli(args, { out: to('out'), err: to('err'), terminal: null, colour: false }),
+    ...result,
+  };
+}
+
+async function start(nodeId: string, options: CreateOptions = {}): Promise<void> {
+  const dataDir = join(root, nodeId);
+  const database = sqlite({ dir: join(dataDir, 'sql') });
+  const manager = await ClusterNetworkManager.create({
+    nodeId,
+    voters: ['a', 'b', 'c'],
+    dataDir,
+    database,
+    logger: silentLogger,
+    queryTimeoutMs: 60_000,
+    ...options,
+  });
+  started.push(manager);
+  await manager.start();
+  if (nodeId === 'b' || nodeId === 'c')
+    await manager.joinCluster(`127.0.0.1:${node('a').gossipAddress.port}`);
+}
+
+interface Collected {
+  readonly directory: string;
+  readonly files: readonly string[];
+  readonly problems: readonly object[];
+}
+
+async function trace(id: string, timeout = '60'): Promise<Collected & { readonly names: readonly string[] }> {
+  const directory = mkdtempSync(join(root, 'out-'));
+  const { code, out, err } = await cluster(
+    'trace',
+    directory,
+    '--data',
+    join(root, id),
+    '--json',
+    '--timeout',
+    timeout,
+  );
+  if (code !== 0) throw new Error(err);
+  const collected = JSON.parse(out) as Collected;
+  return {
+    ...collected,
+    names: collected.files.map((file) => basename(file).replace(/(-\d.*)?\.cltrace\.gz/, '')),
+  };
+}
+
+beforeAll(async () => {
+  process.env['XDG_CACHE_HOME'] = root;
+  await start('a', { admin: { bind: '127.0.0.1:0' } });
+  for (const id of ['b', 'c']) await start(id);
+  await node('a').query("CREATE TABLE t AS SELECT 'secret!secret!secret!secret!' AS a");
+  await node('a').backup(join(root, 'backup'));
+});
+afterAll(async () => {
+  await Promise.all(started.map((one) => one.stop()));
+  rmSync(root, { recursive: true });
+});
+
+it('saves the status and the redacted trace of every node, for their owner only', async () => {
+  const { directory, files, names, problems } = await trace('a');
+  expect([names, problems]).toEqual([['a', 'b', 'c'], []]);
+  const secret = new RegExp(`secret!|${btoa('secret')}`);
+  expect(await node('a').dumpTrace(undefined, { values: true })).toMatch(secret);
+  for (const [at, file] of files.entries()) {
+    expect(decodeTrace(textOf(file)).records.at(-1)).toMatchObject({ node: names[at] });
+    expect(textOf(file)).not.toMatch(secret);
+    expect(statSync(file).mode & 0o777).toBe(0o600);
+  }
+  expect(readFileSync(join(directory, 'status.json'), 'utf8')).toContain('"nodeId": "a"');
+  expect(await cluster('trace', directory, '--data', join(root, 'a'))).toMatchObject({ code: 2 });
+});
+
+it('serves no trace on the admin port, and no other file to a peer', async () => {
+  const url = `http://127.0.0.1:${node('a').adminAddress?.port}/trace`;
+  expect([(await fetch(url)).status, (await fetch(url, { method: 'POST' })).status]).toEqual([404, 405]);
+  const request = { nodeId: 'b', file: '../identity.json', offset: 0, timeoutMs: 60_000 };
+  await expect(askRunning(join(root, 'a'), '/trace', request)).rejects.toThrow('no trace named');
+});
+
+it('collects a crash trace from a running, a stopped and a restarted node', async () => {
+  saveCrashTrace(node('b'), new TypeError('boom'));
+  const running = await trace('a');
+  expect(running.names).toEqual(['a', 'b', 'c']);
+  expect(readdirSync(join(running.directory, 'older'))).toHaveLength(1);
+  const bind = `127.0.0.1:${node('b').gossipAddress.port}`;
+  await node('b').stop();
+  expect(await trace('b')).toMatchObject({ names: ['b-failure'], problems: [{ nodeId: 'b' }] });
+  await start('b', { bind });
+  await expect.poll(async () => (await trace('a')).names, patiently).toEqual(['a', 'b-failure', 'b', 'c']);
+  expect(decodeTrace(textOf((await trace('a')).files[1])).records.at(-1)).toMatchObject({
+    input: { code: 'UNCAUGHT_EXCEPTION', reason: 'TypeError: boom' },
+  });
+});
+
+it('works without a quorum, and names the nodes that it cannot reach', async () => {
+  await Promise.all([node('b').stop(), node('c').stop()]);
+  expect(await trace('a', '3')).toMatchObject({ names: ['a'], problems: [{ nodeId: 'b' }, { nodeId: 'c' }] });
+  expect(await cluster('trace', join(root, 'none'), '--data', join(root, 'c'))).toMatchObject({ code: 1 });
+});
+
+it('a node saves its trace before it reports a failure, and a restore leaves that in place', async () => {
+  await start('d', { voters: ['d'] });
+  await node('d').query('CREATE TABLE t (a)');
+  const dataDir = join(root, 'd');
+  const saved = new Promise((resolve) => {
+    node('d').onEvent(({ type }) => {
+      if (type === 'LogFailed') resolve(readdirSync(dataDir));
+    });
+  });
+  const write = vi
+    .spyOn(WriteAheadLog.prototype, 'write')
+    .mockImplementation((_group, _write, done) =>
+      done({ ok: false, error: diskError('DISK_IO', 'Cannot sync the file (EIO).') }),
+    );
+  node('d')
+    .query('INSERT INTO t VALUES (1)')
+    .catch(() => undefined);
+  expect(await saved).toContain('traces');
+  await node('d').stop();
+  write.mockRestore();
+  expect(textOf((await trace('d')).files[0])).toMatch(/"type":"FAILED".*EIO/);
+
+  for (const name of readdirSync(dataDir))
+    if (name !== 'traces') rmSync(join(dataDir, name), { recursive: true });
+  const restored = await cluster('restore', join(root, 'backup'), dataDir, '--id', 'd', '--voters', 'd');
+  expect(restored).toMatchObject({ code: 0 });
+  expect(readdirSync(join(dataDir, 'traces'))).toHaveLength(1);
+});
