@@ -124,7 +124,11 @@ function checkTarget(target: string): void {
 const compile = (root: string): Promise<string> =>
   run(
     join(root, 'node_modules/.bin/tsc'),
-    ['-b', ...['cli', 'lab', 'sim'].map((name) => `packages/${name}/tsconfig.build.json`)],
+    [
+      '-b',
+      '--stopBuildOnErrors',
+      ...['cli', 'lab', 'sim'].map((name) => `packages/${name}/tsconfig.build.json`),
+    ],
     root,
   );
 
