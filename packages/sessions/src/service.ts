@@ -68,7 +68,7 @@ export interface SessionServiceOptions {
   readonly clock: Clock;
   readonly engine: SessionEngine;
   readonly records: RecordsView;
-  readonly controlStore: Pick<ControlStore, 'commit'>;
+  readonly controlStore: Pick<ControlStore, 'commit' | 'latestFailure'>;
   readonly channel: Pick<SessionChannel, 'call'>;
   /** Whether a node seems alive, so that it may still begin to serve sessions. */
   readonly isAlive: (nodeId: string) => boolean;

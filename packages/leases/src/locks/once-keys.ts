@@ -16,7 +16,7 @@ import { Throttle } from './throttle.ts';
 
 /** The ports and settings of {@link OnceKeys}. */
 export interface OnceKeysOptions extends Omit<ClaimsOptions, 'lease' | 'claimsCore' | 'controlStore'> {
-  readonly controlStore: Pick<ControlStore, 'read' | 'commit'>;
+  readonly controlStore: Pick<ControlStore, 'latestFailure' | 'read' | 'commit'>;
   readonly wallClock: WallClock;
   readonly randomId: () => string;
   /** The interval between sweeps for expired keys. Default: a minute. */

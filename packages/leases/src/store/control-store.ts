@@ -104,7 +104,7 @@ export interface ControlStore {
 
 /** The error of a call that retried its requests until it timed out. */
 export function storeTimedOut(
-  { latestFailure: cause }: ControlStore,
+  { latestFailure: cause }: Pick<ControlStore, 'latestFailure'>,
   action: string,
   timeoutMs: number,
 ): ClusterError {
