@@ -5,11 +5,14 @@
  */
 import type { AnyStateMachine } from 'xstate';
 import type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';
-import type { Clock, TimerHandle } from './ports.ts';
+import { ClusterError } from './errors.ts';
+import type { Clock, Logger, TimerHandle } from './ports.ts';
 import type { MachineStep } from './stepper.ts';
 import type { CoreState, PackStep, TraceCheckpoint, TraceTimer, TraceView } from './trace.ts';
 import type { Tracer } from './tracer.ts';
 import { type Completions, PendingOperations } from './tracing/completions.ts';
+import { type FailureDetails, FailureLog } from './tracing/failure-log.ts';
+import { failureRulesOf, findFailureRule, ruleEventOf } from './tracing/failure-rules.ts';
 import { ViewDifference } from './view-difference.ts';
 
 /** The core that a driver runs, and its ports. */
@@ -25,6 +28,14 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
   /** Called if the core throws, which is a bug. The driver has stopped; the owner must release its resources and report the error. */
   readonly onBug: (error: unknown) => void;
   readonly tracer?: Tracer | undefined;
+  /** Receives the warnings of failure transitions, also without a tracer. */
+  readonly logger?: Logger | undefined;
+  /**
+   * Adds what the owner knows about a failure transition, before its actions run. Null: it was intended, and is not a failure.
+   *
+   * @param reason the one that the machine declares.
+   */
+  readonly explain?: (step: MachineStep, reason: string) => FailureDetails | null;
   /**
    * A few named plain values that the trace shows for the core, e.g. its term. Called only while tracing.
    *
@@ -44,6 +55,7 @@ interface QueuedInput<I> {
   readonly input: I | TimerInput;
   readonly cause: number | null;
   readonly message: number | null;
+  readonly details: FailureDetails | undefined;
 }
 
 interface ArmedTimer {
@@ -65,6 +77,9 @@ export class Driver<I extends Typed, E extends Typed> {
   #machines: MachineStep[] = [];
   /** The machines that the tracer knows of. */
   readonly #defined = new WeakSet<AnyStateMachine>();
+  #failures: FailureLog | undefined;
+  /** What came with the input that is being handled. */
+  #details: FailureDetails | undefined;
   #busy = false;
   #stopped = false;
   #lastMs = -Infinity;
@@ -77,7 +92,8 @@ export class Driver<I extends Typed, E extends Typed> {
     this.#operations = tracer && completions ? new PendingOperations(completions) : null;
     this.#view = tracer && view ? new ViewDifference() : null;
     this.#sink = {
-      observer: tracer ? { onMachineStep: (step, machine) => this.#observe(step, machine) } : null,
+      observer:
+        tracer || options.logger ? { onMachineStep: (step, machine) => this.#observe(step, machine) } : null,
       emit: (effect) => {
         if (tracer === undefined) return this.#execute(effect);
         this.#effects.push(effect);
@@ -122,20 +138,27 @@ export class Driver<I extends Typed, E extends Typed> {
 
   /** Queues an input for the core. Ignored once stopped. */
   dispatch(input: I | TimerInput): void {
+    this.dispatchWith(input, undefined);
+  }
+
+  /** Like `dispatch`, with details for the record of the failure that the input may cause. The core does not see them. */
+  dispatchWith(input: I | TimerInput, details: FailureDetails | undefined): void {
     if (this.#stopped) return;
     const { tracer } = this.#options;
     const cause = tracer?.cause ?? this.#operations?.causeOf(input) ?? null;
     const message = tracer?.message ?? null;
     if (this.#busy) {
-      this.#queued.push({ input, cause, message });
+      this.#queued.push({ input, cause, message, details });
       return;
     }
     this.#busy = true;
+    this.#details = details;
     this.#step(input, cause, message);
     // #stopped changes inside #step, by an effect or a bug.
     while (!this.#stopped) {
       const next = this.#queued.shift();
       if (next === undefined) break;
+      this.#details = next.details;
       this.#step(next.input, next.cause, next.message);
     }
     this.#busy = false;
@@ -149,10 +172,29 @@ export class Driver<I extends Typed, E extends Typed> {
   }
 
   #observe(step: MachineStep, machine: AnyStateMachine | undefined): void {
+    if (machine !== undefined) this.#recordFailure(step, machine);
+    if (this.#options.tracer === undefined) return;
     this.#machines.push(step);
     if (machine === undefined || this.#defined.has(machine)) return;
     this.#defined.add(machine);
-    this.#options.tracer?.define(this.#options.node, machine);
+    this.#options.tracer.define(this.#options.node, machine);
+  }
+
+  #recordFailure(step: MachineStep, machine: AnyStateMachine): void {
+    const rules = failureRulesOf(machine);
+    if (rules === undefined || step.taken.length === 0) return;
+    const event = ruleEventOf(step);
+    const rule = findFailureRule(rules, event, step);
+    if (rule === undefined) return;
+    const reason = this.#details?.reason ?? (rule.on[event] as string);
+    const explained = this.#options.explain?.(step, reason);
+    if (explained === null) return;
+    const details = { warns: rule.warns, ...this.#details, reason, ...explained };
+    const code = ClusterError.is(details.error) ? details.error.code : rule.code;
+    (this.#failures ??= new FailureLog(this.#options)).record(
+      { ...details, what: rule.what, code },
+      machine.id,
+    );
   }
 
   #cancelTimers(): void {

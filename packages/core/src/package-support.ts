@@ -62,6 +62,14 @@ export { TokenBuckets } from './token-buckets.ts';
 export { askUser, callUser } from './user-callback.ts';
 export { emptyView, OwnValues } from './view-difference.ts';
 export { isSharedTrace, nodeIdIn, recordedPorts } from './tracing/recording.ts';
+export {
+  type Failure,
+  type FailureDetails,
+  FailureLog,
+  type FailureLogOptions,
+  shareableReason,
+} from './tracing/failure-log.ts';
+export { type FailureRule, failureRulesOf, failures, findFailureRule } from './tracing/failure-rules.ts';
 export { hashText } from './tracing/redacted-id.ts';
 export { liveState } from './tracing/live-state.ts';
 export { detached } from './async-context.ts';

@@ -52,6 +52,7 @@ import { Runtime } from './runtime.ts';
 import type { NodeSessions } from './sessions/node-sessions.ts';
 import { SessionAccess } from './sessions/session-access.ts';
 import { CallSpans } from './tracing/call-spans.ts';
+import { RejectedCalls } from './tracing/rejected-calls.ts';
 import { statementSpan, withNodeId } from './tracing/statement-span.ts';
 import { callSpan, inSpan, type Span, type SpanAttributes, type Tracing } from './tracing/tracing.ts';
 import type {
@@ -62,6 +63,9 @@ import type {
   Priority,
   RoutingStrategy,
 } from './types.ts';
+
+/** The frequent calls record their errors themselves, at no cost when they succeed. The last two are only parts of other calls. */
+const unwatched = ['query', 'read', 'rows', 'propose', 'sendMessage', 'forClient', 'assertOpen'];
 
 const noEndpoint = (): never => {
   throw managerError('MANAGER_NO_ENDPOINT', 'No node that could serve the query is alive and connected.');
@@ -87,6 +91,9 @@ export class PortableManager implements AsyncDisposable {
   readonly #lifecycle: Lifecycle;
   readonly #runtime: Runtime;
   readonly #spans: CallSpans | undefined;
+  readonly #rejected: RejectedCalls | undefined;
+  readonly #sendRejected = (error: unknown): void => this.#rejected?.record('sendMessage', error);
+  readonly #proposeRejected = (error: unknown): void => this.#rejected?.record('propose', error);
 
   /** @internal Applications call `create()` of `@cluster/manager/node`. */
   constructor(environment: Environment) {
@@ -118,6 +125,12 @@ export class PortableManager implements AsyncDisposable {
       environment.nodeId,
       () => this.#readable('metadata').components.membership.metadata,
     );
+    // Not in a simulation, where an added promise could make a traced run differ from an untraced one.
+    const tracer = environment.recording?.tracer;
+    this.#rejected = tracer && new RejectedCalls({ node: this.nodeId, clock: environment.clock, tracer });
+    this.#rejected?.watch(this, '', unwatched);
+    for (const part of ['leadership', 'locks', 'metadata', 'sessions', 'transactions'] as const)
+      this.#rejected?.watch(this[part], `${part}.`);
     this.database?.attach?.({
       manager: this,
       channel: runtime.gatewayChannel,
@@ -263,16 +276,21 @@ export class PortableManager implements AsyncDisposable {
   // oxlint-disable-next-line no-unused-vars -- only with equal type parameters can a wrapper of the overloads infer its own parameters
   query<_Row = unknown>(sql: string, options?: QueryOptions): Promise<QueryResult>;
   async query(sql: string, options: QueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
-    calls.check('query', { sql }, options);
-    const { queries } = this.#runtime.running('query');
-    const result = await this.#traced(
-      ({ queryText }) => statementSpan(sql, queryText),
-      (span) => {
-        const call = this.#runtime.inFlight.during(() => queries.query(sql, options));
-        return span === undefined ? call : withNodeId(span, call);
-      },
-    );
-    return withRowsAs(options, result);
+    try {
+      calls.check('query', { sql }, options);
+      const { queries } = this.#runtime.running('query');
+      const result = await this.#traced(
+        ({ queryText }) => statementSpan(sql, queryText),
+        (span) => {
+          const call = this.#runtime.inFlight.during(() => queries.query(sql, options));
+          return span === undefined ? call : withNodeId(span, call);
+        },
+      );
+      return withRowsAs(options, result);
+    } catch (error) {
+      this.#rejected?.record('query', error);
+      throw error;
+    }
   }
 
   /** The client permissions passed to `create()`; undefined if clients are unrestricted. */
@@ -345,7 +363,7 @@ export class PortableManager implements AsyncDisposable {
       (options === noOptions ||
         (calls.mistake('sendMessage', {}, options) === null && !options.signal?.aborted));
     if (isUsual && this.#environment.tracing === undefined && this.#lifecycle.isOpen)
-      return this.#runtime.dispatcher.send(nodeId, message, options, true);
+      return this.#runtime.dispatcher.send(nodeId, message, options, true, this.#sendRejected);
     return this.#sendChecked(nodeId, message, options);
   }
 
@@ -354,7 +372,7 @@ export class PortableManager implements AsyncDisposable {
     message: ClusterMessageInput,
     options: SendMessageOptions,
   ): Promise<ClusterMessage | undefined> {
-    return rejecting(() => {
+    return rejecting(this.#sendRejected, () => {
       calls.check('sendMessage', { nodeId, message }, options);
       const { queries } = this.#runtime.running('sendMessage');
       throwIfAborted(options.signal);
@@ -362,11 +380,15 @@ export class PortableManager implements AsyncDisposable {
       return this.#traced(
         () => callSpan(message.kind === 'Custom' ? message.topic : message.kind, nodeId),
         () => {
-          if (message.kind !== 'Query') return dispatcher.send(nodeId, message, options, true);
+          if (message.kind !== 'Query')
+            return dispatcher.send(nodeId, message, options, true, this.#sendRejected);
           const sent = openEnvelope(message, options);
           return inFlight
             .during(() => queries.routing.sendMessage(nodeId, sent.message, sent.options))
-            .then(sent.correlate);
+            .then(sent.correlate, (error: unknown) => {
+              this.#sendRejected(error);
+              throw error;
+            });
         },
       );
     });
@@ -409,14 +431,15 @@ export class PortableManager implements AsyncDisposable {
    * `MANAGER_SESSION_EXPIRED`.
    */
   propose(command: Uint8Array, options: ProposeOptions = noOptions): Promise<ProposeResult> {
-    return rejecting(() => {
+    return rejecting(this.#proposeRejected, () => {
       if (options !== noOptions || !(command instanceof Uint8Array))
         calls.check('propose', { command }, options);
       const { writes } = this.#runtime.running('propose').queries;
-      if (this.#environment.tracing === undefined) return writes.propose(command, options);
+      if (this.#environment.tracing === undefined)
+        return writes.propose(command, options, this.#proposeRejected);
       return this.#traced(
         () => callSpan('propose'),
-        () => writes.propose(command, options),
+        () => writes.propose(command, options, this.#proposeRejected),
       );
     });
   }
@@ -466,13 +489,18 @@ export class PortableManager implements AsyncDisposable {
    * `MANAGER_REPLICA_BEHIND`, `MANAGER_QUERY_TIMEOUT`, or the database's own.
    */
   async read(text: string, options: ReadOptions = {}): Promise<QueryRows> {
-    calls.check('read', { sql: text }, options);
-    const { sql, params } = withNumbers(text, options.params, 'read(options.params)');
-    const { reads } = this.#runtime.running('read').queries;
-    return this.#traced(
-      ({ queryText }) => statementSpan(text, queryText),
-      () => this.#runtime.inFlight.during(() => reads.read(sql, params, options)),
-    );
+    try {
+      calls.check('read', { sql: text }, options);
+      const { sql, params } = withNumbers(text, options.params, 'read(options.params)');
+      const { reads } = this.#runtime.running('read').queries;
+      return await this.#traced(
+        ({ queryText }) => statementSpan(text, queryText),
+        () => this.#runtime.inFlight.during(() => reads.read(sql, params, options)),
+      );
+    } catch (error) {
+      this.#rejected?.record('read', error);
+      throw error;
+    }
   }
 
   /**
@@ -486,11 +514,16 @@ export class PortableManager implements AsyncDisposable {
   }
 
   async *#rows(text: string, options: RowsOptions): AsyncGenerator<readonly SqlValue[]> {
-    calls.check('rows', { sql: text }, options);
-    const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
-    const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, options);
-    const { tracing } = this.#environment;
-    yield* tracing === undefined ? rows : inSpan(tracing, statementSpan(text, tracing.queryText), rows);
+    try {
+      calls.check('rows', { sql: text }, options);
+      const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
+      const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, options);
+      const { tracing } = this.#environment;
+      yield* tracing === undefined ? rows : inSpan(tracing, statementSpan(text, tracing.queryText), rows);
+    } catch (error) {
+      this.#rejected?.record('rows', error);
+      throw error;
+    }
   }
 
   /** Changes the load balancing strategy for subsequent reads. */
@@ -751,10 +784,11 @@ export class PortableManager implements AsyncDisposable {
 }
 
 /** Turns an exception into a rejection, without the two extra promises that an `async` function allocates. */
-function rejecting<T>(call: () => Promise<T>): Promise<T> {
+function rejecting<T>(onThrow: (error: unknown) => void, call: () => Promise<T>): Promise<T> {
   try {
     return call();
   } catch (error) {
+    onThrow(error);
     return Promise.reject(error);
   }
 }

@@ -108,6 +108,11 @@ export class Runtime {
       nodeId,
       clock,
       tracer,
+      logger,
+      isLogged: ({ code, fault, retry }) =>
+        code === 'MANAGER_NAME_LOST' ||
+        // The seed search logs the refusal that ends it.
+        (this.#search?.problem != null && retry === 'useless' && fault !== 'bug'),
       leaveTimeoutMs: config.leaveTimeoutMs,
       stopTimeoutMs: config.stopTimeoutMs,
       work: {

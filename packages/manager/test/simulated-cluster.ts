@@ -10,7 +10,7 @@ export type Manager = ReturnType<typeof simulatedManager>;
 const raft = { heartbeatMs: 200, electionTimeoutMinMs: 600, electionTimeoutMaxMs: 1000 };
 
 export class SimulatedCluster {
-  readonly world = new World({ seed: 7 });
+  readonly world = this.createWorld();
   /** Log lines at `warn` and above, as `node: message`. */
   readonly warnings: string[] = [];
   /** The contents of the files that `backup()` has written, by path. */
@@ -52,6 +52,10 @@ export class SimulatedCluster {
         },
         { down: true },
       );
+  }
+
+  protected createWorld(): World {
+    return new World({ seed: 7 });
   }
 
   at(name: string): Manager {

@@ -538,7 +538,7 @@ export class World {
    * never happened.
    */
   #record(record: TraceEvent): void {
-    const isOfNode = record.kind === 'step' && record.core !== 'world';
+    const isOfNode = record.kind === 'step' && (record.core !== 'world' || record.input.type === 'FAILURE');
     if (isOfNode && this.#nodes.get(record.node)?.host.up === false) return;
     this.#recorder?.record(record);
   }

@@ -4,6 +4,7 @@
  */
 import { ClusterError } from '../errors.ts';
 import type { TraceStep } from '../trace.ts';
+import { redactFailure } from './failure-log.ts';
 import { redactedId } from './redacted-id.ts';
 
 /** Fields whose text names a node, a machine, a state or the like. */
@@ -22,6 +23,7 @@ const depthMax = 12;
 
 export function liveStep(step: TraceStep): TraceStep {
   const { input, machines, effects } = step;
+  if (step.core === 'world' && input.type === 'FAILURE') return { ...step, input: redactFailure(input) };
   // The view stays as it is, because its contents are chosen to be shown.
   return {
     ...step,

@@ -2,6 +2,7 @@
 import { describeError } from '../errors.ts';
 import type { Clock, Logger } from '../ports.ts';
 import type { Tracer } from '../tracer.ts';
+import { failureEvent } from './failure-log.ts';
 
 const charactersMax = 1024;
 const codePattern = /\b[A-Z]{3,}(?:_[A-Z]{2,})+\b/;
@@ -16,7 +17,8 @@ export function recordingLogger(logger: Logger, tracer: Tracer, clock: Clock, no
   return {
     log(...line) {
       const [level, message, given = {}] = line;
-      if (level === 'warn' || level === 'error') {
+      // A failure has a step of its own.
+      if ((level === 'warn' || level === 'error') && given['event'] !== failureEvent) {
         const fields = Object.fromEntries(Object.entries(given).flatMap(briefField));
         const texts = [fields['code'], fields['error'], fields['reason'], message];
         const [code] = codePattern.exec(texts.filter((text) => typeof text === 'string').join(' ')) ?? [];

@@ -46,7 +46,7 @@ export function notableOf(step: TraceStep): Notable | null {
   const effects = step.effects as readonly Fields[];
   switch (step.core) {
     case 'world':
-      return inProcess(input);
+      return inProcess(input, step.node);
     case 'swim':
       return inSwim(input, effects);
     case 'transport':
@@ -60,10 +60,12 @@ export function notableOf(step: TraceStep): Notable | null {
   }
 }
 
-function inProcess(input: Fields): Notable | null {
+function inProcess(input: Fields, node: string): Notable | null {
   const { type, ms, message, code } = input;
   if (type === 'RESUMED' && typeof ms === 'number')
     return { kind: 'stall', what: 'event loop stalled', reason: `The process did not run for ${ms} ms.` };
+  if (type === 'FAILURE')
+    return failure(String(input['what']), input, input['nodeId'] === node ? undefined : input['nodeId']);
   if (type !== 'LOGGED') return null;
   const { reason, error, peer, member, nodeId, address } = fieldsOf(input['fields']);
   const text = [message, reason, error].filter((part) => typeof part === 'string').join(': ');

@@ -5,6 +5,7 @@
 import { withoutCredentials } from '../credentials.ts';
 import { packPlain, unpackPlain } from '../plain.ts';
 import type { TraceRecord } from '../trace.ts';
+import { redactFailure } from './failure-log.ts';
 import { redactLogFields } from './logged-steps.ts';
 import { hashText, redactedId } from './redacted-id.ts';
 
@@ -22,6 +23,8 @@ export function* redactValues(records: Iterable<TraceRecord>): Generator<TraceRe
   };
   const redact = (record: TraceRecord): TraceRecord => {
     if (record.kind === 'header') return record;
+    if (record.kind === 'step' && record.core === 'world' && record.input.type === 'FAILURE')
+      return { ...record, input: redactFailure(record.input) };
     const replace = record.core.startsWith('raft:') ? inLog : byCore[record.core];
     if (replace === undefined) return record;
     if (record.kind !== 'checkpoint') return replaced(withoutSessionId(record), replace) as TraceRecord;

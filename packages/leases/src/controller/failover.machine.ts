@@ -3,7 +3,7 @@
  * to store the step in `failover/<lease>`. Reconcilers keep their progress in the control store, so a new controller
  * starts the machine again and quickly passes the steps that are complete.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 import type { FailoverStep } from '../store/keys.ts';
 
@@ -30,6 +30,14 @@ export const failoverMachine = setup({
   },
 }).createMachine({
   id: 'failover',
+  meta: failures({
+    what: 'failover step timed out',
+    code: 'MANAGER_PARTICIPANT_FAILED',
+    warns: true,
+    on: {
+      'after participantsAway': 'a participant has not acknowledged the commits of the failed coordinator',
+    },
+  }),
   initial: 'sessions',
   states: {
     sessions: {

@@ -115,6 +115,8 @@ export class LeaseController {
       core: this.#core,
       clock,
       tracer,
+      logger: options.logger,
+      explain: ({ instance: lease }) => ({ nodeId: nodeOfLease(lease), subject: lease }),
       execute: (effect) => this.#execute(effect),
       onBug,
       view: (changed) => this.#core.view(changed),

@@ -1,5 +1,5 @@
 /** The lease controller's view of one node lease. See decision 0022. */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type SuspicionEvent =
@@ -16,6 +16,13 @@ export const suspicionMachine = setup({
   actions: { endLife: effect() },
 }).createMachine({
   id: 'suspicion',
+  meta: failures({
+    what: 'node lease revoked',
+    code: 'MANAGER_LIFE_LOST',
+    on: {
+      OUTLASTED: 'the lease controller received no heartbeat within the TTL',
+    },
+  }),
   initial: 'standing',
   states: {
     standing: {

@@ -80,6 +80,7 @@ export class CallMachines<M extends AnyStateMachine> {
       clock,
       tracer,
       execute: ({ type, call }) => this.#actions.get(call)?.[type]?.(),
+      explain: ({ instance }) => ({ subject: instance }),
       onBug,
       view: (changed) => core.view(changed),
     });

@@ -2,7 +2,7 @@
  * One claim: a caller's position in the wait queue of a distributed lock. Claims are control store records, ordered by
  * revision. The first claim whose node lease is valid holds the lock.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type ClaimEvent =
@@ -36,6 +36,27 @@ export const claimMachine = setup({
   },
 }).createMachine({
   id: 'claim',
+  meta: failures(
+    {
+      what: 'lock lost',
+      code: 'MANAGER_LEASE_LOST',
+      from: ['held'],
+      warns: true,
+      on: {
+        LAPSED: 'the node lease lapsed',
+        ENDED: 'the node lease ended',
+        REMOVED: 'its record was removed from the control store',
+      },
+    },
+    {
+      what: 'lock claim failed',
+      code: 'MANAGER_RECORDS_UNAVAILABLE',
+      from: ['writing'],
+      on: {
+        FAILED: 'the claim could not be written',
+      },
+    },
+  ),
   initial: 'writing',
   states: {
     writing: {

@@ -10,6 +10,9 @@ import {
   type ClusterError,
   type Done,
   Driver,
+  type FailureDetails,
+  type Logger,
+  type MachineStep,
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
@@ -28,6 +31,8 @@ export interface ClaimsOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly tracer?: Tracer | undefined;
+  /** Receives a warning when a lock is lost. */
+  readonly logger?: Logger | undefined;
   readonly controlStore: ControlStore;
   readonly records: RecordsView;
   readonly lease: NodeLease;
@@ -118,6 +123,8 @@ export class Claims {
       core: claimsCore,
       clock,
       tracer,
+      logger: options.logger,
+      explain: (step, reason) => this.#explain(step, reason),
       execute: (effect) => this.#execute(effect),
       onBug,
       view: (changed) => claimsCore.view(changed),
@@ -201,6 +208,14 @@ export class Claims {
     this.#driver.dispatch({ type, claim });
   }
 
+  #explain({ event, instance }: MachineStep, reason: string): FailureDetails | null {
+    const subject = this.#claims.get(instance)?.name;
+    const { type } = event as ClaimsInput;
+    const { lossReason } = this.#options.lease;
+    if ((type !== 'LAPSED' && type !== 'ENDED') || lossReason === undefined) return { subject };
+    return lossReason === null ? null : { subject, reason: `${reason}: ${lossReason}` };
+  }
+
   #execute({ type, claim }: ClaimsEffect): void {
     const own = this.#claims.get(claim);
     if (own === undefined) return;
@@ -249,7 +264,7 @@ export class Claims {
         if (this.#isStopped || own.sent !== sent) return;
         if (!outcome.ok) {
           own.listener.failed(outcome.error);
-          return this.#dispatch('FAILED', claim);
+          return this.#driver.dispatchWith({ type: 'FAILED', claim }, { error: outcome.error });
         }
         own.writtenAt = outcome.value.revision;
         // Refused: an earlier attempt, whose response was lost, has written the claim.

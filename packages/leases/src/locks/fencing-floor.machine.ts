@@ -1,5 +1,5 @@
 /** Raises the era of a control store's fencing tokens, with one conditional write. Any number of nodes may try concurrently. */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type FencingFloorEvent =
@@ -23,6 +23,13 @@ export const fencingFloorMachine = setup({
   delays: { retryPause: 100, upgradePoll: 10_000 },
 }).createMachine({
   id: 'leases.fencingFloor',
+  meta: failures({
+    what: 'fencing era not raised',
+    code: 'MANAGER_RECORDS_UNAVAILABLE',
+    on: {
+      FAILED: 'the control store is unavailable',
+    },
+  }),
   initial: 'settled',
   on: { FLOOR_SET: '.reading', FAILED: '.pausing' },
   states: {

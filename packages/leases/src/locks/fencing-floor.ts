@@ -6,6 +6,7 @@ import {
   type Clock,
   type Done,
   Driver,
+  type FailureDetails,
   MachineCore,
   type MachineEffect,
   type Tracer,
@@ -32,7 +33,7 @@ export interface FencingFloorOptions {
 }
 
 type Effect = MachineEffect<typeof fencingFloorMachine>;
-type Send = (event: FencingFloorEvent) => void;
+type Send = (event: FencingFloorEvent, details?: FailureDetails) => void;
 
 /** How long unreachable peers are retried. They may have crashed, or run without coordination. */
 const peerRetryMs = 1000;
@@ -108,14 +109,14 @@ export class FencingFloor {
 
   #execute({ type }: Effect): void {
     const step = ++this.#step;
-    const send: Send = (event) => {
-      if (step === this.#step) this.#driver.dispatch(event);
+    const send: Send = (event, details) => {
+      if (step === this.#step) this.#driver.dispatchWith(event, details);
     };
     switch (type) {
       case 'readEra':
         return this.#options.controlStore.read([formatRecord.key()], (outcome) => {
           if (step !== this.#step) return;
-          if (!outcome.ok) return send({ type: 'FAILED' });
+          if (!outcome.ok) return send({ type: 'FAILED' }, { error: outcome.error });
           [this.#format] = outcome.value.entries;
           send({ type: 'ERA_READ', era: this.#compareEra() });
         });
@@ -141,14 +142,17 @@ export class FencingFloor {
     const sinceMs = (this.#askingSinceMs ??= clock.nowMs());
     const nodes = others();
     const answers: (boolean | null)[] = [];
+    let unreachable: string | undefined;
     const finish = (): void => {
       if (answers.length < nodes.length) return;
-      if (answers.includes(null) && clock.nowMs() - sinceMs < peerRetryMs) send({ type: 'FAILED' });
+      if (answers.includes(null) && clock.nowMs() - sinceMs < peerRetryMs)
+        send({ type: 'FAILED' }, { nodeId: unreachable, reason: 'a peer is unreachable' });
       else send({ type: 'PEERS_ANSWERED', hasOlderNode: answers.includes(false) });
     };
     finish();
     for (const node of nodes)
       askSupport(node, (outcome) => {
+        if (!outcome.ok) unreachable = node;
         answers.push(outcome.ok ? outcome.value : null);
         finish();
       });
@@ -165,8 +169,8 @@ export class FencingFloor {
         : { ...format, fenceEra: era },
     );
     const unchanged = { key: put.key, revision: this.#format?.revision ?? 0 };
-    controlStore.commit({ if: [unchanged], put: [put], remove: [] }, ({ ok }) =>
-      send({ type: ok ? 'WRITTEN' : 'FAILED' }),
+    controlStore.commit({ if: [unchanged], put: [put], remove: [] }, (outcome) =>
+      outcome.ok ? send({ type: 'WRITTEN' }) : send({ type: 'FAILED' }, { error: outcome.error }),
     );
   }
 }

@@ -4,7 +4,7 @@
  * A refused write does not prove that another caller won: an earlier attempt of this one, whose response was lost, may have. So the record
  * names its writer, and is read after each refusal.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type OnceEvent =
@@ -25,6 +25,13 @@ export const onceMachine = setup({
   delays: { backoff: 100 },
 }).createMachine({
   id: 'once',
+  meta: failures({
+    what: 'once() undecided',
+    code: 'MANAGER_RECORDS_UNAVAILABLE',
+    on: {
+      UNDECIDED: 'the control store did not respond, or the record expired before it was read',
+    },
+  }),
   initial: 'writing',
   states: {
     writing: {

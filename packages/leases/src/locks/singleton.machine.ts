@@ -2,7 +2,7 @@
  * One caller of `singleton()`. It campaigns for a lock, runs the job while it holds the lock, and campaigns again after it has lost it.
  * A new campaign starts only after the last run has settled, so runs never overlap within a process.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type SingletonEvent =
@@ -23,6 +23,14 @@ export const singletonMachine = setup({
   delays: { backoff: 1000 },
 }).createMachine({
   id: 'singleton',
+  meta: failures({
+    what: 'singleton job failed',
+    code: 'MANAGER_LEASE_LOST',
+    from: ['running'],
+    on: {
+      THREW: 'the job threw, so its lock is released',
+    },
+  }),
   initial: 'campaigning',
   states: {
     campaigning: {

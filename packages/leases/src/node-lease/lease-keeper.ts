@@ -41,7 +41,7 @@ export interface LeaseKeeperOptions {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly tracer: Tracer | undefined;
-  /** Receives the rejections of `async` listeners. */
+  /** Receives the loss of the lease, and the rejections of `async` listeners. */
   readonly logger?: Logger | undefined;
   readonly controlStore: ControlStore;
   readonly records: RecordsView;
@@ -88,6 +88,7 @@ export class LeaseKeeper implements NodeLease {
   #expiryTimer: TimerHandle | null = null;
   #controller: string | null = null;
   #nextLeaseFromMs = -Infinity;
+  #lossReason: string | null | undefined;
   #stopped = false;
 
   constructor(options: LeaseKeeperOptions) {
@@ -101,6 +102,11 @@ export class LeaseKeeper implements NodeLease {
       core: this.#core,
       clock,
       tracer,
+      logger: options.logger,
+      explain: (_step, reason) => {
+        this.#lossReason = reason;
+        return { subject: this.#id ?? undefined };
+      },
       execute: (effect) => this.#execute(effect),
       // A machine that has stopped would stay in `held` forever.
       onBug: (error) => {
@@ -114,6 +120,10 @@ export class LeaseKeeper implements NodeLease {
 
   get id(): string | null {
     return this.#id;
+  }
+
+  get lossReason(): string | null | undefined {
+    return this.#lossReason;
   }
 
   isHeld(): boolean {
@@ -163,6 +173,7 @@ export class LeaseKeeper implements NodeLease {
     this.#needs.clear();
     const lease = this.#id;
     if (lease === null) return done({ ok: true, value: undefined });
+    this.#lossReason = null;
     this.#driver.dispatch({ type: 'RELEASED' });
     const { wallClock, hasFailovers = true } = this.#options;
     const at = wallClock.nowMs();
@@ -184,7 +195,11 @@ export class LeaseKeeper implements NodeLease {
    */
   forget(wasAlone: boolean): void {
     if (!wasAlone) this.#nextLeaseFromMs = this.#options.clock.nowMs() + this.#options.timings.outlastMs;
-    if (this.#id !== null) this.#driver.dispatch({ type: 'ENDED' });
+    if (this.#id !== null)
+      this.#driver.dispatchWith(
+        { type: 'ENDED' },
+        { reason: 'the control store was replaced', warns: false },
+      );
   }
 
   /** When the last acknowledged heartbeat was sent. @internal */

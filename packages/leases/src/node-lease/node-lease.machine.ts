@@ -1,5 +1,5 @@
 /** A node's own lease, on which all its ownership depends. See decision 0022. The `beats` model explores all its schedules. */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type NodeLeaseEvent =
@@ -31,6 +31,26 @@ export const nodeLeaseMachine = setup({
   },
 }).createMachine({
   id: 'life',
+  meta: failures(
+    {
+      what: 'node lease lapsed',
+      code: 'MANAGER_LIFE_LOST',
+      on: {
+        EXPIRED: 'no lease heartbeat was acknowledged within the TTL',
+        CLOCKS_DIFFER: 'the host was suspended, or its clock jumped',
+        STORE_IN_DOUBT: 'the control store may have lost its records',
+      },
+    },
+    {
+      what: 'node lease lost',
+      code: 'MANAGER_LIFE_LOST',
+      from: ['held', 'lapsed'],
+      warns: true,
+      on: {
+        ENDED: 'the node lease has expired in the control store',
+      },
+    },
+  ),
   initial: 'absent',
   states: {
     absent: {

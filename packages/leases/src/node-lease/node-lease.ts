@@ -25,6 +25,8 @@ export type NodeLeaseChange =
 
 /** A node lease: the node owns its slots, locks and transactions until the lease ends. */
 export interface NodeLease {
+  /** Why the lease last lapsed or ended. Null: this node released it. */
+  readonly lossReason?: string | null | undefined;
   /** `<node>.<random>`. Null: this node has no lease. */
   readonly id: string | null;
   /** Whether the lease is valid now. It can lapse at any time, so check before each action that depends on it. */

@@ -157,6 +157,12 @@ export class BootstrapEngine {
       clock: ports.clock,
       tracer: ports.tracer,
       view: () => ({ state: this.state, claim: this.#announced }),
+      explain: (step) => {
+        const event = step.event as BootstrapEvent;
+        return event.type === 'PEER_REPORTED'
+          ? { reason: `the cluster of ${event.theirs.nodeId} takes precedence` }
+          : {};
+      },
       execute: (effect) => this.#execute(effect),
       onBug: ports.onBug,
     });

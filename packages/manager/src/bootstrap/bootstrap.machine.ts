@@ -10,7 +10,7 @@
  *
  * A cluster without data directories that has lost its quorum and was never used starts over: see `start-over.ts`.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { assign, setup } from 'xstate';
 import type { MemberUsage } from '../messaging/control-schemas.ts';
 import { isOutranked, type LogReport, wasRemoved, yieldsTo } from './precedence.ts';
@@ -138,6 +138,26 @@ export const bootstrapMachine = setup({
   },
 }).createMachine({
   id: 'manager.bootstrap',
+  meta: failures(
+    {
+      what: 'node fenced',
+      code: 'MANAGER_SPLIT_BRAIN',
+      to: 'fenced',
+      on: {
+        PEER_REPORTED: 'a different cluster takes precedence',
+        SURVEYED: 'it lost a split brain before it restarted',
+      },
+    },
+    {
+      what: 'cluster starting over',
+      code: 'MANAGER_NO_LEADER',
+      to: 'startingOver',
+      on: {
+        MEMBERS_POLLED: 'most voters have lost their data, and the cluster was never used',
+        START_OVER_ANNOUNCED: 'another member found that most voters have lost their data',
+      },
+    },
+  ),
   context: ({ input }) => ({ ...input, rivals: [], participants: 0 }),
   initial: 'opening',
   // A request for a promise that no state handles is refused.

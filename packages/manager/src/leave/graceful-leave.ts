@@ -83,6 +83,9 @@ export class GracefulLeave {
       clock,
       tracer,
       view: () => ({ leave: this.#core.state || 'serving' }),
+      explain: (_step, reason) => ({
+        reason: this.obstacle === null ? reason : `${reason}: ${this.obstacle}`,
+      }),
       execute: (effect) => this.#execute(effect),
       onBug,
     });
@@ -135,7 +138,12 @@ export class GracefulLeave {
     if (!isStep(type)) return;
     steps[type]((outcome) => {
       this.#outcome = outcome;
-      const event = outcome.ok ? completions[type] : 'STEP_FAILED';
+      if (!outcome.ok)
+        return this.#driver.dispatchWith(
+          { type: 'STEP_FAILED' },
+          { reason: `${type} failed`, error: outcome.error },
+        );
+      const event = completions[type];
       if (event !== 'CALLS_FINISHED') return this.#driver.dispatch({ type: event });
       this.#driver.dispatch({ type: event, waitMs: Math.max(0, Math.min(spareMs, steps.leftMs())) });
     });

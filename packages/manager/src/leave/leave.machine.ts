@@ -7,7 +7,7 @@
  *
  * The wait is bounded, because the orchestrator kills the process in the end.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { assign, setup } from 'xstate';
 
 /** Timings of the leave protocol. */
@@ -106,6 +106,22 @@ export const leaveMachine = setup({
   },
 }).createMachine({
   id: 'manager.leave',
+  meta: failures(
+    {
+      what: 'leave failed',
+      code: 'MANAGER_LEAVE_CUT_SHORT',
+      on: {
+        STEP_FAILED: 'a step failed',
+      },
+    },
+    {
+      what: 'leaving without a permit',
+      code: 'MANAGER_LEAVE_CUT_SHORT',
+      on: {
+        'after permitWait': 'the leader granted no permit in time',
+      },
+    },
+  ),
   context: ({ input }) => ({
     timings: input,
     permit: 'none',

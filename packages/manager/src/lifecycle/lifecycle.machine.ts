@@ -3,24 +3,27 @@
  * are accepted. The gate opens on entering `running` and closes on leaving it, so a call checks a boolean instead of
  * sending an event.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type Command = 'start' | 'join' | 'leave' | 'stop';
 
+/** `code` and `reason` are only for the trace. */
+type Failed<Type> = { readonly type: Type; readonly code?: string; readonly reason?: string };
+
 export type LifecycleEvent =
   | { readonly type: 'START' }
   | { readonly type: 'OPENED' }
-  | { readonly type: 'OPEN_FAILED' }
   | { readonly type: 'JOIN' }
   | { readonly type: 'JOINED' }
-  | { readonly type: 'JOIN_FAILED' }
   | { readonly type: 'MEMBER_SEEN' }
   | { readonly type: 'LEAVE' }
   | { readonly type: 'LEFT' }
   | { readonly type: 'STOP' }
   | { readonly type: 'CLOSED' }
-  | { readonly type: 'COMPONENT_FAILED' };
+  | Failed<'OPEN_FAILED'>
+  | Failed<'JOIN_FAILED'>
+  | Failed<'COMPONENT_FAILED'>;
 
 export interface LifecycleInput {
   readonly leaveTimeoutMs: number;
@@ -49,6 +52,46 @@ export const lifecycleMachine = setup({
   },
 }).createMachine({
   id: 'manager.lifecycle',
+  meta: failures(
+    {
+      what: 'start failed',
+      code: 'MANAGER_FAILED',
+      on: {
+        OPEN_FAILED: 'a component did not open',
+      },
+    },
+    {
+      what: 'join failed',
+      code: 'MANAGER_JOIN_FAILED',
+      warns: true,
+      on: {
+        JOIN_FAILED: 'no seed accepted this node',
+      },
+    },
+    {
+      what: 'node failed',
+      code: 'MANAGER_FAILED',
+      warns: true,
+      on: {
+        COMPONENT_FAILED: 'an essential component failed',
+      },
+    },
+    {
+      what: 'leave timed out',
+      code: 'MANAGER_LEAVE_CUT_SHORT',
+      on: {
+        'after leaveTimeout': 'the node did not drain within leaveTimeoutMs',
+      },
+    },
+    {
+      what: 'stop timed out',
+      code: 'MANAGER_STOPPED',
+      warns: true,
+      on: {
+        'after stopTimeout': 'a component did not close within stopTimeoutMs',
+      },
+    },
+  ),
   context: ({ input }) => input,
   initial: 'created',
   // Commands that a state does not handle are refused. Late completions are ignored.

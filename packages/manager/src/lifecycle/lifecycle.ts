@@ -1,5 +1,12 @@
 /** Drives the lifecycle core: turns calls into inputs, and effects into work on the components. */
-import { type Clock, type ClusterError, Driver, type Tracer } from '@cluster/core';
+import {
+  type Clock,
+  type ClusterError,
+  Driver,
+  type Logger,
+  shareableReason,
+  type Tracer,
+} from '@cluster/core';
 import type { Command, LifecycleEvent } from './lifecycle.machine.ts';
 import { LifecycleCore, type LifecycleEffect } from './lifecycle-core.ts';
 import { asClusterError, managerError, type ManagerErrorCode } from '../errors.ts';
@@ -32,6 +39,9 @@ export interface LifecycleOptions {
   readonly stopTimeoutMs: number;
   readonly clock: Clock;
   readonly tracer: Tracer | undefined;
+  readonly logger?: Logger;
+  /** Whether another part of the node logs this failure. */
+  readonly isLogged?: (error: ClusterError) => boolean;
   readonly work: LifecycleWork;
   readonly onState: (state: LifecycleState) => void;
 }
@@ -75,6 +85,7 @@ export class Lifecycle {
       core: this.#core,
       clock: options.clock,
       tracer: options.tracer,
+      logger: options.logger,
       view: () => ({ state: this.#core.state }),
       execute: (effect) => this.#execute(effect),
       onBug: (error) => {
@@ -133,7 +144,7 @@ export class Lifecycle {
 
   componentFailed(error: ClusterError): void {
     this.#failure ??= error;
-    this.#driver.dispatch({ type: 'COMPONENT_FAILED' });
+    this.#failed('COMPONENT_FAILED', error);
   }
 
   /** Called during a leave, when the node stops accepting calls. */
@@ -201,9 +212,15 @@ export class Lifecycle {
     } catch (error) {
       const failure = asClusterError(error);
       if (failed === 'OPEN_FAILED') this.#failure ??= failure;
-      this.#driver.dispatch({ type: failed });
+      this.#failed(failed, failure);
       this.#settle(command, failure, undefined, caller);
     }
+  }
+
+  #failed(type: LifecycleEvent['type'], error: ClusterError): void {
+    const event = { type, code: error.code, reason: shareableReason(error) };
+    const isQuiet = error.name === 'AbortError' || this.#options.isLogged?.(error) === true;
+    this.#driver.dispatchWith(event, isQuiet ? { error, warns: false } : { error });
   }
 
   #changed(state: LifecycleState): void {

@@ -195,18 +195,30 @@ export class Dispatcher {
     message: ClusterMessageInput,
     options: SendMessageOptions = noOptions,
     isCounted = false,
+    onRejected?: (error: unknown) => void,
   ): Promise<ClusterMessage | undefined> {
     return new Promise((resolve, reject) => {
-      const messenger = this.#messenger;
-      if (messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'The transport is not open.');
-      const direct = options.ack === 'received' ? undefined : messenger.direct;
-      const bytes = this.#codec.pack(message, 0, direct !== undefined);
-      const typeId = messageTypeIds[message.kind];
-      // A change feed request is a long poll, so its latency says nothing about the peer.
-      const end = message.kind === 'ReplicationLog' ? undefined : this.#beginCall?.(to);
-      const done = this.#settling(resolve, reject, end, isCounted ? this.#inFlight.begin() : undefined);
-      if (direct === undefined) sendFor(done, messenger, to, typeId, bytes, options);
-      else direct.request(to, typeId, bytes, options, done);
+      try {
+        const messenger = this.#messenger;
+        if (messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'The transport is not open.');
+        const direct = options.ack === 'received' ? undefined : messenger.direct;
+        const bytes = this.#codec.pack(message, 0, direct !== undefined);
+        const typeId = messageTypeIds[message.kind];
+        // A change feed request is a long poll, so its latency says nothing about the peer.
+        const end = message.kind === 'ReplicationLog' ? undefined : this.#beginCall?.(to);
+        const done = this.#settling(
+          resolve,
+          reject,
+          end,
+          isCounted ? this.#inFlight.begin() : undefined,
+          onRejected,
+        );
+        if (direct === undefined) sendFor(done, messenger, to, typeId, bytes, options);
+        else direct.request(to, typeId, bytes, options, done);
+      } catch (error) {
+        onRejected?.(error);
+        throw error;
+      }
     });
   }
 
@@ -216,6 +228,7 @@ export class Dispatcher {
     reject: (error: unknown) => void,
     end: ((ok: boolean | null) => void) | undefined,
     ended: (() => void) | undefined,
+    onRejected?: (error: unknown) => void,
   ): Done<Uint8Array | void> {
     return (outcome) => {
       try {
@@ -225,6 +238,7 @@ export class Dispatcher {
         resolve(answer);
       } catch (error) {
         end?.(asClusterError(error).fault === 'caller' ? null : false);
+        onRejected?.(error);
         reject(error);
       }
       ended?.();

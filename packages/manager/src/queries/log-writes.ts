@@ -27,13 +27,17 @@ export class LogWrites {
   }
 
   /** A plain command for a state machine takes a fast path with a single promise. */
-  propose(command: Uint8Array, options: ProposeOptions): Promise<ProposeResult> {
+  propose(
+    command: Uint8Array,
+    options: ProposeOptions,
+    onRejected?: (error: unknown) => void,
+  ): Promise<ProposeResult> {
     const { bootstrap, context, inFlight, replicas } = this.#options;
     const { group = dataGroup, session, signal, timeoutMs = context.config.queryTimeoutMs } = options;
     const proposer = replicas.serving(group)?.proposer ?? null;
     const isUsual = session === undefined && signal === undefined && timeoutMs > 0;
     if (!isUsual || proposer === null || replicas.databaseOf(group) !== null || !bootstrap.isDecided)
-      return this.#proposeAny(command, options);
+      return this.#proposeAny(command, options, onRejected);
     return new Promise((resolve, reject) => {
       const ended = inFlight.begin();
       const own = this.#options.own.of(group);
@@ -45,6 +49,7 @@ export class LogWrites {
       };
       const done: Done<ProposeResult> = (outcome) => {
         if (!outcome.ok) {
+          onRejected?.(outcome.error);
           reject(outcome.error);
           return ended();
         }
@@ -53,12 +58,16 @@ export class LogWrites {
         else void this.#appliedAfterStep(group, outcome.value, dueMs, succeed);
       };
       if (proposer.proposeNow(command, timeoutMs, dueMs, done)) return;
-      resolve(this.#proposeAny(command, options));
+      resolve(this.#proposeAny(command, options, onRejected));
       ended();
     });
   }
 
-  async #proposeAny(command: Uint8Array, options: ProposeOptions): Promise<ProposeResult> {
+  async #proposeAny(
+    command: Uint8Array,
+    options: ProposeOptions,
+    onRejected?: (error: unknown) => void,
+  ): Promise<ProposeResult> {
     const { afterBootstrap, bootstrap, context, inFlight, replicas } = this.#options;
     const ended = inFlight.begin();
     try {
@@ -77,6 +86,9 @@ export class LogWrites {
       if (replicas.databaseOf(group) === null && !this.#isApplied(group, committed.index))
         await this.#applied(group, deadline.dueMs, deadline.signal);
       return committed;
+    } catch (error) {
+      onRejected?.(error);
+      throw error;
     } finally {
       ended();
     }

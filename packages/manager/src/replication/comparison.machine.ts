@@ -9,7 +9,7 @@
  * `divergence.machine.ts`, and stays due until it is repaired or a later comparison finds it equal. The progress is replicated state, so a new leader
  * resumes it. This machine only schedules the steps: it never decides that a replica is wrong.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import type { ComparisonState } from '@cluster/transactions';
 import { setup } from 'xstate';
 
@@ -66,6 +66,13 @@ export const comparisonMachine = setup({
   delays: { pause: 50, settle: 5000 },
 }).createMachine({
   id: 'manager.comparison',
+  meta: failures({
+    what: 'replica comparison interrupted',
+    code: 'RAFT_NOT_LEADER',
+    on: {
+      STEP_FAILED: 'this node no longer leads with a healthy replica',
+    },
+  }),
   initial: 'idle',
   // CHECK_DUE is ignored in every state but `idle`.
   states: {

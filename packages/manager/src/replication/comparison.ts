@@ -42,8 +42,9 @@ export class Comparison {
       clock: context.clock,
       tracer: context.tracer,
       view: () => ({ comparison: core.state || 'idle' }),
+      explain: () => ({ subject: shard.name }),
       execute: (effect) => {
-        if (effect.type === 'proposeStep') this.#propose(effect.isFirst).then(dispatch, onBug);
+        if (effect.type === 'proposeStep') this.#propose(effect.isFirst).catch(onBug);
         else if (effect.type === 'reportFinished') this.#log('finished comparing all data of the replicas');
         else if (effect.type === 'surveyMembers')
           versions
@@ -72,19 +73,21 @@ export class Comparison {
     return shard.database.obstacle?.() ? null : log;
   }
 
-  async #propose(isFirst: boolean): Promise<ComparisonEvent> {
+  async #propose(isFirst: boolean): Promise<void> {
     const { engine } = this.#options;
     const log = this.#usableLog();
-    if (log === null) return { type: 'STEP_FAILED' };
+    if (log === null) return this.#driver.dispatch({ type: 'STEP_FAILED' });
     if (isFirst)
       this.#log('comparing all data of the replicas, because another engine version has written it');
     // A step that is applied twice does no harm, so it needs no client session.
     const committed = await log
       .propose(engine.encodeComparisonStep(isFirst), { timeoutMs: stepTimeoutMs })
-      .catch(() => null);
-    if (committed === null) return { type: 'STEP_FAILED' };
+      .catch((error: unknown) =>
+        this.#driver.dispatchWith({ type: 'STEP_FAILED' }, { reason: 'a step was not committed', error }),
+      );
+    if (committed === undefined) return;
     this.#lastStepIndex = committed.index;
-    return { type: 'STEP_APPLIED', state: engine.comparisonState() };
+    this.#driver.dispatch({ type: 'STEP_APPLIED', state: engine.comparisonState() });
   }
 
   #log(message: string): void {

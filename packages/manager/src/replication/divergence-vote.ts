@@ -49,6 +49,7 @@ export class DivergenceVote {
       clock,
       tracer,
       view: () => ({ divergence: core.state || 'consistent' }),
+      explain: () => ({ subject: `Raft group ${group}` }),
       execute: (effect) => {
         if (effect.type === 'requestChecksums') for (const block of effect.blocks) this.#poll(block);
         else if (effect.type === 'markCorrupt')

@@ -8,7 +8,7 @@
  * A replica marks only itself corrupt, and only when a majority of the members share one checksum that is not its own. Raft then repairs
  * it from a snapshot. Without such a majority nothing is discarded, and the comparison continues. A replica that no majority can confirm is not ready.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { assign, setup } from 'xstate';
 
 /** A member's checksum of a block. Null: it has none, because it lags, has restarted or was repaired. */
@@ -109,6 +109,14 @@ export const divergenceMachine = setup({
   delays: { poll: ({ context }) => context.pollMs },
 }).createMachine({
   id: 'manager.divergence',
+  meta: failures({
+    what: 'replica diverged',
+    code: 'MANAGER_REPLICA_CORRUPT',
+    to: 'outvoted',
+    on: {
+      CHECKSUM_REPORTED: 'a majority has a different checksum',
+    },
+  }),
   context: ({ input }) => ({ pollMs: input.pollMs, disputes: [] }),
   initial: 'consistent',
   states: {

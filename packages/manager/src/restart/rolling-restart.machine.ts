@@ -2,7 +2,7 @@
  * Restarts one node at a time, so that at most one is down on purpose. Each step is written to the `restart` record
  * before it starts, so that another coordinator can resume if this one fails.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 import type { RestartStep } from '../types.ts';
 
@@ -54,6 +54,16 @@ export const rollingRestartMachine = setup({
   },
 }).createMachine({
   id: 'manager.rollingRestart',
+  meta: failures({
+    what: 'rolling restart halted',
+    code: 'MANAGER_RESTART_HALTED',
+    warns: true,
+    on: {
+      FAILED: 'a step failed',
+      'after patience': 'an obstacle did not clear in time',
+      'after returnTimeout': 'the node did not return in time',
+    },
+  }),
   context: ({ input }) => input,
   initial: 'beginning',
   on: { FAILED: '.halted' },

@@ -7,12 +7,16 @@
  */
 import {
   type Clock,
-  type ClusterError,
+  ClusterError,
   describeError,
   type Done,
   Driver,
+  type FailureDetails,
+  FailureLog,
+  type Logger,
   type TimerHandle,
   type Tracer,
+  type Typed,
 } from '@cluster/core';
 import {
   type Cancellable,
@@ -49,6 +53,8 @@ export interface RollingRestartParts {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly tracer: Tracer | undefined;
+  /** Receives a warning when the restart halts. */
+  readonly logger?: Logger | undefined;
   readonly lease: NodeLease;
   readonly records: RecordsView;
   readonly controlStore: Pick<ControlStore, 'read'>;
@@ -86,6 +92,7 @@ export interface RollingRestartPlan {
 
 /** If this node still runs so long after its own hook, its program restarts it later, or not at all. */
 const ownStopMs = 30_000;
+const leaseEnded = "This node's lease ended during the rolling restart.";
 const pollMs = 200;
 const reportMsDefault = 2000;
 /** The first pause between two checks of a step. It doubles up to `pollMs`, so that a short step ends soon, and a long one costs little. */
@@ -126,8 +133,7 @@ export class RollingRestart {
     this.#watch = parts.lease.onChange(({ type, id }) => {
       const record = this.#record?.value;
       // A restart of this node ends its lease, too. `stop` follows then.
-      if (type === 'ended' && id === record?.by && record.node !== parts.nodeId)
-        this.#end({ ok: false, error: halted("This node's lease ended during the rolling restart.") });
+      if (type === 'ended' && id === record?.by && record.node !== parts.nodeId) this.#loseRecord(leaseEnded);
     });
     this.#core = new RollingRestartCore(plan);
     this.#driver = new Driver({
@@ -137,6 +143,11 @@ export class RollingRestart {
       clock: parts.clock,
       tracer: parts.tracer,
       view: () => ({ restart: this.#core.state }),
+      logger: parts.logger,
+      explain: ({ event }, reason) => ({
+        nodeId: this.#record?.value.node ?? undefined,
+        reason: (event as Typed).type === 'FAILED' ? reason : `${reason}: ${this.#reason}`,
+      }),
       execute: (effect) => this.#execute(effect),
       onBug: parts.onBug,
     });
@@ -155,7 +166,11 @@ export class RollingRestart {
 
   /** Halts the rolling restart, and writes the reason to the record. */
   abort(reason: string): void {
-    this.#fail(reason);
+    this.#fail(reason, {
+      reason: 'the caller aborted it, or its onProgress failed',
+      error: reason,
+      warns: false,
+    });
   }
 
   #begin(giveUpMs: number): void {
@@ -272,7 +287,7 @@ export class RollingRestart {
     this.#reason = 'the restart hook did not complete in time';
     this.#plan.restart(node, { epoch, signal: this.#hook.signal }).then(
       () => this.#driver.dispatch({ type: 'RESTARTED' }),
-      (error: unknown) => this.#fail(`restart(${node}) failed: ${describeError(error)}`),
+      (error: unknown) => this.#fail(`restart(${node}) failed: ${describeError(error)}`, hookFailure(error)),
     );
   }
 
@@ -405,14 +420,10 @@ export class RollingRestart {
       };
       const answer: Done<OwnedCommit> = (outcome) => {
         if (this.#isOver) return;
-        if (!outcome.ok) return this.#end({ ok: false, error: halted(outcome.error.message, outcome.error) });
+        if (!outcome.ok) return this.#loseRecord(outcome.error.message, outcome.error);
         const { result, revision: committedAt } = outcome.value;
         if (result === 'committed') return this.#written(value, committedAt, then);
-        if (result === 'lost')
-          return this.#end({
-            ok: false,
-            error: halted("This node's lease ended during the rolling restart."),
-          });
+        if (result === 'lost') return this.#loseRecord(leaseEnded);
         this.#checkWritten(commit.put[0]?.value ?? null, value, then);
       };
       // A retry of the first write may still be in flight. It must not start another rolling restart, which would have no
@@ -451,14 +462,31 @@ export class RollingRestart {
       }
       const [now] = outcome.value.entries;
       if ((now?.value ?? null) === wanted) return this.#written(value, now?.revision ?? 0, then);
-      this.#end({ ok: false, error: halted('Another node took over or abandoned the rolling restart.') });
+      this.#loseRecord('Another node took over or abandoned the rolling restart.');
     });
   }
 
-  #fail(reason: string): void {
+  /** Halts without a transition, because this node can no longer write the record. */
+  #loseRecord(message: string, cause?: ClusterError): void {
+    const { clock, isLeaving, logger, nodeId: node, tracer } = this.#parts;
+    const error = halted(message, cause);
+    const isIntended = this.#hookedNode === node || isLeaving?.() === true;
+    if (!isIntended && this.#core.state !== 'halted')
+      new FailureLog({ node, clock, tracer, logger }).record({
+        what: 'rolling restart halted',
+        code: error.code,
+        reason: cause === undefined ? message : 'its record could not be written',
+        error: cause,
+        warns: true,
+      });
+    this.#end({ ok: false, error });
+  }
+
+  /** @param details for the trace, if `reason` quotes the application. */
+  #fail(reason: string, details: FailureDetails = { reason }): void {
     if (this.#isOver) return;
     this.#reason = reason;
-    this.#driver.dispatch({ type: 'FAILED' });
+    this.#driver.dispatchWith({ type: 'FAILED' }, details);
   }
 
   #halt(): void {
@@ -514,3 +542,9 @@ export class RollingRestart {
 
 const halted = (message: string, cause?: ClusterError): ClusterError =>
   managerError('MANAGER_RESTART_HALTED', message, cause === undefined ? {} : { cause });
+
+/** `cluster restart` reports only the exit code of its command. Any other error may quote a command line with its secrets. */
+const hookFailure = (error: unknown): FailureDetails =>
+  ClusterError.is(error) && error.code === 'MANAGER_RESTART_HALTED'
+    ? { reason: error.message }
+    : { reason: 'the restart hook failed', error: describeError(error) };

@@ -143,6 +143,7 @@ export class NodeSessions {
     });
     this.restarts = new RestartService({
       ...shared,
+      logger: options.logger,
       node: options.node,
       onDone: options.onRestarted,
       isLeaving: () => this.#isLeaving,

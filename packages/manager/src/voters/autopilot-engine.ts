@@ -1,8 +1,10 @@
 /** Runs `manager.autopilot` on callback ports: tracks how long each node has been up or down, and makes the changes that the machine asks for. */
 import {
   type Clock,
+  type ClusterError,
   type Done,
   Driver,
+  type Logger,
   MachineCore,
   type MachineEffect,
   type TimerHandle,
@@ -35,6 +37,7 @@ export interface AutopilotPorts {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly tracer?: Tracer | undefined;
+  readonly logger?: Logger | undefined;
   readonly expect: number;
   readonly replaceAfterMs: number;
   /** Scales all other intervals. Default 1000. */
@@ -69,6 +72,8 @@ const seconds = {
   confirm: 1,
   /** A longer gap between two observations means that this process was paused. */
   gap: 2,
+  /** Changes fail briefly whenever nodes start or stop. Only when they have failed for this long is a warning logged. */
+  warn: 30,
 };
 
 /** Automatic voter management at one node. */
@@ -87,6 +92,8 @@ export class AutopilotEngine {
   #newest: string | null = null;
   #promoted: string | null = null;
   #keepsSurplusUntilMs = 0;
+  /** The current run of failed changes. */
+  #failing: { readonly sinceMs: number; readonly lastMs: number } | null = null;
   #dispatched = '';
   #timer: TimerHandle | null = null;
   #isStopped = false;
@@ -106,6 +113,7 @@ export class AutopilotEngine {
       core: this.#core,
       clock: ports.clock,
       tracer: ports.tracer,
+      logger: ports.logger,
       view: () => ({ state: this.#core.state || 'standby' }),
       execute: ({ action, nodeId, reason }) => this.#make({ action, nodeId, reason }),
       onBug: ports.onBug,
@@ -192,20 +200,40 @@ export class AutopilotEngine {
 
   #make(change: Change): void {
     const { clock, isEligible } = this.#ports;
-    const finish = (isCommitted: boolean): void => {
-      this.#driver.dispatch({ type: isCommitted ? 'CHANGE_COMMITTED' : 'CHANGE_FAILED' });
+    const beganMs = clock.nowMs();
+    const fail = (why: string, error?: ClusterError): void => {
+      const reason = `cannot ${change.action} ${change.nodeId}: ${why}`;
+      const warns = this.#noteFailure(beganMs) >= this.#ms('warn');
+      this.#driver.dispatchWith({ type: 'CHANGE_FAILED' }, { nodeId: change.nodeId, reason, error, warns });
       this.observe();
     };
-    if (change.action === 'remove') return this.#ports.change(change, ({ ok }) => finish(ok));
+    const finish: Done<void> = (outcome) => {
+      if (!outcome.ok) return fail('the change was not committed', outcome.error);
+      this.#failing = null;
+      this.#driver.dispatch({ type: 'CHANGE_COMMITTED' });
+      this.observe();
+    };
+    if (change.action === 'remove') return this.#ports.change(change, finish);
     const { term } = this.#observed;
     this.#promoted = change.nodeId;
     isEligible(change.nodeId, (outcome) => {
       const isWilling = outcome.ok && outcome.value;
       if (!isWilling) this.#skippedUntilMs.set(change.nodeId, clock.nowMs() + this.#ms('skip'));
+      if (!outcome.ok) return fail('it does not respond', outcome.error);
+      if (!isWilling) return fail('it is not eligible');
       // In a later term, another leader may have changed the voters meanwhile.
-      if (!isWilling || this.#isStopped || this.#ports.view()?.term !== term) finish(false);
-      else this.#ports.change(change, ({ ok }) => finish(ok));
+      if (this.#isStopped || this.#ports.view()?.term !== term) fail('this node no longer leads');
+      else this.#ports.change(change, finish);
     });
+  }
+
+  /** @returns for how long changes have kept failing. */
+  #noteFailure(beganMs: number): number {
+    const lastMs = this.#ports.clock.nowMs();
+    const run = this.#failing;
+    const sinceMs = run !== null && beganMs - run.lastMs < this.#ms('warn') ? run.sinceMs : beganMs;
+    this.#failing = { sinceMs, lastMs };
+    return lastMs - sinceMs;
   }
 
   #ms(interval: keyof typeof seconds): number {

@@ -3,7 +3,7 @@
  * through Raft, which alone is responsible for safety. It stores nothing: a new leader derives what is left to do from the configuration.
  * The shards and the control store follow the members of the data group.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 import type { Change } from './plan.ts';
 
@@ -46,6 +46,13 @@ export const autopilotMachine = setup({
   actions: { promote: effect<Change>(), remove: effect<Change>() },
 }).createMachine({
   id: 'manager.autopilot',
+  meta: failures({
+    what: 'voter change failed',
+    code: 'MANAGER_CHANGE_UNFINISHED',
+    on: {
+      CHANGE_FAILED: 'the change was refused or timed out',
+    },
+  }),
   context: ({ input }) => input,
   initial: 'standby',
   states: {

@@ -124,6 +124,7 @@ export class Autopilot {
       nodeId,
       clock,
       tracer,
+      logger: context.logger,
       onBug,
       view: () => this.#view(),
       followerView: () => this.#followerView(),

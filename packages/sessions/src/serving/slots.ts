@@ -102,6 +102,11 @@ export class Slots {
       core: this.#core,
       clock,
       tracer,
+      explain: ({ event, instance }) => {
+        const isOfBackup = (event as SlotEvent).type === 'COPY_SILENT';
+        const backup = isOfBackup ? this.#owned[Number(instance)]?.copy?.lease : null;
+        return { subject: `slot ${instance}`, nodeId: backup ? nodeOfLease(backup) : undefined };
+      },
       execute: (effect) => this.#execute(effect),
       onBug: options.onBug,
       view: (changed) => this.#view(changed),

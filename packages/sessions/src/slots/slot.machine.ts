@@ -5,7 +5,7 @@
  * caught up. Then it queues new requests, finishes those in flight, and commits the handover. It serves nothing until
  * it knows the outcome of that commit.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type SlotEvent =
@@ -42,6 +42,23 @@ export const slotMachine = setup({
   delays: { patience: ({ event }) => (event.type === 'COPIED' ? event.patienceMs : 0) },
 }).createMachine({
   id: 'manager.slot',
+  meta: failures(
+    {
+      what: 'slot handover failed',
+      code: 'MANAGER_SESSION_TIMEOUT',
+      on: {
+        'after patience': 'a running call or the next owner did not finish in time',
+        REFUSED: 'the control store refused the handover',
+      },
+    },
+    {
+      what: 'session backup dropped',
+      code: 'MANAGER_PEER_LOST',
+      on: {
+        COPY_SILENT: 'the backup replica does not respond',
+      },
+    },
+  ),
   initial: 'elsewhere',
   states: {
     elsewhere: {

@@ -5,7 +5,7 @@
  * follows: when the loss of members counts as a partition, which side stays active, which one stands down, and when members may be
  * taken over.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { assign, setup } from 'xstate';
 import type { PartitionTimings } from './config.ts';
 
@@ -76,6 +76,17 @@ export const partitionMachine = setup({
   },
 }).createMachine({
   id: 'swim.partition',
+  meta: failures({
+    what: 'quorum lost',
+    code: 'SWIM_NO_QUORUM',
+    to: 'downed',
+    on: {
+      FENCED: 'the active side has fenced this node',
+      JUDGED: 'this node is on the losing side of a partition',
+      'after unstableDeadline': 'reachability kept changing',
+      'after leaseTimeout': 'this side did not get the quorum lease in time',
+    },
+  }),
   context: { stableMs: 0, unstableMs: 0, minorityDelayMs: 0, leaseTimeoutMs: 0, shrinkAfterMs: 0 },
   initial: 'joining',
   states: {

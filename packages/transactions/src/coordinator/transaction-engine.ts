@@ -107,6 +107,7 @@ export class TransactionEngine {
       core: this.#core,
       clock: options.clock,
       tracer: options.tracer,
+      explain: ({ instance }) => ({ subject: instance }),
       execute: (effect) => this.#execute(effect),
       onBug: options.onBug,
       view: (changed) => this.#core.view(changed),
@@ -278,7 +279,11 @@ export class TransactionEngine {
       const vote = answer.ok
         ? { vote: answer.value }
         : { vote: 'no' as const, reason: answer.error.message.replace(/\.$/, '') };
-      this.#driver.dispatch({ type: 'VOTE', id, participant, ...vote });
+      const refusal =
+        vote.vote === 'no'
+          ? { reason: `participant ${participant} voted no`, error: answer.ok ? undefined : answer.error }
+          : undefined;
+      this.#driver.dispatchWith({ type: 'VOTE', id, participant, ...vote }, refusal);
       this.#requestVotes(id, others, timeoutMs);
     });
   }

@@ -4,7 +4,7 @@
  * The decision is a record in the replicated control store, so no participant depends on this node. If this node is unresponsive, a
  * participant that waits for the outcome writes "aborted" to the control store. A late commit is then refused there.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type TransactionEvent =
@@ -37,6 +37,27 @@ export const transactionMachine = setup({
   },
 }).createMachine({
   id: 'manager.transaction',
+  meta: failures(
+    {
+      what: 'transaction aborted',
+      code: 'MANAGER_TRANSACTION_REFUSED',
+      to: 'aborting',
+      on: {
+        REFUSED: 'a participant voted no',
+        DEADLINE: 'it timed out',
+        LIFE_LOST: 'the coordinator lost its node lease',
+        OVERRULED: 'a participant timed out waiting for the decision',
+      },
+    },
+    {
+      what: 'transaction outcome unknown',
+      code: 'MANAGER_TRANSACTION_UNKNOWN',
+      to: 'unknown',
+      on: {
+        LIFE_LOST: 'the coordinator lost its node lease while the decision was in flight',
+      },
+    },
+  ),
   initial: 'working',
   states: {
     working: {

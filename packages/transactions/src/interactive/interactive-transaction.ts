@@ -35,7 +35,7 @@ export interface HeldLock {
 /** What the transactions of one replica share. */
 export interface TransactionNode {
   readonly pending: PendingCommits;
-  dispatch(input: InteractiveInput): void;
+  dispatch(input: InteractiveInput, error?: ClusterError): void;
   enter(client: string, kind: string, done: Done<WriteGrant<HeldLock>>): void;
   barrier(done: Done<void>): void;
   hasCaughtUpFor(transaction: number): boolean;
@@ -192,7 +192,7 @@ export class InteractiveTransaction {
 
   #fail(type: 'ABORT' | 'LOCK_FAILED' | 'COMMIT_FAILED' | 'UNCONFIRMED', error: ClusterError): void {
     this.#error = error;
-    this.#send({ type });
+    this.#node.dispatch({ type, id: this.#id }, error);
   }
 
   #startCall(event: InteractiveEvent, done: Done<void>): void {

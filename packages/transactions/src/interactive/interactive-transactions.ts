@@ -95,7 +95,8 @@ export class InteractiveTransactions {
     });
     this.#node = {
       pending: new PendingCommits(),
-      dispatch: (input) => this.#driver.dispatch(input),
+      dispatch: (input, error) =>
+        this.#driver.dispatchWith(input, error && { error, subject: `transaction ${input.id}` }),
       enter: (client, kind, done) => this.#enter(client, kind, done),
       barrier: (done) => this.barrier(done),
       hasCaughtUpFor: (number) => this.#caughtUpFor >= number,

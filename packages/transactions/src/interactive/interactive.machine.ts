@@ -6,7 +6,7 @@
  * the rollback and a statement's error. Each is *confirmed* first: the writes that the transaction saw are committed, and it has missed none that was
  * acknowledged before it began. For a commit, the replicas check that. For the other two, this node does.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type InteractiveEvent =
@@ -58,6 +58,26 @@ export const interactiveMachine = setup({
   },
 }).createMachine({
   id: 'transactions.interactive',
+  meta: failures(
+    {
+      what: 'interactive transaction failed',
+      code: 'MANAGER_TRANSACTION_REFUSED',
+      on: {
+        LOCK_FAILED: 'it did not get the write lock',
+        COMMIT_FAILED: 'its commit failed',
+        UNCONFIRMED: 'its results could not be confirmed',
+      },
+    },
+    {
+      what: 'interactive transaction aborted',
+      code: 'MANAGER_TRANSACTION_REFUSED',
+      to: 'failed',
+      on: {
+        ABORT: 'it timed out, lost its client or conflicted with another write',
+        REJECTED: 'another write came before its commit',
+      },
+    },
+  ),
   initial: 'reading',
   states: {
     reading: {

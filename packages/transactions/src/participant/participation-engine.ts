@@ -78,6 +78,10 @@ export class ParticipationEngine {
       core: this.#core,
       clock: options.clock,
       tracer: options.tracer,
+      explain: ({ instance }) => ({
+        subject: instance,
+        nodeId: parseTransactionId(instance.split('/')[0] ?? '')?.node,
+      }),
       execute: (effect) => this.#execute(effect),
       onBug: options.onBug,
       view: (changed) => this.#core.view(changed),

@@ -4,7 +4,7 @@
  * After its vote, a participant may not decide by itself. It waits for the coordinator. If the coordinator is unresponsive, the node
  * resolves the transaction: it reads the outcome from the control store, and writes an abort there if no outcome was recorded.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type ParticipationEvent =
@@ -29,6 +29,26 @@ export const participationMachine = setup({
   },
 }).createMachine({
   id: 'manager.participation',
+  meta: failures(
+    {
+      what: 'transaction abandoned',
+      code: 'MANAGER_TRANSACTION_REFUSED',
+      from: ['working'],
+      on: {
+        COORDINATOR_LOST: 'its coordinator is unreachable, or has lost its node lease',
+        DEADLINE: 'its coordinator did not finish it in time',
+      },
+    },
+    {
+      what: 'transaction in doubt',
+      code: 'MANAGER_TRANSACTION_UNKNOWN',
+      from: ['prepared'],
+      on: {
+        COORDINATOR_LOST: 'its coordinator was lost after the vote',
+        DEADLINE: 'its coordinator sent no decision in time',
+      },
+    },
+  ),
   initial: 'working',
   states: {
     working: {

@@ -10,7 +10,7 @@
  * (the *epoch*) was committed, and since its own last attempt to change it. All bounds of a poll must be of one epoch. No clock is involved, and a
  * leader election changes nothing.
  */
-import { effect } from '@cluster/core';
+import { effect, failures } from '@cluster/core';
 import { assign, setup } from 'xstate';
 import type { ReadBound } from '../../messaging/control-schemas.ts';
 
@@ -63,6 +63,13 @@ export const replicaProgressMachine = setup({
   },
 }).createMachine({
   id: 'manager.replicaProgress',
+  meta: failures({
+    what: 'read barrier failed',
+    code: 'MANAGER_NO_LEADER',
+    on: {
+      BARRIER_FAILED: 'the replica could not confirm that it has caught up',
+    },
+  }),
   context: { epoch: '', awaited: [], bounds: [] },
   type: 'parallel',
   states: {

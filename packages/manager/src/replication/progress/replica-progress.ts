@@ -222,13 +222,13 @@ export class ReplicaProgress {
 
   async #passBarrier(epoch: string): Promise<void> {
     const barrier = ++this.#barriers;
-    const hasPassed = await this.#options.log.barrier({ timeoutMs: barrierTimeoutMs }).then(
-      () => true,
-      () => false,
+    const failure = await this.#options.log.barrier({ timeoutMs: barrierTimeoutMs }).then(
+      () => undefined,
+      (error: unknown) => ({ error, subject: `Raft group ${this.#options.shard.group}` }),
     );
     if (barrier !== this.#barriers || this.isStopped) return;
-    this.#driver.dispatch({ type: hasPassed ? 'BARRIER_PASSED' : 'BARRIER_FAILED', epoch });
-    if (hasPassed) return;
+    this.#driver.dispatchWith({ type: failure ? 'BARRIER_FAILED' : 'BARRIER_PASSED', epoch }, failure);
+    if (!failure) return;
     this.#forgetBarrier();
     this.watch();
   }

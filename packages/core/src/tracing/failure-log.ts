@@ -1,0 +1,126 @@
+/** Records failures as `FAILURE` steps of one shape, and logs those that an operator cares about. Both are rate-limited. */
+import { withoutCredentials } from '../credentials.ts';
+import { ClusterError, describeError } from '../errors.ts';
+import { rateLimitedLogger } from '../loggers.ts';
+import type { Clock, Logger } from '../ports.ts';
+import type { Tracer } from '../tracer.ts';
+
+/** What is known about one occurrence of a failure. */
+export interface FailureDetails {
+  /** The node that the failure is about. Default: the node that records it. */
+  readonly nodeId?: string | undefined;
+  /** The lock, slot, transaction or Raft group concerned. */
+  readonly subject?: string | undefined;
+  /** The public method that was rejected. */
+  readonly call?: string;
+  /** A redacted trace keeps it, so it must not contain application data. */
+  readonly reason?: string | undefined;
+  /** The underlying error. A redacted trace keeps its code, and its message only if that cannot contain application data. */
+  readonly error?: unknown;
+  /** Whether to log a warning. */
+  readonly warns?: boolean | undefined;
+}
+
+/** A failure to record. */
+export interface Failure extends FailureDetails {
+  /** A constant phrase, e.g. `lock lost`. */
+  readonly what: string;
+  readonly code: string;
+}
+
+/** Where a {@link FailureLog} writes. */
+export interface FailureLogOptions {
+  readonly node: string;
+  readonly clock: Clock;
+  readonly tracer?: Tracer | undefined;
+  readonly logger?: Logger | undefined;
+}
+
+/** The `event` field of a failure's log line. */
+export const failureEvent = 'Failure';
+
+const charactersMax = 1024;
+const causesMax = 4;
+/** Of each kind of failure, `stepsMax` are recorded in a period, so that a storm does not push its own cause out of the ring. */
+const sampling = { periodMs: 10_000, stepsMax: 8, kindsMax: 1024 };
+
+/** Errors whose messages name only nodes, addresses, paths and limits. Any other message may quote a statement, a row or a secret. */
+const shareableCodes =
+  /^(?:NET_|DISK_|CORE_ASSERTION|SWIM_(?:JOIN_FAILED|\w+_MISMATCH|NAME|NO_QUORUM|PORT|STREAM)|TRANSPORT_(?:\w+_MISMATCH|BIND|BOOT|CERTIFICATE_(?!UNREADABLE)|CONNECT|HANDSHAKE|NAME|PEER|PORT|TIMEOUT|TLS)|RAFT_(?:BUSY|CHANGE_|NOT?_LEADER|OUTCOME|STORAGE|TIMEOUT|TRANSFER)|MANAGER_(?:CHANGE_|DATA_(?:FOREIGN|LOCKED)|JOIN|LEASE|NAME|NODE|NO_LEADER|RECORDS_UNAVAILABLE|SPLIT))/;
+
+/** What a redacted trace may say about an error: its message if that is safe, and otherwise its code and those of its causes. */
+export function shareableReason(error: ClusterError): string {
+  const codes: string[] = [];
+  for (let at: unknown = error; ClusterError.is(at) && codes.length < causesMax; at = at.cause)
+    codes.push(at.code);
+  return codes.every((code) => shareableCodes.test(code))
+    ? withoutCredentials(error.message).slice(0, charactersMax)
+    : [...new Set(codes)].join(', caused by ');
+}
+
+/** The input of a `FAILURE` step without application data. */
+export const redactFailure = <Input extends object>(input: Input): Input =>
+  'detail' in input ? { ...input, detail: `(${String(input.detail).length} characters)` } : input;
+
+interface Sample {
+  sinceMs: number;
+  recorded: number;
+  skipped: number;
+}
+
+/** The failures of one component of a node. */
+export class FailureLog {
+  readonly #options: FailureLogOptions;
+  readonly #logger: Logger | undefined;
+  readonly #samples = new Map<string, Sample>();
+
+  constructor(options: FailureLogOptions) {
+    this.#options = options;
+    this.#logger = options.logger && rateLimitedLogger(options.logger, options.clock);
+  }
+
+  /** The cause of the recorded step is the step that is running, if any. */
+  record(failure: Failure, machine?: string): void {
+    const { clock, node, tracer } = this.#options;
+    const { what, code, call, error, nodeId = node, subject, warns = false } = failure;
+    const t = clock.nowMs();
+    const skipped = tracer === undefined ? null : this.#sample(`${what} ${code} ${call ?? nodeId}`, t);
+    if (skipped === null && !warns) return;
+    const shared = ClusterError.is(error) ? shareableReason(error) : undefined;
+    const reason = [failure.reason, shared].filter(Boolean).join(': ');
+    const message = ClusterError.is(error)
+      ? error.message
+      : error === undefined
+        ? error
+        : describeError(error);
+    const detail = message === shared ? undefined : message?.slice(0, charactersMax);
+    const fields = defined({ code, reason, nodeId, subject, detail });
+    if (skipped !== null) {
+      const more = defined({ machine, call, skipped: skipped || undefined });
+      const input = { type: 'FAILURE', what, ...fields, ...more };
+      tracer?.happened(input, { t, cause: call === undefined ? tracer.cause : null, node });
+    }
+    if (warns) this.#logger?.log('warn', what, { event: failureEvent, ...fields });
+  }
+
+  /** @returns how many failures of this kind were skipped since the last recorded one; null if this one is skipped too. */
+  #sample(kind: string, nowMs: number): number | null {
+    let sample = this.#samples.get(kind);
+    if (sample === undefined) {
+      if (this.#samples.size === sampling.kindsMax) this.#samples.clear();
+      this.#samples.set(kind, (sample = { sinceMs: nowMs, recorded: 0, skipped: 0 }));
+    }
+    if (nowMs - sample.sinceMs >= sampling.periodMs) [sample.sinceMs, sample.recorded] = [nowMs, 0];
+    if (sample.recorded === sampling.stepsMax) {
+      sample.skipped++;
+      return null;
+    }
+    const { skipped } = sample;
+    sample.recorded++;
+    sample.skipped = 0;
+    return skipped;
+  }
+}
+
+const defined = (fields: object): Readonly<Record<string, unknown>> =>
+  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
