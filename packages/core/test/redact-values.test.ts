@@ -51,3 +51,12 @@ it('replaces the balancer’s SQL statements with numbers', () => {
   };
   expect(redactValues(traceOf("GET 'a'", 'GET b'))).toEqual(traceOf('#1     ', '#2   '));
 });
+
+it("a participant's reason for voting no is redacted in the vote and in the abort", () => {
+  const step = (reason: string) => ({
+    ...({ kind: 'step', seq: 1, t: 0, node: 'a', core: 'transactions', cause: null, machines: [] } as const),
+    input: { type: 'VOTE', participant: 'north', vote: 'no', reason },
+    effects: [{ type: 'tellCaller', reason: `north could not commit it (${reason})` }],
+  });
+  expect([...redactValues([step('Key (card)=(4111)\nexists')])]).toEqual([step('redacted')]);
+});

@@ -19,6 +19,7 @@ export function* redactValues(records: Iterable<TraceRecord>): Generator<TraceRe
     swim: inGossip,
     serf: inGossip,
     metadata: inGossip,
+    transactions: inVotes,
     world: (value, field) => (field === 'fields' ? redactLogFields(value as object) : undefined),
   };
   const redact = (record: TraceRecord): TraceRecord => {
@@ -55,6 +56,14 @@ const inGossip: Replace = (value, field) =>
   value instanceof Uint8Array && field !== 'meta' && field !== 'vsn'
     ? new Uint8Array(value.length)
     : undefined;
+
+/** A database's reason for voting no may quote a row. The core copies it into the reason for the abort, so a replay needs both replaced. */
+const inVotes: Replace = (value, field) => {
+  if (typeof value === 'string' && field === 'reason')
+    return value.replace(/(?<= could not commit it \().*/s, 'redacted)');
+  const { type, reason } = (value ?? {}) as { readonly type?: unknown; readonly reason?: unknown };
+  return type === 'VOTE' && reason !== undefined ? { ...(value as object), reason: 'redacted' } : undefined;
+};
 
 const inNames: Replace = (value) => (typeof value === 'string' ? withoutCredentials(value) : undefined);
 

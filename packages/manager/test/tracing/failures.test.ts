@@ -45,6 +45,25 @@ test('each lock that is lost with the quorum is recorded with its node and reaso
     });
 });
 
+test('the majority records which partitioned node lost its lease', async () => {
+  const cluster = await started(new TracedCluster(...names));
+  await cluster.world.settle(cluster.at('a').locks.acquire('report'));
+  cluster.world.perform({ type: 'partition', sides: [['a'], ['b', 'c']] });
+  await cluster.world.settle(cluster.at('b').locks.acquire('report'));
+  expect(cluster.failures).toMatchObject(
+    ['node lease lapsed', 'lock lost', 'node lease revoked'].map((what) => ({ what, nodeId: 'a' })),
+  );
+});
+
+test('a leader election loses no lock', async () => {
+  const cluster = await started(new SimulatedCluster(...names));
+  const leader = await cluster.world.settle(cluster.at('a').leadership.waitForLeader());
+  const lock = await cluster.world.settle(cluster.at(leader === 'a' ? 'b' : 'a').locks.acquire('report'));
+  cluster.world.crash(leader);
+  await cluster.world.pass(8000);
+  expect([lock.isHeld(), cluster.warnings.filter((line) => line.includes('lock'))]).toEqual([true, []]);
+});
+
 test('lost locks log one warning, also without a trace', async () => {
   const cluster = await started(new SimulatedCluster(...names));
   await loseLocks(cluster);
