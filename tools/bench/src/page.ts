@@ -19,10 +19,7 @@ export function writeBenchPage(
   file = join(root, 'docs/benchmarks', `${result.name}.md`),
 ): string {
   const day = new Date().toLocaleDateString('en-GB', { day: 'numeric', month: 'long', year: 'numeric' });
-  const git = (...args: readonly string[]): string =>
-    execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
-  const isChanged = git('status', '--porcelain', '--', ':!docs') !== '';
-  const commit = `commit \`${git('rev-parse', '--short=8', 'HEAD')}\`${isChanged ? ' with changes' : ''}`;
+  const commit = describeCommit(root);
   const machine = `${cpus().length} cores (${cpus()[0]?.model.trim()}), ${Math.round(totalmem() / 2 ** 30)} GB, Node ${process.versions.node}`;
   mkdirSync(dirname(file), { recursive: true });
   const page = existsSync(file) ? readFileSync(file, 'utf8') : `# ${basename(file, '.md')}\n`;
@@ -33,6 +30,18 @@ export function writeBenchPage(
   const table = benchTable(result) + (plot === null ? '' : `\n\n![Throughput as a bar chart](${picture})`);
   writeFileSync(file, withTable(page, command, `${day}, ${commit}, ${machine}`, table));
   return file;
+}
+
+function describeCommit(root: string): string {
+  const git = (...args: readonly string[]): string =>
+    execFileSync('git', args, { cwd: root, encoding: 'utf8', stdio: 'pipe' }).trim();
+  try {
+    const isChanged = git('status', '--porcelain', '--', ':!docs') !== '';
+    return `commit \`${git('rev-parse', '--short=8', 'HEAD')}\`${isChanged ? ' with changes' : ''}`;
+  } catch {
+    // The sources came as an archive, or git is not installed.
+    return 'unknown commit';
+  }
 }
 
 /** The page with a new table that replaces the one of the same command, or is appended. The rest of the page is unchanged. */
