@@ -14,6 +14,7 @@ import {
   type TraceRecord,
   type TraceStep,
 } from '@cluster/core';
+import { joinDumps } from './join-dumps.ts';
 
 /** A unique message may appear to arrive this much earlier than it was sent. */
 const clockSkewMsMax = 100;
@@ -131,21 +132,21 @@ function entriesOf({ source, records }: TracePart): Entry[] {
 }
 
 /**
- * Merges whole traces, as `decodeTrace` returns them.
+ * Merges whole traces, as `decodeTrace` returns them. A step that several dumps of one process contain appears once.
  * @throws ClusterError `TRACE_NOT_LIVE` for a trace without wall-clock times, such as a simulated one.
  */
 export function mergeTraces(
   traces: readonly { readonly header: TraceHeader; readonly records: readonly TraceRecord[] }[],
 ): readonly TraceRecord[] {
-  const parts = traces.map((trace, index): TracePart => {
+  const dumps = traces.map((trace, index) => {
     const records = trace.records.filter((record) => record.kind !== 'header');
     const lacksTime = (record: TraceEvent): boolean => record.kind === 'step' && record.at === undefined;
     if (records.some((record) => lacksTime(record) || record.core === networkCore)) throw notLive(index);
-    return { source: trace, records };
+    return records;
   });
   const [first] = traces;
   if (first === undefined) return [];
-  const events = new TraceMerger().add(parts);
+  const events = new TraceMerger().add(joinDumps(dumps).map((records) => ({ source: records, records })));
   const nodes = [...new Set(events.map(({ node }) => node))].toSorted();
   return [{ ...first.header, note: `live nodes ${nodes.join(', ')}, merged by wall clock` }, ...events];
 }

@@ -33,8 +33,17 @@ function logOf(...drafts: readonly Draft[]): RunLog {
   return mergeLogs(logs) ?? (logs[0] as RunLog);
 }
 
-const role = (from: string, to: string, type = 'ELECTION_DUE'): TraceStep['machines'] => [
-  { machine: 'raft.role', instance: 'role', event: { type }, from, to, taken: [], context: {}, actions: [] },
+const role = (from: string, to: string, silentMs = 0): TraceStep['machines'] => [
+  {
+    machine: 'raft.role',
+    instance: 'role',
+    event: { type: 'ELECTION_DUE', silentMs },
+    from,
+    to,
+    taken: [],
+    context: {},
+    actions: [],
+  },
 ];
 const raft = (ms: number, node: string, view: NonNullable<Parts['view']>, core = 'raft:0'): Draft => [
   ms,
@@ -49,7 +58,10 @@ const stall = (ms: number, node: string, forMs: number): Draft[] => [
   [ms + forMs, node, 'world', { type: 'RESUMED', ms: forMs }],
 ];
 const texts = (log: RunLog): readonly (readonly (string | undefined)[])[] =>
-  incidentsOf(log).map(({ text, cause }) => [text, cause?.text]);
+  incidentsOf(log).map(({ text, cause }) => [
+    text,
+    cause?.kind === 'unknown' ? `unknown: ${cause.text}` : cause?.text,
+  ]);
 
 describe('the incidents of a trace', () => {
   const following = raft(0, 'b', { role: 'follower', term: 1, leader: 'a' });
@@ -58,37 +70,66 @@ describe('the incidents of a trace', () => {
     'b',
     'raft:0',
     electionTimer,
-    { machines: role('follower', 'preCandidate'), view: { leader: null } },
+    { machines: role('follower', 'preCandidate', 300), view: { leader: null } },
   ];
   const takeover = [following, campaign, raft(5310, 'b', { role: 'leader', term: 2, leader: 'b' })];
   const leading = raft(0, 'a', { role: 'leader', term: 1, leader: 'a' });
   const resumed = raft(6000, 'a', { role: 'follower', term: 2, leader: 'b' });
 
+  const every = (stepMs: number, fromMs: number, toMs: number): number[] =>
+    Array.from({ length: (toMs - fromMs) / stepMs }, (_, at) => fromMs + at * stepMs);
+  /** Pre-votes that get no response. */
+  const campaigns = (node: string, ...peers: readonly string[]): Draft[] => {
+    const effects = peers.map((to) => ({ type: 'send', to, message: { type: 'voteRequest', pre: true } }));
+    return every(500, 5200, 9200).map((ms) => [ms, node, 'raft:0', electionTimer, { effects }]);
+  };
+  const failure = (ms: number, node: string, what: string, reason: string): Draft => [
+    ms,
+    node,
+    'world',
+    { type: 'FAILURE', what, code: 'CODE', reason, nodeId: node },
+  ];
+  const cutOff = [leading, ...campaigns('a', 'b', 'c'), raft(9300, 'b', {})];
+  const restart = (ms: number): Draft => [ms, 'a', 'raft:0', { type: 'START' }];
+
   test('the first election is none', () => expect(texts(logOf(leading, following))).toEqual([]));
 
   test.each<readonly [string, readonly Draft[], RegExp]>([
     ['stalls', [leading, ...stall(5000, 'a', 800), resumed], /^a stalled for 0\.8 s/],
-    ['is killed', [leading], /^the trace of a ends at/],
-    ['is killed and leaves no trace', [], /^b did not hear from a, of which there is no trace/],
+    ['is killed', [leading], /^unknown: the trace of a ends at/],
+    ['is killed and leaves no trace', [], /^unknown: there is no trace of a/],
     [
-      'stalled long before, and is cut off',
-      [leading, ...stall(1000, 'a', 800), resumed],
-      /^a kept running, but b did not hear/,
+      'is killed and restarts',
+      [leading, ...campaigns('b', 'a'), restart(9000)],
+      /^unknown: the trace of a ends at/,
     ],
+    ['stalled long before', [leading, ...stall(1000, 'a', 800), resumed], /^unknown: $/],
+    ['stalls too briefly', [leading, ...stall(5150, 'a', 100), resumed], /^unknown: $/],
     [
-      'loses its majority',
+      'receives but does not respond',
       [
         leading,
-        [
-          5400,
-          'a',
-          'raft:0',
-          { type: 'TIMER' },
-          { machines: role('leader.steady', 'follower', 'QUORUM_COUNTED') },
-        ],
-        resumed,
+        ...campaigns('b', 'a'),
+        [6201, 'a', 'raft:0', { type: 'MESSAGE', from: 'b' }],
+        raft(9300, 'a', {}),
       ],
-      /^a kept running but lost contact with a majority/,
+      /^unknown: $/,
+    ],
+    ['is cut off', cutOff, /^network partition: b heard nothing from a,/],
+    [
+      'is cut off and stalls often',
+      [...cutOff, ...every(250, 4000, 9000).flatMap((ms) => stall(ms, 'a', 240))],
+      /^network partition/,
+    ],
+    [
+      'throws and restarts',
+      [leading, failure(5000, 'a', 'uncaught exception', 'TypeError'), restart(9000)],
+      /^a failed: CODE, TypeError/,
+    ],
+    [
+      'threw in an earlier run',
+      [failure(1000, 'a', 'uncaught exception', 'TypeError'), restart(2000), ...cutOff],
+      /^network partition/,
     ],
     [
       'has a full disk',
@@ -104,16 +145,59 @@ describe('the incidents of a trace', () => {
       ],
       /^a failed: DISK_FULL/,
     ],
-  ])('an election names its cause when the leader %s', (_, drafts, cause) => {
-    expect(texts(logOf(...takeover, ...drafts))[0]).toEqual([
+  ])('an election has only a proven cause when the leader %s', (_, drafts, cause) => {
+    expect(texts(logOf(...takeover, ...drafts))).toContainEqual([
       'b became leader in term 2, replacing a',
       expect.stringMatching(cause),
     ]);
   });
 
   test('a follower that is cut off is listed, although no election follows', () => {
-    const log = logOf(leading, following, campaign, raft(9300, 'b', { leader: 'a' }), raft(9300, 'a', {}));
+    const log = logOf(
+      leading,
+      following,
+      campaign,
+      ...campaigns('b', 'a'),
+      raft(9300, 'b', { leader: 'a' }),
+      raft(9300, 'a', {}),
+    );
     expect(texts(log)).toEqual([['b had no leader for 4.0 s', expect.stringContaining('network partition')]]);
+  });
+
+  test('a lost lock is explained only by the absence of a majority', () => {
+    const lost = [...cutOff, following, failure(8000, 'a', 'lock lost', 'lapsed')];
+    expect(texts(logOf(...lost))).toEqual([
+      ['a: lock lost: CODE, lapsed', 'unknown: there is no trace of c'],
+    ]);
+    expect(texts(logOf(...lost, raft(0, 'c', {}), raft(9300, 'c', {})))[0]?.[1]).toBe(
+      'network partition: a heard nothing from b, c, which kept running',
+    );
+  });
+
+  test('incidents are in order of time, and nodes in order of name', () => {
+    const log = logOf(
+      raft(0, 'n10', {}),
+      raft(1, 'n2', {}),
+      ...stall(10, 'n2', 200),
+      failure(300, 'n10', 'join failed', 'key'),
+      failure(400, 'n2', 'rolling restart halted', 'hook'),
+    );
+    expect(log.nodes).toEqual(['n2', 'n10']);
+    expect(texts(log)).toEqual([
+      ['n2 stalled for 0.2 s', undefined],
+      ['n10: join failed: CODE, key', undefined],
+      ['n2: rolling restart halted: CODE, hook', undefined],
+    ]);
+  });
+
+  test('overlapping dumps of one process count each step once', () => {
+    const early = [leading, raft(10, 'a', {})];
+    const missed: Draft = [10, 'a', 'world', { type: 'MISSED', steps: 9, until: originMs + 30 }];
+    expect(mergeLogs([logOf(...early, raft(20, 'a', {})), logOf(...early)])?.steps.map(({ t }) => t)).toEqual(
+      [0, 10, 20],
+    );
+    const wrapped = mergeLogs([logOf(...early), logOf(leading, missed, raft(40, 'a', {}))]);
+    expect(wrapped?.steps.map(({ input }) => input.type)).toEqual(['READ', 'READ', 'MISSED', 'READ']);
   });
 
   test('a repeated failure is one entry, with the repetitions that were not kept', () => {
@@ -143,7 +227,7 @@ describe('the incidents of a trace', () => {
     expect(texts(log)).toEqual([
       [
         'a: path down, member declared dead, member suspected (on b, c)',
-        expect.stringMatching(/^the trace of a ends/),
+        expect.stringMatching(/^unknown: the trace of a ends/),
       ],
     ]);
   });

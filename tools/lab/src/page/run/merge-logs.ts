@@ -1,5 +1,5 @@
 import type { TraceEvent, TraceStep } from '@cluster/core';
-import { TraceMerger } from '@cluster/lab';
+import { mergeTraces } from '@cluster/lab';
 import { type Missed, missedBy } from './gaps.ts';
 import { RunLog } from './run-log.ts';
 import { Silences } from './silences.ts';
@@ -20,8 +20,11 @@ function recordsOf({ steps, begins, states }: RunLog): readonly TraceEvent[] {
 export function mergeLogs(logs: readonly RunLog[]): RunLog | null {
   const [first] = logs;
   if (first === undefined || !logs.every(({ isReal }) => isReal)) return null;
-  const parts = logs.map((log) => ({ source: log, records: recordsOf(log) }));
-  const records = parts.length === 1 ? (parts[0]?.records ?? []) : new TraceMerger().add(parts);
+  const parts = logs.map((log) => ({ header: log.header, records: recordsOf(log) }));
+  const records =
+    parts.length === 1
+      ? (parts[0]?.records ?? [])
+      : mergeTraces(parts).filter((record) => record.kind !== 'header');
   const marked = new Silences().add(records, 'all');
   if (logs.length === 1 && marked === records) return null;
   const merged = new RunLog(first.header);

@@ -49,6 +49,9 @@ const wallClockMsMin = 1e11;
 // Messages that take longer than this are drawn only near their departure, and not for the whole time.
 const longestFlightShownMs = 5000;
 
+/** Sorts n2 before n10. */
+const byName = new Intl.Collator('en', { numeric: true });
+
 export class RunLog {
   header: TraceHeader;
   readonly steps: TraceStep[] = [];
@@ -58,7 +61,7 @@ export class RunLog {
   readonly messages: Sent[] = [];
   /** The steps in which the world did something to a node or to the network. */
   readonly happenings: number[] = [];
-  /** The nodes in the order of their first steps, without clients, which have no core. A single server keeps its clients. */
+  /** The nodes sorted by name, without clients, which have no core. A single server keeps its clients. */
   nodes: readonly string[] = [];
   /** By step (-1: before the first): the checkpoints after it that start a core, or are its first in a trace that begins later. */
   readonly begins = new Map<number, TraceCheckpoint[]>();
@@ -262,7 +265,9 @@ export class RunLog {
     if (this.#known.get(node) === true || this.#known.get(node) === hasCore) return;
     this.#known.set(node, hasCore);
     const withCores = [...this.#known].filter(([, has]) => has);
-    this.nodes = (withCores.length < 2 ? [...this.#known] : withCores).map(([name]) => name);
+    this.nodes = (withCores.length < 2 ? [...this.#known] : withCores)
+      .map(([name]) => name)
+      .toSorted(byName.compare);
   }
 
   #begin(checkpoint: TraceCheckpoint): void {
@@ -368,7 +373,7 @@ class Mean {
 }
 
 /** The last of a sorted list whose key is not above a value; -1 when there is none. */
-function lastNotAfter<T>(list: readonly T[], value: number, keyOf: (item: T) => number): number {
+export function lastNotAfter<T>(list: readonly T[], value: number, keyOf: (item: T) => number): number {
   let [low, high] = [0, list.length];
   while (low < high) {
     const middle = (low + high) >> 1;

@@ -57,6 +57,8 @@ export class Silences {
     for (const record of records) {
       this.#position++;
       this.#seq = record.seq;
+      // A restarted core has none of its earlier timers.
+      if (record.kind === 'checkpoint' && record.begins) this.#tracks.get(trackKey(record))?.timers.clear();
       if (record.kind !== 'step') continue;
       this.#nowMs = Math.max(this.#nowMs, record.at ?? 0);
       if (this.#nowMs >= this.#checkedMs + checkEveryMs) {

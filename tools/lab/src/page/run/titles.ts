@@ -85,7 +85,7 @@ const happenings: Readonly<Record<string, string>> = {
 
 /** What a real process records about itself, and what the page has found out about its data. */
 function noteOf(input: TraceStep['input']): string | undefined {
-  const { ms, level, message } = input as Fields;
+  const { ms, level, message, what } = input as Fields;
   switch (input.type) {
     case 'MISSED': {
       const { steps = 0, until } = input as Missed;
@@ -101,6 +101,8 @@ function noteOf(input: TraceStep['input']): string | undefined {
       return typeof ms === 'number' ? `stalls for ${duration(ms)}` : undefined;
     case 'RESUMED':
       return typeof ms === 'number' ? `resumes after a stall of ${duration(ms)}` : undefined;
+    case 'FAILURE':
+      return brief(what);
     case 'LOGGED':
       return `logs ${level === 'error' ? 'an error' : 'a warning'}: ${brief(message, 300)}`;
     default:

@@ -1,14 +1,14 @@
 /** The list on which a real trace opens: what went wrong, each entry with a link to its cause. */
 import { computed, signal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { type Finding, type Incident, severities } from '../run/incidents/incident.ts';
+import { useEffect, useRef } from 'preact/hooks';
+import { type Cause, type Finding, type Incident, severities } from '../run/incidents/incident.ts';
 import { incidentsOf } from '../run/incidents/incidents.ts';
 import { routesOf } from '../run/incidents/routing.ts';
 import type { RunLog } from '../run/run-log.ts';
 import { dayAndTime } from '../run/times.ts';
 import { index, reveal, run, selectedMachine, selectedNode } from '../state.ts';
 
-const shortListMax = 8;
 const routesMax = 50;
 const isLong = signal(false);
 
@@ -19,17 +19,30 @@ const report = computed(() => {
   return { log: open.log, incidents: incidentsOf(open.log), routes: routesOf(open.log) };
 });
 
-/** The index of the most severe incident's step. */
-export const worstIncident = (): number | undefined => report.value?.incidents[0]?.index;
+/** The incidents of the highest severity that occurs, unless all are minor. */
+const shortList = computed(() => {
+  const { incidents = [] } = report.value ?? {};
+  const highest = incidents.some(({ severity }) => severity === severities.serious)
+    ? severities.serious
+    : severities.warning;
+  return incidents.filter(({ severity }) => severity === highest);
+});
+
+/** The step of the latest of the most severe incidents. */
+export const worstIncident = (): number | undefined => shortList.value.at(-1)?.index;
 
 export function Incidents(): JSX.Element | null {
+  const panel = useRef<HTMLElement>(null);
+  useEffect(() => {
+    panel.current?.querySelector('li:has([aria-current=true])')?.scrollIntoView({ block: 'nearest' });
+  }, [report.value]);
   if (report.value === null) return null;
   const { log, incidents, routes } = report.value;
-  const major = incidents.filter(({ severity }) => severity !== severities.minor).slice(0, shortListMax);
+  const major = shortList.value;
   const shown = isLong.value ? incidents : major;
   const more = incidents.length - major.length;
   return (
-    <section class="panel incidents" key={run.value?.id}>
+    <section class="panel incidents" key={run.value?.id} ref={panel}>
       <details open>
         <summary>
           <h2>
@@ -45,7 +58,7 @@ export function Incidents(): JSX.Element | null {
         </ol>
         {more === 0 ? null : (
           <button class="link" onClick={() => (isLong.value = !isLong.value)}>
-            {isLong.value ? 'Show fewer' : `Show ${more} more, less severe or older`}
+            {isLong.value ? 'Show fewer' : `Show ${more} more, less severe`}
           </button>
         )}
       </details>
@@ -68,12 +81,15 @@ export function Incidents(): JSX.Element | null {
   );
 }
 
+const prefixOf = ({ kind, text }: Cause): string =>
+  `← cause${kind === 'unknown' ? ' unknown' : ''}${text === '' ? '' : ': '}`;
+
 const Entry = ({ log, incident }: { log: RunLog; incident: Incident }): JSX.Element => (
   <li class={incident.severity === severities.serious ? 'serious' : ''}>
     <time>{dayAndTime(log, log.timeAt(incident.index))}</time>
     <div>
       <Link to={incident} />
-      {incident.cause === undefined ? null : <Link to={incident.cause} prefix="← cause: " />}
+      {incident.cause === undefined ? null : <Link to={incident.cause} prefix={prefixOf(incident.cause)} />}
     </div>
   </li>
 );

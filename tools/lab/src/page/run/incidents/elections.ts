@@ -2,15 +2,14 @@
  * Finds changes of leader, and replicas that were left without one. It follows the views and not the steps of the winner, so that the
  * trace of any one member is enough. The first election of a group is ordinary.
  */
-import type { TraceStep } from '@cluster/core';
 import { messageKindOf } from '../message-kind.ts';
 import { duration } from '../times.ts';
-import type { Absence, Evidence } from './evidence.ts';
-import { type Finding, type Incident, severities } from './incident.ts';
+import type { Evidence } from './evidence.ts';
+import { type Cause, type Incident, severities } from './incident.ts';
 
 /** A replica that has been without a leader for less is only taking part in an election. */
 const leaderlessMsMin = 2000;
-/** A leader that is cut off steps down within this time of the campaign against it, and a transfer takes no longer. */
+/** A leadership transfer takes no longer. */
 const windowMs = 1000;
 
 interface Replica {
@@ -21,6 +20,8 @@ interface Replica {
   leader: string | undefined;
   /** The step since which it has known none. */
   lostAt: number | undefined;
+  /** Its latest step. */
+  last: number;
 }
 
 export function electionIncidents(evidence: Evidence): readonly Incident[] {
@@ -29,10 +30,23 @@ export function electionIncidents(evidence: Evidence): readonly Incident[] {
   const replicas = new Map<string, Replica>();
   /** By group: the latest term that has a leader. */
   const terms = new Map<string, { readonly term: number; readonly leader: string; readonly index: number }>();
-  for (const [index, { node, core, view = {}, machines }] of log.steps.entries()) {
+  for (const [index, { node, core, input, view = {}, machines }] of log.steps.entries()) {
     if (!core.startsWith('raft:')) continue;
     const key = `${node}\n${core}`;
-    const replica = replicas.get(key) ?? { node, core, term: 0, leader: undefined, lostAt: undefined };
+    const stopped = input.type === 'START' ? replicas.get(key) : undefined;
+    if (stopped !== undefined) {
+      incidents.push(leaderless(evidence, stopped));
+      replicas.delete(key);
+    }
+    const replica = replicas.get(key) ?? {
+      node,
+      core,
+      term: 0,
+      leader: undefined,
+      lostAt: undefined,
+      last: index,
+    };
+    replica.last = index;
     replicas.set(key, replica);
     const { term, leader } = view;
     if (typeof term === 'number') replica.term = term;
@@ -66,7 +80,7 @@ function election(
   leader: string,
   former: string,
 ): Incident {
-  const { node, core, term, lostAt = index } = replica;
+  const { core, term, lostAt = index } = replica;
   const { log, rare } = evidence;
   const outageMs = log.timeAt(index) - log.timeAt(lostAt);
   const succession = leader === former ? 'again' : `replacing ${former}`;
@@ -79,14 +93,13 @@ function election(
       atMs >= log.timeAt(index) - windowMs &&
       (what === 'leadership transfer' || messageKindOf(step.input) === 'timeoutNow'),
   );
-  const cause =
+  const cause: Cause =
     transfer === undefined
-      ? whyLeaderWasLost(evidence, { node: former, observer: node, core, index: lostAt })
-      : { index: transfer.index, text: `${former} transferred leadership` };
+      ? whyLeaderWasLost(evidence, replica, former, lostAt)
+      : { kind: 'recorded', index: transfer.index, text: `${former} transferred leadership` };
   return {
     index,
     text,
-    kind: 'election',
     severity: transfer === undefined ? severities.serious : severities.minor,
     cause,
   };
@@ -95,45 +108,29 @@ function election(
 /** @param end the step in which it learns of a leader; undefined if it never does. */
 function leaderless(
   evidence: Evidence,
-  { node, core, leader, lostAt }: Replica,
+  { node, core, leader, lostAt, last }: Replica,
   end?: number,
 ): Incident | undefined {
   if (lostAt === undefined || (leader === undefined && end !== undefined)) return undefined;
   const { log } = evidence;
-  const last = end ?? log.steps.findLastIndex((step) => step.node === node && step.core === core);
   const ms = log.timeAt(last) - log.timeAt(lostAt);
   if (ms < leaderlessMsMin) return undefined;
   const text = `${node} had no leader for ${duration(ms)}${end === undefined ? ', until its trace ends' : ''}${inGroup(evidence, core)}`;
-  const cause =
-    leader === undefined
-      ? { index: lostAt, text: `no majority voted for ${node}` }
-      : whyLeaderWasLost(evidence, { node: leader, observer: node, core, index: lostAt });
-  return { index: lostAt, text, kind: 'no leader', severity: severities.serious, cause };
+  // The loss of the leader accounts only for the time of an election. What matters is why the node still had none later.
+  const absence = { observer: node, core, index: log.indexAt(log.timeAt(lostAt) + ms / 2), silentMs: ms / 2 };
+  const isolation = evidence.explainIsolation(absence);
+  const link = leader === undefined ? undefined : evidence.explain({ ...absence, node: leader });
+  const cause = isolation.kind === 'unknown' && link?.kind === 'partition' ? link : isolation;
+  return { index: lostAt, text, severity: severities.serious, cause };
 }
 
-function whyLeaderWasLost(evidence: Evidence, absence: Absence): Finding | undefined {
-  return (
-    evidence.explain(absence) ??
-    lostQuorum(evidence, absence) ??
-    evidence.nearbyStall(absence) ??
-    evidence.lastHeard(absence)
-  );
-}
-
-/** The step in which the leader stepped down, because it had not heard from a majority. */
-function lostQuorum({ log }: Evidence, { node, core, index }: Absence): Finding | undefined {
-  const atMs = log.timeAt(index);
-  const stepsDown = ({ machine, from, to, event }: TraceStep['machines'][number]): boolean =>
-    machine === 'raft.role' &&
-    from !== to &&
-    (event as { readonly type?: string } | null)?.type === 'QUORUM_COUNTED';
-  for (let at = log.indexAt(atMs - windowMs) + 1; at < log.length && log.timeAt(at) < atMs + windowMs; at++) {
-    const step = log.steps[at] as TraceStep;
-    if (step.node === node && step.core === core && step.machines.some(stepsDown))
-      return {
-        index: at,
-        text: `${node} kept running but lost contact with a majority, and stepped down: the network is partitioned, or its peers are down`,
-      };
-  }
-  return undefined;
+/** @param index the step in which the replica lost it. */
+function whyLeaderWasLost(evidence: Evidence, { node, core }: Replica, leader: string, index: number): Cause {
+  const silentMs = evidence.log.steps[index]?.machines
+    .map(({ event }) => (event as { readonly silentMs?: unknown } | null)?.silentMs)
+    .find((ms): ms is number => Number.isFinite(ms));
+  const absence = { observer: node, core, index, silentMs };
+  return leader === node
+    ? evidence.explainIsolation(absence)
+    : evidence.explain({ ...absence, node: leader });
 }

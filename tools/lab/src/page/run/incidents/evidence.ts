@@ -1,12 +1,14 @@
-/** The rare transitions of a run, and what they tell about a node that its peers did not hear from. */
+/**
+ * The rare transitions of a run, and what they prove about a node that its peers did not hear from. A cause must account for the
+ * silence: that something happened at about the same time is not enough.
+ */
 import { type Notable, notableOf, type TraceStep } from '@cluster/core';
 import { brief } from '../brief.ts';
-import { isSummary, missedBy } from '../gaps.ts';
 import { groupOf } from '../groups.ts';
 import type { RunLog } from '../run-log.ts';
 import { duration, timeIn } from '../times.ts';
-import { titleOf } from '../titles.ts';
-import type { Finding } from './incident.ts';
+import { type Cause, unknownCause } from './incident.ts';
+import { type Outage, Outages } from './outages.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -32,14 +34,16 @@ export interface Absence {
   readonly core: string;
   /** The step in which it did. */
   readonly index: number;
+  /** How long it had waited by then, if that is known. */
+  readonly silentMs?: number | undefined;
 }
 
-/** A node is absent because of a stall if it was in it this long before its absence was noticed. */
-const stallLeadMs = 100;
-/** A stall of either node may still be the reason if it is long enough, and ended shortly before. */
-const nearbyStall = { msMin: 150, withinMs: 600 };
-/** How long a failure detector may take to notice that a node is gone. */
-const detectionMs = 15_000;
+/** What a failure detector is taken to have waited if its step does not say: the default SWIM protocol period. */
+const silentMsDefault = 1000;
+/** Load or a few lost packets can also cause a shorter silence between running nodes. */
+const partitionMsMin = 2000;
+/** Within one process, the monotonic clock and the wall clock do not move apart by this much between two steps. */
+const clockJumpMsMin = 1000;
 
 /** The states in which a node, or its replica of one group, has stopped answering. */
 const endStates = new Set([
@@ -50,97 +54,139 @@ const endStates = new Set([
   'manager.lifecycle failed',
 ]);
 
+const fatalFailures = new Set(['node failed', 'uncaught exception']);
+
 export const reasonOf = ({ code, reason }: Notable): string =>
   brief([code, reason].filter((part) => part !== undefined).join(', '), 300);
 
-const stallFinding = ({ node, index, ms }: Stall): Finding => ({
-  index,
-  text: `${node} stalled for ${duration(ms)}: its event loop did not run`,
-});
+/** Whether an error code only says that a peer did not respond. */
+export const isNoResponse = (code = ''): boolean =>
+  /UNREACHABLE|CONNECT_FAILED|SILENT|TIMEOUT|^NET_|CLOSED|CONNECTION_LOST/.test(code);
+
+const partitionText = (observer: string, nodes: readonly string[]): string =>
+  `network partition: ${observer} heard nothing from ${nodes.join(', ')}, which kept running`;
+
+/** A step in which a node or one of its replicas started or ended. */
+interface Boundary {
+  readonly index: number;
+  readonly node: string;
+  /** Undefined for the whole node. */
+  readonly group: string | undefined;
+  /** Undefined for a start. */
+  readonly end?: Cause;
+}
 
 export class Evidence {
   readonly log: RunLog;
   readonly rare: Rare[] = [];
   readonly stalls: Stall[] = [];
-  /** The steps in which a core started, or entered one of the {@link endStates}. */
-  readonly #startsAndEnds: number[] = [];
+  readonly #boundaries: Boundary[] = [];
+  readonly #outages: Outages;
 
   constructor(log: RunLog) {
     this.log = log;
+    this.#outages = new Outages(log);
+    /** By node: when its process began. This shows a restart whose first steps were not kept. */
+    const origins = new Map<string, number>();
     for (const [index, step] of log.steps.entries()) {
-      const { node, input, machines } = step;
+      const { node, core, input, t, at = t } = step;
       const { ms } = input as Fields;
       const atMs = log.timeAt(index);
+      const notable = notableOf(step);
       if (input.type === 'PAUSED' && typeof ms === 'number')
         this.stalls.push({ node, index, fromMs: atMs, ms });
-      const ends = machines.some(
-        ({ machine, from, to }) => from !== to && from !== '' && endStates.has(`${machine} ${to}`),
-      );
-      if (ends || input.type === 'START') this.#startsAndEnds.push(index);
-      const notable = notableOf(step);
+      if (core !== 'world' && at - t - (origins.get(node) ?? -Infinity) >= clockJumpMsMin) {
+        origins.set(node, at - t);
+        this.#boundaries.push({ index, node, group: undefined });
+      }
+      this.#addBoundary(step, index, notable);
+      this.#outages.add(step, index, notable);
       if (notable !== null)
         this.rare.push({ ...notable, subject: notable.subject ?? this.#dialled(index), index, step, atMs });
     }
   }
 
-  /** Why a node was not heard from, if the trace shows it. The most certain explanation comes first. */
-  explain(absence: Absence): Finding | undefined {
+  /** Why a node was not heard from. */
+  explain(absence: Absence): Cause {
+    const { node, observer, core, index } = absence;
+    const outage = this.#outages.at(observer, node, core, index);
     return (
-      this.#end(absence) ??
-      this.#stall(absence) ??
-      this.#silence(absence, detectionMs) ??
-      this.#lostConnection(absence) ??
-      this.#silence(absence, Infinity)
+      this.endOf(absence) ??
+      (outage && (this.#rejection(absence, outage) ?? this.#partition(absence, outage))) ??
+      this.#stall(absence, outage) ??
+      this.#unknown(absence)
     );
   }
 
-  /** The longest recent stall of either node. After its own stall, an observer's timers fire before it reads its sockets. */
-  nearbyStall({ node, observer, index }: Absence): Finding | undefined {
-    const atMs = this.log.timeAt(index);
-    const [longest] = this.stalls
-      .filter((one) => (one.node === node || one.node === observer) && one.ms >= nearbyStall.msMin)
-      .filter(({ fromMs, ms }) => fromMs <= atMs && fromMs + ms >= atMs - nearbyStall.withinMs)
-      .toSorted((a, b) => b.ms - a.ms);
-    return longest && stallFinding(longest);
+  /** Why a node did not hear from a majority. The absence of fewer peers does not account for that. */
+  explainIsolation(absence: Omit<Absence, 'node'>): Cause {
+    const { observer, core, index } = absence;
+    const campaign = this.#nearestCampaign(observer, core, index);
+    const peers = campaign.voters.toSorted().map((node) => ({
+      node,
+      cause: this.explain({ ...absence, node, core: campaign.core }),
+    }));
+    const absent = peers.filter(({ cause }) => cause.kind !== 'unknown');
+    const textOf = (some: typeof peers): string =>
+      [...new Set(some.map(({ cause }) => cause.text))].filter(Boolean).join('; ');
+    const [first] = absent;
+    if (first === undefined || 2 * absent.length <= peers.length)
+      return unknownCause(index, textOf(peers.filter((peer) => !absent.includes(peer))));
+    const isCutOff = absent.every(({ cause }) => cause.kind === 'partition');
+    return {
+      ...first.cause,
+      text: isCutOff
+        ? partitionText(
+            observer,
+            absent.map(({ node }) => node),
+          )
+        : textOf(absent),
+    };
   }
 
-  /** The last message from a node, after which no more arrived. */
-  lastHeard({ node, observer, core, index }: Absence): Finding | undefined {
-    if (node === observer) return undefined;
-    const { log } = this;
-    const text =
-      (log.lastOf.get(node) ?? -1) > index
-        ? `${node} kept running, but ${observer} did not hear from it, as in a network partition`
-        : `${observer} did not hear from ${node}, of which there is no trace here`;
-    for (const [at, step] of this.#before(observer, index)) {
-      if (missedBy(step) !== undefined) break;
-      if (step.core === core && log.members.of((step.input as Fields)['from']) === node)
-        return { index: at, text: `${text}. Its last message came at ${timeIn(log, log.timeAt(at))}` };
+  /** The failure or shutdown after which a node was still down at a step. */
+  endOf(absence: Pick<Absence, 'node' | 'core' | 'index'>): Cause | undefined {
+    const earlier = this.#boundariesOf(absence).filter(({ index }) => index <= absence.index);
+    const ends = earlier.slice(earlier.findLastIndex(({ end }) => end === undefined) + 1);
+    // A node that fails also shuts down.
+    return (ends.findLast(({ end }) => end?.kind === 'recorded') ?? ends[0])?.end;
+  }
+
+  #addBoundary({ node, core, input, machines }: TraceStep, index: number, notable: Notable | null): void {
+    const place = { index, node, group: groupOf(core) };
+    const ends = machines.some(
+      ({ machine, from, to }) => from !== to && from !== '' && endStates.has(`${machine} ${to}`),
+    );
+    if (notable?.kind === 'failure' && (ends || fatalFailures.has(notable.what)))
+      this.#boundaries.push({
+        ...place,
+        end: { kind: 'recorded', index, text: `${node} failed: ${reasonOf(notable)}` },
+      });
+    else if (ends)
+      this.#boundaries.push({ ...place, end: { kind: 'shutdown', index, text: `${node} shut down` } });
+    else if (input.type === 'START') this.#boundaries.push(place);
+  }
+
+  #boundariesOf({ node, core }: Pick<Absence, 'node' | 'core'>): readonly Boundary[] {
+    return this.#boundaries.filter((one) => one.node === node && (one.group ?? core) === core);
+  }
+
+  /** The other voters of a Raft group, as the campaign nearest to a step shows them. Any group will do for a core that has none. */
+  #nearestCampaign(
+    node: string,
+    core: string,
+    index: number,
+  ): { readonly core: string; readonly voters: readonly string[] } {
+    let nearest = { distance: Infinity, core, voters: [] as readonly string[] };
+    for (const { step, index: at } of this.rare) {
+      if (step.node !== node || (groupOf(core) ?? step.core) !== step.core) continue;
+      const voters = (step.effects as readonly Fields[])
+        .filter(({ message }) => (message as Fields | undefined)?.['type'] === 'voteRequest')
+        .map(({ to }) => String(to));
+      const distance = Math.abs(at - index);
+      if (voters.length > 0 && distance < nearest.distance) nearest = { distance, core: step.core, voters };
     }
-    return { index, text };
-  }
-
-  /** The step that caused another, if the trace has it. */
-  causeOf(index: number): Finding | undefined {
-    const cause = this.log.causeOf(index);
-    const step = this.log.steps[cause];
-    if (step === undefined || isSummary(step) || missedBy(step) !== undefined) return undefined;
-    return { index: cause, text: `${step.node}: ${titleOf(this.log, cause)}` };
-  }
-
-  /** A step's own input, with the measurements on which a machine changed its state. */
-  triggerOf(index: number): Finding {
-    const { event } = this.log.steps[index]?.machines.find(({ from, to }) => from !== to) ?? {};
-    const figures = Object.entries(event ?? {}).filter(([, value]) => typeof value === 'number');
-    const measured = figures.length === 0 ? '' : ` (${brief(Object.fromEntries(figures), 120)})`;
-    return { index, text: titleOf(this.log, index) + measured };
-  }
-
-  /** The steps of a node before an index, the latest first, as far back as a failure detector may lag. */
-  *#before(node: string, index: number): Generator<readonly [index: number, TraceStep]> {
-    const { log } = this;
-    for (let at = index; at >= 0 && log.timeAt(at) >= log.timeAt(index) - detectionMs; at--)
-      if (log.steps[at]?.node === node) yield [at, log.steps[at] as TraceStep];
+    return nearest;
   }
 
   /** The member with which a push/pull failed: only the step that began it has its address. */
@@ -152,55 +198,105 @@ export class Evidence {
     return log.members.of(effects.find((effect) => effect['exchange'] === exchange)?.['to']);
   }
 
-  #end({ node, core, index }: Absence): Finding | undefined {
-    const { steps } = this.log;
-    const concerns = (step: TraceStep): boolean =>
-      step.node === node && (groupOf(step.core) ?? core) === core;
-    const last = this.#startsAndEnds.findLast((at) => at <= index && concerns(steps[at] as TraceStep));
-    if (last === undefined || steps[last]?.input.type === 'START') return undefined;
-    const failure = this.rare.find((one) => one.index === last && one.kind === 'failure');
-    return {
-      index: last,
-      text: failure === undefined ? `${node} shut down` : `${node} failed: ${reasonOf(failure)}`,
-    };
-  }
-
-  #stall({ node, index }: Absence): Finding | undefined {
-    const atMs = this.log.timeAt(index) - stallLeadMs;
-    const stall = this.stalls.find(
-      (one) => one.node === node && one.fromMs <= atMs && one.fromMs + one.ms >= atMs,
-    );
-    return stall && stallFinding(stall);
-  }
-
-  #silence({ node, index }: Absence, ageMsMax: number): Finding | undefined {
-    const { log } = this;
-    const from = log.happenings.findLast(
-      (at) => at <= index && log.steps[at]?.node === node && log.steps[at].input.type === 'SILENT',
-    );
-    if (from === undefined || log.timeAt(index) - log.timeAt(from) > ageMsMax) return undefined;
-    for (let at = from; at <= index; at++)
-      if (log.steps[at]?.node === node && log.steps[at]?.core !== 'world') return undefined;
-    const time = timeIn(log, log.timeAt(from));
-    return {
-      index: from,
-      text: `the trace of ${node} ends at ${time}: it was killed or frozen, or dumped before`,
-    };
-  }
-
-  #lostConnection({ node, observer, index }: Absence): Finding | undefined {
-    for (const [at, { effects }] of this.#before(observer, index)) {
-      const change = (effects as readonly Fields[]).findLast(
-        ({ type, peer }) => peer === node && (type === 'peerUp' || type === 'peerDown'),
-      );
-      if (change === undefined) continue;
-      if (change['type'] === 'peerUp') break;
-      const { code, reason } = (change['refusal'] ?? {}) as Fields;
-      return {
-        index: at,
-        text: `${observer} lost its connection to ${node}: ${brief(code)}, ${brief(reason, 200)}`,
-      };
+  /** The nodes reached each other, but one rejected the connection, e.g. because of a certificate. */
+  #rejection({ node, observer }: Absence, { attempts }: Outage): Cause | undefined {
+    for (const index of attempts) {
+      const step = this.log.steps[index] as TraceStep;
+      const failure = step.core === 'transport' ? notableOf(step) : null;
+      if (failure?.what === 'connection failed' && !isNoResponse(failure.code))
+        return {
+          kind: 'recorded',
+          index,
+          text: `${observer} and ${node} could not connect: ${reasonOf(failure)}`,
+        };
     }
     return undefined;
+  }
+
+  /** Both nodes provably ran for a good part of the outage. */
+  #partition(absence: Absence, { attempts, fromMs, toMs }: Outage): Cause | undefined {
+    const { node, observer, index } = absence;
+    const { log } = this;
+    const first = attempts[0] as number;
+    const next = this.#boundariesOf(absence).find((one) => one.index > first)?.index ?? log.length;
+    const untilMs = Math.min(toMs, log.timeAt(this.#lastStepOf(node, next)));
+    const stalledMs = (name: string): number => this.#longestStall([name], fromMs, untilMs)?.overlapMs ?? 0;
+    if (next <= index || untilMs - fromMs - stalledMs(node) - stalledMs(observer) < partitionMsMin)
+      return undefined;
+    const attemptsOf = (name: string): readonly number[] =>
+      attempts.filter((at) => log.steps[at]?.node === name);
+    // A node that receives requests and sends nothing is not cut off.
+    if (
+      attemptsOf(node).length === 0 &&
+      this.#outages.hasHeard(node, observer, fromMs, untilMs - silentMsDefault)
+    )
+      return undefined;
+    // Responses may be among the missing steps. Then only the repeated attempts of both sides are evidence.
+    if (
+      this.#outages.isIncomplete(observer, first) &&
+      [node, observer].some((name) => attemptsOf(name).length < 2)
+    )
+      return undefined;
+    // The step of a failure detector names the peer.
+    const shown = attemptsOf(observer).find((at) => groupOf(log.steps[at]?.core ?? '') === undefined);
+    return { kind: 'partition', index: shown ?? first, text: partitionText(observer, [node]) };
+  }
+
+  /**
+   * One stall covers most of the silence, including the part after it was noticed. Stalls do not add up, because a node reads its sockets
+   * between them. The observer's own stall counts too: afterwards, its timers fire before it reads.
+   */
+  #stall({ node, observer, index, silentMs = silentMsDefault }: Absence, outage?: Outage): Cause | undefined {
+    const atMs = this.log.timeAt(index);
+    const [fromMs, toMs] = [
+      Math.min(atMs - silentMs, outage?.fromMs ?? atMs),
+      Math.max(atMs, outage?.toMs ?? atMs),
+    ];
+    const stall = this.#longestStall([node, observer], fromMs, toMs);
+    if (stall === undefined || stall.fromMs > atMs || 2 * stall.overlapMs <= toMs - fromMs) return undefined;
+    const text = `${stall.node} stalled for ${duration(stall.ms)}: its event loop did not run`;
+    return { kind: 'stall', index: stall.index, text };
+  }
+
+  #longestStall(
+    nodes: readonly string[],
+    fromMs: number,
+    toMs: number,
+  ): (Stall & { readonly overlapMs: number }) | undefined {
+    return this.stalls
+      .filter((one) => nodes.includes(one.node) && one.fromMs < toMs && one.fromMs + one.ms > fromMs)
+      .map((one) => ({
+        ...one,
+        overlapMs: Math.min(toMs, one.fromMs + one.ms) - Math.max(fromMs, one.fromMs),
+      }))
+      .toSorted((a, b) => b.overlapMs - a.overlapMs)[0];
+  }
+
+  /** Says which trace is missing, if one is. */
+  #unknown(absence: Absence): Cause {
+    const { node, index } = absence;
+    const { log } = this;
+    const start = this.#boundariesOf(absence).find(
+      (one) => one.index > index && one.end === undefined,
+    )?.index;
+    const last = this.#lastStepOf(node, start ?? log.length);
+    const timeOf = (at: number): string => timeIn(log, log.timeAt(at));
+    if (last >= index) return unknownCause(index);
+    if (last !== -1)
+      return unknownCause(
+        last,
+        `the trace of ${node} ends at ${timeOf(last)}, without a failure or shutdown`,
+      );
+    if (start !== undefined)
+      return unknownCause(start, `the trace of ${node} begins only at ${timeOf(start)}`);
+    return unknownCause(index, `there is no trace of ${node}`);
+  }
+
+  /** The last step of a node's cores before an index; -1 if there is none. */
+  #lastStepOf(node: string, before: number): number {
+    const { steps, lastOf } = this.log;
+    let at = Math.min(before - 1, lastOf.get(node) ?? -1);
+    while (at >= 0 && (steps[at]?.node !== node || steps[at]?.core === 'world')) at--;
+    return at;
   }
 }

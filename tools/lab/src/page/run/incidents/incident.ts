@@ -4,14 +4,19 @@ export interface Finding {
   readonly text: string;
 }
 
+/** Why something happened. If that is `unknown`, the text only says what was observed, and may be empty. */
+export interface Cause extends Finding {
+  readonly kind: 'recorded' | 'shutdown' | 'stall' | 'partition' | 'unknown';
+}
+
+export const unknownCause = (index: number, text = ''): Cause => ({ kind: 'unknown', index, text });
+
 /** Something that went wrong in a real trace. */
 export interface Incident extends Finding {
-  /** Equal for incidents of the same kind, such as all elections. */
-  readonly kind: string;
-  /** Decides which are listed first when there are many. */
+  /** Decides whether it is in the short list. */
   readonly severity: Severity;
-  /** Absent if the step itself has the reason, or the trace has none. */
-  readonly cause?: Finding | undefined;
+  /** Absent if the text has the reason. */
+  readonly cause?: Cause | undefined;
 }
 
 export const severities = { minor: 0, warning: 1, serious: 2 } as const;

@@ -38,12 +38,12 @@ export function sessionMoves({ rare }: Evidence): readonly Incident[] {
     );
     const text = `${step.node} sent a request to ${pick.endpoint}: ${pick.because}`;
     const cause = ejection && {
+      kind: 'recorded' as const,
       index: ejection.index,
       text: brief(`${subject} was ejected: ${ejection.reason}`, 300),
     };
     const key = `${ejection?.index} ${text}`;
-    if (!moves.has(key))
-      moves.set(key, { index, text, kind: 'session moved', severity: severities.serious, cause });
+    if (!moves.has(key)) moves.set(key, { index, text, severity: severities.serious, cause });
   }
   return [...moves.values()];
 }
