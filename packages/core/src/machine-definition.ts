@@ -25,6 +25,8 @@ export interface StateDefinition {
   readonly description: string;
   /** The key of its initial child, if it is compound. */
   readonly initial?: string;
+  /** Set for a history state that also restores nested states. */
+  readonly history?: 'deep';
   readonly entry: readonly string[];
   readonly exit: readonly string[];
   readonly transitions: readonly TransitionDefinition[];
@@ -55,6 +57,7 @@ function stateOf(node: AnyStateNode): StateDefinition {
     type: node.type,
     description: (node.description ?? '').replaceAll(/\s+/g, ' ').trim(),
     ...(initial === undefined ? {} : { initial: initial.key }),
+    ...(node.history === 'deep' ? { history: node.history } : {}),
     entry: actionNames(node.entry),
     exit: actionNames(node.exit),
     transitions: [...[...node.transitions.values()].flat(), ...(node.always ?? [])].map(transitionOf),

@@ -24,6 +24,10 @@ export interface ChartState {
   /** Entered first when its parent is entered. */
   readonly isInitial: boolean;
   readonly isFinal: boolean;
+  /** A region of a parallel state has a dashed border. */
+  readonly isRegion?: true;
+  /** A history state is a circle around this symbol. */
+  readonly history?: 'H' | 'H*';
   /** Transitions that do not leave the state. */
   readonly inside: readonly ChartTransition[];
   readonly x: number;

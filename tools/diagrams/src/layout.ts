@@ -56,6 +56,7 @@ const lineWidth = (line: string): number => textWidth(line, fontSize);
 const rowsOf = ({ inside }: OutlineState): number => inside.length;
 
 function sizeOf(state: OutlineState): { width: number; height: number } {
+  if (state.history !== undefined) return { width: titleHeight, height: titleHeight };
   const title = textWidth(state.title, titleSize, true);
   const width = Math.ceil(
     Math.max(64, title, ...state.inside.map(({ label }) => lineWidth(label))) + 2 * padding,

@@ -1,9 +1,9 @@
 /** The outline of a machine, without a layout: its states as a tree, and the arrows between them. Runs in a browser. */
 import { definitionOf, type MachineDefinition, type StateDefinition } from '@cluster/core';
 import type { AnyStateMachine } from 'xstate';
-import type { ChartTransition, Rename } from './chart.ts';
+import type { ChartState, ChartTransition, Rename } from './chart.ts';
 
-export interface OutlineState {
+export interface OutlineState extends Pick<ChartState, 'isRegion' | 'history'> {
   readonly path: string;
   readonly title: string;
   readonly description: string;
@@ -87,6 +87,8 @@ function stateOf(
     exit: exit.map(shown),
     isInitial: parent?.initial === key,
     isFinal: type === 'final',
+    ...(type === 'history' && { history: state.history === 'deep' ? 'H*' : 'H' }),
+    ...(type !== 'history' && parent?.type === 'parallel' && { isRegion: true }),
     inside,
     children,
   };

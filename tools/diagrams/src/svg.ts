@@ -139,12 +139,12 @@ function placeKey(chart: Chart, { shown, released }: Names): Placed {
 }
 
 function drawState(state: ChartState): string[] {
-  const { path, x, y, width, height, title, isComposite, isFinal, isInitial } = state;
+  const { path, x, y, width, height, title, isComposite, isFinal, isInitial, isRegion, history } = state;
   const rows = state.inside.map(({ label }, row) => text(...rowPlace(state, row), label));
   if (path === '') return rows;
   const kind = isComposite ? 'group' : title === 'any state' ? 'any' : 'state';
   const box = (inset: number): string =>
-    `<rect class="${kind}" x="${x + inset}" y="${y + inset}" width="${width - 2 * inset}" height="${height - 2 * inset}" rx="${6 - inset / 2}"/>`;
+    `<rect class="${kind}" x="${x + inset}" y="${y + inset}" width="${width - 2 * inset}" height="${height - 2 * inset}" rx="${history === undefined ? 6 - inset / 2 : width / 2}"${isRegion ? ' stroke-dasharray="7 4"' : ''}/>`;
   const { line, dot } = initialArrow(state);
   return [
     box(0),
@@ -155,7 +155,12 @@ function drawState(state: ChartState): string[] {
           `<path class="arrow" marker-end="url(#tip)" d="${line}"/>`,
         ]
       : []),
-    text(x + padding, y + 16, title, 'title'),
+    text(
+      x + (history === undefined ? padding : (width - textWidth(history, titleSize, true)) / 2),
+      y + 16,
+      history ?? title,
+      'title',
+    ),
     ...rows,
   ];
 }

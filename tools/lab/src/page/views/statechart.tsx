@@ -165,9 +165,9 @@ function State({
   onBreak,
   onBreakState,
 }: StateProps): JSX.Element {
-  const { x, y, width, height, title, inside } = state;
+  const { x, y, width, height, title, inside, isRegion, history } = state;
   const isAny = title === 'any state';
-  const kind = `${state.isComposite ? 'composite' : 'simple'}${state.path === '' ? ' whole' : ''}`;
+  const kind = `${state.isComposite ? 'composite' : 'simple'}${state.path === '' ? ' whole' : ''}${isRegion ? ' region' : ''}${history === undefined ? '' : ' history'}`;
   const does = [
     ...inside.map(transitionInFull),
     ...(state.entry.length > 0 ? [`on entry: ${state.entry.join(', ')}`] : []),
@@ -176,22 +176,22 @@ function State({
   return (
     <g class={`state ${kind}${isActive ? ' active' : ''}${isAny ? ' any' : ''}`}>
       <title>{[title, state.description, ...does].filter((line) => line !== '').join('\n')}</title>
-      <rect x={x} y={y} width={width} height={height} rx={6} />
+      <rect x={x} y={y} width={width} height={height} rx={history === undefined ? 6 : width / 2} />
       {state.isFinal ? (
         <rect x={x + 2.5} y={y + 2.5} width={width - 5} height={height - 5} rx={4.75} />
       ) : null}
       {state.isInitial ? <Beginning state={state} /> : null}
       {state.path === '' ? null : (
         <text
-          x={x + padding}
+          x={x + (history === undefined ? padding : width / 2)}
           y={y + 16}
           class="title"
           aria-current={isActive}
-          {...pressable(`state ${title}`, (isShifted) =>
+          {...pressable(`state ${title}${history === undefined ? '' : ` (${history})`}`, (isShifted) =>
             isShifted && !isAny ? onBreakState(state.path) : onAskState(state, isActive),
           )}
         >
-          {title}
+          {history ?? title}
         </text>
       )}
       {inside.map((transition, row) => {
