@@ -27,7 +27,11 @@ export const claim = createMachine({
     leaving: { on: { FIRST: { target: 'gone', actions: assign(() => ({
       at: new Date('2001-02-03T04:05:06Z'), error: new Error('card declined'), tree: tree(),
     })) } } },
-    gone: { on: { AGAIN: { actions: assign(() => ({ tree: tree() })) } } },
+    gone: { type: 'parallel', on: { AGAIN: { actions: assign(() => ({ tree: tree() })) } }, states: {
+      left: { initial: 'on', states: { on: { on: { BACK: 'last' } }, last: { type: 'history' } } },
+      right: {},
+      all: { type: 'history', history: 'deep' },
+    } },
   },
 });`;
 
@@ -108,7 +112,9 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
   test("a user's machine keeps its names, and shows a Date, an Error and a cycle", async () => {
     await page.getByRole('button', { name: 'FIRST', exact: true }).click();
     await page.getByRole('button', { name: 'AGAIN', exact: true }).click();
-    await expect.poll(stateTitles).toEqual(['leaving', 'gone']);
+    await page.locator('svg.chart').waitFor();
+    expect(await stateTitles()).toEqual(['leaving', 'gone', 'left', 'on', 'H', 'right', 'H*']);
+    expect(await page.locator('.state.region > .title').allTextContents()).toEqual(['left', 'right']);
     expect(await page.locator('.machine .context dd').allTextContents()).toEqual([
       '2001-02-03T04:05:06.000Z',
       'Error: card declined',
@@ -123,11 +129,12 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     expect(errors).toEqual([]);
   });
 
-  test('pods have distinct labels, and no text is smaller than 11 px', async () => {
+  test('pods have distinct labels, and no text is smaller than 11 px with the chart at full size', async () => {
     await page.setInputFiles('#files', { name: 'pods.cltrace', mimeType: 'text/plain', buffer: podTrace() });
     await page.locator('.nodes', { hasText: 'x2k4p' }).waitFor();
     await page.press('body', 'End');
     await page.selectOption('[aria-label=Machine]', { label: 'raft.role' });
+    await page.getByRole('button', { name: 'Fit', exact: true }).click();
     expect(await violations('pods')).toEqual([]);
     expect(await page.innerText('.nodes')).not.toContain('orders-');
     const drawn = await page.evaluate(() => [
@@ -147,6 +154,33 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
         .map(({ textContent }) => textContent),
     );
     expect(small).toEqual([]);
+  });
+
+  test('each splitter resizes its panel by mouse and by keyboard', async () => {
+    const splitters = await page.getByRole('separator').all();
+    expect(splitters).toHaveLength(4);
+    for (const splitter of splitters) {
+      const axis = (await splitter.getAttribute('aria-orientation')) === 'vertical' ? 'x' : 'y';
+      const position = async (): Promise<number> => (await splitter.boundingBox())?.[axis] ?? NaN;
+      const before = await position();
+      await splitter.hover();
+      await page.mouse.down();
+      await page.mouse.move(before + 20, before + 20);
+      await page.mouse.up();
+      expect(await position()).toBeCloseTo(before + 20, -1);
+      await splitter.press('ArrowLeft');
+      expect(await position()).toBeLessThan(before + 12);
+      await splitter.dblclick();
+      expect(await position()).toBe(before);
+    }
+  });
+
+  test('Space presses a focused button', async () => {
+    const button = page.getByRole('button', { name: 'Source', exact: true });
+    for (const pressed of ['true', 'false']) {
+      await button.press(' ');
+      expect(await button.getAttribute('aria-pressed')).toBe(pressed);
+    }
   });
 
   test('the keyboard reaches every state, shows its description and sets a breakpoint on it', async () => {

@@ -266,7 +266,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     { width: 1280, height: 720, scaleMin: 0.7 },
     { width: 1440, height: 900, scaleMin: 0.9 },
   ])(
-    'a first visit at $width×$height offers a tour, and the Raft chart is legible, or whole on request',
+    'a first visit at $width×$height offers a tour, and the Raft chart is whole, or at full size on request',
     async ({ scaleMin, ...viewport }) => {
       const first = await browser.newPage({ viewport });
       onTestFinished(() => first.close());
@@ -292,11 +292,11 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
             isCropped: scrollHeight > clientHeight || scrollWidth > clientWidth,
           };
         });
-      expect((await measure()).scale).toBeGreaterThan(11 / chartMetrics.fontSize);
-      await first.getByRole('button', { name: 'Fit', exact: true }).click();
       const { scale, isCropped } = await measure();
       expect(isCropped).toBe(false);
       expect(scale).toBeGreaterThan(scaleMin);
+      await first.getByRole('button', { name: 'Fit', exact: true }).click();
+      expect((await measure()).scale).toBeGreaterThan(11 / chartMetrics.fontSize);
       await first.reload();
       await first.getByText('Choose a scenario').waitFor();
       expect(await first.getByRole('button', { name: 'Take the tour' }).count()).toBe(0);
@@ -418,6 +418,18 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
       await page.fill('[name=addresses]', addresses);
       await page.getByRole('button', { name: 'Watch', exact: true }).click();
     };
+    // One node drops the connection, and one never responds.
+    const dead = [createServer((request) => request.socket.destroy()), createServer()];
+    servers.push(...dead);
+    await Promise.all(dead.map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
+    const deadUrls = dead
+      .map((server) => `http://127.0.0.1:${(server.address() as AddressInfo).port}/`)
+      .join(' ');
+    await watch(`${deadUrls} ${atA}`);
+    await expect.poll(() => a.length).toBe(1);
+    a.pop()?.write(encodeTrace([liveStep('a', 1, 0, { type: 'SURVIVES' })]));
+    await page.locator('.details', { hasText: 'a survives' }).waitFor();
+    await page.getByText('it does not respond').waitFor();
     await watch(`${atA} ${atB}`);
     await expect.poll(() => a.length + b.length).toBe(2);
     const message = { type: 'voteRequest', term: 4 };

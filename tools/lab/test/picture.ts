@@ -17,7 +17,6 @@ try {
   // The second election, while the old leader is partitioned.
   for (const key of ['Home', '>', '>']) await page.press('body', key);
   await page.locator('.breakpoints .hit').waitFor();
-  await page.getByRole('button', { name: 'Fit', exact: true }).click();
   await page.mouse.move(0, 0);
   await page.locator('.arrow.taken').first().waitFor({ state: 'attached' });
   await page.screenshot({ path });

@@ -54,7 +54,7 @@ function chooseMessage(): void {
 }
 
 export const keys: readonly Key[] = [
-  { keys: [' '], shown: 'space', does: 'play or pause', act: play },
+  { keys: [' '], shown: 'space', does: 'play or pause, or press the focused button', act: play },
   { keys: ['ArrowRight'], shown: '→', does: 'step', act: () => seekListed(1) },
   { keys: ['ArrowLeft'], shown: '←', does: 'step back', act: () => seekListed(-1) },
   { keys: ['ArrowDown'], shown: '↓', does: 'next step of this node', act: () => seekOnNode(1) },
@@ -145,9 +145,11 @@ export function listenToKeys(): void {
       if (event.key === 'Escape') (event.target as HTMLElement).blur();
       return;
     }
+    if (event.key === ' ' && event.target instanceof Element && event.target.matches('button, summary'))
+      return;
     const found = keys.find((binding) => binding.keys.includes(event.key));
     if (found === undefined) return;
-    // Otherwise the focused button or slider would react to the key as well.
+    // Otherwise the focused slider would react to the key as well.
     event.preventDefault();
     found.act(event.key);
   });

@@ -22,6 +22,7 @@ import { KnownOthers, NodeTable } from './views/node-table.tsx';
 import { Legend, Ring } from './views/ring.tsx';
 import { Overview } from './views/overview.tsx';
 import { SpaceTime } from './views/space-time.tsx';
+import { Splitter } from './views/splitter.tsx';
 import { StepDetails, WhoWrote } from './views/step-details.tsx';
 import { SearchField, StepLog } from './views/step-log.tsx';
 import { isStoryShown, StoryView } from './views/story.tsx';
@@ -48,39 +49,45 @@ function Workbench(): JSX.Element {
         <div class="run">
           <Banner />
           <Tour />
-          <Incidents />
           <div class="now">
-            <section class="panel cluster">
-              {isStoryShown.value ? (
-                <StoryView />
-              ) : (
-                <>
-                  <div class="ring">
-                    <Ring />
-                  </div>
-                  <Legend />
-                </>
-              )}
-              {isByHand() ? <HandEvents /> : <NodeActions />}
-              <LiveActions />
-              <NodeTable />
-              {isStoryShown.value ? null : <KnownOthers />}
-            </section>
+            <div class="summary">
+              <Incidents />
+              <section class="panel cluster">
+                {isStoryShown.value ? (
+                  <StoryView />
+                ) : (
+                  <>
+                    <div class="ring">
+                      <Ring />
+                    </div>
+                    <Legend />
+                  </>
+                )}
+                {isByHand() ? <HandEvents /> : <NodeActions />}
+                <LiveActions />
+                <NodeTable />
+                {isStoryShown.value ? null : <KnownOthers />}
+              </section>
+            </div>
+            <Splitter label="Width of the cluster panel" variable="--summary" orientation="vertical" />
             <section class="panel steps">
               <WhoWrote />
               <StepDetails />
+              <Splitter label="Height of the details" variable="--details" orientation="horizontal" />
               <SearchField />
               <StepLog />
             </section>
           </div>
+          <Splitter label="Height above the timeline" variable="--now" orientation="horizontal" />
           <section
             class="panel time"
-            style={{ flexBasis: `${30 + 30 * (run.value?.log.nodes ?? []).length}px` }}
+            style={{ '--rows': `${30 + 30 * (run.value?.log.nodes ?? []).length}px` }}
           >
             <SpaceTime />
           </section>
           <BreakpointBar />
         </div>
+        <Splitter label="Width beside the statechart" variable="--run" orientation="vertical" />
         {beside.value === null ? <MachinePanel /> : <Beside />}
       </main>
       <section class="panel overview">
@@ -142,5 +149,6 @@ listenToKeys();
 listenToDrops();
 addEventListener('hashchange', () => void openAsked());
 const { live = [] } = options;
-void (live.length === 0 ? openAsked() : watchNodes(live));
+if (live.length === 0) void openAsked();
+else watchNodes(live);
 void simulatorLoaded();

@@ -30,46 +30,40 @@ interface Watched {
 let stopWatching: (() => void) | null = null;
 
 /** @param addresses as nodes print them. */
-export async function watchNodes(addresses: readonly string[]): Promise<void> {
+export function watchNodes(addresses: readonly string[]): void {
   stopWatching?.();
   const stop = new AbortController();
   stopWatching = () => stop.abort();
+  notice.value = null;
   try {
-    const answers = await Promise.all(addresses.map((address) => ask(parseLiveUrl(address), stop.signal)));
-    const nodes = answers.map(({ name, body }): Watched => {
-      const steps = new LiveSteps(name);
-      const node = { name, steps, silentUpdates: 0, isOver: false };
-      void receive(node, body);
+    const nodes = addresses.map(parseLiveUrl).map((url): Watched => {
+      const node = { name: url.host, steps: new LiveSteps(url.host), silentUpdates: 0, isOver: false };
+      // Each node is read on its own, so that one that is dead or frozen does not block the others.
+      void receive(node, url, stop.signal);
       return node;
     });
     follow(nodes, stop);
   } catch (error) {
-    if (stop.signal.aborted) return;
-    stop.abort();
     refuse(error);
   }
 }
 
-interface Answer {
-  readonly name: string;
-  readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
-}
-
-async function ask(address: URL, signal: AbortSignal): Promise<Answer> {
+async function ask(address: URL, signal: AbortSignal): Promise<ReadableStream<Uint8Array<ArrayBuffer>>> {
   const name = address.host;
   const response = await fetch(address, { signal, credentials: 'omit', redirect: 'error' }).catch(
     (error: unknown) => {
       throw liveNodeError(name, `it does not respond (${describeError(error)})`);
     },
   );
-  if (response.ok && response.body !== null) return { name, body: response.body };
+  if (response.ok && response.body !== null) return response.body;
   const why = (await response.text()).slice(0, 300).trim().replace(/\.$/, '');
   throw liveNodeError(name, why === '' ? `it responded with HTTP ${response.status}` : why);
 }
 
-async function receive(node: Watched, body: Answer['body']): Promise<void> {
-  const reader = body.pipeThrough(new TextDecoderStream()).getReader();
+async function receive(node: Watched, url: URL, signal: AbortSignal): Promise<void> {
+  let reader: ReadableStreamDefaultReader<string> | undefined;
   try {
+    reader = (await ask(url, signal)).pipeThrough(new TextDecoderStream()).getReader();
     for (;;) {
       const { done, value } = await reader.read();
       if (done) break;
@@ -79,8 +73,8 @@ async function receive(node: Watched, body: Answer['body']): Promise<void> {
     if (node.steps.header === null) throw liveNodeError(node.name, 'its response is empty');
   } catch (error) {
     // Other errors only mean that the connection has ended.
-    if (ClusterError.is(error)) refuse(error);
-    void reader.cancel().catch(() => undefined);
+    if (ClusterError.is(error) && !signal.aborted) refuse(error);
+    void reader?.cancel().catch(() => undefined);
   }
   node.isOver = true;
 }
@@ -104,7 +98,9 @@ function follow(nodes: readonly Watched[], stop: AbortController): void {
       shown = new OpenRun('live', new RunLog(header));
       shown.log.append(records);
       shown.connections.value = countOf(nodes);
+      const problem = notice.peek();
       showTraces([shown]);
+      notice.value = problem;
       if (!stopAtBreakpoint(-1, shown.log.length - 1)) seek(Infinity);
     }
     shown?.log.append(nodes.flatMap((node) => node.steps.states.splice(0)));
@@ -125,8 +121,11 @@ function follow(nodes: readonly Watched[], stop: AbortController): void {
 
 const isSilent = ({ isOver, silentUpdates }: Watched): boolean => isOver || silentUpdates > silentUpdatesMin;
 
-const countOf = (nodes: readonly Watched[]): string =>
-  `receiving from ${nodes.filter((node) => !isSilent(node)).length} of ${nodes.length} URLs`;
+function countOf(nodes: readonly Watched[]): string {
+  const silent = nodes.filter(isSilent).map(({ name }) => name);
+  const missing = silent.length === 0 ? '' : ` (not from ${silent.join(', ')})`;
+  return `receiving from ${nodes.length - silent.length} of ${nodes.length} URLs${missing}`;
+}
 
 /** The time up to which the steps of all nodes have arrived, so that they can be sorted. */
 function commonMs(nodes: readonly Watched[]): number {

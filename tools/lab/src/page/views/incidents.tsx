@@ -8,6 +8,7 @@ import { routesOf } from '../run/incidents/routing.ts';
 import type { RunLog } from '../run/run-log.ts';
 import { dayAndTime } from '../run/times.ts';
 import { index, reveal, run, selectedMachine, selectedNode } from '../state.ts';
+import { Splitter } from './splitter.tsx';
 
 const routesMax = 50;
 const isLong = signal(false);
@@ -42,42 +43,45 @@ export function Incidents(): JSX.Element | null {
   const shown = isLong.value ? incidents : major;
   const more = incidents.length - major.length;
   return (
-    <section class="panel incidents" key={run.value?.id} ref={panel}>
-      <details open>
-        <summary>
-          <h2>
-            {major.length === 0
-              ? 'No failure, suspicion or change of leader in this trace'
-              : 'What went wrong'}
-          </h2>
-        </summary>
-        <ol aria-label="What went wrong">
-          {shown.map((incident) => (
-            <Entry key={`${incident.index} ${incident.text}`} log={log} incident={incident} />
-          ))}
-        </ol>
-        {more === 0 ? null : (
-          <button class="link" onClick={() => (isLong.value = !isLong.value)}>
-            {isLong.value ? 'Show fewer' : `Show ${more} more, less severe`}
-          </button>
-        )}
-      </details>
-      {routes.length === 0 ? null : (
-        <details>
+    <>
+      <section class="panel incidents" key={run.value?.id} ref={panel}>
+        <details open>
           <summary>
-            <h2>Where requests went, and why</h2>
+            <h2>
+              {major.length === 0
+                ? 'No failure, suspicion or change of leader in this trace'
+                : 'What went wrong'}
+            </h2>
           </summary>
-          <ol aria-label="Where requests went">
-            {routes.slice(0, routesMax).map((route) => (
-              <li key={route.index}>
-                <time>{dayAndTime(log, log.timeAt(route.index))}</time>
-                <Link to={route} />
-              </li>
+          <ol aria-label="What went wrong">
+            {shown.map((incident) => (
+              <Entry key={`${incident.index} ${incident.text}`} log={log} incident={incident} />
             ))}
           </ol>
+          {more === 0 ? null : (
+            <button class="link" onClick={() => (isLong.value = !isLong.value)}>
+              {isLong.value ? 'Show fewer' : `Show ${more} more, less severe`}
+            </button>
+          )}
         </details>
-      )}
-    </section>
+        {routes.length === 0 ? null : (
+          <details>
+            <summary>
+              <h2>Where requests went, and why</h2>
+            </summary>
+            <ol aria-label="Where requests went">
+              {routes.slice(0, routesMax).map((route) => (
+                <li key={route.index}>
+                  <time>{dayAndTime(log, log.timeAt(route.index))}</time>
+                  <Link to={route} />
+                </li>
+              ))}
+            </ol>
+          </details>
+        )}
+      </section>
+      <Splitter label="Height of the incident list" variable="--incidents" orientation="horizontal" />
+    </>
   );
 }
 

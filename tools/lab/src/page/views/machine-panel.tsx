@@ -98,7 +98,7 @@ export function MachinePanel(): JSX.Element {
         )}
         <button
           aria-pressed={isWhole.value}
-          title="Shrink the statechart to show all of it"
+          title="Show the whole statechart, or draw it at full size and scroll"
           onClick={() => (isWhole.value = !isWhole.value)}
         >
           Fit
@@ -141,7 +141,7 @@ function MachineChoice(): JSX.Element {
   );
 }
 
-const isWhole = signal(false);
+const isWhole = signal(true);
 const listsSources = signal(false);
 
 const labelOf = (now: MachineNow): string => {

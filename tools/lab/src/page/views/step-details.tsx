@@ -110,11 +110,13 @@ export function StepDetails(): JSX.Element | null {
 /** The code and the reason, if the step records that something went wrong. */
 function Failure({ step }: { step: TraceStep }): JSX.Element | null {
   const { code, reason } = notableOf(step) ?? {};
+  const { stack } = step.input as { readonly stack?: unknown };
   if (code === undefined && reason === undefined) return null;
   return (
     <p class="failure">
       {code === undefined ? null : <b>{brief(code)} </b>}
       {reason === undefined ? null : brief(reason, 600)}
+      {Array.isArray(stack) ? <span class="raw"> {brief(stack, 600)}</span> : null}
     </p>
   );
 }

@@ -105,12 +105,16 @@ export function StepLog(): JSX.Element {
   useEffect(() => {
     const { current: box } = place;
     if (box === null) return;
-    viewHeight.value = box.clientHeight;
     const y = row * rowHeight;
     // Scrolls only when the row is not visible: a list that jumps at every step cannot be read.
     if (y < box.scrollTop + rowHeight) box.scrollTop = y - box.clientHeight / 2;
     else if (y > box.scrollTop + box.clientHeight - 3 * rowHeight) box.scrollTop = y - box.clientHeight / 2;
   }, [row, log, found.value === null, search.value]);
+  useEffect(() => {
+    const observer = new ResizeObserver(() => (viewHeight.value = place.current?.clientHeight ?? 0));
+    if (place.current !== null) observer.observe(place.current);
+    return () => observer.disconnect();
+  }, []);
   const from = Math.max(0, Math.floor(scrollTop.value / rowHeight) - rowsAround);
   const to = Math.min(count, Math.ceil((scrollTop.value + viewHeight.value) / rowHeight) + rowsAround);
   const rows: JSX.Element[] = [];
@@ -136,7 +140,6 @@ export function StepLog(): JSX.Element {
       aria-label="Steps"
       onScroll={(event) => {
         scrollTop.value = event.currentTarget.scrollTop;
-        viewHeight.value = event.currentTarget.clientHeight;
       }}
     >
       <div style={{ height: `${count * rowHeight}px` }}>{rows}</div>

@@ -88,7 +88,7 @@ export function Toolbar(): JSX.Element {
           method="dialog"
           onSubmit={(event) => {
             const addresses = new FormData(event.currentTarget).get('addresses');
-            if (typeof addresses === 'string') void watchNodes(addresses.split(/\s+/).filter(Boolean));
+            if (typeof addresses === 'string') watchNodes(addresses.split(/\s+/).filter(Boolean));
           }}
         >
           <label>

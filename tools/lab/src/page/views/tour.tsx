@@ -68,7 +68,7 @@ function stopsOf({ log }: OpenRun): readonly Stop[] {
       index: won,
       panel: 'cluster',
       title: `${leader} has a majority, and becomes leader.`,
-      text: 'Step with ← and →. Or click Crash and press space, to watch the next election in a fork of this run.',
+      text: 'Step with ← and →. Or click Crash and then Play, to watch the next election in a fork of this run.',
     },
   ];
 }
