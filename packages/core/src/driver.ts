@@ -186,7 +186,7 @@ export class Driver<I extends Typed, E extends Typed> {
     const event = ruleEventOf(step);
     const rule = findFailureRule(rules, event, step);
     if (rule === undefined) return;
-    const reason = this.#details?.reason ?? (rule.on[event] as string);
+    const reason = this.#details?.reason ?? rule.on[event] ?? event;
     const explained = this.#options.explain?.(step, reason);
     if (explained === null) return;
     const details = { warns: rule.warns, ...this.#details, reason, ...explained };

@@ -46,7 +46,7 @@ const sampling = { periodMs: 10_000, stepsMax: 8, kindsMax: 1024 };
 
 /** Errors whose messages name only nodes, addresses, paths and limits. Any other message may quote a statement, a row or a secret. */
 const shareableCodes =
-  /^(?:NET_|DISK_|CORE_ASSERTION|SWIM_(?:JOIN_FAILED|\w+_MISMATCH|NAME|NO_QUORUM|PORT|STREAM)|TRANSPORT_(?:\w+_MISMATCH|BIND|BOOT|CERTIFICATE_(?!UNREADABLE)|CONNECT|HANDSHAKE|NAME|PEER|PORT|TIMEOUT|TLS)|RAFT_(?:BUSY|CHANGE_|NOT?_LEADER|OUTCOME|STORAGE|TIMEOUT|TRANSFER)|MANAGER_(?:CHANGE_|DATA_(?:FOREIGN|LOCKED)|JOIN|LEASE|NAME|NODE|NO_LEADER|RECORDS_UNAVAILABLE|SPLIT))/;
+  /^(?:NET_|DISK_|CORE_ASSERTION_FAILED|SWIM_(?:JOIN_FAILED|\w+_MISMATCH|NAME|NO_QUORUM|PORT|STREAM)|TRANSPORT_(?:\w+_MISMATCH|BIND|BOOT|CERTIFICATE_(?!UNREADABLE)|CONNECT|HANDSHAKE|NAME|PEER|PORT|TIMEOUT|TLS)|RAFT_(?:BUSY|CHANGE_|NOT?_LEADER|OUTCOME|STORAGE|TIMEOUT|TRANSFER)|MANAGER_(?:CHANGE_|DATA_(?:FOREIGN|LOCKED)|JOIN|LEASE|NAME|NODE|NO_LEADER|RECORDS_UNAVAILABLE|SPLIT))/;
 
 /** What a redacted trace may say about an error: its message if that is safe, and otherwise its code and those of its causes. */
 export function shareableReason(error: ClusterError): string {
