@@ -428,7 +428,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await watch(`${deadUrls} ${atA}`);
     await expect.poll(() => a.length).toBe(1);
     a.pop()?.write(encodeTrace([liveStep('a', 1, 0, { type: 'SURVIVES' })]));
-    await page.locator('.details', { hasText: 'a survives' }).waitFor();
+    await page.locator('.log', { hasText: 'survives' }).waitFor();
     await page.getByText('it does not respond').waitFor();
     await watch(`${atA} ${atB}`);
     await expect.poll(() => a.length + b.length).toBe(2);

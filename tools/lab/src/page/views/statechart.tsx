@@ -187,7 +187,7 @@ function State({
           y={y + 16}
           class="title"
           aria-current={isActive}
-          {...pressable(`state ${title}${history === undefined ? '' : ` (${history})`}`, (isShifted) =>
+          {...pressable(`state ${title}${history === undefined ? '' : `, ${history}`}`, (isShifted) =>
             isShifted && !isAny ? onBreakState(state.path) : onAskState(state, isActive),
           )}
         >

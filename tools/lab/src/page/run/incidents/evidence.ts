@@ -54,7 +54,7 @@ const endStates = new Set([
   'manager.lifecycle failed',
 ]);
 
-const fatalFailures = new Set(['node failed', 'uncaught exception']);
+const fatalFailures = new Set(['start failed', 'node failed', 'uncaught exception']);
 
 export const reasonOf = ({ code, reason }: Notable): string =>
   brief([code, reason].filter((part) => part !== undefined).join(', '), 300);

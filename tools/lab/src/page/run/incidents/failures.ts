@@ -108,8 +108,12 @@ const listed = (items: readonly string[]): string => {
   return all.length > 4 ? `${all.slice(0, 3).join(', ')} and ${all.length - 3} more` : all.join(', ');
 };
 
-function reportOf(rare: Rare, reason = reasonOf(rare)): string {
-  const { step, what, subject } = rare;
+function reportOf(rare: Rare, reason = reasonOf(rare), episode: readonly Rare[] = [rare]): string {
+  const { step, what } = rare;
+  // A record may also name what failed, such as a lock.
+  const names = episode.flatMap((one) => [one.subject, (one.step.input as Fields)['subject']]);
+  const subject =
+    listed(names.filter((name) => typeof name === 'string').map((name) => brief(name))) || undefined;
   const logged = (step.input as Fields)['level'] === 'error' ? 'error' : 'warning';
   // A bare "change failed" does not tell whose it was.
   const action = isLogged(rare)
@@ -117,7 +121,7 @@ function reportOf(rare: Rare, reason = reasonOf(rare)): string {
     : subject === undefined && reason === ''
       ? `${step.core}: ${what}`
       : what;
-  return `${step.node}: ${action}${subject === undefined ? '' : ` (${brief(subject)})`}${reason === '' ? '' : `: ${reason}`}`;
+  return `${step.node}: ${action}${subject === undefined ? '' : ` (${subject})`}${reason === '' ? '' : `: ${reason}`}`;
 }
 
 function failure(evidence: Evidence, episode: Episode): Incident {
@@ -144,7 +148,7 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     times <= (other === undefined ? 1 : 2) ? '' : ` [${grouped(times)} times on ${nodes}, until ${until}]`;
   return {
     index,
-    text: `${reportOf(first, reason)}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined ? '' : `; ${reportOf(other)}`}${repeats}`,
+    text: `${reportOf(first, reason, isRecord(first) ? episode : [first])}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined ? '' : `; ${reportOf(other)}`}${repeats}`,
     severity: isRoutine ? severities.warning : severities.serious,
     cause: causeOf(evidence, first) ?? (reason === '' ? unknownCause(index) : undefined),
   };
