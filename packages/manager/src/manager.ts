@@ -44,7 +44,7 @@ import type { SqlStreams } from './queries/sql-streams.ts';
 import { endingPromptly } from './queries/row-iterator.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
-import type { BackupOptions } from './replication/backup.ts';
+import type { BackupOptions } from './replication/backup/backup.ts';
 import { dataGroup } from './replication/durable-state.ts';
 import type { Leadership } from './replication/leadership.ts';
 import { checkRestartOptions, type RollingRestartOptions } from './restart/service.ts';

@@ -3,7 +3,7 @@ export { ClusterError, type ClusterErrorCode } from './cluster-error.ts';
 export { askRunning, queryRunning, restartRunning, type RestartCalls } from './node/admin-client.ts';
 export { ClusterClient, type ConnectOptions } from './node/connect.ts';
 export { ClusterNetworkManager, type CreateOptions, type SimpleCreateOptions } from './node/create.ts';
-export type { BackupOptions } from './replication/backup.ts';
+export type { BackupOptions } from './replication/backup/backup.ts';
 export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './node/backup-file.ts';
 export { engineDatabase, type EngineDatabaseOptions, type QueryEngine } from './node/engine-database.ts';
 export type { EngineRequest, EngineResult } from './node/engine-codec.ts';

@@ -10,7 +10,7 @@ import { ClusterError, describeError, throwIfAborted, toPromise } from '@cluster
 import { fileDisk, renameDurably } from '@cluster/core/node';
 import { type BackupLog, verifyBackup } from '@cluster/raft/node';
 import { asClusterError, managerError } from '../errors.ts';
-import type { BackupOptions } from '../replication/backup.ts';
+import type { BackupOptions } from '../replication/backup/backup.ts';
 import { listenInFolder, socketOfRunning, whyUnreachable } from './data-socket.ts';
 
 const mebibyte = 1024 * 1024;

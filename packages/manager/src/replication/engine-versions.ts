@@ -6,7 +6,7 @@ import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { agreedMembers } from './committed-members.ts';
-import type { EngineReport } from './comparison.machine.ts';
+import type { EngineReport } from './divergence/comparison.machine.ts';
 import type { LogPort } from './ports.ts';
 
 /** Short, because the report of a divergence waits for the responses. */

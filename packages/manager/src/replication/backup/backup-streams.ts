@@ -1,14 +1,14 @@
 /** Streams a backup from a member to a node without replicas. The reader requests one chunk at a time, which gives backpressure. */
 import { ClusterError, throwIfAborted, type TimerHandle } from '@cluster/core';
-import type { NodeContext } from '../context.ts';
-import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
-import { handleControl, requestControl, settled, unwrap } from '../messaging/control.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import { Silence } from '../messaging/silence.ts';
+import type { NodeContext } from '../../context.ts';
+import { Deadline } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import { handleControl, requestControl, settled, unwrap } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { Silence } from '../../messaging/silence.ts';
 
-import type { Failover } from './failover.ts';
+import type { Failover } from '../failover.ts';
 
 interface StreamOptions {
   readonly signal?: AbortSignal | undefined;

@@ -14,11 +14,11 @@
  */
 import { type Clock, describeError, toPromise } from '@cluster/core';
 import type { DatabaseTransactions, TransactionOutcome } from '@cluster/transactions';
-import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
-import { dataGroup } from './durable-state.ts';
-import type { Replica } from './replica.ts';
-import type { Shard } from './shard.ts';
+import { Deadline } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import { dataGroup } from '../durable-state.ts';
+import type { Replica } from '../replica.ts';
+import type { Shard } from '../shard.ts';
 import type { WriteGates } from './write-gates.ts';
 
 /** What a backup needs from distributed transactions. */

@@ -1,11 +1,11 @@
 /** Closes and opens the {@link WriteGate} of every database on all members, for a backup. */
-import type { NodeContext } from '../context.ts';
-import { Deadline } from '../deadline.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import type { Replica } from './replica.ts';
-import type { Replicas } from './replicas.ts';
+import type { NodeContext } from '../../context.ts';
+import { Deadline } from '../../deadline.ts';
+import { handleControl, requestControl } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import type { Replica } from '../replica.ts';
+import type { Replicas } from '../replicas.ts';
 
 /** How long a backup waits for a member, and for the writes in flight there. */
 const timeoutMs = 1000;

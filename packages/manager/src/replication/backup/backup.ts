@@ -1,15 +1,15 @@
 /** Online backups at any node: from its own replicas, or streamed from another member. */
 import { ClusterError, throwIfAborted } from '@cluster/core';
 import type { Entry } from '@cluster/leases';
-import type { NodeContext } from '../context.ts';
-import { managerError } from '../errors.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import type { NodeContext } from '../../context.ts';
+import { managerError } from '../../errors.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
 import { type BackupTransactions, type Cut, discard, tryCut } from './backup-cut.ts';
 import { BackupStreams } from './backup-streams.ts';
-import { controlStoreSeed } from './durable-state.ts';
-import { backupOfSeed } from './raft-groups.ts';
-import type { Replica } from './replica.ts';
-import type { Replicas } from './replicas.ts';
+import { controlStoreSeed } from '../durable-state.ts';
+import { backupOfSeed } from '../raft-groups.ts';
+import type { Replica } from '../replica.ts';
+import type { Replicas } from '../replicas.ts';
 import { WriteGates } from './write-gates.ts';
 
 /** Options of a backup. */

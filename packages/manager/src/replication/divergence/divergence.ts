@@ -1,21 +1,21 @@
 /** Finds the replicas of a node that cannot be trusted: those that have diverged from the majority, and unverified ones. */
 import type { TimerHandle } from '@cluster/core';
 import type { ReplicaChecksums } from '@cluster/transactions';
-import type { NodeContext } from '../context.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import { agreedMembers } from './committed-members.ts';
+import type { NodeContext } from '../../context.ts';
+import { handleControl, requestControl } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { agreedMembers } from '../committed-members.ts';
 import { Comparison } from './comparison.ts';
 import { DivergenceSamples } from './divergence-samples.ts';
 import { DivergenceVote } from './divergence-vote.ts';
-import { EngineVersions, noEngine } from './engine-versions.ts';
-import { groupName } from './fault-tolerance.ts';
+import { EngineVersions, noEngine } from '../engine-versions.ts';
+import { groupName } from '../fault-tolerance.ts';
 import { IndexChecks } from './index-checks.ts';
-import type { LogPort } from './ports.ts';
-import type { VoterReports } from './voter-reports.ts';
-import type { Replicas } from './replicas.ts';
-import type { Shard } from './shard.ts';
+import type { LogPort } from '../ports.ts';
+import type { VoterReports } from '../voter-reports.ts';
+import type { Replicas } from '../replicas.ts';
+import type { Shard } from '../shard.ts';
 import { verdictOn } from './unverified-replica.ts';
 
 const pollMs = 1000;
