@@ -4,6 +4,7 @@ export { resolveAliases, settingAliases, snapshotsOf, withAliases } from './alia
 export { callRestore } from './call-restore.ts';
 export { isLogger } from './any-logger.ts';
 export { argumentCheck, argumentError, callOptions, callOptionSchemas } from './arguments.ts';
+export { backoffMs } from './backoff.ts';
 export { fromBase64, toBase64 } from './base64.ts';
 export { BlockCopier } from './block-copier.ts';
 export {
