@@ -1,8 +1,8 @@
 // `cluster trace` on three embedded managers, which fail one after another.
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
+import { createGzip, gunzipSync, type Gzip } from 'node:zlib';
 import { decodeTrace, diskError, silentLogger } from '@cluster/core';
 import { askRunning, ClusterNetworkManager, type CreateOptions, saveCrashTrace } from '@cluster/manager/node';
 import { WriteAheadLog } from '@cluster/raft';
@@ -102,10 +102,27 @@ it('serves no trace on the admin port, and no other file to a peer', async () =>
   await expect(askRunning(join(root, 'a'), '/trace', request)).rejects.toThrow('no trace named');
 });
 
+it('a node keeps responding while it encodes its trace, and the command waits for it', async () => {
+  const request = { nodeId: 'b', offset: 0, timeoutMs: 60_000 };
+  const ask = async (file: string | null): Promise<{ files: [string]; isPending: boolean }> =>
+    JSON.parse(await askRunning(join(root, 'a'), '/trace', { ...request, file }));
+  const end = vi.spyOn(Object.getPrototypeOf(createGzip()) as Gzip, 'end').mockReturnThis();
+  expect(await ask((await ask(null)).files[0])).toMatchObject({ isPending: true });
+  const collecting = trace('a');
+  await expect.poll(() => end.mock.contexts.length, patiently).toBe(3);
+  await ask((await ask(null)).files[0]);
+  const streams = [...end.mock.contexts] as Gzip[];
+  end.mockRestore();
+  for (const stream of streams) stream.end();
+  for (const file of (await collecting).files) expect(textOf(file)).toContain('"kind":"step"');
+});
+
 it('collects a crash trace from a running, a stopped and a restarted node', async () => {
   saveCrashTrace(node('b'), new TypeError('boom'));
+  const [saved] = readdirSync(join(root, 'b/traces')) as [string];
+  copyFileSync(join(root, 'b/traces', saved), join(root, 'b/traces', saved.replace(/^\d+/, '2001')));
   const running = await trace('a');
-  expect(running.names).toEqual(['a', 'b', 'c']);
+  expect(running.names).toEqual(['a', 'b-failure', 'b', 'c']);
   expect(readdirSync(join(running.directory, 'older'))).toHaveLength(1);
   const bind = `127.0.0.1:${node('b').gossipAddress.port}`;
   await node('b').stop();

@@ -324,7 +324,11 @@ export const controlMessages = {
     request: json('trace request', z.object({ file: z.string().max(128).nullable(), offset: index })),
     response: result(
       withPayload(
-        json('trace response', z.object({ files: z.array(z.string().max(128)).readonly() }), 16 * kibi),
+        json(
+          'trace response',
+          z.object({ files: z.array(z.string().max(128)).readonly(), isPending: z.boolean() }),
+          16 * kibi,
+        ),
       ),
     ),
   },

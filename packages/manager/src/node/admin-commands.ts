@@ -88,8 +88,8 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
 /** Relays one request of `cluster trace`. */
 export const traceCommand = (traces: Pick<TraceService, 'request'>): AdminCommand =>
   call(bodies.trace, async ({ nodeId, file, offset, ...options }) => {
-    const { files, payload } = await traces.request(nodeId, { file, offset }, options.timeoutMs);
-    return { files, base64: Buffer.from(payload).toString('base64') };
+    const { payload, ...response } = await traces.request(nodeId, { file, offset }, options.timeoutMs);
+    return { ...response, base64: Buffer.from(payload).toString('base64') };
   });
 
 type Given<T> = { [K in keyof T]?: Exclude<T[K], undefined> };

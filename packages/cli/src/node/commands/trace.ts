@@ -61,14 +61,12 @@ export const traceCommand: MakeCommand = ({ out, err, terminal }, done) =>
       done(0);
     });
 
-/** By path. Only the latest trace of each process is opened, because the lab would show overlapping steps twice. */
+/** By path. */
 function traceFiles(traces: readonly CollectedTrace[]): Map<string, Uint8Array> {
   const files = new Map<string, Uint8Array>();
-  for (const { nodeId, bootId, kind, atMs, bytes } of traces) {
+  for (const { nodeId, kind, atMs, bytes } of traces) {
     const supersedes = (other: CollectedTrace): boolean =>
-      other.bootId === bootId
-        ? other.kind === 'live' || other.atMs > atMs
-        : other.nodeId === nodeId && other.atMs > atMs + recentMs;
+      other.nodeId === nodeId && other.atMs > atMs + recentMs;
     const node = nodeId.replaceAll(/[^\w.-]/g, '_').slice(0, 50);
     const parent = traces.some(supersedes) ? olderDirectory : '';
     const name = kind === 'live' ? node : `${parent}${node}-${kind}-${timestamp(atMs)}`;

@@ -2,13 +2,13 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterError, describeError } from '@cluster/core';
-import { isUnknownType, managerError } from '../../errors.ts';
+import { managerError } from '../../errors.ts';
 import type { ClusterStatus } from '../../health/cluster-status.ts';
 import { askRunning } from '../admin-client.ts';
 import { dataFolderAt, ownerOfFolder } from '../data-folder.ts';
 import { savedTraces, traceDirectoryOf } from './saved-traces.ts';
 import { parseTraceNames, type TraceName } from './trace-name.ts';
-import type { TraceRequest } from './trace-service.ts';
+import { tooOld, type TraceRequest, type TraceResponse } from './trace-service.ts';
 
 /** One redacted, gzipped trace. */
 export interface CollectedTrace extends TraceName {
@@ -24,13 +24,12 @@ export interface CollectedTraces {
   readonly problems: readonly { readonly nodeId: string; readonly reason: string }[];
 }
 
-type Ask = (request: TraceRequest) => Promise<{ readonly files: string[]; readonly base64: string }>;
+type Ask = (request: TraceRequest) => Promise<Omit<TraceResponse, 'payload'> & { readonly base64: string }>;
 
 /** Half of the connections that the admin socket accepts. */
 const concurrency = 32;
 /** Lets the local node report the timeout of a peer. */
 const relayMs = 5000;
-const tooOld = 'It runs a release before 0.6, which does not serve traces.';
 
 /**
  * Collects the live and saved traces of all reachable nodes. If the local node is down, it reads those in its data directory.
@@ -45,7 +44,7 @@ export async function collectTraces(dataDir: string, timeoutMs: number): Promise
   const reasons = new Map<string, string>();
   const failed = (nodeId: string, error: unknown): null => {
     const reason = ClusterError.is(error) ? `${error.code}: ${error.message}` : describeError(error);
-    if (!reasons.has(nodeId)) reasons.set(nodeId, isUnknownType(error) ? tooOld : reason);
+    if (!reasons.has(nodeId)) reasons.set(nodeId, reason);
     return null;
   };
   const add = async (nodeId: string, name: TraceName, reading: Promise<Uint8Array>): Promise<void> => {
@@ -95,7 +94,9 @@ const byNode = (a: { readonly nodeId: string }, b: { readonly nodeId: string }):
 async function download(ask: Ask, file: string): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   for (let offset = 0; ;) {
-    const chunk = Buffer.from((await ask({ file, offset })).base64, 'base64');
+    const { base64, isPending } = await ask({ file, offset });
+    if (isPending) continue;
+    const chunk = Buffer.from(base64, 'base64');
     if (chunk.length === 0) return Buffer.concat(chunks);
     chunks.push(chunk);
     offset += chunk.length;

@@ -2,10 +2,11 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Recording } from '@cluster/core';
 import { fromDiskFailure, gzipTrace, systemWallClock } from '@cluster/core/node';
 import type { ManagerConfig } from '../../config.ts';
-import { managerError } from '../../errors.ts';
+import { isUnknownType, managerError } from '../../errors.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import { handleControl, requestControl, settled, unwrap } from '../../messaging/control.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
@@ -20,6 +21,8 @@ export interface TraceRequest {
 
 export interface TraceResponse {
   readonly files: readonly string[];
+  /** The trace is still being encoded: repeat the request. On an overloaded node, that takes longer than a timeout. */
+  readonly isPending: boolean;
   /** Empty at the end of the file. */
   readonly payload: Uint8Array;
 }
@@ -31,6 +34,10 @@ export interface TraceServiceOptions {
   readonly recording: Recording;
 }
 
+export const tooOld = 'It runs a release before 0.6, which does not serve traces.';
+
+const nothing: TraceResponse = { files: [], isPending: false, payload: new Uint8Array(0) };
+const pendingMs = 250;
 const chunkBytesMax = 256 * 1024;
 /** How many live traces wait for their readers, and for how long. */
 const capturesMax = 4;
@@ -39,8 +46,9 @@ const captureMs = 300_000;
 export class TraceService {
   readonly #options: TraceServiceOptions;
   /** By file name. */
-  readonly #captures = new Map<string, Uint8Array>();
-  #capturing: Promise<readonly string[]> | null = null;
+  readonly #captures = new Map<string, Promise<Uint8Array>>();
+  /** The file that is being encoded. Concurrent commands share it. */
+  #capturing: string | null = null;
   #messenger: MessengerComponent | null = null;
 
   constructor(options: TraceServiceOptions) {
@@ -59,13 +67,18 @@ export class TraceService {
     if (nodeId === this.#options.nodeId) return this.#respond(request);
     if (this.#messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'The transport is not open.');
     const options = { timeoutMs, failFast: true };
-    return unwrap(await requestControl(this.#messenger, nodeId, controlMessages.trace, request, options));
+    return requestControl(this.#messenger, nodeId, controlMessages.trace, request, options).then(
+      unwrap,
+      (error: unknown) => {
+        throw isUnknownType(error) ? managerError('MANAGER_NO_HANDLER', tooOld) : error;
+      },
+    );
   }
 
   async #respond({ file, offset }: TraceRequest): Promise<TraceResponse> {
-    if (file !== null) return { files: [], payload: await this.#read(file, offset) };
-    const live = await (this.#capturing ??= this.#capture().finally(() => (this.#capturing = null)));
-    return { files: [...this.#savedFiles(), ...live], payload: new Uint8Array(0) };
+    if (file === null) return { ...nothing, files: [...this.#capture(), ...this.#savedFiles()] };
+    const payload = await this.#read(file, offset);
+    return payload === undefined ? { ...nothing, isPending: true } : { ...nothing, payload };
   }
 
   #savedFiles(): readonly string[] {
@@ -79,23 +92,32 @@ export class TraceService {
   }
 
   /** @returns the name of the live trace; none if tracing is disabled. */
-  async #capture(): Promise<readonly string[]> {
+  #capture(): readonly string[] {
     const { bootId, recording } = this.#options;
     if (recording.redacted === undefined) return [];
+    if (this.#capturing !== null) return [this.#capturing];
     const captures = this.#captures;
     const file = traceFileName(systemWallClock.nowMs(), 'live', bootId);
-    captures.set(file, await gzipTrace(recording.redacted()));
+    const bytes = gzipTrace(recording.redacted());
+    this.#capturing = file;
+    captures.set(file, bytes);
     for (const old of [...captures.keys()].slice(0, -capturesMax)) captures.delete(old);
-    setTimeout(() => captures.delete(file), captureMs).unref();
+    const finished = (): void => {
+      this.#capturing = null;
+      setTimeout(() => captures.delete(file), captureMs).unref();
+    };
+    bytes.then(finished, finished);
     return [file];
   }
 
-  async #read(file: string, start: number): Promise<Uint8Array> {
+  /** @returns undefined while the file is being encoded. */
+  async #read(file: string, start: number): Promise<Uint8Array | undefined> {
     const { dataDir, messaging } = this.#options.config;
     const messageBytesMax = Number(messaging['messageBytesMax'] ?? Infinity);
     const end = start + Math.min(chunkBytesMax, Math.floor(messageBytesMax / 2));
     const captured = this.#captures.get(file);
-    if (captured !== undefined) return captured.subarray(start, end);
+    if (captured !== undefined)
+      return (await Promise.race([captured, sleep(pendingMs, undefined)]))?.subarray(start, end);
     // The pattern of the names keeps a request inside the directory.
     const [name] = parseTraceNames([file]);
     if (dataDir === undefined || name === undefined || name.kind === 'live')
