@@ -86,9 +86,12 @@ export class TraceMerger {
       const waiting = queues
         .filter((queue) => queue.length > 0)
         .sort((a, b) => headOf(a).atMs - headOf(b).atMs);
-      const entry = (waiting.find((queue) => !awaitsSender(headOf(queue))) ?? waiting[0])?.pop();
-      if (entry === undefined) return merged;
-      merged.push(this.#renumber(entry));
+      const [earliest] = waiting;
+      if (earliest === undefined) return merged;
+      // Receivers of repeated messages can wait for each other. A much later step, as of a restarted node, must not overtake them.
+      const isDue = (head: Entry): boolean =>
+        head.atMs <= headOf(earliest).atMs + clockSkewMsMax && !awaitsSender(head);
+      merged.push(this.#renumber((waiting.find((queue) => isDue(headOf(queue))) ?? earliest).pop() as Entry));
     }
   }
 

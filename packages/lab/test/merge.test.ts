@@ -92,3 +92,16 @@ test('rejects a trace without wall-clock times, and says why', () => {
   });
   expect(() => merge([a, old])).toThrow(expect.objectContaining({ code: 'TRACE_NOT_LIVE' }));
 });
+
+test('a later trace does not overtake two nodes that seem to wait for each other', () => {
+  const echo = (node: string, peer: string, at: number): TraceRecord[] => {
+    const input: Input = { type: 'MESSAGE', from: peer, message: 'ping' };
+    const effects: Effect[] = [{ type: 'send', to: peer, message: 'ping' }];
+    return [
+      header(node),
+      { kind: 'step', seq: 1, t: 0, at, node, core: 'talk', cause: null, machines: [], input, effects },
+    ];
+  };
+  const merged = merge([echo('a', 'b', 1000), echo('b', 'a', 1001), echo('c', 'd', 60_000)]);
+  expect(merged.slice(1)).toMatchObject([{ node: 'a' }, { node: 'b' }, { node: 'c' }]);
+});
