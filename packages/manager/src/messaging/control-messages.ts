@@ -1,11 +1,10 @@
 /**
- * The control messages that managers exchange: ID, permitted senders, request and response.
+ * The control messages that managers exchange: first release, ID, permitted senders, request and response.
  *
  * Transport types 1 to 63 are reserved for Raft and the manager, and types from 64 belong to applications. That range is
  * closed. A new message takes the next `extended(n)`, which travels inside transport type 31 (see `extended-types.ts`).
- * A node that does not know a message rejects it with `TRANSPORT_UNKNOWN_TYPE`, whatever its release, and the sender must
- * handle that (`isUnknownType`). Until a node has started, it rejects them with `TRANSPORT_PEER_STARTING` instead; releases before
- * 0.5 do not make that distinction. An ID is never reused, and a released body never changes.
+ * It is sent with `tryControl` of `peer-support.ts`, because older nodes reject it.
+ * An ID is never reused, and a released body never changes.
  */
 import * as z from 'zod';
 import type { PathMatrix } from '../types.ts';
@@ -17,6 +16,7 @@ import {
   json,
   optionalName,
   raw,
+  type Release,
   result,
   withPayload,
 } from './control.ts';
@@ -48,148 +48,153 @@ const pathBytesMax = 16 * kibi * kibi;
 const pathReport = json('path report', health.pathReportSchema, pathBytesMax);
 const pathMatrix: Body<PathMatrix> = json('path report', health.pathMatrixSchema, pathBytesMax);
 
+const since = <Since extends Release, const Message>(
+  release: Since,
+  message: Message,
+): Message & { readonly since: Since } => ({ ...message, since: release });
+
 export const controlMessages = {
   /** One-way messages of all Raft groups. */
-  raft: { id: 1, from: nodes, ...binary },
+  raft: since('0.1', { id: 1, from: nodes, ...binary }),
   /** Opens a Raft client session. */
-  openSession: { id: 32, from: all, request: sessionOwner, response: clientId },
+  openSession: since('0.1', { id: 32, from: all, request: sessionOwner, response: clientId }),
   /** Forwards a Raft configuration change to the leader. */
-  roster: {
+  roster: since('0.1', {
     id: 33,
     from: nodes,
     request: json('Raft configuration change', schemas.rosterRequestSchema, 32 * kibi),
     response: outcome,
-  },
+  }),
   /** Control store requests and lease heartbeats, encoded by `@cluster/leases`. */
-  coordination: { id: 34, from: nodes, ...binary },
+  coordination: since('0.2', { id: 34, from: nodes, ...binary }),
   /** Session calls without the extras of `sessionRequest`, encoded by `@cluster/sessions`. */
-  sessionCall: { id: 35, from: all, ...binary },
+  sessionCall: since('0.2', { id: 35, from: all, ...binary }),
   /** Replicates sessions to their backup replica. */
-  sessionCopy: { id: 36, from: nodes, ...binary },
+  sessionCopy: since('0.2', { id: 36, from: nodes, ...binary }),
   /** One statement of a distributed transaction. */
-  transactionWork: { id: 37, from: nodes, request: workRequest, response: workResponse },
+  transactionWork: since('0.2', { id: 37, from: nodes, request: workRequest, response: workResponse }),
   /** A client requests the node addresses. Nodes also push them to clients under this ID. */
-  nodeAddresses: {
+  nodeAddresses: since('0.2', {
     id: 38,
     from: clients,
     request: empty,
     response: json('node address list', schemas.addressListSchema, kibi * kibi),
-  },
+  }),
   /** Binds a gossip address to the sender's certificate. */
-  introduction: {
+  introduction: since('0.2', {
     id: 39,
     from: nodes,
     request: json('node address', schemas.addressSchema),
     response: empty,
-  },
+  }),
   /** Polled by the coordinator of a rolling restart. */
-  nodeReport: {
+  nodeReport: since('0.2', {
     id: 40,
     from: nodes,
     request: empty,
     response: json('node report', schemas.nodeReportSchema, 256 * kibi),
-  },
+  }),
   /** Exchanges path measurements. */
-  pathReport: { id: 41, from: nodes, request: pathReport, response: pathReport },
+  pathReport: since('0.2', { id: 41, from: nodes, request: pathReport, response: pathReport }),
   /** `ClusterClient.paths()`. */
-  pathMatrix: { id: 42, from: clients, request: empty, response: pathMatrix },
+  pathMatrix: since('0.2', { id: 42, from: clients, request: empty, response: pathMatrix }),
   /** Padding that measures bandwidth. */
-  pathTrain: { id: 43, from: nodes, request: raw, response: empty },
+  pathTrain: since('0.2', { id: 43, from: nodes, request: raw, response: empty }),
   /** Exchanges replica progress and query rates. */
-  heartbeat: { id: 44, from: nodes, request: heartbeat, response: heartbeat },
+  heartbeat: since('0.2', { id: 44, from: nodes, request: heartbeat, response: heartbeat }),
   /** The newest command version of a database, and its applied index. */
-  commandRules: {
+  commandRules: since('0.3', {
     id: 45,
     from: nodes,
     request: json('command version request', ofGroup),
     response: json('command version response', z.object({ rules: index, appliedIndex: index })),
-  },
+  }),
   /** Session calls that releases before 0.3 cannot decode. */
-  sessionRequest: { id: 46, from: all, ...binary },
+  sessionRequest: since('0.3', { id: 46, from: all, ...binary }),
   /** Removes a dead node from the member list. */
-  forgetMember: {
+  forgetMember: since('0.3', {
     id: 47,
     from: nodes,
     request: json('request to forget a node', z.strictObject({ forget: z.string().min(1).max(128) })),
     response: empty,
-  },
+  }),
   /** For `status()`, and the readiness check of a rolling restart. */
-  nodeHealth: {
+  nodeHealth: since('0.3', {
     id: 48,
     from: nodes,
     request: empty,
     response: json('node health report', health.nodeHealthSchema, 64 * kibi),
-  },
+  }),
   /** Requests the leader's permit to leave. */
-  departure: {
+  departure: since('0.3', {
     id: 49,
     from: nodes,
     request: empty,
     response: json('response to a leave request', z.object({ obstacle: z.string().nullable() }), 4 * kibi),
-  },
+  }),
   /** The leader of the sender's database. */
-  leader: { id: 50, from: all, request: empty, response: optionalName },
+  leader: since('0.3', { id: 50, from: all, request: empty, response: optionalName }),
   /** One page of a streamed result: `queries/row-streams.ts`. */
-  rows: { id: 51, from: all, request: rowsRequest, response: rowsPage },
+  rows: since('0.3', { id: 51, from: all, request: rowsRequest, response: rowsPage }),
   /** For `status()`: `health/node-activity.ts`. */
-  nodeActivity: {
+  nodeActivity: since('0.4', {
     id: 54,
     from: nodes,
     request: empty,
     response: json('node health report', health.activitiesSchema, 64 * kibi),
-  },
+  }),
   /** Compares checksums in a vote on diverged replicas. */
-  checksum: {
+  checksum: since('0.4', {
     id: 55,
     from: nodes,
     request: json('checksum request', z.object({ group: index, block: index, checksum: z.number() })),
     response: json('checksum response', z.object({ checksum: z.number().nullable() })),
-  },
+  }),
   /** Surveys peers before bootstrap. */
-  bootstrap: {
+  bootstrap: since('0.4', {
     id: 56,
     from: nodes,
     request: json('bootstrap message', schemas.bootstrapRequestSchema, kibi * kibi),
     response: json('bootstrap message', schemas.bootstrapResponseSchema, kibi * kibi),
-  },
+  }),
   /** Offers a vote to a spare or, if true, withdraws it as a candidate. The response: whether it may be promoted. */
-  autopilot: { id: 57, from: nodes, request: flag, response: flag },
+  autopilot: since('0.4', { id: 57, from: nodes, request: flag, response: flag }),
   /** Forwards `addNode` or `removeNode` to a voter. */
-  nodeChange: {
+  nodeChange: since('0.4', {
     id: 58,
     from: nodes,
     request: json('membership change request', schemas.nodeChangeSchema),
     response: outcome,
-  },
+  }),
   /** The replicas among which a client balances its reads. */
-  topology: {
+  topology: since('0.4', {
     id: 60,
     from: clients,
     request: empty,
     response: json('cluster topology', schemas.topologySchema, kibi * kibi),
-  },
+  }),
   /** A gateway's interactive SQL transaction, encoded by the database. */
-  gatewayTransaction: { id: 61, from: nodes, ...binary },
+  gatewayTransaction: since('0.4', { id: 61, from: nodes, ...binary }),
   /** A request of an open stream of `serveSql()`, forwarded to its node. */
-  sqlStream: { id: 62, from: nodes, ...binary },
+  sqlStream: since('0.4', { id: 62, from: nodes, ...binary }),
   /** Exchanges progress during a long write. */
-  replicaProgress: { id: 63, from: nodes, request: progress, response: progress },
+  replicaProgress: since('0.4', { id: 63, from: nodes, request: progress, response: progress }),
   /** The leader of a Raft group. */
-  groupLeader: {
+  groupLeader: since('0.4', {
     id: extended(0),
     from: nodes,
     request: json('leader request', ofGroup),
     response: json('leader response', schemas.groupLeaderSchema),
-  },
+  }),
   /** Opens a client session in a Raft group, for a node without a usable replica. */
-  groupSession: {
+  groupSession: since('0.4', {
     id: extended(1),
     from: nodes,
     request: json('client session request', groupCall.extend({ owner: identity })),
     response: result(json('client ID', index)),
-  },
+  }),
   /** Proposes a command for such a node. The payloads are the command and its result. */
-  groupProposal: {
+  groupProposal: since('0.4', {
     id: extended(2),
     from: nodes,
     request: withPayload(
@@ -198,20 +203,20 @@ export const controlMessages = {
     response: result(
       withPayload(json('proposal result', z.object({ index, term: index, isHeld: z.boolean() }))),
     ),
-  },
+  }),
   /** Runs `read()` for such a node. The payload is a `Query`, and the result a `QueryResult`. */
-  groupRead: {
+  groupRead: since('0.4', {
     id: extended(3),
     from: nodes,
     request: withPayload(
       json('read', ofGroup.extend({ consistency: z.enum(['linearizable', 'lease', 'stale']) })),
     ),
     response: result(raw),
-  },
+  }),
   /** Exchanges the state of the sender's replicas: `replication/voter-reports.ts`. */
-  voterReport: { id: extended(4), from: nodes, request: voterReport, response: voterReport },
+  voterReport: since('0.4', { id: extended(4), from: nodes, request: voterReport, response: voterReport }),
   /** Compares a sample of the rows at one Raft log index: `replication/divergence-samples.ts`. */
-  dataSample: {
+  dataSample: since('0.4', {
     id: extended(5),
     from: nodes,
     request: json(
@@ -220,9 +225,9 @@ export const controlMessages = {
       64 * kibi,
     ),
     response: json('sample response', z.object({ checksum: z.number().nullable() })),
-  },
+  }),
   /** One chunk of a backup, for a node without replicas. `stream` names the next one, and is null after the last. */
-  backupChunk: {
+  backupChunk: since('0.4', {
     id: extended(6),
     from: nodes,
     request: json(
@@ -233,18 +238,18 @@ export const controlMessages = {
       ]),
     ),
     response: result(withPayload(json('backup chunk', z.object({ stream: index.nullable() })))),
-  },
+  }),
   /** A request of `cluster sql` for `Database.serveConnection`. An empty response: the node has none for this client. */
-  connection: { id: extended(7), from: clients, ...binary },
+  connection: since('0.4', { id: extended(7), from: clients, ...binary }),
   /** The nodes that a client should avoid for its reads. */
-  unreadyNodes: {
+  unreadyNodes: since('0.5', {
     id: extended(8),
     from: clients,
     request: empty,
     response: json('list of unready nodes', z.array(identity), kibi * kibi),
-  },
+  }),
   /** The version of a database's engine, and the state of its full comparison: `replication/engine-versions.ts`. */
-  engine: {
+  engine: since('0.5', {
     id: extended(9),
     from: nodes,
     request: json('engine request', z.object({ group: index, index })),
@@ -255,23 +260,23 @@ export const controlMessages = {
         state: z.enum(['due', 'scanning', 'scanned', 'compared']).nullable(),
       }),
     ),
-  },
+  }),
   /** Whether a member objects to starting the cluster over. The request lists all nodes that are asked. */
-  memberUsage: {
+  memberUsage: since('0.5', {
     id: extended(10),
     from: nodes,
     request: json('usage request', z.object({ members: z.array(identity).readonly() }), kibi * kibi),
     response: json('usage response', schemas.memberUsageSchema),
-  },
+  }),
   /** Tells a member that the cluster with this log ID starts over. */
-  startOver: {
+  startOver: since('0.5', {
     id: extended(11),
     from: nodes,
     request: json('request to start over', z.object({ logId: z.string() })),
     response: empty,
-  },
+  }),
   /** One half of `forgetMember`: drops a node from the member list, or stops redialing it as a seed. */
-  dropMember: {
+  dropMember: since('0.5', {
     id: extended(12),
     from: nodes,
     request: json(
@@ -279,9 +284,9 @@ export const controlMessages = {
       z.object({ nodeId: identity, from: z.enum(['members', 'seeds']) }),
     ),
     response: empty,
-  },
+  }),
   /** A member's replicas of these Raft groups. It reports none unless its data log has this ID. */
-  groupSurvey: {
+  groupSurvey: since('0.5', {
     id: extended(13),
     from: nodes,
     request: json(
@@ -290,23 +295,23 @@ export const controlMessages = {
       kibi * kibi,
     ),
     response: json('founding reports', z.array(schemas.foundingReportSchema), kibi * kibi),
-  },
+  }),
   /** Holds back the writes of explicit sessions for a backup's lock, or resumes them: `replication/write-gate.ts`. */
-  writeGate: {
+  writeGate: since('0.5', {
     id: extended(14),
     from: nodes,
     request: json('write gate request', z.object({ lockId: z.string().max(256), isClosed: z.boolean() })),
     response: empty,
-  },
+  }),
   /** Replaces `voterReport` between nodes of 0.6 or later. */
-  extendedVoterReport: {
+  extendedVoterReport: since('0.6', {
     id: extended(15),
     from: nodes,
     request: extendedVoterReport,
     response: extendedVoterReport,
-  },
+  }),
   /** Opens a client session that is bound to the sender's process: `session-owner.ts`. Null: a member does not support that. */
-  openBoundSession: {
+  openBoundSession: since('0.6', {
     id: extended(17),
     from: all,
     request: sessionOwner,
@@ -314,11 +319,11 @@ export const controlMessages = {
       'bound client session',
       z.object({ clientId: z.int().min(1), owner: identity }).nullable(),
     ),
-  },
+  }),
   /** Only a node that supports bound client sessions knows this message. */
-  boundSessionSupport: { id: extended(18), from: nodes, request: empty, response: empty },
+  boundSessionSupport: since('0.6', { id: extended(18), from: nodes, request: empty, response: empty }),
   /** For `cluster trace`: a chunk of a redacted trace file. Without a `file`, the node captures its trace and lists its files. */
-  trace: {
+  trace: since('0.6', {
     id: extended(19),
     from: nodes,
     request: json('trace request', z.object({ file: z.string().max(128).nullable(), offset: index })),
@@ -331,7 +336,7 @@ export const controlMessages = {
         ),
       ),
     ),
-  },
+  }),
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

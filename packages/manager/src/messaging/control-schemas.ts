@@ -85,7 +85,6 @@ export const topologySchema = z.object({
     )
     .max(4096),
 });
-export type Topology = z.output<typeof topologySchema>;
 
 /** What replicas exchange during a long write. */
 export const progressReportSchema = z.object({

@@ -12,9 +12,14 @@ export interface Body<T> {
   decode(bytes: Uint8Array): T;
 }
 
+/** The releases whose nodes can share a cluster. */
+export type Release = '0.1' | '0.2' | '0.3' | '0.4' | '0.5' | '0.6';
+
 /** A request between managers, and its response. */
-export interface ControlMessage<Request, Response> {
+export interface ControlMessage<Request, Response, Since extends Release = Release> {
   readonly id: number;
+  /** The first release that handles it. */
+  readonly since: Since;
   /** The certificate roles that may send it. */
   readonly from: readonly PeerContext['role'][];
   readonly request: Body<Request>;

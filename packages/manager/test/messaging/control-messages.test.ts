@@ -12,7 +12,13 @@ import type { MessengerComponent } from '../../src/messaging/ports.ts';
 import { FakeMessenger } from '../fakes.ts';
 
 const number = json('number', z.number());
-const double = { id: extended(258), from: ['node'], request: number, response: number } as const;
+const double = {
+  id: extended(258),
+  since: '0.1',
+  from: ['node'],
+  request: number,
+  response: number,
+} as const;
 
 /** A messenger that receives its own requests. */
 function connected(): { messenger: MessengerComponent; sent: (readonly number[])[] } {
