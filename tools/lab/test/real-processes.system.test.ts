@@ -113,9 +113,11 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
     await page.getByText(/^Trace of [abc, ]{7}, recorded from \d\d:/).waitFor();
     await expectNoSimulatorControls(page);
     await page
-      .getByRole('button', { name: new RegExp(`cause: the trace of ${killed} ends at`) })
+      .getByRole('button', { name: new RegExp(`cause unknown: the trace of ${killed} ends at`) })
       .first()
       .waitFor();
+    // Under a long list, the ring is too small for its labels.
+    await page.getByRole('heading', { name: 'What went wrong' }).click();
     // The election of the successor.
     await page.fill('#breakpoint', 'state=leader');
     await page.press('#breakpoint', 'Enter');

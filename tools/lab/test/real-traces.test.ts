@@ -103,6 +103,11 @@ describe('the incidents of a trace', () => {
       [leading, ...campaigns('b', 'a'), restart(9000)],
       /^unknown: the trace of a ends at/,
     ],
+    [
+      'is killed while its follower stalls',
+      [leading, ...stall(4950, 'b', 240), ...campaigns('b', 'a').slice(0, 1)],
+      /^unknown: the trace of a ends/,
+    ],
     ['stalled long before', [leading, ...stall(1000, 'a', 800), resumed], /^unknown: $/],
     ['stalls too briefly', [leading, ...stall(5150, 'a', 100), resumed], /^unknown: $/],
     [

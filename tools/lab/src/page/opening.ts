@@ -37,8 +37,7 @@ function cutOffNotice(traces: readonly OpenRun[]): typeof notice.value {
 export function showTraces(given: readonly OpenRun[]): void {
   if (given.length === 0) return;
   const joined = mergeLogs(given.map(({ log }) => log));
-  const name = given.length > 3 ? `${given.length} traces` : given.map(({ title }) => title).join(' + ');
-  const traces = joined === null ? given : [new OpenRun(name, joined)];
+  const traces = joined === null ? given : [new OpenRun(given.map(({ title }) => title).join(' + '), joined)];
   runs.value = [];
   beside.value = null;
   timeMs.value = 0;

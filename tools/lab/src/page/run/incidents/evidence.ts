@@ -110,11 +110,14 @@ export class Evidence {
   explain(absence: Absence): Cause {
     const { node, observer, core, index } = absence;
     const outage = this.#outages.at(observer, node, core, index);
+    const unknown = this.#unknown(absence);
+    // A node that has no later step, and was never heard again, may have been killed during a stall.
+    const mayBeDead = unknown.text !== '' && outage?.end === Infinity;
     return (
       this.endOf(absence) ??
       (outage && (this.#rejection(absence, outage) ?? this.#partition(absence, outage))) ??
-      this.#stall(absence, outage) ??
-      this.#unknown(absence)
+      (mayBeDead ? undefined : this.#stall(absence, outage)) ??
+      unknown
     );
   }
 
@@ -248,10 +251,11 @@ export class Evidence {
    */
   #stall({ node, observer, index, silentMs = silentMsDefault }: Absence, outage?: Outage): Cause | undefined {
     const atMs = this.log.timeAt(index);
-    const [fromMs, toMs] = [
-      Math.min(atMs - silentMs, outage?.fromMs ?? atMs),
-      Math.max(atMs, outage?.toMs ?? atMs),
-    ];
+    // The response to an earlier attempt may be among the missing steps.
+    const isComplete =
+      outage !== undefined && !this.#outages.isIncomplete(observer, outage.attempts[0] as number);
+    const fromMs = Math.min(atMs - silentMs, isComplete ? outage.fromMs : atMs);
+    const toMs = Math.max(atMs, outage?.toMs ?? atMs);
     const stall = this.#longestStall([node, observer], fromMs, toMs);
     if (stall === undefined || stall.fromMs > atMs || 2 * stall.overlapMs <= toMs - fromMs) return undefined;
     const text = `${stall.node} stalled for ${duration(stall.ms)}: its event loop did not run`;

@@ -148,7 +148,7 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     times <= (other === undefined ? 1 : 2) ? '' : ` [${grouped(times)} times on ${nodes}, until ${until}]`;
   return {
     index,
-    text: `${reportOf(first, reason, isRecord(first) ? episode : [first])}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined ? '' : `; ${reportOf(other)}`}${repeats}`,
+    text: `${reportOf(first, reason, isRecord(first) ? episode : [first])}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined || reasonOf(other) === reason ? '' : `; ${reportOf(other)}`}${repeats}`,
     severity: isRoutine ? severities.warning : severities.serious,
     cause: causeOf(evidence, first) ?? (reason === '' ? unknownCause(index) : undefined),
   };
