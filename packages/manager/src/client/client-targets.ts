@@ -1,7 +1,7 @@
 /** The nodes to which a client sends writes. It caches the leader, so that they need no forwarding; if the cache is stale, the node forwards them. */
 import type { Clock } from '@cluster/core';
-import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { Targets } from '../replication/failover.ts';
 
@@ -27,10 +27,9 @@ export class ClientTargets implements Targets {
     const nowMs = this.#clock.nowMs();
     if (next !== undefined && nowMs - this.#askedMs >= freshMs) {
       this.#askedMs = nowMs;
-      requestControl(this.#messenger, next, controlMessages.leader, undefined, call).then(
-        (leader) => (this.#leader = leader),
-        // An older release does not know this request.
-        () => this.failed(),
+      // A node before 0.3 does not know this request.
+      void tryControl(this.#messenger, next, controlMessages.leader, undefined, call).then(
+        (reply) => (this.#leader = reply.type === 'response' ? reply.value : null),
       );
     }
     return this.#leader !== null && nodes.includes(this.#leader) ? this.#leader : null;

@@ -11,7 +11,7 @@ import { type ChangeOptions, followChanges } from '../changes/change-feed.ts';
 import { patienceMs } from '../changes/change-source.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { type Deadline, renewableDeadline } from '../deadline.ts';
-import { asClusterError, isUnknownType, managerError, remotePermissionError } from '../errors.ts';
+import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
 import { MessageCodec } from '../messaging/codec.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { messageTypeIds } from '../messaging/messages.ts';
@@ -26,6 +26,7 @@ import { type RowsOptions, rowsOfNodes } from '../queries/row-streams.ts';
 import type { PathMatrix, RoutingStrategy } from '../types.ts';
 import type { MetricValues } from '../base/metrics.ts';
 import { requestControl } from '../messaging/control.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import { ClientReads, type ClientRouting } from './client-reads.ts';
 import { ClientSender } from './client-sender.ts';
 
@@ -235,17 +236,12 @@ export class PortableClient implements AsyncDisposable {
     const { messenger, nodes } = this.#parts;
     let failure: ClusterError | null = null;
     for (const to of nodeId === null ? new Set([...this.#reads.view.inOrder(), ...nodes]) : [nodeId]) {
-      try {
-        const response = await requestControl(messenger, to, controlMessages.connection, request, {
-          timeoutMs,
-          failFast: true,
-        });
-        if (response.length > 0) return { nodeId: to, response };
-      } catch (error) {
-        if (isUnknownType(error)) continue;
-        failure = asClusterError(error);
-        if (failure.retry !== 'safe') break;
-      }
+      const call = { timeoutMs, failFast: true };
+      const reply = await tryControl(messenger, to, controlMessages.connection, request, call);
+      if (reply.type === 'response' && reply.value.length > 0) return { nodeId: to, response: reply.value };
+      if (reply.type !== 'failed') continue;
+      failure = asClusterError(reply.error);
+      if (failure.retry !== 'safe') break;
     }
     if (failure !== null) throw failure;
     return null;
@@ -263,7 +259,7 @@ export class PortableClient implements AsyncDisposable {
       if (timeoutMs <= 0) break;
       try {
         const call = { timeoutMs, failFast: true, signal: deadline.signal };
-        return await requestControl(messenger, node, controlMessages.pathMatrix, undefined, call);
+        return orThrow(await tryControl(messenger, node, controlMessages.pathMatrix, undefined, call));
       } catch (error) {
         deadline.check('MANAGER_QUERY_TIMEOUT');
         failure = asClusterError(error);
@@ -362,7 +358,7 @@ function remotePort(parts: ClusterClientParts): RemotePort {
       return codec.decode('QueryResult', answer, 1);
     },
     openBound: (to, _owner, call) =>
-      requestControl(messenger, to, controlMessages.openBoundSession, null, { ...call, failFast: true }),
+      tryControl(messenger, to, controlMessages.openBoundSession, null, { ...call, failFast: true }),
     openWriter: (to, _owner, call) =>
       requestControl(messenger, to, controlMessages.openSession, null, { ...call, failFast: true }),
   };

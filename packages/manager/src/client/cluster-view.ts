@@ -5,9 +5,8 @@
  * and refreshes the topology. An idle client sends nothing.
  */
 import type { Clock } from '@cluster/core';
-import { isUnknownType } from '../errors.ts';
-import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BalancerPort, Endpoint } from '../queries/ports.ts';
 
@@ -108,13 +107,13 @@ export class ClusterView {
     this.#topologyMs = clock.nowMs();
     this.#topologyRequests++;
     const readiness = this.#loadReadiness(nodeId);
+    const call = { timeoutMs, failFast: true };
+    const reply = await tryControl(messenger, nodeId, controlMessages.topology, undefined, call);
     try {
-      const call = { timeoutMs, failFast: true };
-      const { replicas } = await requestControl(messenger, nodeId, controlMessages.topology, undefined, call);
-      this.#replicas = new Map(replicas.map((replica) => [replica.nodeId, replica]));
+      this.#replicas = new Map(orThrow(reply).replicas.map((replica) => [replica.nodeId, replica]));
       this.#updateEndpoints();
     } catch {
-      // A 0.3 node does not know this request. Without a topology, the client lets the nodes route its reads.
+      // A node before 0.4 does not know this request. Without a topology, the client lets the nodes route its reads.
     }
     await readiness;
   }
@@ -122,14 +121,9 @@ export class ClusterView {
   async #loadReadiness(nodeId: string): Promise<void> {
     const { attemptTimeoutMs: timeoutMs, balancer, messenger } = this.#options;
     const call = { timeoutMs, failFast: true };
-    try {
-      balancer.setUnready(
-        await requestControl(messenger, nodeId, controlMessages.unreadyNodes, undefined, call),
-      );
-    } catch (error) {
-      // After a downgrade, no node would ever correct the last list.
-      if (isUnknownType(error)) balancer.setUnready([]);
-    }
+    const reply = await tryControl(messenger, nodeId, controlMessages.unreadyNodes, undefined, call);
+    // After a downgrade to 0.4, no node would ever correct the last list.
+    if (reply.type !== 'failed') balancer.setUnready(reply.type === 'response' ? reply.value : []);
   }
 
   #updateEndpoints(): void {

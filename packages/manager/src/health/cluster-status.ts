@@ -4,8 +4,9 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { LeadershipStatus } from '../replication/leadership.ts';
 import type { Survival } from './survival.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
-import { type ControlMessage, requestControl } from '../messaging/control.ts';
+import { type ControlMessage } from '../messaging/control.ts';
 import type { NodeActivity, NodeHealth } from '../messaging/health-schemas.ts';
+import { tryControl } from '../messaging/peer-support.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 import type { HealthReport } from './health-check.ts';
 
@@ -77,12 +78,8 @@ export async function surveyStatus(
   const ask = async <T>(member: NodeInfo, message: ControlMessage<void, T>): Promise<T | null> => {
     const { id, state, transportAddr } = member;
     if (state === 'Dead' || state === 'Left' || transportAddr === null) return null;
-    try {
-      const call = { timeoutMs, signal, failFast: true };
-      return await requestControl(messenger, id, message, undefined, call);
-    } catch {
-      return null;
-    }
+    const reply = await tryControl(messenger, id, message, undefined, { timeoutMs, signal, failFast: true });
+    return reply.type === 'response' ? reply.value : null;
   };
   const known = await Promise.all(
     members.map(async (member): Promise<NodeStatus> => {

@@ -9,9 +9,10 @@ import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { PathsPort } from './ports.ts';
 import { asClusterError } from '../errors.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { PathReport } from '../messaging/health-schemas.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MeasuredPath } from '../types.ts';
 
 /** The remaining time of a probe, which has two seconds, is for the connection. */
@@ -93,11 +94,16 @@ export function acknowledgedBytes(
 export const trainOver = (messenger: Pick<MessengerComponent, 'request'>) => {
   const send = async (peer: string, bytes: number): Promise<Outcome<void>> => {
     const options = { priority: 'Low', timeoutMs: 30_000 } as const;
-    try {
-      await requestControl(messenger, peer, controlMessages.pathTrain, new Uint8Array(bytes), options);
-    } catch (error) {
-      const failure = asClusterError(error);
-      // An earlier release does not know this message, but answers only after it has read all of it.
+    const reply = await tryControl(
+      messenger,
+      peer,
+      controlMessages.pathTrain,
+      new Uint8Array(bytes),
+      options,
+    );
+    if (reply.type !== 'response') {
+      const failure = asClusterError(reply.error);
+      // A peer that rejects the message, as 0.1 does, has still read all of it.
       if (failure.code !== 'TRANSPORT_REMOTE_ERROR') return { ok: false, error: failure };
     }
     return { ok: true, value: undefined };
@@ -194,13 +200,8 @@ export class MeasuredPaths implements PathsPort {
   ): Promise<PathReport> {
     const call = { priority: 'High', timeoutMs, signal } as const;
     try {
-      const theirs = await requestControl(
-        this.#options.messenger,
-        peer,
-        controlMessages.pathReport,
-        report,
-        call,
-      );
+      const { messenger } = this.#options;
+      const theirs = orThrow(await tryControl(messenger, peer, controlMessages.pathReport, report, call));
       this.#handleReport(peer, theirs);
       return theirs;
     } catch (error) {

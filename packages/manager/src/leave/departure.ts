@@ -2,8 +2,9 @@
 import { complete, onAbort, toPromise } from '@cluster/core';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import { marginOf, weakestOf } from '../replication/fault-tolerance.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import { GracefulLeave } from './graceful-leave.ts';
@@ -104,8 +105,8 @@ export class Departure {
     const { context, messenger } = this.#options;
     if (leaderId === context.nodeId) return this.#decide(leaderId);
     const options = { timeoutMs, failFast: true };
-    return (await requestControl(messenger, leaderId, controlMessages.departure, undefined, options))
-      .obstacle;
+    const reply = await tryControl(messenger, leaderId, controlMessages.departure, undefined, options);
+    return orThrow(reply).obstacle;
   }
 
   #decide(nodeId: string): Promise<string | null> {

@@ -8,7 +8,7 @@ import {
   type Outcome,
   type Tracer,
 } from '@cluster/core';
-import { isUnknownType } from '../errors.ts';
+import { classify } from '../messaging/peer-support.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import { type LeaveEvent, leaveMachine, type LeaveTimings } from './leave.machine.ts';
 
@@ -161,7 +161,8 @@ export class GracefulLeave {
     if (leaderId === null || isCutOff) return this.#driver.dispatch({ type: 'LEADER_MISSING' });
     const sentMs = clock.nowMs();
     requestPermit(leaderId, timings.retryMs, (outcome) => {
-      if (!outcome.ok && isUnknownType(outcome.error)) return this.waive();
+      // A leader before 0.3 grants no permits.
+      if (!outcome.ok && classify(outcome.error, '0.3') === 'undetermined') return this.waive();
       // After a process pause, a stale response can be handled before its timeout fires.
       const isInTime = outcome.ok && clock.nowMs() - sentMs <= timings.retryMs;
       const reason = isInTime ? outcome.value : 'the leader did not respond';

@@ -10,8 +10,9 @@ import type { ClusterError } from '@cluster/core';
 import type { MembershipPort } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { asClusterError } from '../errors.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { tryControl } from '../messaging/peer-support.ts';
 
 /** After a failure, the next membership change triggers a retry. */
 const introductionTimeoutMs = 5000;
@@ -86,14 +87,12 @@ export class Introductions {
   async #introduce(peer: string): Promise<void> {
     const { messenger, membership, onNameLost } = this.#options;
     const call = { timeoutMs: introductionTimeoutMs };
-    try {
-      await requestControl(messenger, peer, controlMessages.introduction, membership.address, call);
-    } catch (error) {
-      const failure = asClusterError(error);
-      // A release without introductions. The peer has still seen this node's certificate.
-      if (failure.code === 'TRANSPORT_REMOTE_ERROR') return;
-      if (failure.code === 'TRANSPORT_BOOT_ENDED') onNameLost(failure);
-      throw failure;
-    }
+    const reply = await tryControl(messenger, peer, controlMessages.introduction, membership.address, call);
+    if (reply.type === 'response') return;
+    const failure = asClusterError(reply.error);
+    // A peer that rejects the introduction, as 0.1 does, has still seen this node's certificate.
+    if (failure.code === 'TRANSPORT_REMOTE_ERROR') return;
+    if (failure.code === 'TRANSPORT_BOOT_ENDED') onNameLost(failure);
+    throw failure;
   }
 }

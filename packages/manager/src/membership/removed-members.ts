@@ -4,11 +4,11 @@
  */
 import type { MembershipPort } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { isUnknownType } from '../errors.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { tryControl } from '../messaging/peer-support.ts';
 
-const timeoutMs = 2000;
+const call = { timeoutMs: 2000 };
 
 export interface RemovedMembersParts {
   readonly membership: Pick<MembershipPort, 'forget'>;
@@ -29,7 +29,7 @@ export class RemovedMembers {
     );
   }
 
-  /** A node that knows the member to be alive keeps it. One that cannot be reached, or runs an older release, forgets it after a day. */
+  /** A node that knows the member to be alive keeps it. One that cannot be reached, or runs a release before 0.3, forgets it after a day. */
   async forget(nodeId: string): Promise<void> {
     await Promise.allSettled(this.#parts.others().map((to) => this.#forgetAt(to, nodeId)));
     this.#forgetHere(nodeId);
@@ -38,12 +38,11 @@ export class RemovedMembers {
   /** A voter that was replaced automatically is welcome back as a spare. One that is removed while it runs stays listed until it stops. */
   async drop(nodeId: string, from: 'members' | 'seeds'): Promise<void> {
     const { messenger, others } = this.#parts;
-    const dropAt = (to: string): Promise<void> =>
-      requestControl(messenger, to, controlMessages.dropMember, { nodeId, from }, { timeoutMs }).catch(
-        // An older release redials no seeds.
-        (error: unknown) =>
-          isUnknownType(error) && from === 'members' ? this.#forgetAt(to, nodeId) : undefined,
-      );
+    const dropAt = async (to: string): Promise<void> => {
+      const reply = await tryControl(messenger, to, controlMessages.dropMember, { nodeId, from }, call);
+      // A node before 0.5 redials no seeds.
+      if (reply.type === 'unsupported' && from === 'members') await this.#forgetAt(to, nodeId);
+    };
     await Promise.allSettled(others().map(dropAt));
     this.#dropHere(nodeId, from);
   }
@@ -52,8 +51,8 @@ export class RemovedMembers {
     this.#listeners.push(listener);
   }
 
-  #forgetAt(to: string, forget: string): Promise<void> {
-    return requestControl(this.#parts.messenger, to, controlMessages.forgetMember, { forget }, { timeoutMs });
+  #forgetAt(to: string, forget: string): Promise<unknown> {
+    return tryControl(this.#parts.messenger, to, controlMessages.forgetMember, { forget }, call);
   }
 
   #dropHere(nodeId: string, from: 'members' | 'seeds'): void {

@@ -3,10 +3,10 @@
  * session. Safety does not depend on the result: a client whose session is rejected opens another one.
  */
 import type { NodeContext } from '../context.ts';
-import { isUnknownType } from '../errors.ts';
 import type { MembershipPort } from '../membership/ports.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 
 export interface BoundSessionSupportOptions {
@@ -36,20 +36,11 @@ export class BoundSessionSupport {
   #ask(peer: string): Promise<boolean> {
     const { context, messenger } = this.#options;
     const call = { timeoutMs: Math.ceil(context.config.attemptTimeoutMs / 4), failFast: true };
-    const response = requestControl(
-      messenger,
-      peer,
-      controlMessages.boundSessionSupport,
-      undefined,
-      call,
-    ).then(
-      () => true,
-      (error: unknown) => {
-        if (isUnknownType(error)) return false;
-        this.#byPeer.delete(peer);
-        return true;
-      },
-    );
+    const reply = tryControl(messenger, peer, controlMessages.boundSessionSupport, undefined, call);
+    const response = reply.then(({ type }) => {
+      if (type === 'failed') this.#byPeer.delete(peer);
+      return type !== 'unsupported';
+    });
     this.#byPeer.set(peer, response);
     return response;
   }

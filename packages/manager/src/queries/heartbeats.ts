@@ -6,9 +6,9 @@
 import type { Clock, TimerHandle } from '@cluster/core';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { asClusterError } from '../errors.ts';
-import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { Heartbeat } from '../messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 
 const intervalMs = 1000;
 /** A node that has sent a heartbeat within this time is not asked. */
@@ -72,7 +72,7 @@ export class Heartbeats {
     const { clock, messenger, read } = this.#options;
     const call = { priority: 'High', timeoutMs: intervalMs } as const;
     try {
-      this.#record(to, await requestControl(messenger, to, controlMessages.heartbeat, read(), call));
+      this.#record(to, orThrow(await tryControl(messenger, to, controlMessages.heartbeat, read(), call)));
     } catch (error) {
       // Not reported: the next heartbeat may arrive.
       if (asClusterError(error).code === 'TRANSPORT_REMOTE_ERROR')

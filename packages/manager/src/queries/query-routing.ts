@@ -10,6 +10,7 @@ import type { Dispatcher, SendMessageOptions } from '../messaging/dispatcher.ts'
 import { controlMessages } from '../messaging/control-messages.ts';
 import { requestControl } from '../messaging/control.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
+import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import { type BoundSession, markFields } from '../messaging/session-owner.ts';
 import { dataGroup } from '../replication/durable-state.ts';
@@ -60,7 +61,7 @@ export class QueryRouting {
       port: {
         query: send,
         openBound: (to, owner, call) =>
-          requestControl(messenger, to, controlMessages.openBoundSession, owner, call),
+          tryControl(messenger, to, controlMessages.openBoundSession, owner, call),
         openWriter: (to, owner, call) =>
           requestControl(messenger, to, controlMessages.openSession, owner, call),
       },

@@ -7,8 +7,9 @@
 import { type Clock, ClusterError, describeError } from '@cluster/core';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
 import type { Deadline } from '../deadline.ts';
-import { isUnknownType, managerError } from '../errors.ts';
+import { managerError } from '../errors.ts';
 import type { MessageOf } from '../messaging/messages.ts';
+import { orThrow, type Reply } from '../messaging/peer-support.ts';
 import { type BoundMark, type BoundSession, plainMark } from '../messaging/session-owner.ts';
 import type { Priority } from '../types.ts';
 import type { Failover } from '../replication/failover.ts';
@@ -25,7 +26,7 @@ export interface RemotePort {
   /** @param owner the identity for which it is opened; null = this process itself. */
   openWriter(to: string, owner: string | null, call: RemoteCall): Promise<number>;
   /** As `openWriter`, for a bound session. Null: the cluster does not support them. */
-  openBound?(to: string, owner: string | null, call: RemoteCall): Promise<BoundSession | null>;
+  openBound?(to: string, owner: string | null, call: RemoteCall): Promise<Reply<BoundSession | null, '0.6'>>;
 }
 
 export interface QueryToSend {
@@ -113,12 +114,8 @@ export class RemoteQueries {
   /** Null: the cluster does not support bound sessions. */
   openBound(owner: string | null, deadline: Deadline): Promise<BoundSession | null> {
     return this.#open(deadline, async (to, call) => {
-      try {
-        return (await this.#options.port.openBound?.(to, owner, call)) ?? null;
-      } catch (error) {
-        if (isUnknownType(error)) return null;
-        throw error;
-      }
+      const reply = await this.#options.port.openBound?.(to, owner, call);
+      return reply === undefined || reply.type === 'unsupported' ? null : orThrow(reply);
     });
   }
 

@@ -5,8 +5,9 @@ import { type NodeContext, queryDeadline } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { logMissing, managerError } from '../errors.ts';
 import { MessageCodec } from '../messaging/codec.ts';
-import { handleControl, requestControl, settled, unwrap } from '../messaging/control.ts';
+import { handleControl, settled, unwrap } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Silence } from '../messaging/silence.ts';
 import { dataGroup } from '../replication/durable-state.ts';
@@ -138,13 +139,13 @@ export class ReplicaReads {
         const timeoutMs = Math.min(3_600_000, Math.max(1, Math.ceil(deadline.leftMs)));
         const payload = this.#codec.encode({ kind: 'Query', sql, params: [...params], timeoutMs });
         const response = await this.#silence.unlessSilent(to, deadline.signal, (signal) =>
-          requestControl(
+          tryControl(
             messenger,
             to,
             controlMessages.groupRead,
             { group, consistency, payload },
             { timeoutMs, signal, failFast: true },
-          ),
+          ).then(orThrow),
         );
         const { columns, rows } = this.#codec.decode('QueryResult', unwrap(response));
         return { columns, rows };

@@ -14,7 +14,7 @@ import type { SqlParams, SqlValue } from '@cluster/transactions';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
-import { requestControl } from '../messaging/control.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { RowsPage, RowsRequest } from '../messaging/query-wire.ts';
 
 /** Options of `rows()`. */
@@ -153,7 +153,7 @@ export async function* rowsOfNodes(
       routed: isOver,
       timeoutMs: pageTimeoutMs,
     };
-    const page = await requestControl(messenger, to, controlMessages.rows, request, call);
+    const page = orThrow(await tryControl(messenger, to, controlMessages.rows, request, call));
     if (page.failure !== null) throw new ClusterError(page.failure);
     return page;
   };

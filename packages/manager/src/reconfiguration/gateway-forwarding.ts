@@ -1,11 +1,12 @@
 /** A gateway is not a member of any Raft group, so it forwards `addNode` and `removeNode` to a voter as a whole. */
 import type { ClusterError } from '@cluster/core';
 import type { Deadline } from '../deadline.ts';
-import { asClusterError, isUnknownType } from '../errors.ts';
-import { handleControl, orFailure, requestControl, throwIfFailed } from '../messaging/control.ts';
+import { asClusterError } from '../errors.ts';
+import { handleControl, orFailure, throwIfFailed } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { NodeChange } from '../messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 
 const retryMs = 100;
 /** Caps an infinite timeout, which JSON cannot carry. */
@@ -32,7 +33,7 @@ export function serveGateways(
 /**
  * Tries one voter after another until one has decided. Both calls are idempotent, so a retry is safe.
  * @param voters the other voters that may be alive.
- * @returns false if there is none, or all run an older release.
+ * @returns false if there is none, or all run a release before 0.4.
  * @throws ClusterError the voter's, or `MANAGER_CHANGE_UNFINISHED`.
  */
 export async function forwardToVoter(
@@ -55,25 +56,18 @@ export async function forwardToVoter(
     if (to === undefined) return false;
     deadline.check('MANAGER_CHANGE_UNFINISHED', last);
     const timeoutMs = Math.min(deadline.leftMs, attemptMsMax);
-    let hasResponded = false;
+    const call = { timeoutMs, signal: deadline.signal, failFast: true };
+    const reply = await tryControl(messenger, to, controlMessages.nodeChange, { change, timeoutMs }, call);
     try {
-      const call = { timeoutMs, signal: deadline.signal, failFast: true };
-      const response = await requestControl(
-        messenger,
-        to,
-        controlMessages.nodeChange,
-        { change, timeoutMs },
-        call,
-      );
-      hasResponded = true;
-      throwIfFailed(response);
+      throwIfFailed(orThrow(reply));
       return true;
     } catch (error) {
       last = asClusterError(error);
-      const isFinal = hasResponded ? !unableCodes.has(last.code) : last.code === 'TRANSPORT_CLOSED';
+      const isFinal =
+        reply.type === 'response' ? !unableCodes.has(last.code) : last.code === 'TRANSPORT_CLOSED';
       if (last.code === 'MANAGER_LOG_FAILED') failedLogs.add(to);
       if (isFinal || (failedLogs.has(to) && voters().every((id) => failedLogs.has(id)))) throw last;
-      if (isUnknownType(last)) outdated.add(to);
+      if (reply.type === 'undetermined') outdated.add(to);
       failures.set(to, (failures.get(to) ?? 0) + 1);
     }
     await deadline.sleep(retryMs);

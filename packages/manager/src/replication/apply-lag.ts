@@ -4,8 +4,8 @@
  * Elapsed time alone cannot tell a hang from a long write. So the time counts only once a majority has applied what the leader has not.
  */
 import type { Clock, Logger, TimerHandle } from '@cluster/core';
-import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { LogPort } from './ports.ts';
 
@@ -91,11 +91,10 @@ export class ApplyLag {
     const call = { timeoutMs: pollMs, failFast: true };
     const requests = voters
       .filter((id) => id !== nodeId)
-      .map(async (id) => ({
-        id,
-        index: (await requestControl(messenger, id, controlMessages.commandRules, { group }, call))
-          .appliedIndex,
-      }));
+      .map(async (id) => {
+        const reply = await tryControl(messenger, id, controlMessages.commandRules, { group }, call);
+        return { id, index: orThrow(reply).appliedIndex };
+      });
     const applied = (await Promise.allSettled(requests))
       .flatMap((response) => (response.status === 'fulfilled' ? response.value : []))
       .toSorted((a, b) => b.index - a.index);

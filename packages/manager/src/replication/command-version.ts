@@ -4,8 +4,9 @@
  */
 import { type Clock, complete, type TimerHandle, type Tracer } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
@@ -90,6 +91,6 @@ export class CommandVersions {
   #request(nodeId: string, group: number): Promise<{ rules: number; appliedIndex: number }> {
     const { messenger } = this.#options;
     const options = { timeoutMs, failFast: true };
-    return requestControl(messenger, nodeId, controlMessages.commandRules, { group }, options);
+    return tryControl(messenger, nodeId, controlMessages.commandRules, { group }, options).then(orThrow);
   }
 }

@@ -1,9 +1,8 @@
 /** Finds out which version of the database engine other nodes run. */
 import type { CallOptions } from '@cluster/core';
 import type { DatabaseEngine } from '@cluster/transactions';
-import { isUnknownType } from '../errors.ts';
-import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { agreedMembers } from './committed-members.ts';
 import type { EngineReport } from './divergence/comparison.machine.ts';
@@ -18,7 +17,7 @@ export const noEngine: EngineStatus = { engine: null, state: null };
 
 /**
  * Asks a node about its replica in a Raft group. It reports no state until it has applied `index`.
- * @param unannounced the version of a release that does not know this request.
+ * @param unannounced the version of a release before 0.5, which does not know this request.
  */
 export const requestEngine = (
   messenger: MessengerComponent,
@@ -27,13 +26,14 @@ export const requestEngine = (
   unannounced: string | undefined,
   call: CallOptions = {},
 ): Promise<EngineStatus> =>
-  requestControl(messenger, to, controlMessages.engine, request, {
+  tryControl(messenger, to, controlMessages.engine, request, {
     ...call,
     timeoutMs: call.timeoutMs ?? timeoutMs,
     failFast: true,
-  }).catch((error: unknown) =>
-    isUnknownType(error) ? { engine: unannounced ?? null, state: null } : noEngine,
-  );
+  }).then((reply) => {
+    if (reply.type === 'response') return reply.value;
+    return reply.type === 'unsupported' ? { engine: unannounced ?? null, state: null } : noEngine;
+  });
 
 export interface EngineVersionsOptions {
   readonly nodeId: string;

@@ -1,7 +1,8 @@
 /** Sends a call to one node after another, until one gives a final response. Gateways and clients use it for calls that are safe to retry. */
 import type { Clock, ClusterError } from '@cluster/core';
 import { type Deadline, renewed, retryPauseMs } from '../deadline.ts';
-import { asClusterError, isUnknownType, managerError, stoppedMeanwhile } from '../errors.ts';
+import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
+import { classify } from '../messaging/peer-support.ts';
 
 /** A node could not refuse a shorter attempt in time, so the outcome of the write would become unknown. */
 const attemptMinMs = 250;
@@ -71,13 +72,13 @@ export class Failover {
           throw managerError('MANAGER_RATE_LIMITED', last.message, { cause: last });
         if (last.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(last, attempt > 1);
         if (isFinal(last)) throw last;
-        // A node before 0.5 also responds like this while it restarts, possibly after it has applied an earlier attempt.
-        if (!isInDoubt && isUnknownType(last) && outdated.add(to).size >= targets.length)
-          throw upgradeNeeded(last);
+        // Nodes take calls for a Raft group since 0.4. One that is only restarting may have applied an earlier attempt.
+        const mayBeOld = classify(last, '0.4') === 'undetermined';
+        if (!isInDoubt && mayBeOld && outdated.add(to).size >= targets.length) throw upgradeNeeded(last);
         waitingAt = isWaiting(last) ? (to ?? null) : null;
         if (waitingAt !== null) continue;
         mayBeInLog = true;
-        isInDoubt ||= last.retry === 'unsafe' && !isUnknownType(last);
+        isInDoubt ||= last.retry === 'unsafe' && !mayBeOld;
         if (leader !== null) {
           this.#options.targets.failed(leader);
           continue;

@@ -8,10 +8,9 @@
  * replica is then *detached*, and the node sends its calls through that member, as a gateway does.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import { isUnknownType } from '../errors.ts';
-import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { GroupLeader } from '../messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { LogComponent, LogStatus } from './ports.ts';
 
@@ -175,13 +174,10 @@ export class GroupLocator {
 
   async #request(to: string): Promise<GroupLeader> {
     const { group, messenger } = this.#options;
-    try {
-      return await requestControl(messenger, to, controlMessages.groupLeader, { group }, request);
-    } catch (error) {
-      if (!isUnknownType(error)) throw error;
-      // An older release names only the leader of the data group. That is a good guess: it is a live member of every group.
-      const leaderId = await requestControl(messenger, to, controlMessages.leader, undefined, request);
-      return { leaderId, log: null };
-    }
+    const reply = await tryControl(messenger, to, controlMessages.groupLeader, { group }, request);
+    if (reply.type !== 'undetermined') return orThrow(reply);
+    // A node of 0.3 names only the leader of the main group. That is a good guess: it is a live member of every group.
+    const leaderId = orThrow(await tryControl(messenger, to, controlMessages.leader, undefined, request));
+    return { leaderId, log: null };
   }
 }

@@ -4,9 +4,10 @@ import type { SessionMark } from '@cluster/transactions';
 import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
-import { type ControlMessage, handleControl, requestControl, settled, unwrap } from '../messaging/control.ts';
+import { type ControlMessage, handleControl, settled, unwrap } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { Settled } from '../messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { type BoundMark, boundOwner, identityIn, withOwner } from '../messaging/session-owner.ts';
 import { Failover, type FailoverOptions } from './failover.ts';
@@ -113,10 +114,8 @@ export class RemoteLog {
     attempt: number,
     isBound: boolean,
   ): Promise<Value> {
-    const response = await requestControl(this.#options.messenger, to, message, body, {
-      ...call,
-      failFast: true,
-    });
+    const options = { ...call, failFast: true };
+    const response = orThrow(await tryControl(this.#options.messenger, to, message, body, options));
     if ('failure' in response && isSessionLost(response.failure.code, isBound))
       throw sessionLost(new ClusterError(response.failure), attempt > 1);
     return unwrap(response);

@@ -6,14 +6,14 @@
 import type { ClusterError, TimerHandle } from '@cluster/core';
 import { isPause } from '../base/disk-problem.ts';
 import type { NodeContext } from '../context.ts';
-import { isUnknownType } from '../errors.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { VoterReport } from '../messaging/control-schemas.ts';
+import { hasStarted, orThrow, type Reply, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { dataGroup, shardsIn } from './durable-state.ts';
 import {
@@ -51,7 +51,7 @@ export const leaderlessMsMax = 3000;
 const pollMs = { changing: 50, unsettled: 1000 };
 /** A third of the transport's default `idleCloseMs`. */
 const pingEveryMsMax = 100_000;
-const requestOptions = { timeoutMs: 1000, failFast: true, priority: 'High' } as const;
+const call = { timeoutMs: 1000, failFast: true, priority: 'High' } as const;
 const noMembers = { voters: [], outgoing: [], staging: [], index: 0 };
 
 function stateOf(nodeId: string, status: LogStatus, isCaughtUp: boolean): Replica['state'] {
@@ -75,7 +75,7 @@ export class VoterReports {
   readonly #options: VoterReportsOptions;
   readonly #received = new Map<string, PeerReport>();
   readonly #heard = new Set<string>();
-  /** The connected peers that do not know the extended report. */
+  /** The connected peers before 0.6, which do not know the extended report. */
   readonly #older = new Set<string>();
   readonly #lostAtMs = new Map<string, number>();
   /** The sequence of the last report that each peer has acknowledged. */
@@ -362,32 +362,24 @@ export class VoterReports {
     }
   }
 
-  async #request(peer: string, own: VoterReport): Promise<VoterReport> {
+  async #request(peer: string, own: VoterReport): Promise<Reply<VoterReport>> {
     const { messenger } = this.#options;
     if (!this.#older.has(peer)) {
-      try {
-        return await requestControl(
-          messenger,
-          peer,
-          controlMessages.extendedVoterReport,
-          own,
-          requestOptions,
-        );
-      } catch (error) {
-        if (!isUnknownType(error)) throw error;
-        this.#older.add(peer);
-      }
+      const reply = await tryControl(messenger, peer, controlMessages.extendedVoterReport, own, call);
+      if (reply.type !== 'unsupported') return reply;
+      this.#older.add(peer);
     }
-    return requestControl(messenger, peer, controlMessages.voterReport, basicReport(own), requestOptions);
+    return tryControl(messenger, peer, controlMessages.voterReport, basicReport(own), call);
   }
 
   async #exchange(peer: string, own: VoterReport): Promise<void> {
+    const reply = await this.#request(peer, own);
     try {
-      this.#receive(peer, await this.#request(peer, own));
+      this.#receive(peer, orThrow(reply));
       this.#sent.set(peer, own.sequence);
-    } catch (error) {
-      // A node before 0.5 responds in the same way while it opens its Raft logs.
-      if (isUnknownType(error) && (await this.#hasStarted(peer))) {
+    } catch {
+      if (reply.type === 'undetermined' && (await hasStarted(this.#options.messenger, peer, call))) {
+        // A node of 0.3 sends no reports.
         if (!this.#received.has(peer)) this.#received.set(peer, 'unknown');
         this.#heard.add(peer);
         this.#sent.set(peer, own.sequence);
@@ -396,13 +388,5 @@ export class VoterReports {
     this.#inFlight.delete(peer);
     if (this.#sent.get(peer) === own.sequence && own !== this.#own) this.#soon();
     else if (this.#sent.get(peer) !== this.#own.sequence) this.#retry();
-  }
-
-  #hasStarted(peer: string): Promise<boolean> {
-    const { messenger } = this.#options;
-    return requestControl(messenger, peer, controlMessages.nodeHealth, undefined, requestOptions).then(
-      () => true,
-      () => false,
-    );
   }
 }

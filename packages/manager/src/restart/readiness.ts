@@ -1,26 +1,16 @@
 /** Requests the readiness of a restarted node. */
-import { isUnknownType } from '../errors.ts';
-import { requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent, SendOptions } from '../messaging/ports.ts';
 
-/** Why the node is not ready. Null if it is, or if its release does not report readiness. */
+/** Why the node is not ready. Null if it is, or if it does not report readiness, as before 0.3. */
 export async function readinessProblem(
   messenger: Pick<MessengerComponent, 'request'>,
   node: string,
   options: SendOptions,
 ): Promise<string | null> {
-  try {
-    const { ready, reasons } = await requestControl(
-      messenger,
-      node,
-      controlMessages.nodeHealth,
-      undefined,
-      options,
-    );
-    return ready ? null : reasons.join('; ');
-  } catch (error) {
-    if (isUnknownType(error)) return null;
-    throw error;
-  }
+  const reply = await tryControl(messenger, node, controlMessages.nodeHealth, undefined, options);
+  if (reply.type === 'undetermined') return null;
+  const { ready, reasons } = orThrow(reply);
+  return ready ? null : reasons.join('; ');
 }

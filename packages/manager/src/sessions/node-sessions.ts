@@ -19,7 +19,7 @@ import type { MemberView } from '../membership/ports.ts';
 import type { MessengerComponent, SendOptions } from '../messaging/ports.ts';
 import { managerError } from '../errors.ts';
 import { typeOf } from '../messaging/message-type.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { RestartAgent, type RestartGroup } from '../restart/agent.ts';
@@ -28,6 +28,7 @@ import { readinessProblem } from '../restart/readiness.ts';
 import { RestartService } from '../restart/service.ts';
 import type { NodeInfo, RestartProgress } from '../types.ts';
 import type { NodeContext } from '../context.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import { type LeftBehind, NodeReplacement, type NodeReplacementOptions } from './node-replacement.ts';
 
 export interface NodeSessionsOptions {
@@ -161,7 +162,7 @@ export class NodeSessions {
         if (to === nodeId) return done({ ok: true, value: this.#agent.report() });
         const options = { timeoutMs: reportTimeoutMs };
         void complete(
-          () => requestControl(messenger, to, controlMessages.nodeReport, undefined, options),
+          () => tryControl(messenger, to, controlMessages.nodeReport, undefined, options).then(orThrow),
           done,
         );
       },

@@ -13,8 +13,8 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import { managerError } from '../errors.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
-import { requestControl } from '../messaging/control.ts';
 import type { ClusterMessageInput } from '../messaging/messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 
 export interface TransportParticipantsOptions {
   readonly nodeId: string;
@@ -47,7 +47,8 @@ export class TransportParticipants implements RemoteParticipants {
       const work = { ...key, statement, timeoutMs };
       const options = { timeoutMs, failFast: true };
       try {
-        const outcome = await requestControl(messenger, to, controlMessages.transactionWork, work, options);
+        const reply = await tryControl(messenger, to, controlMessages.transactionWork, work, options);
+        const outcome = orThrow(reply);
         if (!outcome.ok) throw outcome.error;
         return outcome.value;
       } catch (cause) {

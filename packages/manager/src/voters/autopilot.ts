@@ -5,8 +5,9 @@ import { Deadline } from '../deadline.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort, MemberView } from '../membership/ports.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { RequireRoster } from '../replication/data-roster.ts';
 import { dataGroupName, replicaIn } from '../replication/fault-tolerance.ts';
@@ -53,7 +54,7 @@ export const isEligible = (
   nodeId: string,
   options: CallOptions = {},
 ): Promise<boolean> =>
-  requestControl(messenger, nodeId, controlMessages.autopilot, false, { ...call, ...options });
+  tryControl(messenger, nodeId, controlMessages.autopilot, false, { ...call, ...options }).then(orThrow);
 
 const placeOf = (member?: MemberView): Pick<Server, 'datacenter' | 'rack'> => ({
   datacenter: member?.tags[tagNames.datacenter] ?? '',
@@ -75,7 +76,7 @@ export async function withdraw(
   nodeId: string,
 ): Promise<void> {
   if (isManaged(membership.members().find(({ id }) => id === nodeId)))
-    await requestControl(messenger, nodeId, controlMessages.autopilot, true, call).catch(() => undefined);
+    await tryControl(messenger, nodeId, controlMessages.autopilot, true, call);
 }
 
 /**

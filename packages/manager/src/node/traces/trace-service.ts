@@ -6,9 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Recording } from '@cluster/core';
 import { fromDiskFailure, gzipTrace, systemWallClock } from '@cluster/core/node';
 import type { ManagerConfig } from '../../config.ts';
-import { isUnknownType, managerError } from '../../errors.ts';
+import { managerError } from '../../errors.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
-import { handleControl, requestControl, settled, unwrap } from '../../messaging/control.ts';
+import { handleControl, settled, unwrap } from '../../messaging/control.ts';
+import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { savedTraces, traceDirectoryOf } from './saved-traces.ts';
 import { parseTraceNames, traceFileName } from './trace-name.ts';
@@ -67,12 +68,9 @@ export class TraceService {
     if (nodeId === this.#options.nodeId) return this.#respond(request);
     if (this.#messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'The transport is not open.');
     const options = { timeoutMs, failFast: true };
-    return requestControl(this.#messenger, nodeId, controlMessages.trace, request, options).then(
-      unwrap,
-      (error: unknown) => {
-        throw isUnknownType(error) ? managerError('MANAGER_NO_HANDLER', tooOld) : error;
-      },
-    );
+    const reply = await tryControl(this.#messenger, nodeId, controlMessages.trace, request, options);
+    if (reply.type === 'unsupported') throw managerError('MANAGER_NO_HANDLER', tooOld);
+    return unwrap(orThrow(reply));
   }
 
   async #respond({ file, offset }: TraceRequest): Promise<TraceResponse> {

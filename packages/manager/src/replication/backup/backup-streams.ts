@@ -3,8 +3,9 @@ import { ClusterError, throwIfAborted, type TimerHandle } from '@cluster/core';
 import type { NodeContext } from '../../context.ts';
 import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
-import { handleControl, requestControl, settled, unwrap } from '../../messaging/control.ts';
+import { handleControl, settled, unwrap } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { Silence } from '../../messaging/silence.ts';
 
@@ -73,12 +74,12 @@ export class BackupStreams {
     ): Promise<Chunk> =>
       unwrap(
         await this.#silence.unlessSilent(to, abort, (both) =>
-          requestControl(messenger, to, controlMessages.backupChunk, body, {
+          tryControl(messenger, to, controlMessages.backupChunk, body, {
             timeoutMs: chunkTimeoutMs,
             signal: both,
             failFast: true,
             priority: 'Low',
-          }),
+          }).then(orThrow),
         ),
       );
     let member = 'any voter';

@@ -1,8 +1,9 @@
 /** Closes and opens the {@link WriteGate} of every database on all members, for a backup. */
 import type { NodeContext } from '../../context.ts';
 import { Deadline } from '../../deadline.ts';
-import { handleControl, requestControl } from '../../messaging/control.ts';
+import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
+import { tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { Replica } from '../replica.ts';
 import type { Replicas } from '../replicas.ts';
@@ -26,7 +27,7 @@ export class WriteGates {
     );
   }
 
-  /** Never rejects: a member may be down, or run an older release. */
+  /** Never rejects: a member may be down, or run a release before 0.5. */
   async set(lockId: string, isClosed: boolean, replicas: readonly Replica[]): Promise<void> {
     const { context, messenger } = this.#options;
     const members = replicas
@@ -39,9 +40,7 @@ export class WriteGates {
         this.#setHere(lockId, isClosed),
         'MANAGER_QUERY_TIMEOUT',
       ),
-      ...others.map((to) =>
-        requestControl(messenger, to, controlMessages.writeGate, { lockId, isClosed }, call),
-      ),
+      ...others.map((to) => tryControl(messenger, to, controlMessages.writeGate, { lockId, isClosed }, call)),
     ]);
   }
 

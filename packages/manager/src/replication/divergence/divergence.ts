@@ -2,8 +2,9 @@
 import type { TimerHandle } from '@cluster/core';
 import type { ReplicaChecksums } from '@cluster/transactions';
 import type { NodeContext } from '../../context.ts';
-import { handleControl, requestControl } from '../../messaging/control.ts';
+import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
+import { tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { agreedMembers } from '../committed-members.ts';
 import { Comparison } from './comparison.ts';
@@ -45,7 +46,7 @@ interface Watched {
   wasUnconfirmed: boolean;
 }
 
-/** Watches each database that has checksums. A member of an older release fails the requests, and so has no vote. */
+/** Watches each database that has checksums. A member before 0.4 fails the requests, and so has no vote. */
 export class Divergence {
   readonly #options: DivergenceOptions;
   readonly #watched = new Map<number, Watched>();
@@ -123,9 +124,8 @@ export class Divergence {
       checksums,
       log: logOf,
       request: (to, request) =>
-        requestControl(messenger, to, controlMessages.dataSample, { group, ...request }, call).then(
-          ({ checksum }) => checksum,
-          () => null,
+        tryControl(messenger, to, controlMessages.dataSample, { group, ...request }, call).then((reply) =>
+          reply.type === 'response' ? reply.value.checksum : null,
         ),
       onMismatch: (block, index) => {
         this.#report(group, `this replica and another have diverged, at or before Raft log entry ${index}`);
@@ -155,9 +155,8 @@ export class Divergence {
         this.#withVersions(
           group,
           () =>
-            void requestControl(messenger, to, controlMessages.checksum, { group, ...request }, call).then(
-              ({ checksum }) => respond(checksum),
-              () => undefined,
+            void tryControl(messenger, to, controlMessages.checksum, { group, ...request }, call).then(
+              (reply) => (reply.type === 'response' ? respond(reply.value.checksum) : undefined),
             ),
         ),
     });

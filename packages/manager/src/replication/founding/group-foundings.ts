@@ -1,9 +1,9 @@
 /** Runs `founding.machine.ts` for all Raft groups of a node, and responds to the surveys of other members. */
 import { type Clock, Driver, type Logger, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
-import { isUnknownType } from '../../errors.ts';
-import { handleControl, requestControl } from '../../messaging/control.ts';
+import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import type { FoundingReport } from '../../messaging/control-schemas.ts';
+import { type Reply, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { raftGroups } from '../durable-state.ts';
 import { type FoundingStep, type GroupSurvey, isAbsent, isSettled, nextStep } from './founding-plan.ts';
@@ -53,7 +53,7 @@ export class GroupFoundings {
   /** Numbers the surveys and barriers, so that the result of an abandoned one is dropped. */
   #round = 0;
 
-  /** Create it before any peer can connect: a node that does not respond to a survey counts as an older release. */
+  /** Create it before any peer can connect: a node that does not respond to a survey counts as a release before 0.5. */
   constructor(options: GroupFoundingsOptions) {
     this.#options = options;
     const { nodeId, clock, messenger, tracer, onBug } = options;
@@ -163,11 +163,11 @@ export class GroupFoundings {
     const round = ++this.#round;
     const members = [...view.voters, ...view.learners];
     const call = { timeoutMs, failFast: true, priority: 'High' } as const;
-    const responses = await Promise.allSettled(
-      members.map(async (id) =>
+    const responses = await Promise.all(
+      members.map(async (id): Promise<Reply<FoundingReport[], '0.5'>> =>
         id === nodeId
-          ? groups.flatMap((group) => this.#replicas.get(group)?.report() ?? [])
-          : requestControl(messenger, id, controlMessages.groupSurvey, { log: view.log, groups }, call),
+          ? { type: 'response', value: groups.flatMap((group) => this.#replicas.get(group)?.report() ?? []) }
+          : tryControl(messenger, id, controlMessages.groupSurvey, { log: view.log, groups }, call),
       ),
     );
     if (round !== this.#round) return;
@@ -179,13 +179,13 @@ export class GroupFoundings {
       ]),
     );
     responses.forEach((response, at) => {
-      for (const report of response.status === 'fulfilled' ? response.value : [])
+      for (const report of response.type === 'response' ? response.value : [])
         surveys.get(report.group)?.reports.set(members[at] as string, report);
     });
     this.#survey = { view, groups: surveys };
     this.#driver.dispatch({
       type: 'SURVEYED',
-      hasOlderMember: responses.some((one) => one.status === 'rejected' && isUnknownType(one.reason)),
+      hasOlderMember: responses.some(({ type }) => type === 'unsupported'),
       hasSteps: this.#stepsOf(this.#survey).size > 0,
     });
   }

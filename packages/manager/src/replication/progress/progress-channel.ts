@@ -1,7 +1,7 @@
 /** Connects the databases of a node that report long writes to their replicas on other nodes. */
 import type { NodeContext } from '../../context.ts';
 import { managerError } from '../../errors.ts';
-import { handleControl, requestControl } from '../../messaging/control.ts';
+import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { LogPort } from '../ports.ts';
@@ -9,6 +9,7 @@ import type { Shard } from '../shard.ts';
 import { LongWrites } from './long-writes.ts';
 import { pollTimeoutMs } from './replica-progress.ts';
 import type { ProgressReport } from '../../messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 
 export interface ProgressChannelOptions {
   readonly context: NodeContext;
@@ -30,7 +31,7 @@ export function watchLongWrites({
   const { nodeId, clock, tracer } = context;
   const call = { timeoutMs: pollTimeoutMs, priority: 'High', failFast: true } as const;
   const exchange = (to: string, report: ProgressReport): Promise<ProgressReport> =>
-    requestControl(messenger, to, controlMessages.replicaProgress, report, call);
+    tryControl(messenger, to, controlMessages.replicaProgress, report, call).then(orThrow);
   for (const shard of databases) {
     const log = logs.get(shard.group);
     if (log !== undefined && shard.database.visibleIndex !== undefined)

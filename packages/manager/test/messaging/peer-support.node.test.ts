@@ -3,7 +3,10 @@ import { engineOf } from '@cluster/transport/engine';
 import { startTransport } from '@cluster/transport/node';
 import { expect, it, onTestFinished } from 'vitest';
 import { codeOf } from '../../src/errors.ts';
-import { controlTypeIds } from '../../src/messaging/control-messages.ts';
+import { raw } from '../../src/messaging/control.ts';
+import { controlMessages, controlTypeIds } from '../../src/messaging/control-messages.ts';
+import { extended } from '../../src/messaging/extended-types.ts';
+import { tryControl } from '../../src/messaging/peer-support.ts';
 import { messengerComponent } from '../../src/messaging/transport-adapter.ts';
 import { createAuthority, issueNodeCertificate } from '../../src/node/authority.ts';
 
@@ -34,4 +37,34 @@ it.each([
 
   receiver.engine.isStarting = false;
   expect(await request(typeId)).toBe('TRANSPORT_UNKNOWN_TYPE');
+});
+
+/** The highest message ID in the sources of each release. */
+const lastIds = { '0.1': 33, '0.2': 44, '0.3': 51, '0.4': extended(7), '0.5': extended(14), '0.6': Infinity };
+
+it('each message declares the first release that has its ID', () => {
+  for (const [name, { id, since }] of Object.entries(controlMessages))
+    expect([name, since]).toEqual([name, Object.entries(lastIds).find(([, last]) => id <= last)?.[0]]);
+});
+
+it.each([
+  ...Object.entries(lastIds).map(([release, lastId]) => ({ peer: release, lastId, saysStarting: false })),
+  { peer: '0.4, starting', lastId: 0, saysStarting: false },
+  { peer: '0.6, starting', lastId: 0, saysStarting: true },
+])('classifies the reply to every message from a peer of $peer', async ({ lastId, saysStarting }) => {
+  const receiver = await start('n1');
+  const { messenger } = await start('n2', receiver.messenger.address.port);
+  receiver.engine.isStarting = saysStarting;
+  for (const id of Object.values(controlTypeIds))
+    if (id <= lastId) receiver.messenger.handle(id, ['node'], (bytes) => bytes);
+  const expected = (id: number): string => {
+    if (id <= lastId) return 'response';
+    if (saysStarting) return 'failed';
+    return id > lastIds['0.4'] ? 'unsupported' : 'undetermined';
+  };
+  for (const [name, message] of Object.entries(controlMessages)) {
+    const echo = { ...message, request: raw, response: raw };
+    const { type } = await tryControl(messenger, 'n1', echo, Uint8Array.of(7), {});
+    expect([name, type]).toEqual([name, expected(message.id)]);
+  }
 });
