@@ -31,11 +31,9 @@ export { messageTypeIds } from './messaging/messages.ts';
 export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/database';
 export { type SqlToken, sqlTokens } from '@cluster/transactions/thread';
 export { decodeClaim, encodeClaim, type LogClaim } from './bootstrap/log-claim.ts';
-export {
-  BootstrapEngine,
-  type BootstrapRequest,
-  type BootstrapResponse,
-} from './bootstrap/bootstrap-engine.ts';
+export { BootstrapCore } from './bootstrap/bootstrap-core.ts';
+export { BootstrapEngine } from './bootstrap/bootstrap-engine.ts';
+export type { BootstrapRequest, BootstrapResponse } from './bootstrap/inputs-and-effects.ts';
 export type { BootstrapState, LocalLog, Peer } from './bootstrap/survey.ts';
 export { AutopilotEngine, type AutopilotPorts, type LeaderView } from './voters/autopilot-engine.ts';
 export { type Change, nextChange } from './voters/plan.ts';

@@ -54,7 +54,7 @@ export class CallGate {
     while (!this.#isStopped && !isDone() && deadline.leftMs > 0 && deadline.signal?.aborted !== true)
       await deadline.sleep(deadline.leftMs, (wake) => {
         this.#waiting.add(wake);
-        this.#engine?.hurry();
+        this.#engine?.scheduleSurvey();
         return () => void this.#waiting.delete(wake);
       });
   }

@@ -2,6 +2,7 @@
 import type { ClusterError, Logger } from '@cluster/core';
 import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
+import { isIn, type StateName } from './states.ts';
 import { proposers, type Situation, type Survey } from './survey.ts';
 
 /** Why a node without data does not bootstrap a cluster; null if it is about to, or has met no other node and `join` explains why. */
@@ -24,7 +25,7 @@ export function obstacleOf(situation: Situation, survey: Survey): string | null 
 }
 
 /** Logs the state changes of `manager.bootstrap` that an operator should know of. */
-export function logTransition(logger: Logger, from: string, to: string, { stored }: Situation): void {
+export function logTransition(logger: Logger, from: StateName, to: StateName, { stored }: Situation): void {
   if (to === 'bootstrapping') logger.log('info', 'bootstrapping a new cluster');
   if (to === 'discarding') logger.log('info', 'joining an existing cluster: discarding the empty Raft log');
   if (to === 'startingOver.muting')
@@ -36,7 +37,7 @@ export function logTransition(logger: Logger, from: string, to: string, { stored
     logger.log('error', 'split brain: this node is fenced and refuses writes', {
       otherCluster: stored.fencedBy,
     });
-  else if (from === 'fenced' && !to.startsWith('startingOver'))
+  else if (from === 'fenced' && !isIn(to, 'startingOver'))
     logger.log('warn', 'the other cluster is gone: lifting the fence');
 }
 

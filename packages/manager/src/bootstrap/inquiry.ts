@@ -2,6 +2,7 @@
  * Tracks whom a node must ask before it uses an empty Raft log. Gossip does not tell a newcomer of voters that are down, so it asks its
  * configured `peers`, and the nodes without a log, which remember their cluster.
  */
+import type { CheckpointOf } from '@cluster/core';
 import type { LogClaim } from './log-claim.ts';
 import type { Peer } from './survey.ts';
 
@@ -10,11 +11,11 @@ const followersMax = { provisional: 1, discovering: 8 };
 
 export class Inquiry {
   readonly #retryForMs: number;
-  readonly #named: Set<string>;
-  readonly #askedFollowers = new Set<string>();
-  readonly #failingSinceMs = new Map<string, number>();
+  #named: Set<string>;
+  #askedFollowers = new Set<string>();
+  #failingSinceMs = new Map<string, number>();
   /** The lost holders that each node has reported. They count until it withdraws them, even if it stops. */
-  readonly #objections = new Map<string, readonly string[]>();
+  #objections = new Map<string, readonly string[]>();
 
   /** @param retryForMs how long a live node without a log gets to respond. */
   constructor(knownPeers: readonly string[], retryForMs: number) {
@@ -73,6 +74,14 @@ export class Inquiry {
         nodeId,
         lost.filter((id) => id !== holder),
       );
+  }
+
+  checkpoint(): [Set<string>, Set<string>, Map<string, number>, Map<string, readonly string[]>] {
+    return [this.#named, this.#askedFollowers, this.#failingSinceMs, this.#objections];
+  }
+
+  restore(saved: CheckpointOf<Inquiry>): void {
+    [this.#named, this.#askedFollowers, this.#failingSinceMs, this.#objections] = saved;
   }
 
   #setObjection(nodeId: string, lost: readonly string[]): void {

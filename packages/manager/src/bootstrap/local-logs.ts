@@ -4,9 +4,10 @@ import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { LogPort, LogStatus } from '../replication/ports.ts';
-import type { Admission, NewLog } from './bootstrap-engine.ts';
 import { splitBrain } from './diagnostics.ts';
+import type { NewLog } from './inputs-and-effects.ts';
 import { type Gate, type GatedCall, type GateOptions, ReplaceableLog } from './replaceable-log.ts';
+import type { Admission } from './states.ts';
 import type { LocalLog } from './survey.ts';
 
 export interface LocalLogsOptions {

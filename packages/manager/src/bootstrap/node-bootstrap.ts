@@ -9,21 +9,18 @@ import { handleControl, requestControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { EncodedLogReport } from '../messaging/control-schemas.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
-import {
-  BootstrapEngine,
-  type BootstrapRequest,
-  type BootstrapResponse,
-  type NewLog,
-} from './bootstrap-engine.ts';
+import { BootstrapEngine } from './bootstrap-engine.ts';
 import { CallGate, type CallGateOptions } from './call-gate.ts';
 import { CensusPoll } from './census-poll.ts';
 import { ClusterUsage, type ClusterUsageOptions } from './cluster-usage.ts';
 import { logTransition, obstacleOf, riskySetting, stillRunning, twoClusters } from './diagnostics.ts';
 import { GossipPeers, type GossipPeersOptions, isUp } from './gossip-peers.ts';
+import type { BootstrapRequest, BootstrapResponse, NewLog } from './inputs-and-effects.ts';
 import { decodeClaim, encodeClaim } from './log-claim.ts';
 import { isForeign, logIdOf, type LogReport } from './precedence.ts';
 import { Rejoin, type RejoinOptions } from './rejoin.ts';
 import type { ReplaceableQuorum } from './replaceable-quorum.ts';
+import { isIn, type StateName } from './states.ts';
 import {
   foreignPeers,
   hasForeignLog,
@@ -114,7 +111,7 @@ export class NodeBootstrap {
   /** The joins in progress. */
   #joins = 0;
   #hasWarned = false;
-  #loggedState = '';
+  #loggedState: StateName = 'opening';
 
   constructor(options: NodeBootstrapOptions) {
     this.#options = options;
@@ -359,7 +356,7 @@ export class NodeBootstrap {
     this.#census.refresh();
     if (state !== this.#loggedState) logTransition(logger, this.#loggedState, state, situation);
     this.#loggedState = state;
-    const setting = state.startsWith('member')
+    const setting = isIn(state, 'member')
       ? riskySetting(config, nodeId, situation.log?.voters.length ?? 0)
       : null;
     if (setting !== null && !this.#hasWarned) {

@@ -1,5 +1,6 @@
 /** The port through which bootstrap inspects, gates and replaces the Raft groups of a node. */
-import type { Admission, NewLog } from './bootstrap-engine.ts';
+import type { NewLog } from './inputs-and-effects.ts';
+import type { Admission } from './states.ts';
 import type { BootstrapState, LocalLog } from './survey.ts';
 
 /** The Raft groups of a node, and what bootstrap stores beside them. */

@@ -84,6 +84,8 @@ export interface Situation {
   readonly isAlone: boolean;
   /** The holders that another node waits for, according to its last report. */
   readonly awaitedElsewhere: readonly string[];
+  /** The node has contacted others while it knew none. */
+  readonly hasJoined: boolean;
   /** A join is in progress. */
   readonly isJoining: boolean;
 }
@@ -124,6 +126,9 @@ export function holdsLog({ state, claim }: Peer): boolean {
   if (claim.type === 'kept') return state !== 'left' || claim.isStored;
   return (claim.type === 'empty' || claim.type === 'opening') && state !== 'left';
 }
+
+export const peerOf = ({ peers }: Situation, nodeId: string): Peer | undefined =>
+  peers.find(({ id }) => id === nodeId);
 
 export const isAlive = (peers: readonly Peer[], nodeId: string): boolean =>
   peers.some(({ id, state }) => id === nodeId && state === 'alive');
@@ -292,7 +297,7 @@ export function surveyOf(situation: Situation): Survey {
   };
 }
 
-function kindOf({ log, claim, isDiscovering }: Situation): Survey['log'] {
+export function kindOf({ log, claim, isDiscovering }: Situation): Survey['log'] {
   if (log === null || log.standing === 'none') return 'none';
   if (isDiscovering && isDiscardable(log)) return 'unconfirmed';
   if (claim.type === 'opening') return 'opening';

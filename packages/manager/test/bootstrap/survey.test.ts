@@ -23,6 +23,7 @@ const withoutLog = (peers: readonly Peer[]): Situation => ({
   unasked: [],
   isAlone: false,
   awaitedElsewhere: [],
+  hasJoined: false,
   isJoining: false,
 });
 
