@@ -2,7 +2,7 @@
  * Keeps searching for the voters while a running node has lost them. Gossip never contacts a member that has left, and a node that has
  * left forgets its peers, so nodes that were stopped gracefully would otherwise stay apart after their restart.
  */
-import { describeError, formatAddress, type TimerHandle } from '@cluster/core';
+import { backoffMs, describeError, formatAddress, type TimerHandle } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
@@ -69,7 +69,7 @@ export class Rejoin {
     } catch (error) {
       this.#problem = describeError(error);
     }
-    this.#schedule(Math.min(2 * pauseMs, pauseMaxMs));
+    this.#schedule(backoffMs(pauseMs, 1, pauseMaxMs));
   }
 
   /** Whether this node has lost sight of a majority of the voters, or of all other nodes although it has `join` addresses. */

@@ -1,5 +1,5 @@
 /** Retries the `join` addresses until another node is known. The others may start later, and their names may not be in DNS yet. */
-import type { Clock, ClusterError, TimerHandle } from '@cluster/core';
+import { backoffMs, type Clock, type ClusterError, type TimerHandle } from '@cluster/core';
 import { asClusterError } from '../errors.ts';
 
 export interface SeedSearchOptions {
@@ -45,7 +45,7 @@ export class SeedSearch {
   async #run(): Promise<void> {
     const { clock, join } = this.#options;
     this.#problem = `no node has answered yet at ${join.join(', ')}`;
-    for (let pauseMs = pauseMinMs; !this.#isStopped; pauseMs = Math.min(2 * pauseMs, pauseMaxMs)) {
+    for (let pauseMs = pauseMinMs; !this.#isStopped; pauseMs = backoffMs(pauseMs, 1, pauseMaxMs)) {
       if (await this.#search()) return;
       await new Promise<void>((wake) => void (this.#timer = clock.setTimer(pauseMs, wake)));
     }
