@@ -306,7 +306,7 @@ export class BootstrapCore implements ProtocolCore<BootstrapInput, BootstrapEffe
     const { isDiscovering, polled, situation, stored } = this.#data;
     polled.delete(peer);
     // A restarting node of 0.4 does not know the request yet, like an older release.
-    if (status === 'responded' || (status === 'unsupported' && !this.#inquiry.objects(peer))) {
+    if (status === 'responded' || (status === 'undetermined' && !this.#inquiry.objects(peer))) {
       const lost = response !== null && isDiscovering ? this.#lostOf(response.report) : [];
       // After another restart, nothing else would show that this data directory is new.
       if (lost.includes(situation.nodeId)) this.#update(addHolders(stored, [situation.nodeId]), out);
@@ -362,7 +362,7 @@ export class BootstrapCore implements ProtocolCore<BootstrapInput, BootstrapEffe
   #proposalReturned(id: number, { peer, status, response }: RequestResult, nowMs: number, out: Out): void {
     const data = this.#data;
     if (data.proposal?.id !== id) return;
-    if (response?.isPromised ?? (status === 'unsupported' && reports.isOlderNodeWithoutLog(data, peer))) {
+    if (response?.isPromised ?? (status === 'undetermined' && reports.isOlderNodeWithoutLog(data, peer))) {
       this.#update({ term: Math.max(data.stored.term, response?.report.term ?? 0) }, out);
       data.proposal.pending.delete(peer);
       return this.#tally(id, nowMs, out);

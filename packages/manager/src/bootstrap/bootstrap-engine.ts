@@ -31,7 +31,7 @@ export interface BootstrapPorts extends BootstrapOptions {
   readonly isJoining: () => boolean;
   readonly hasAskedSeeds: () => boolean;
   readonly announce: (claim: LogClaim) => void;
-  /** Completes with null if the peer runs a release that does not know the request. */
+  /** Completes with null if the peer has no handler for the request. */
   readonly request: (to: string, request: BootstrapRequest, done: Done<BootstrapResponse | null>) => void;
   /** Writes complete in the order of the calls. */
   readonly store: (state: BootstrapState, done: Done<void>) => void;
@@ -269,7 +269,7 @@ export class BootstrapEngine {
   #request(peer: string, request: BootstrapRequest, done: (result: RequestResult) => void): void {
     this.#ports.request(peer, request, (outcome) => {
       if (!outcome.ok) return done({ peer, status: 'failed', response: null });
-      done({ peer, status: outcome.value === null ? 'unsupported' : 'responded', response: outcome.value });
+      done({ peer, status: outcome.value === null ? 'undetermined' : 'responded', response: outcome.value });
     });
   }
 

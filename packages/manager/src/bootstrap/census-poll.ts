@@ -1,9 +1,10 @@
 /** Polls the members while this node is a candidate for starting over, and responds to the polls of others: see `start-over.ts`. */
 import type { TimerHandle } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MemberUsage } from '../messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { BootstrapEngine } from './bootstrap-engine.ts';
@@ -47,9 +48,7 @@ export class CensusPoll {
     const { engine, messenger } = this.#options;
     const request = { logId: engine.situation.log?.id ?? '' };
     for (const id of this.#knownMembers())
-      requestControl(messenger, id, controlMessages.startOver, request, requestOptions).catch(
-        () => undefined,
-      );
+      void tryControl(messenger, id, controlMessages.startOver, request, requestOptions);
   }
 
   /** Call it when the members or the local log may have changed. */
@@ -74,7 +73,7 @@ export class CensusPoll {
     const ask = async (id: string): Promise<unknown> =>
       responses.set(
         id,
-        await requestControl(messenger, id, controlMessages.memberUsage, { members }, requestOptions),
+        orThrow(await tryControl(messenger, id, controlMessages.memberUsage, { members }, requestOptions)),
       );
     if (this.#isCandidate()) await Promise.allSettled(members.map(ask));
     if (this.#isCandidate() && members.every((id) => responses.has(id)))

@@ -1,13 +1,14 @@
 /** Bootstrap at a running node: binds the engine to gossip, the transport and the Raft groups. */
 import { complete, describeError, formatAddress, toPromise } from '@cluster/core';
 import { Deadline } from '../deadline.ts';
-import { isUnknownType, managerError } from '../errors.ts';
+import { managerError } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { JoinRequest } from '../membership/node-membership.ts';
 import type { MemberView } from '../membership/ports.ts';
-import { handleControl, requestControl } from '../messaging/control.ts';
+import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { EncodedLogReport } from '../messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import { BootstrapEngine } from './bootstrap-engine.ts';
 import { CallGate, type CallGateOptions } from './call-gate.ts';
@@ -316,16 +317,13 @@ export class NodeBootstrap {
   async #request(to: string, request: BootstrapRequest): Promise<BootstrapResponse | null> {
     const { messenger } = this.#options;
     const options = { timeoutMs: requestTimeoutMs, failFast: true, priority: 'High' } as const;
-    try {
-      const body = { ...request, report: encodeReport(request.report) };
-      const response = await requestControl(messenger, to, controlMessages.bootstrap, body, options);
-      const report = decodeReport(response.report);
-      if (report.claim.type === 'kept' || report.missing.length > 0) this.#addresses.set(to, response.gossip);
-      return { isPromised: response.isPromised, report: { ...report, nodeId: to } };
-    } catch (error) {
-      if (isUnknownType(error)) return null;
-      throw error;
-    }
+    const body = { ...request, report: encodeReport(request.report) };
+    const reply = await tryControl(messenger, to, controlMessages.bootstrap, body, options);
+    if (reply.type === 'undetermined') return null;
+    const response = orThrow(reply);
+    const report = decodeReport(response.report);
+    if (report.claim.type === 'kept' || report.missing.length > 0) this.#addresses.set(to, response.gossip);
+    return { isPromised: response.isPromised, report: { ...report, nodeId: to } };
   }
 
   async #replaceLog(as: NewLog, term: number): Promise<void> {
