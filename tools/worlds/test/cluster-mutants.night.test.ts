@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { buildCluster } from '../src/cluster/build.ts';
 import { type ClusterMutant, clusterMutants } from '../src/cluster/mutants.ts';
+import type { Plan } from '../src/cluster/plan.ts';
+import type { Procedure } from '../src/cluster/procedures.ts';
 import type { ClusterRun } from '../src/cluster/program.ts';
 
 /** A seed that has found each bug. When the nodes' timing changes, the search continues from there. */
@@ -15,7 +17,6 @@ const recordedSeeds: Readonly<Record<string, number>> = {
   corruptPageAdopted: 2641,
   leaversNotReplaced: 2978,
   removedBeforePromotion: 2740,
-  searchEnded: 335,
   cutOffSpareReady: 2013,
   seedNotRedialed: 9,
   neverStartsOver: 43,
@@ -82,8 +83,39 @@ test('seed 41299: calls back off while the Raft logs of all voters have failed',
   expect((await fixed.runCluster(41_299)).world.broke).toBeNull();
 });
 
+const { searchEnded, ...drawnMutants } = clusterMutants;
+
+// Gossip redials the `join` addresses, which hides this bug in drawn plans. Without them, only the stored addresses reunite the voters.
+test('searchEnded is found when all voters leave, and restart without `join`', async () => {
+  const restartWithoutSeeds: Procedure = async ({ deployment }) => {
+    const machines = deployment.members;
+    deployment.disturb();
+    await Promise.all(machines.map((machine) => machine.shutDown(true)));
+    for (const machine of machines) {
+      machine.settings = { ...machine.settings, join: [] };
+      machine.start();
+    }
+  };
+  const plan: Plan = {
+    ...fixed.drawBasicPlan(1),
+    form: 'listed',
+    nodes: 3,
+    voters: 3,
+    shards: 0,
+    spareMs: 0,
+    hasQuorum: false,
+    hasStaleJoin: true,
+    workloads: ['statements'],
+    faultWeights: {},
+    rounds: [{ actions: [restartWithoutSeeds], test: null }],
+  };
+  const planted = await buildCluster(searchEnded);
+  expect(searchEnded?.breaks).toContain((await planted.runCluster(1, false, plan)).world.broke?.invariant);
+  expect((await fixed.runCluster(1, false, plan)).world.broke).toBeNull();
+});
+
 describe('the whole-node simulation finds each planted bug, in a seed that passes without it', () => {
-  test.each(Object.entries(clusterMutants))(
+  test.each(Object.entries(drawnMutants))(
     '%s',
     async (name, mutant) => {
       expect(await findSeed(mutant, recordedSeeds[name] ?? 1)).not.toBeNull();

@@ -3,7 +3,7 @@ import { Prng } from '@cluster/core';
 import { backup, disasters, restoreTwice } from './disaster-recovery.ts';
 import { incidents, loseVoterDuringElections } from './incidents.ts';
 import { drawMix, drawStatelessPlan, type Mix, pick, sample, widenMix } from './mix.ts';
-import { procedures, revoke } from './procedures.ts';
+import { type Procedure, procedures, revoke } from './procedures.ts';
 import { foundings } from './raft-groups.ts';
 import { historyReplacements } from './replaced-history.ts';
 
@@ -22,7 +22,8 @@ export type Action = keyof typeof actions;
 
 /** Some planned changes, or one incident. */
 export interface Round {
-  readonly actions: readonly Action[];
+  /** A seed draws only names. A scripted test may pass its own procedure. */
+  readonly actions: readonly (Action | Procedure)[];
   /** `nemesis`: its faults strike meanwhile. `kill`: afterwards one node is killed, if the cluster reports that it tolerates that. */
   readonly test: 'nemesis' | 'kill' | null;
 }

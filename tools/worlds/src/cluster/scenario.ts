@@ -26,7 +26,8 @@ export async function runScenario(operator: Operator, rounds: readonly Round[]):
   await form(operator);
   for (const round of rounds) {
     const faults = round.test === 'nemesis' ? runNemesis(operator) : null;
-    for (const action of round.actions) await actions[action](operator);
+    for (const action of round.actions)
+      await (typeof action === 'string' ? actions[action] : action)(operator);
     await faults;
     if (round.test === 'kill') await killIfTolerated(operator);
     await operator.settle();
