@@ -5,6 +5,8 @@ import { expect, vi } from 'vitest';
 import { commandPackages } from './command-processes.ts';
 import { blocksOf, type Hosts, makeHosts } from './shell.ts';
 
+export { lacksNamespaces } from './shell.ts';
+
 export const patiently = { timeout: 120_000, interval: 1000 } as const;
 
 /** The commands in a section of a guide. Its absolute paths become relative to the home directory of each host. */

@@ -3,7 +3,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { makeNetwork, whyNoNamespaces } from '@cluster/nemesis';
+import { makeNetwork, type Network, whyNoNamespaces } from '@cluster/nemesis';
 import { installPacked, root } from './testing.ts';
 
 /** In CI, the tests fail instead of being skipped. */
@@ -71,6 +71,7 @@ export class Shell {
 
 /** Hosts with the addresses 10.0.0.1, 10.0.0.2 and so on, and the reader's own machine, `client`. */
 export interface Hosts {
+  readonly network: Network;
   /** The terminal of a host. */
   on(host: string): Shell;
   /** The directory in which that terminal starts. */
@@ -103,6 +104,7 @@ export async function makeHosts(names: readonly string[], packages: readonly str
   }
   return {
     on: (host) => shells.get(host) as Shell,
+    network,
     home,
     addProgram,
     remove: async () => {

@@ -25,6 +25,8 @@ export function titleOf(log: RunLog, index: number): string {
   const kind = (input.type === 'PACKET' ? about : undefined) ?? messageKindOf(input) ?? about ?? input.type;
   if (sender !== undefined) return `${spaced(kind)} from ${printable(sender)}`;
   if (step.core === 'balancer') return balancerTitle(step) ?? spaced(kind);
+  // A bare "n1 failed" would blame the node.
+  if (kind === 'FAILED' && step.core === 'rollingRestart') return 'restart step failed';
   const lost = step.core === 'health' ? step.effects.find(({ type }) => type === 'lost') : undefined;
   if (lost !== undefined) return `probe of ${brief(peer)} failed: ${brief((lost as Fields)['cause'])}`;
   return typeof peer === 'string' ? `${spaced(kind)}: ${printable(peer)}` : spaced(kind);

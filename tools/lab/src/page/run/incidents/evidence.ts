@@ -63,6 +63,9 @@ export const reasonOf = ({ code, reason }: Notable): string =>
 export const isNoResponse = (code = ''): boolean =>
   /UNREACHABLE|CONNECT_FAILED|SILENT|TIMEOUT|^NET_|CLOSED|CONNECTION_LOST/.test(code);
 
+/** When the process of a step began, by the wall clock. */
+const originOf = ({ t, at = t }: TraceStep): number => at - t;
+
 const partitionText = (observer: string, nodes: readonly string[]): string =>
   `network partition: ${observer} heard nothing from ${nodes.join(', ')}, which kept running`;
 
@@ -89,14 +92,14 @@ export class Evidence {
     /** By node: when its process began. This shows a restart whose first steps were not kept. */
     const origins = new Map<string, number>();
     for (const [index, step] of log.steps.entries()) {
-      const { node, core, input, t, at = t } = step;
+      const { node, core, input } = step;
       const { ms } = input as Fields;
       const atMs = log.timeAt(index);
       const notable = notableOf(step);
       if (input.type === 'PAUSED' && typeof ms === 'number')
         this.stalls.push({ node, index, fromMs: atMs, ms });
-      if (core !== 'world' && at - t - (origins.get(node) ?? -Infinity) >= clockJumpMsMin) {
-        origins.set(node, at - t);
+      if (core !== 'world' && originOf(step) - (origins.get(node) ?? -Infinity) >= clockJumpMsMin) {
+        origins.set(node, originOf(step));
         this.#boundaries.push({ index, node, group: undefined });
       }
       this.#addBoundary(step, index, notable);
@@ -286,6 +289,17 @@ export class Evidence {
     const last = this.#lastStepOf(node, start ?? log.length);
     const timeOf = (at: number): string => timeIn(log, log.timeAt(at));
     if (last >= index) return unknownCause(index);
+    // A manager starts its components one after another.
+    const before = this.rare.findLast(
+      ({ step, index: at }) => at <= last && step.node === node && step.core === 'manager',
+    )?.step;
+    const after = log.steps[start ?? -1];
+    if (
+      before?.input.type === 'START' &&
+      after &&
+      Math.abs(originOf(after) - originOf(before)) < clockJumpMsMin
+    )
+      return unknownCause(last, `${node} was still starting`);
     if (last !== -1)
       return unknownCause(
         last,
