@@ -108,6 +108,20 @@ describe('the incidents of a trace', () => {
       [leading, ...stall(4950, 'b', 240), ...campaigns('b', 'a').slice(0, 1)],
       /^unknown: the trace of a ends/,
     ],
+    [
+      'is starting',
+      [
+        [
+          5000,
+          'a',
+          'manager',
+          { type: 'START' },
+          { machines: role('created', 'starting').map((one) => ({ ...one, machine: 'manager.lifecycle' })) },
+        ],
+        restart(6000),
+      ],
+      /^unknown: a was still starting/,
+    ],
     ['stalled long before', [leading, ...stall(1000, 'a', 800), resumed], /^unknown: $/],
     ['stalls too briefly', [leading, ...stall(5150, 'a', 100), resumed], /^unknown: $/],
     [
