@@ -1,5 +1,5 @@
 /** Retries a join, so that the members of a pool can start in any order. */
-import { type Clock, ClusterError, type Logger, onAbort, rateLimitedLogger } from '@cluster/core';
+import { backoffMs, type Clock, ClusterError, type Logger, onAbort, rateLimitedLogger } from '@cluster/core';
 
 export interface JoinRetryOptions {
   readonly clock: Clock;
@@ -20,7 +20,7 @@ const mismatchCodes = new Set(['SWIM_KEY_MISMATCH', 'SWIM_LABEL_MISMATCH']);
 export async function joinWithRetry(options: JoinRetryOptions): Promise<number> {
   const { clock, join, isAlone, signal, retriesMismatch } = options;
   const logger = rateLimitedLogger(options.logger, clock);
-  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+  for (let pauseMs = firstPauseMs; ; pauseMs = backoffMs(pauseMs, 1, pauseMsMax)) {
     try {
       const reached = await join();
       // A DNS name may resolve to this member alone at first.

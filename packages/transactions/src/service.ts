@@ -3,8 +3,9 @@ import {
   argumentCheck,
   argumentError,
   asClusterError,
-  type CallOptions,
+  backoffMs,
   callOptions,
+  type CallOptions,
   callOptionSchemas,
   type Clock,
   type ClusterError,
@@ -160,7 +161,7 @@ export class Transactions implements TransactionManager {
     let place: ReturnType<RetryQueues['enter']> | null = null;
     let takesTurn = false;
     try {
-      for (let limitMs = pauseMs.first; ; limitMs = Math.min(limitMs * 2, pauseMs.longest)) {
+      for (let limitMs = pauseMs.first; ; limitMs = backoffMs(limitMs, 1, pauseMs.longest)) {
         const transaction = await this.#begin(parts, deadline);
         try {
           // Without the lock, it would only be refused again.

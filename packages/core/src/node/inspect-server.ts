@@ -7,6 +7,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { backoffMs } from '../backoff.ts';
 import { describeError } from '../errors.ts';
 import type { Clock, Logger, TimerHandle } from '../ports.ts';
 import type { RingRecorder } from '../recorder.ts';
@@ -178,7 +179,7 @@ export class InspectServer {
       const tookMs = clock.nowMs() - beganMs;
       // A single slow checkpoint may have been caused by a process pause.
       const doublings = Math.ceil(Math.log2(Math.min(tookMs, tookBeforeMs) / stateBudgetMs));
-      this.#sendStateLater(1000 * 2 ** Math.max(0, doublings), tookMs);
+      this.#sendStateLater(backoffMs(1000, Math.max(0, doublings)), tookMs);
     });
   }
 

@@ -3,7 +3,7 @@
  * each other's certificates. Gossip needs only a shared key, so without the second step a node with a different CA
  * would appear to have joined but could not connect to any node.
  */
-import { type Clock, type ClusterError, StallMeter } from '@cluster/core';
+import { backoffMs, type Clock, type ClusterError, StallMeter } from '@cluster/core';
 import type { MembershipPort } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Deadline } from '../deadline.ts';
@@ -137,7 +137,7 @@ function contactStaggered(
         if (isLast) askNext();
         isLast = false;
       };
-      const patience = clock.setTimer(patienceMs * 2 ** Math.min(asked - 1, 16), goOn);
+      const patience = clock.setTimer(backoffMs(patienceMs, Math.min(asked - 1, 16)), goOn);
       ask(member).then(
         () => {
           patience.cancel();

@@ -2,7 +2,7 @@
  * Keeps the address lists of clients current. Nodes can move one by one until none of a client's configured addresses
  * is valid, so a node sends its clients all addresses on request and after each change.
  */
-import type { Address, Clock, TimerHandle } from '@cluster/core';
+import { type Address, backoffMs, type Clock, type TimerHandle } from '@cluster/core';
 import { parseAddress } from '../config.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { addressesMax } from '../messaging/control-schemas.ts';
@@ -138,7 +138,7 @@ export class AddressFollower {
     if (this.#stopped || this.#timer !== null) return;
     this.#timer = this.#ports.clock.setTimer(this.#waitMs, () => {
       this.#timer = null;
-      this.#waitMs = Math.min(reconnectMaxMs, this.#waitMs * 2);
+      this.#waitMs = backoffMs(this.#waitMs, 1, reconnectMaxMs);
       const { connect, nodes, rediscover } = this.#ports;
       // The next round connects to what it finds.
       rediscover?.().catch(() => undefined);

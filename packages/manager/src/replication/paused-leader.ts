@@ -2,7 +2,7 @@
  * Transfers leadership away from a node that waits for its disk, or whose state machine hangs. It still sends heartbeats, so no
  * election replaces it.
  */
-import type { Clock, TimerHandle } from '@cluster/core';
+import { backoffMs, type Clock, type TimerHandle } from '@cluster/core';
 import { isPause } from '../base/disk-problem.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { ApplyLag, type ApplyLagOptions } from './apply-lag.ts';
@@ -57,7 +57,7 @@ export class PausedLeader {
     this.#timer?.cancel();
     const isUnfit = this.#isPaused || this.#options.logs().some((log) => this.#successors(log).length > 0);
     if (this.#isStopped || !isUnfit) return void (this.#attempts = 0);
-    const waitMs = Math.min(delayMs.max, delayMs.min * 2 ** this.#attempts);
+    const waitMs = backoffMs(delayMs.min, this.#attempts, delayMs.max);
     this.#timer = this.#options.clock.setTimer(
       waitMs,
       () => void Promise.allSettled([this.#transfer()]).then(() => this.#schedule()),

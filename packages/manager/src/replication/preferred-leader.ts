@@ -5,7 +5,7 @@
  * afterwards, once a voter in the preferred datacenter has been stable for a while. A transfer briefly blocks writes, so
  * failed attempts back off.
  */
-import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
+import { backoffMs, type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
 import type { LogPort } from './ports.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -58,7 +58,7 @@ export class PreferredLeader {
     const results = isElsewhere
       ? await Promise.all(led.map((log) => this.#transferLeadership(log, lasting)))
       : [];
-    this.#pauseMs = results.includes(false) ? Math.min(pauseMaxMs, 2 * this.#pauseMs) : pollMs;
+    this.#pauseMs = results.includes(false) ? backoffMs(this.#pauseMs, 1, pauseMaxMs) : pollMs;
     if (!this.#isStopped) this.#timer = clock.setTimer(this.#pauseMs, () => void this.#poll());
   }
 

@@ -6,6 +6,7 @@
  * write to it.
  */
 import {
+  backoffMs,
   type Clock,
   ClusterError,
   describeError,
@@ -298,7 +299,7 @@ export class RollingRestart {
         if (this.#step !== step || this.#isOver) return;
         this.#checkStep(step, situation, unready);
         if (this.#step !== step || this.#isOver) return;
-        const nextMs = Math.min(pollMs, pauseMs * 2);
+        const nextMs = backoffMs(pauseMs, 1, pollMs);
         this.#timer = this.#parts.clock.setTimer(Math.min(pauseMs, this.#soakLeftMs()), () =>
           this.#poll(step, nextMs),
         );

@@ -1,4 +1,5 @@
 /** Detects a staged learner that does not catch up, and remembers which spares have failed to. */
+import { backoffMs } from '@cluster/core';
 
 /** What a learner still lacks. */
 export interface Backlog {
@@ -56,7 +57,7 @@ export class CatchUp {
   isStalled(nodeId: string): boolean {
     const { stagedMs = 0, stalledMs = 0 } = this.#learners.get(nodeId) ?? {};
     const doublings = this.#hasUntriedSpare && this.failuresOf(nodeId) > 0 ? 0 : this.#stalls;
-    return stalledMs >= Math.max(this.#timeoutMs, stagedMs - stalledMs) * 2 ** doublings;
+    return stalledMs >= backoffMs(Math.max(this.#timeoutMs, stagedMs - stalledMs), doublings);
   }
 
   failuresOf(nodeId: string): number {

@@ -7,6 +7,7 @@
  */
 import {
   asClusterError,
+  backoffMs,
   type Clock,
   type ClusterError,
   type Due,
@@ -327,7 +328,7 @@ export class Caller {
   #sendLater(call: OutgoingCall): void {
     if (this.#options.table.epochOf(call.slot) > call.sentEpoch) return this.#send(call);
     this.#sendIn(call.pauseMs, call);
-    call.pauseMs = Math.min(pauseMsMax, call.pauseMs * 2);
+    call.pauseMs = backoffMs(call.pauseMs, 1, pauseMsMax);
   }
 }
 

@@ -3,6 +3,7 @@
  * participants. The engine uses only callbacks, so that the simulator controls the order of events.
  */
 import {
+  backoffMs,
   type Clock,
   type ClusterError,
   type Done,
@@ -325,7 +326,7 @@ export class TransactionEngine {
     this.#options.participants.finish(participant, id, outcome, (answer) => {
       if (answer.ok) return this.#driver.dispatch({ type: 'ACKNOWLEDGED', id, participant });
       this.#retries.set(pauseMs, () =>
-        this.#sendOutcome(id, participant, outcome, Math.min(pauseMs * 2, retryMs.longest)),
+        this.#sendOutcome(id, participant, outcome, backoffMs(pauseMs, 1, retryMs.longest)),
       );
     });
   }

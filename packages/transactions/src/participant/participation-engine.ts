@@ -3,6 +3,7 @@
  * unfinished. The engine uses only callbacks, so that the simulator controls the order of events.
  */
 import {
+  backoffMs,
   type Clock,
   type ClusterError,
   type Done,
@@ -258,7 +259,7 @@ export class ParticipationEngine {
   }
 
   #retryLater(pauseMs: number, run: (nextPauseMs: number) => void): void {
-    this.#retries.set(pauseMs, () => run(Math.min(pauseMs * 2, retryMs.longest)));
+    this.#retries.set(pauseMs, () => run(backoffMs(pauseMs, 1, retryMs.longest)));
   }
 
   /** @param graceMs how long the coordinators of the found transactions have to finish them. */

@@ -1,6 +1,7 @@
 /** Runs `writeQueueMachine`: admits the interactive write transactions of one node, under a cluster-wide lock. Clients are served round-robin. */
 import {
   assert,
+  backoffMs,
   type Clock,
   type Done,
   Driver,
@@ -137,7 +138,7 @@ export class WriteQueue<Lock> {
       if (this.#tenure?.isKept !== true) return;
       const nowMs = this.#options.clock.nowMs();
       const lastMs = nowMs - this.#pause.sinceMs < pauseMs.forgottenAfter ? this.#pause.forMs : 0;
-      this.#pause = { sinceMs: nowMs, forMs: Math.min(Math.max(2 * lastMs, pauseMs.first), pauseMs.longest) };
+      this.#pause = { sinceMs: nowMs, forMs: Math.max(pauseMs.first, backoffMs(lastMs, 1, pauseMs.longest)) };
       this.#driver.dispatch({ type: 'CONTENDED' });
     });
   }

@@ -12,7 +12,7 @@
  * precedes the snapshots, because a replica applies nothing while it takes one. The backup carries one command per lock,
  * which the restore appends to the log: it commits or aborts the holder.
  */
-import { type Clock, describeError, toPromise } from '@cluster/core';
+import { backoffMs, type Clock, describeError, toPromise } from '@cluster/core';
 import type { DatabaseTransactions, TransactionOutcome } from '@cluster/transactions';
 import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
@@ -144,7 +144,7 @@ export async function tryCut(options: CutOptions, attempt: number): Promise<Cut 
   const backups: Promise<AsyncIterable<Uint8Array>>[] = [];
   let isValid = false;
   try {
-    const grace = Math.min(graceMs.first * 2 ** attempt, graceMs.last);
+    const grace = backoffMs(graceMs.first, attempt, graceMs.last);
     if (!(await frozen(contended, id, grace, clock, deadline))) return null;
     // A transaction that is being decided may have been acknowledged.
     const undecided = isStale || isSeveral ? null : await outlasting(replicas[0], deadline);

@@ -2,7 +2,7 @@
  * Schedules a database's check for stale indexes, once all members run one engine version. Every member checks its own replica: writes during a rolling
  * upgrade leave different entries on each. The members need not agree on anything, because a rebuild is an ordinary write and is idempotent.
  */
-import { describeError, type Logger } from '@cluster/core';
+import { backoffMs, describeError, type Logger } from '@cluster/core';
 import type { IndexCheck } from '@cluster/transactions';
 import { Deadline } from '../../deadline.ts';
 import type { ComparisonOptions } from './comparison.ts';
@@ -79,7 +79,7 @@ export class IndexChecks {
         });
     }
     if (check.isDue())
-      this.#retryAtMs = clock.nowMs() + Math.min(retryMs.max, retryMs.min * 2 ** this.#attempts++);
+      this.#retryAtMs = clock.nowMs() + backoffMs(retryMs.min, this.#attempts++, retryMs.max);
     else [this.#attempts, this.#readySinceMs] = [0, null];
   }
 

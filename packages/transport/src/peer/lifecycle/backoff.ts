@@ -2,6 +2,7 @@
  * How long to wait before the next dial: full jitter (Brooker, "Exponential Backoff And Jitter", AWS 2015), the variant with the
  * least competing work; the spread also keeps two peers from dialling each other in step.
  */
+import { backoffMs } from '@cluster/core';
 export interface BackoffBounds {
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
@@ -21,6 +22,6 @@ export function backoffDelayMs(
   isPortClosed = false,
 ): number {
   const longest = isPortClosed ? Math.max(closedPortMaxMs, backoffMinMs) : backoffMaxMs;
-  const ceiling = Math.min(longest, backoffMaxMs, backoffMinMs * 2 ** Math.min(failures, 30));
+  const ceiling = backoffMs(backoffMinMs, Math.min(failures, 30), Math.min(longest, backoffMaxMs));
   return Math.max(1, Math.floor(draw * ceiling));
 }
