@@ -3,6 +3,7 @@
  * followers' progress, the apply loop and proposals. This file passes each input to the parts that need it.
  */
 import {
+  type ActionOf,
   type InstanceCheckpoint,
   MachineInstance,
   packPlain,
@@ -12,6 +13,7 @@ import {
   Stepper,
   type TimerInput,
   unpackPlain,
+  unreachable,
 } from '@cluster/core';
 import type { Configuration } from './configuration.ts';
 import type { LogView } from './log.ts';
@@ -438,7 +440,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
 
   /** Carries out an action of the role machine. */
-  #perform(action: string, nowMs: number, out: Out): void {
+  #perform(action: ActionOf<typeof roleMachine>['type'], nowMs: number, out: Out): void {
     const shared = this.#parts.shared;
     switch (action) {
       case 'follow':
@@ -484,8 +486,14 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
         shared.leaderId = null;
         out.emit({ type: 'stopped', ...this.#failure });
         return this.#announceChanges(nowMs, out);
-      default:
+      case 'drawElectionTimeout':
+      case 'adoptTimeouts':
+      case 'waitForTheRest':
+      case 'waitForItsTurn':
+        // The machine performs its own assignments.
         return;
+      default:
+        return unreachable(action);
     }
   }
 

@@ -1,5 +1,11 @@
 /** Carries out the repair of a corrupt state machine. The machine `raft.repair` decides. */
-import { type InstanceCheckpoint, MachineInstance, type Sink } from '@cluster/core';
+import {
+  type ActionOf,
+  type InstanceCheckpoint,
+  MachineInstance,
+  type Sink,
+  unreachable,
+} from '@cluster/core';
 import type { Applying } from './applying.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
 import type { Proposals } from './proposals.ts';
@@ -97,7 +103,7 @@ export class Repair {
     return this.#machine.fire(timer, nowMs, out);
   }
 
-  #perform(action: string, nowMs: number, out: Out): void {
+  #perform(action: ActionOf<typeof repairMachine>['type'], nowMs: number, out: Out): void {
     const { shared, proposals, reads, snapshots } = this.#parts;
     switch (action) {
       case 'quarantine':
@@ -120,7 +126,7 @@ export class Repair {
       case 'inviteSuccessor':
         return this.#inviteSuccessor(nowMs, out);
       default:
-        return;
+        return unreachable(action);
     }
   }
 

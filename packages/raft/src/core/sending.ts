@@ -5,7 +5,14 @@
  * With a state machine that flushes, a snapshot exists only for its transfers. So it is taken only for a follower that
  * responds, and is kept with the log after it while an interrupted transfer may still resume.
  */
-import { type InstanceCheckpoint, MachineInstance, type Sink, Stepper } from '@cluster/core';
+import {
+  type ActionOf,
+  type InstanceCheckpoint,
+  MachineInstance,
+  type Sink,
+  Stepper,
+  unreachable,
+} from '@cluster/core';
 import { sendingMachine } from './sending.machine.ts';
 import type { Shared } from './state.ts';
 import type { SnapshotAnswer } from './messages.ts';
@@ -306,7 +313,7 @@ export class Sending {
     );
   }
 
-  #perform(peer: string, action: string, nowMs: number, out: Out): void {
+  #perform(peer: string, action: ActionOf<typeof sendingMachine>['type'], nowMs: number, out: Out): void {
     const transfer = this.#transfers.get(peer);
     if (transfer === undefined) return;
     const { id, offset } = transfer;
@@ -328,8 +335,11 @@ export class Sending {
         const length = Math.min(transfer.scale * this.#shared.config.snapshotPieceBytes, id.bytes - offset);
         return out.emit({ type: 'readSnapshot', to: peer, id, offset, length });
       }
-      default:
+      case 'noteHowLongItTook':
+        // The machine performs its own assignments.
         return;
+      default:
+        return unreachable(action);
     }
   }
 

@@ -5,7 +5,13 @@
  * A state machine that can flush is its own snapshot (thesis 5.2). Its log is compacted after a flush, and snapshot
  * files exist only while a follower or a caller needs them.
  */
-import { type InstanceCheckpoint, MachineInstance, type Sink } from '@cluster/core';
+import {
+  type ActionOf,
+  type InstanceCheckpoint,
+  MachineInstance,
+  type Sink,
+  unreachable,
+} from '@cluster/core';
 import type { Applying } from './applying.ts';
 import type { IndexJump } from './index-jump.ts';
 import { progressOf, type SnapshotSource } from './sending.ts';
@@ -339,7 +345,7 @@ export class Snapshots implements SnapshotSource {
     return this.#machine.fire(timer, nowMs, out);
   }
 
-  #perform(action: string, nowMs: number, out: Out): void {
+  #perform(action: ActionOf<typeof snapshotMachine>['type'], nowMs: number, out: Out): void {
     const shared = this.#shared;
     const incoming = this.#incoming;
     switch (action) {
@@ -393,6 +399,9 @@ export class Snapshots implements SnapshotSource {
         this.#notBeforeMs = nowMs + retryMs;
         out.emit({ type: 'snapshotFailed', reason: this.#failure });
         return this.#answerWaiting({ status: 'failed', reason: this.#failure }, out);
+      case 'begin':
+        // The offer has already set `#incoming`.
+        return;
       case 'check':
         if (incoming !== null) out.emit({ type: 'checkSnapshot', id: incoming.id });
         return;
@@ -412,7 +421,7 @@ export class Snapshots implements SnapshotSource {
       case 'finish':
         return this.#finish(nowMs, out);
       default:
-        return;
+        return unreachable(action);
     }
   }
 
