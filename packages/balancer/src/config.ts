@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { parseConfig, refuseSetting } from '@cluster/core';
 
-/** The strategies a balancer can route by; see `core/pickers` for one file on each. */
+/** The strategies a balancer can route by; see `core/strategies` for one file on each. */
 export const strategyNames = [
   'round-robin',
   'least-connections',

@@ -1,6 +1,6 @@
 /** Validates the arguments of manager and client calls before they have any effect. */
 import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core';
-import { splitAddress } from './config.ts';
+import { routingStrategies, splitAddress } from './config.ts';
 import { messageKinds } from './messaging/messages.ts';
 
 const fingerprint = /^([0-9a-f]{2}:?){31}[0-9a-f]{2}$/i;
@@ -81,13 +81,7 @@ const nodes: ValueRule = {
     (Array.isArray(value) && value.every((one) => rules.name.accepts(one) || isNodeAddress(one))),
   expected: 'an array of { nodeId, address } or host:port strings, or one such string',
 };
-const strategy = rules.oneOf([
-  'round-robin',
-  'least-connections',
-  'weighted-round-robin',
-  'locality-aware',
-  'adaptive',
-]);
+const strategy = rules.oneOf(routingStrategies);
 
 export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   arguments: {

@@ -14,6 +14,15 @@ import { componentDefaults } from './defaults.ts';
 import { managerError } from './errors.ts';
 import { withStallTolerance } from './base/stall-tolerance.ts';
 
+/** The balancer's strategies. `queries/balancer-adapter.ts` does not compile if the two lists differ. */
+export const routingStrategies = [
+  'round-robin',
+  'least-connections',
+  'weighted-round-robin',
+  'locality-aware',
+  'adaptive',
+] as const;
+
 // A type alias, because `meta` of zod does not take an interface: it needs an index signature.
 type Notes = { readonly description: string; readonly unit?: string; readonly advice?: string };
 const meta = (description: string, more: Omit<Notes, 'description'> = {}): Notes => ({
@@ -278,7 +287,7 @@ export const managerConfigSchema = z
           ),
         ),
       strategy: z
-        .enum(['round-robin', 'least-connections', 'weighted-round-robin', 'locality-aware', 'adaptive'])
+        .enum(routingStrategies)
         .default('adaptive')
         .meta(meta('Load balancing strategy for reads.')),
       joinTimeoutMs: milliseconds(100, 600_000, 10_000).meta(

@@ -1,6 +1,7 @@
 /** The types of the public API. */
 import type { ClusterError } from '@cluster/core';
 import type { FailoverNews } from '@cluster/leases';
+import type { routingStrategies } from './config.ts';
 
 /** The SWIM state of a member. `Joining` applies only to this node, during `joinCluster()`. */
 export type NodeState = 'Alive' | 'Suspect' | 'Dead' | 'Left' | 'Joining';
@@ -270,12 +271,7 @@ export type LifecycleState =
 export type Priority = 'Critical' | 'High' | 'Normal' | 'Low';
 
 /** The load balancing strategy for reads. */
-export type RoutingStrategy =
-  | 'round-robin'
-  | 'least-connections'
-  | 'weighted-round-robin'
-  | 'locality-aware'
-  | 'adaptive';
+export type RoutingStrategy = (typeof routingStrategies)[number];
 
 /** The load of a node, reported with every response. */
 export interface LoadReport {
