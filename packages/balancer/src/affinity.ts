@@ -47,26 +47,26 @@ export class AffinityTable {
 
   /** The session's node; undefined when it has none, or was idle for too long. The call counts as use of the session. */
   nodeOf(session: string, nowMs: number): string | undefined {
-    const place = this.#find(session);
+    const slot = this.#find(session);
     const { node, usedS } = this.#columns;
-    if (node[place] === emptyNode || nowMs / 1000 - (usedS[place] as number) > this.#idleS) return undefined;
-    usedS[place] = nowMs / 1000;
-    return this.#names[node[place] as number];
+    if (node[slot] === emptyNode || nowMs / 1000 - (usedS[slot] as number) > this.#idleS) return undefined;
+    usedS[slot] = nowMs / 1000;
+    return this.#names[node[slot] as number];
   }
 
   /** @returns false when the table is full of sessions in use; then this one is not stored. */
   assign(session: string, nodeId: string, nowMs: number): boolean {
     const number = this.#numberOf(nodeId);
-    let place = this.#find(session);
-    if (this.#columns.node[place] === emptyNode) {
+    let slot = this.#find(session);
+    if (this.#columns.node[slot] === emptyNode) {
       const isFull = this.#size >= this.#sessionsMax;
       if (isFull ? nowMs >= this.#searchAtMs : this.#size >= this.#columns.node.length * fillMax)
         this.#rebuild(nowMs);
       if (this.#size >= this.#sessionsMax) return false;
-      place = this.#find(session);
+      slot = this.#find(session);
       this.#size++;
     }
-    this.#put(place, this.#low, this.#high, number, nowMs / 1000);
+    this.#put(slot, this.#low, this.#high, number, nowMs / 1000);
     return true;
   }
 
@@ -87,18 +87,18 @@ export class AffinityTable {
   #slotOf(wantedLow: number, wantedHigh: number): number {
     const { low, high, node } = this.#columns;
     const mask = node.length - 1;
-    let place = (wantedLow ^ wantedHigh) & mask;
-    while (node[place] !== emptyNode && (low[place] !== wantedLow || high[place] !== wantedHigh))
-      place = (place + 1) & mask;
-    return place;
+    let slot = (wantedLow ^ wantedHigh) & mask;
+    while (node[slot] !== emptyNode && (low[slot] !== wantedLow || high[slot] !== wantedHigh))
+      slot = (slot + 1) & mask;
+    return slot;
   }
 
-  #put(place: number, low: number, high: number, node: number, usedS: number): void {
+  #put(slot: number, low: number, high: number, node: number, usedS: number): void {
     const columns = this.#columns;
-    columns.low[place] = low;
-    columns.high[place] = high;
-    columns.node[place] = node;
-    columns.usedS[place] = usedS;
+    columns.low[slot] = low;
+    columns.high[slot] = high;
+    columns.node[slot] = node;
+    columns.usedS[slot] = usedS;
   }
 
   #numberOf(nodeId: string): number {
@@ -121,18 +121,18 @@ export class AffinityTable {
     // Searching a million sessions takes milliseconds, and finds nothing while all of them are in use.
     this.#searchAtMs = nowMs + this.#idleS * searchShare * 1000;
     const before = this.#columns;
-    const isLive = (place: number): boolean =>
-      before.node[place] !== emptyNode && nowMs / 1000 - (before.usedS[place] as number) <= this.#idleS;
+    const isLive = (slot: number): boolean =>
+      before.node[slot] !== emptyNode && nowMs / 1000 - (before.usedS[slot] as number) <= this.#idleS;
     let live = 0;
-    for (let place = 0; place < before.node.length; place++) if (isLive(place)) live++;
+    for (let slot = 0; slot < before.node.length; slot++) if (isLive(slot)) live++;
     let size = sizeMin;
     while (size * fillMax < Math.min(this.#sessionsMax, live * 2)) size *= 2;
     this.#columns = makeColumns(size);
     this.#size = live;
-    for (let place = 0; place < before.node.length; place++) {
-      if (!isLive(place)) continue;
-      const [low, high] = [before.low[place] as number, before.high[place] as number];
-      const [node, usedS] = [before.node[place] as number, before.usedS[place] as number];
+    for (let slot = 0; slot < before.node.length; slot++) {
+      if (!isLive(slot)) continue;
+      const [low, high] = [before.low[slot] as number, before.high[slot] as number];
+      const [node, usedS] = [before.node[slot] as number, before.usedS[slot] as number];
       this.#put(this.#slotOf(low, high), low, high, node, usedS);
     }
   }

@@ -34,7 +34,7 @@ import type { Endpoint, EndpointInput, EndpointMode, LoadReport } from './core/e
 import type { Explanation } from './core/explanation.ts';
 import type { RouteReason } from './core/explanation.ts';
 import type { BalancerEffect, BalancerInput, EndpointChange, Restrictions } from './core/messages.ts';
-import { placeIn, routeId, usesIn } from './core/open-routes.ts';
+import { slotIn, routeId, usesIn } from './core/open-routes.ts';
 import type { PickRequest } from './core/pickers.ts';
 import { type Demand, DemandMeter } from './demand.ts';
 import { aborted, balancerBroken, balancerStopped, endpointInvalid, tooManyEndpoints } from './errors.ts';
@@ -527,10 +527,10 @@ export class Balancer {
 
   #opened(route: number, uses: number, reason: RouteReason): Route {
     const core = this.#core;
-    const place = core.placeOf(route, uses);
-    const nodeId = core.nameAt(place);
-    this.#metrics?.routed(core.strategy, reason, nodeId, core.inFlightAt(place));
-    const isFar = core.tierAt(place) === 2;
+    const slot = core.placeOf(route, uses);
+    const nodeId = core.nameAt(slot);
+    this.#metrics?.routed(core.strategy, reason, nodeId, core.inFlightAt(slot));
+    const isFar = core.tierAt(slot) === 2;
     if (isFar) this.#add('cross_dc_queries');
     if (this.#holders === undefined ? !isFar : this.#holders.includes(nodeId)) this.#add('locality_hits');
     return new Route(nodeId, reason, this.#close, route, uses, this.#beginStream);
@@ -589,7 +589,7 @@ export class Balancer {
   #execute(effect: BalancerEffect): void {
     if (effect.type === 'routed') {
       const { route, reason } = effect;
-      this.#routed = this.#opened(placeIn(route), usesIn(route), reason);
+      this.#routed = this.#opened(slotIn(route), usesIn(route), reason);
       return;
     }
     if (effect.type === 'explained') {
@@ -612,10 +612,10 @@ export class Balancer {
     // Every value but true and false means that the outcome is unknown.
     const ok = outcome.ok === true || (outcome.ok === false ? false : null);
     const core = this.#core;
-    const place = this.#isDirect() && ok === true ? core.placeOf(route, uses) : -1;
-    if (place !== -1 && core.isOrdinary(route, place)) {
-      const isUsable = core.succeed(route, place, latencyMs, load, this.#nowMs());
-      this.#metrics?.setInFlight(core.nameAt(place), core.inFlightAt(place));
+    const slot = this.#isDirect() && ok === true ? core.placeOf(route, uses) : -1;
+    if (slot !== -1 && core.isOrdinary(route, slot)) {
+      const isUsable = core.succeed(route, slot, latencyMs, load, this.#nowMs());
+      this.#metrics?.setInFlight(core.nameAt(slot), core.inFlightAt(slot));
       if (!isUsable) this.#ignored('report');
       return;
     }

@@ -15,10 +15,10 @@ export interface Outcome {
 }
 
 /** Ends the route that a slot had at its n-th use. */
-export type Close = (outcome: Outcome, place: number, uses: number) => void;
+export type Close = (outcome: Outcome, slot: number, uses: number) => void;
 
 /** Exempts a route from expiry. @returns the time since its pick; undefined if it is closed. */
-export type BeginStream = (place: number, uses: number) => number | undefined;
+export type BeginStream = (slot: number, uses: number) => number | undefined;
 
 const unknownOutcome: Outcome = { ok: null };
 
@@ -28,7 +28,7 @@ export class Route {
   /** `probe`: the request tests an endpoint after an ejection; `panic`: no candidate is healthy. */
   readonly reason: RouteReason;
   // Two small integers: one combined number would be too large to be stored unboxed.
-  readonly #place: number;
+  readonly #slot: number;
   readonly #uses: number;
   #close: Close | null;
   #beginStream: BeginStream | undefined;
@@ -40,14 +40,14 @@ export class Route {
     nodeId: string,
     reason: RouteReason,
     close: Close,
-    place: number = 0,
+    slot: number = 0,
     uses: number = 0,
     beginStream?: BeginStream,
   ) {
     this.nodeId = nodeId;
     this.reason = reason;
     this.#close = close;
-    this.#place = place;
+    this.#slot = slot;
     this.#uses = uses;
     this.#beginStream = beginStream;
   }
@@ -57,7 +57,7 @@ export class Route {
    * stays in flight until `done`, and no longer expires.
    */
   streaming(): void {
-    if (this.#close !== null) this.#firstByteMs ??= this.#beginStream?.(this.#place, this.#uses);
+    if (this.#close !== null) this.#firstByteMs ??= this.#beginStream?.(this.#slot, this.#uses);
   }
 
   /** Only the first call counts. Without an argument, the outcome counts as unknown. */
@@ -70,7 +70,7 @@ export class Route {
     const hasStreamed = this.#firstByteMs !== undefined && typeof given.ok === 'boolean';
     close(
       hasStreamed ? { ...given, latencyMs: given.latencyMs ?? this.#firstByteMs } : given,
-      this.#place,
+      this.#slot,
       this.#uses,
     );
   }

@@ -125,7 +125,7 @@ describe('planted bugs are found', () => {
 
   test('4.2.3: a removed node that is never notified', () => {
     expect(find(leftOutUntold, 80, weights, 66)).toMatchObject({
-      invariant: 'who is no member asks for no votes',
+      invariant: 'a removed member does not campaign',
     });
   });
 

@@ -30,12 +30,12 @@ import { type Arm, Learning, type LearningCheckpoint, learnedArm, untraced } fro
 import type { BalancerEffect, BalancerInput, Restrictions } from './messages.ts';
 import { hangingShare, isLatency, observeLateness, observeLatency, observeLoad } from './observations.ts';
 import { takeOutliers } from './outliers.ts';
-import { OpenRoutes, placeIn, routeId, usesIn } from './open-routes.ts';
+import { OpenRoutes, slotIn, routeId, usesIn } from './open-routes.ts';
 import { PickReasons } from './pick-reason.ts';
 import { homeOf } from './rendezvous.ts';
 import { StatementCosts } from './statement-costs.ts';
 import { takeSubset } from './subset.ts';
-import { choose, lowest, PlaceList, type PickView, rate } from './strategy.ts';
+import { choose, lowest, SlotList, type PickView, rate } from './strategy.ts';
 import { adaptive, derive } from './strategies/adaptive.ts';
 import { strategies } from './strategies/index.ts';
 
@@ -74,14 +74,14 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #expiryArmed = false;
   #comparisonArmed = false;
   /** Healthy endpoints that this router uses, the number of further healthy ones, and the number that wait for a probe. */
-  readonly #healthy = new PlaceList();
+  readonly #healthy = new SlotList();
   #spare = 0;
   #probing = 0;
   /** Number of endpoints that this router uses when there are more. */
   #subsetSize: number;
   // Refilled by every pick with restrictions.
-  readonly #usable = new PlaceList();
-  readonly #unhealthy = new PlaceList();
+  readonly #usable = new SlotList();
+  readonly #unhealthy = new SlotList();
   /** The endpoints among which the strategy chooses. */
   #among = this.#healthy;
   /** Why the last endpoint was chosen. */
@@ -126,11 +126,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   /** Copies. */
   endpoints(): Iterable<Readonly<Endpoint>> {
-    return Array.from(this.#table.places(), (place) => this.#table.endpoint(place));
+    return Array.from(this.#table.slots(), (slot) => this.#table.endpoint(slot));
   }
 
   has(nodeId: string): boolean {
-    return this.#table.placeOf(nodeId) !== undefined;
+    return this.#table.slotOf(nodeId) !== undefined;
   }
 
   /** For the trace: the strategy, the last pick by its costs, and each endpoint like `endpoint n2: healthy, 3 open, 12.5 ms`. */
@@ -143,18 +143,18 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const show = (nodeId: string): void => void (view[`endpoint ${nodeId}`] = this.#describe(nodeId));
     if (changed?.length !== 0)
       for (const key in this.#machines.view(changed)) show(key.slice('endpoint '.length));
-    for (const place of this.#changed ?? []) show(this.#table.nameOf(place));
+    for (const slot of this.#changed ?? []) show(this.#table.nameOf(slot));
     this.#changed = new Set();
     return view;
   }
 
   #describe(nodeId: string): string | null {
-    const place = this.#table.placeOf(nodeId);
-    if (place === undefined) return null;
+    const slot = this.#table.slotOf(nodeId);
+    if (slot === undefined) return null;
     const { inFlight, plainLatencyMs } = this.#table.columns;
-    const averageMs = plainLatencyMs[place] as number;
+    const averageMs = plainLatencyMs[slot] as number;
     const latency = Number.isNaN(averageMs) ? '' : `, ${averageMs.toFixed(1)} ms`;
-    return `${this.#machines.state(nodeId)}, ${inFlight[place]} open${latency}`;
+    return `${this.#machines.state(nodeId)}, ${inFlight[slot]} open${latency}`;
   }
 
   handle(input: BalancerInput | TimerInput, nowMs: number, out: Out): void {
@@ -205,13 +205,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   pick(restrictions: Restrictions, nowMs: number): number {
     this.#statement = this.#numberOf(restrictions.statement);
     this.#arm = this.#expectedMs = 0;
-    const place = this.#choose(restrictions, nowMs);
-    if (place === -1) return -1;
+    const slot = this.#choose(restrictions, nowMs);
+    if (slot === -1) return -1;
     const { inFlight, probe } = this.#table.columns;
-    const route = this.#routes.open(place, nowMs, this.#statement, this.#arm, this.#expectedMs);
-    inFlight[place] = (inFlight[place] as number) + 1;
-    this.#changed?.add(place);
-    if (this.#reason === 'probe') probe[place] = route + 1;
+    const route = this.#routes.open(slot, nowMs, this.#statement, this.#arm, this.#expectedMs);
+    inFlight[slot] = (inFlight[slot] as number) + 1;
+    this.#changed?.add(slot);
+    if (this.#reason === 'probe') probe[slot] = route + 1;
     return route;
   }
 
@@ -230,17 +230,17 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return this.#routes.endpointOf(route, uses);
   }
 
-  nameAt(place: number): string {
-    return this.#table.nameOf(place);
+  nameAt(slot: number): string {
+    return this.#table.nameOf(slot);
   }
 
   /** 2 = in another datacenter. */
-  tierAt(place: number): number {
-    return this.#table.columns.tier[place] as number;
+  tierAt(slot: number): number {
+    return this.#table.columns.tier[slot] as number;
   }
 
-  inFlightAt(place: number): number {
-    return this.#table.columns.inFlight[place] as number;
+  inFlightAt(slot: number): number {
+    return this.#table.columns.inFlight[slot] as number;
   }
 
   /** When an open route was picked. */
@@ -249,26 +249,26 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   }
 
   /** Whether a successful response on this open route only changes statistics: `succeed` may then be called outside of `handle`. */
-  isOrdinary(route: number, place: number): boolean {
-    return this.#table.columns.probe[place] !== route + 1;
+  isOrdinary(route: number, slot: number): boolean {
+    return this.#table.columns.probe[slot] !== route + 1;
   }
 
   /** Closes an open route that succeeded; false when its load report was unusable. */
   succeed(
     route: number,
-    place: number,
+    slot: number,
     latencyMs: number | undefined,
     load: LoadReport | undefined,
     nowMs: number,
     out: Sink<never> = untraced,
   ): boolean {
     const tookMs = isLatency(latencyMs) ? latencyMs : nowMs - this.#routes.openedAtMs(route);
-    const usualMs = this.#learn(route, place, tookMs, nowMs, out, load?.queueDepth);
-    this.#close(route, place);
-    this.#countResponse(place, usualMs);
-    const isUsable = load === undefined || observeLoad(this.#table, place, load, nowMs, this.#config, true);
-    this.#table.columns.errorStreak[place] = 0;
-    this.#observeLatency(place, tookMs, nowMs);
+    const usualMs = this.#learn(route, slot, tookMs, nowMs, out, load?.queueDepth);
+    this.#close(route, slot);
+    this.#countResponse(slot, usualMs);
+    const isUsable = load === undefined || observeLoad(this.#table, slot, load, nowMs, this.#config, true);
+    this.#table.columns.errorStreak[slot] = 0;
+    this.#observeLatency(slot, tookMs, nowMs);
     return isUsable;
   }
 
@@ -279,17 +279,17 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   /** Whether more of the node's recent responses were late than large requests explain. */
   hangsOften(nodeId: string, nowMs: number): boolean {
-    const place = this.#table.placeOf(nodeId);
-    return place !== undefined && hangingShare(this.#table, place, nowMs, this.#config) > 0;
+    const slot = this.#table.slotOf(nodeId);
+    return slot !== undefined && hangingShare(this.#table, slot, nowMs, this.#config) > 0;
   }
 
   /** Counts a response of the node as late or on time. */
   observeLateness(nodeId: string, tookMs: number, isLate: boolean, nowMs: number): void {
-    const place = this.#table.placeOf(nodeId);
-    if (place === undefined) return;
-    observeLateness(this.#table, place, tookMs, isLate, nowMs, this.#config);
+    const slot = this.#table.slotOf(nodeId);
+    if (slot === undefined) return;
+    observeLateness(this.#table, slot, tookMs, isLate, nowMs, this.#config);
     this.#view.nowMs = nowMs;
-    derive(this.#table, place, this.#view);
+    derive(this.#table, slot, this.#view);
   }
 
   #handlePick(input: Input<'PICK'>, nowMs: number, out: Out): void {
@@ -299,8 +299,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (!this.#expiryArmed) this.#armExpiry(this.#config.routeTtlMs, out);
     if (!this.#comparisonArmed) this.#armComparison(out);
     const uses = this.#routes.usesOf(route);
-    const place = this.#routes.endpointOf(route, uses);
-    const nodeId = this.#table.nameOf(place);
+    const slot = this.#routes.endpointOf(route, uses);
+    const nodeId = this.#table.nameOf(slot);
     const reason = this.#reason;
     const strategy = this.#arm === learnedArm ? 'learned costs' : this.#strategy;
     out.emit({
@@ -309,7 +309,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       nodeId,
       strategy: this.#strategy,
       reason,
-      inFlight: this.inFlightAt(place),
+      inFlight: this.inFlightAt(slot),
       because:
         out.observer === null
           ? undefined
@@ -319,8 +319,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   /** @returns the endpoint's slot; -1 for none. */
   #choose(restrictions: Restrictions, nowMs: number): number {
-    const place = this.#narrow(restrictions, nowMs);
-    if (place !== undecided) return place;
+    const slot = this.#narrow(restrictions, nowMs);
+    if (slot !== undecided) return slot;
     return this.#strategy === 'adaptive' && this.#costs.knows(this.#statement)
       ? this.#chooseByCosts(this.#among)
       : choose(strategies[this.#strategy], this.#table, this.#among, this.#view);
@@ -331,7 +331,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#statement = this.#numberOf(restrictions.statement);
     const decided = this.#narrow(restrictions, nowMs);
     if (decided === -1) return null;
-    const name = (place: number): string => this.#table.nameOf(place);
+    const name = (slot: number): string => this.#table.nameOf(slot);
     const { list, count } = this.#among;
     if (decided !== undecided || count === 1)
       return {
@@ -350,8 +350,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return {
       nodeId: name(isOn ? lowestNow() : usual),
       by: isOn ? 'learned' : this.#strategy,
-      nodes: Array.from(list.subarray(0, count), (place, i) => ({
-        nodeId: name(place),
+      nodes: Array.from(list.subarray(0, count), (slot, i) => ({
+        nodeId: name(slot),
         ...this.#costs.termsOf(i),
       })),
     };
@@ -374,7 +374,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#table.preferredMark = 0;
     if (restrictions.pinned !== undefined) {
       const pinned = this.#pinnedSlot(restrictions.pinned, restrictions);
-      const isGone = this.#table.placeOf(restrictions.pinned) === undefined;
+      const isGone = this.#table.slotOf(restrictions.pinned) === undefined;
       if (pinned !== -1 || (restrictions.isStrict === true && !isGone)) return pinned;
     }
     if (this.#spare > 0 && this.#routes.size > this.#healthy.count) {
@@ -409,7 +409,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   /** Whether a session would hash to the probing endpoint if that were healthy. No other session may be pinned to it by a probe. */
   #isHome(probe: number, session: number): boolean {
-    const candidates = new PlaceList();
+    const candidates = new SlotList();
     for (let i = 0; i < this.#usable.count; i++) candidates.add(this.#usable.list[i] as number);
     if (this.#allFail(candidates)) return true;
     candidates.add(probe);
@@ -418,7 +418,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   }
 
   /** Chooses by what the statement costs at each endpoint, if the A/B test assigns the request to the learned costs. */
-  #chooseByCosts(among: PlaceList): number {
+  #chooseByCosts(among: SlotList): number {
     const { count, list } = among;
     const costs = rate(adaptive, this.#table, among, this.#view);
     const usual = lowest(costs, count, this.#view);
@@ -427,20 +427,20 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#arm = this.#learning.assign(costs[usual] as number, costs[learned] as number, this.#view);
     const chosen = this.#arm === learnedArm ? learned : usual;
     this.#expectedMs = this.#costs.expectedMs(chosen);
-    const place = list[chosen] as number;
+    const slot = list[chosen] as number;
     if (this.#changed !== null) {
-      const nodeId = this.#table.nameOf(place);
+      const nodeId = this.#table.nameOf(slot);
       const by = this.#learning.mode === 'active' ? 'learned' : 'adaptive';
       this.#picked = explanationLine({ nodeId, by, nodes: [{ nodeId, ...this.#costs.termsOf(chosen) }] });
     }
-    adaptive.chosen?.(this.#table, place, among, this.#view);
-    return place;
+    adaptive.chosen?.(this.#table, slot, among, this.#view);
+    return slot;
   }
 
   /** @returns how long an average statement would have taken: a node that gets heavy ones is not slow. */
   #learn(
     route: number,
-    place: number,
+    slot: number,
     tookMs: number,
     nowMs: number,
     out: Sink<never>,
@@ -458,7 +458,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
         out,
       );
     }
-    this.#costs.answered(statement, place, tookMs, nowMs, queue);
+    this.#costs.answered(statement, slot, tookMs, nowMs, queue);
     return usualMs;
   }
 
@@ -466,7 +466,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
    * Whether all of these endpoints are failing. The last ones are not ejected, however often they fail. One that was ejected earlier
    * may have recovered by then.
    */
-  #allFail({ list, count }: PlaceList): boolean {
+  #allFail({ list, count }: SlotList): boolean {
     const { errorStreak } = this.#table.columns;
     for (let i = 0; i < count; i++) {
       if ((errorStreak[list[i] as number] as number) < this.#config.ejection.consecutiveErrors) return false;
@@ -476,11 +476,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   /** The slot of the session's node; -1 when it may not take the query. */
   #pinnedSlot(nodeId: string, { candidates, exclude, replicas, isStrict }: Restrictions): number {
-    const place = this.#table.placeOf(nodeId);
-    if (place === undefined || exclude?.includes(nodeId) === true) return -1;
+    const slot = this.#table.slotOf(nodeId);
+    if (slot === undefined || exclude?.includes(nodeId) === true) return -1;
     if (candidates?.includes(nodeId) === false || replicas?.includes(nodeId) === false) return -1;
-    const mode = this.#table.columns.mode[place];
-    return isStrict === true || mode === healthyMode || mode === drainingMode ? place : -1;
+    const mode = this.#table.columns.mode[slot];
+    return isStrict === true || mode === healthyMode || mode === drainingMode ? slot : -1;
   }
 
   /**
@@ -495,13 +495,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const names = candidates ?? replicas;
     let probe = -1;
     if (names === undefined) {
-      for (const place of this.#table.places()) probe = this.#consider(place, exclude, probe);
+      for (const slot of this.#table.slots()) probe = this.#consider(slot, exclude, probe);
       return probe;
     }
     for (const name of names) {
-      const place = this.#table.placeOf(name);
-      if (place === undefined || (replicas !== undefined && !replicas.includes(name))) continue;
-      probe = this.#consider(place, exclude, probe);
+      const slot = this.#table.slotOf(name);
+      if (slot === undefined || (replicas !== undefined && !replicas.includes(name))) continue;
+      probe = this.#consider(slot, exclude, probe);
     }
     return probe;
   }
@@ -509,54 +509,54 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #markPreferred(names: readonly string[]): void {
     this.#table.preferredMark = this.#picks;
     for (const name of names) {
-      const place = this.#table.placeOf(name);
-      if (place !== undefined) this.#table.columns.preferred[place] = this.#picks;
+      const slot = this.#table.slotOf(name);
+      if (slot !== undefined) this.#table.columns.preferred[slot] = this.#picks;
     }
   }
 
   /** Keeps only the preferred endpoints, if there are any. */
-  #keepPreferred(places: PlaceList): void {
+  #keepPreferred(slots: SlotList): void {
     const table = this.#table;
-    const all = places.list.subarray(0, places.count);
-    const preferred = all.filter((place) => table.isPreferred(place));
+    const all = slots.list.subarray(0, slots.count);
+    const preferred = all.filter((slot) => table.isPreferred(slot));
     if (preferred.length === 0) return;
-    places.list.set(preferred);
-    places.count = preferred.length;
+    slots.list.set(preferred);
+    slots.count = preferred.length;
   }
 
   /** @returns `probe`; or this endpoint, when it waits for its probe and none before it did. */
-  #consider(place: number, exclude: readonly string[] | undefined, probe: number): number {
+  #consider(slot: number, exclude: readonly string[] | undefined, probe: number): number {
     const { seenBy, mode, probe: probes } = this.#table.columns;
-    if (seenBy[place] === this.#picks) return probe;
-    if (exclude !== undefined && exclude.includes(this.#table.nameOf(place))) return probe;
-    seenBy[place] = this.#picks;
-    if (mode[place] === healthyMode) this.#usable.add(place);
-    else if (!isDrained(mode[place])) this.#unhealthy.add(place);
-    const mayProbe = mode[place] === probingMode && probes[place] === 0 && this.#table.isPreferred(place);
-    return probe === -1 && mayProbe ? place : probe;
+    if (seenBy[slot] === this.#picks) return probe;
+    if (exclude !== undefined && exclude.includes(this.#table.nameOf(slot))) return probe;
+    seenBy[slot] = this.#picks;
+    if (mode[slot] === healthyMode) this.#usable.add(slot);
+    else if (!isDrained(mode[slot])) this.#unhealthy.add(slot);
+    const mayProbe = mode[slot] === probingMode && probes[slot] === 0 && this.#table.isPreferred(slot);
+    return probe === -1 && mayProbe ? slot : probe;
   }
 
   #setEndpoints(inputs: readonly EndpointInput[], nowMs: number, out: Out): void {
     const table = this.#table;
     const wanted = new Set(inputs.map(({ nodeId }) => nodeId));
-    for (const place of table.places()) {
-      const nodeId = table.nameOf(place);
+    for (const slot of table.slots()) {
+      const nodeId = table.nameOf(slot);
       if (wanted.has(nodeId)) continue;
       this.#machines.remove(nodeId, out);
-      this.#routes.forget(place);
-      table.remove(place);
-      this.#costs.forgetNode(place);
+      this.#routes.forget(slot);
+      table.remove(slot);
+      this.#costs.forgetNode(slot);
       out.emit({ type: 'closed', nodeId, inFlight: 0 });
     }
     const isFirst = table.size === 0;
     for (const input of inputs) {
-      const known = table.placeOf(input.nodeId);
+      const known = table.slotOf(input.nodeId);
       if (known !== undefined) table.describe(known, input, this.#config);
       else {
         // Each router starts to use a new endpoint at a random time, so that they do not all load it while its caches are cold.
         const warmAtMs = nowMs + (isFirst ? 0 : this.#prng.float() * this.#config.slowStartMs);
-        const place = table.add(input, nowMs, this.#config, warmAtMs);
-        table.columns.rank[place] = this.#prng.float();
+        const slot = table.add(input, nowMs, this.#config, warmAtMs);
+        table.columns.rank[slot] = this.#prng.float();
         this.#machines.add(input.nodeId, nowMs, out);
       }
     }
@@ -566,75 +566,75 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   #setPaths(qualities: Input<'SET_PATHS'>['qualities']): void {
     for (const [nodeId, quality] of qualities) {
-      const place = this.#table.placeOf(nodeId);
-      if (place === undefined) continue;
+      const slot = this.#table.slotOf(nodeId);
+      if (slot === undefined) continue;
       // All good paths cost the same: their delay is part of the latency already.
       const cost = quality === null ? 1 : goodPath / Math.min(goodPath, Math.max(0.05, quality));
-      this.#table.columns.pathCost[place] = cost;
+      this.#table.columns.pathCost[slot] = cost;
     }
     this.#table.best.atMs = -Infinity;
   }
 
   #handleOutcome({ route: id, ok, latencyMs, load }: Input<'OUTCOME'>, nowMs: number, out: Out): void {
-    const route = placeIn(id);
-    const place = this.#routes.endpointOf(route, usesIn(id));
-    if (place === -1) return out.emit({ type: 'ignored', what: 'outcome' });
-    const nodeId = this.#table.nameOf(place);
-    const wasProbe = !this.isOrdinary(route, place);
+    const route = slotIn(id);
+    const slot = this.#routes.endpointOf(route, usesIn(id));
+    if (slot === -1) return out.emit({ type: 'ignored', what: 'outcome' });
+    const nodeId = this.#table.nameOf(slot);
+    const wasProbe = !this.isOrdinary(route, slot);
     const openedAtMs = this.#routes.openedAtMs(route);
     let isUsable = true;
     if (ok === true) {
       // Its latency from before the ejection is out of date.
-      if (wasProbe) this.#table.forgetLatency(place);
-      isUsable = this.succeed(route, place, latencyMs, load, nowMs, out);
+      if (wasProbe) this.#table.forgetLatency(slot);
+      isUsable = this.succeed(route, slot, latencyMs, load, nowMs, out);
     } else {
-      this.#close(route, place);
-      if (load !== undefined) isUsable = observeLoad(this.#table, place, load, nowMs, this.#config, true);
-      const averageMs = this.#table.columns.latencyMs[place] as number;
+      this.#close(route, slot);
+      if (load !== undefined) isUsable = observeLoad(this.#table, slot, load, nowMs, this.#config, true);
+      const averageMs = this.#table.columns.latencyMs[slot] as number;
       if (ok === null && isLatency(latencyMs) && latencyMs > averageMs) {
-        this.#countResponse(place, cancelledLatencyFactor * latencyMs);
-        this.#observeLatency(place, cancelledLatencyFactor * latencyMs, nowMs);
+        this.#countResponse(slot, cancelledLatencyFactor * latencyMs);
+        this.#observeLatency(slot, cancelledLatencyFactor * latencyMs, nowMs);
       }
     }
-    out.emit({ type: 'closed', nodeId, inFlight: this.inFlightAt(place) });
+    out.emit({ type: 'closed', nodeId, inFlight: this.inFlightAt(slot) });
     if (!isUsable) out.emit({ type: 'ignored', what: 'report' });
     if (ok === true && wasProbe) this.#raise(nodeId, { type: 'PROBE_SUCCEEDED' }, nowMs, out);
     if (ok === false)
-      this.#fail(place, isLatency(latencyMs) ? latencyMs : nowMs - openedAtMs, wasProbe, nowMs, out);
+      this.#fail(slot, isLatency(latencyMs) ? latencyMs : nowMs - openedAtMs, wasProbe, nowMs, out);
   }
 
-  #fail(place: number, tookMs: number, wasProbe: boolean, nowMs: number, out: Out): void {
+  #fail(slot: number, tookMs: number, wasProbe: boolean, nowMs: number, out: Out): void {
     const { ejection, errorLatencyMs } = this.#config;
     const { errorStreak, errors } = this.#table.columns;
-    this.#countResponse(place, tookMs);
-    errors[place] = (errors[place] as number) + 1;
-    const streak = (errorStreak[place] = (errorStreak[place] as number) + 1);
-    this.#observeLatency(place, Math.max(tookMs, errorLatencyMs), nowMs, true);
+    this.#countResponse(slot, tookMs);
+    errors[slot] = (errors[slot] as number) + 1;
+    const streak = (errorStreak[slot] = (errorStreak[slot] as number) + 1);
+    this.#observeLatency(slot, Math.max(tookMs, errorLatencyMs), nowMs, true);
     if (wasProbe) {
-      const nodeId = this.#table.nameOf(place);
-      const next = nextEjection(this.#table, place, nowMs, ejection, 'probe');
+      const nodeId = this.#table.nameOf(slot);
+      const next = nextEjection(this.#table, slot, nowMs, ejection, 'probe');
       return this.#raise(nodeId, { type: 'PROBE_FAILED', ...next }, nowMs, out);
     }
-    if (streak >= ejection.consecutiveErrors) this.#eject(place, 'errors', nowMs, out);
+    if (streak >= ejection.consecutiveErrors) this.#eject(slot, 'errors', nowMs, out);
   }
 
-  #eject(place: number, cause: EjectionCause, nowMs: number, out: Out): void {
-    const next = nextEjection(this.#table, place, nowMs, this.#config.ejection, cause);
-    const remaining = remainingPool(this.#table, place, nowMs, this.#config);
-    this.#raise(this.#table.nameOf(place), { type: 'ERRORS_REPEATED', ...next, ...remaining }, nowMs, out);
+  #eject(slot: number, cause: EjectionCause, nowMs: number, out: Out): void {
+    const next = nextEjection(this.#table, slot, nowMs, this.#config.ejection, cause);
+    const remaining = remainingPool(this.#table, slot, nowMs, this.#config);
+    this.#raise(this.#table.nameOf(slot), { type: 'ERRORS_REPEATED', ...next, ...remaining }, nowMs, out);
   }
 
-  #countResponse(place: number, tookMs: number): void {
+  #countResponse(slot: number, tookMs: number): void {
     const { answers, latencySumMs } = this.#table.columns;
-    answers[place] = (answers[place] as number) + 1;
-    latencySumMs[place] = (latencySumMs[place] as number) + tookMs;
+    answers[slot] = (answers[slot] as number) + 1;
+    latencySumMs[slot] = (latencySumMs[slot] as number) + tookMs;
   }
 
   /** Compares the endpoints, for as long as there is traffic. */
   #compareEndpoints(nowMs: number, out: Out): void {
     this.#comparisonArmed = false;
-    for (const { place, cause } of takeOutliers(this.#table, this.#config))
-      this.#eject(place, cause, nowMs, out);
+    for (const { slot, cause } of takeOutliers(this.#table, this.#config))
+      this.#eject(slot, cause, nowMs, out);
     if (this.#routes.size > 0) this.#armComparison(out);
   }
 
@@ -643,26 +643,26 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     out.emit({ type: 'setTimer', timer: comparisonTimer, delayMs: this.#config.ejection.intervalMs });
   }
 
-  #observeLatency(place: number, latencyMs: number, nowMs: number, isError = false): void {
-    observeLatency(this.#table, place, latencyMs, nowMs, this.#config, isError);
+  #observeLatency(slot: number, latencyMs: number, nowMs: number, isError = false): void {
+    observeLatency(this.#table, slot, latencyMs, nowMs, this.#config, isError);
     this.#view.nowMs = nowMs;
-    derive(this.#table, place, this.#view);
+    derive(this.#table, slot, this.#view);
   }
 
   #report({ nodeId, load }: Input<'REPORT'>, nowMs: number, out: Out): void {
-    const place = this.#table.placeOf(nodeId);
-    if (place === undefined || !observeLoad(this.#table, place, load, nowMs, this.#config, false))
+    const slot = this.#table.slotOf(nodeId);
+    if (slot === undefined || !observeLoad(this.#table, slot, load, nowMs, this.#config, false))
       return out.emit({ type: 'ignored', what: 'report' });
     // This may be the first known statistic of any endpoint.
     this.#table.best.atMs = -Infinity;
   }
 
-  #close(route: number, place: number): void {
+  #close(route: number, slot: number): void {
     const { inFlight, probe } = this.#table.columns;
     this.#routes.close(route);
-    inFlight[place] = (inFlight[place] as number) - 1;
-    this.#changed?.add(place);
-    if (probe[place] === route + 1) probe[place] = 0;
+    inFlight[slot] = (inFlight[slot] as number) - 1;
+    this.#changed?.add(slot);
+    if (probe[slot] === route + 1) probe[slot] = 0;
   }
 
   #raise(nodeId: string, event: EndpointEvent, nowMs: number, out: Out): void {
@@ -675,10 +675,10 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     healthy.clear();
     this.#reasons.modesChanged();
     this.#probing = 0;
-    for (const place of this.#table.places()) {
-      const mode = this.#machines.state(this.#table.nameOf(place)) as EndpointMode;
-      this.#table.setMode(place, mode);
-      if (mode === 'healthy') healthy.add(place);
+    for (const slot of this.#table.slots()) {
+      const mode = this.#machines.state(this.#table.nameOf(slot)) as EndpointMode;
+      this.#table.setMode(slot, mode);
+      if (mode === 'healthy') healthy.add(slot);
       if (mode === 'probing') this.#probing++;
     }
     this.#spare = Math.max(0, healthy.count - this.#subsetSize);
@@ -692,19 +692,19 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   #perform(nodeId: string, action: ActionOf<typeof endpointMachine>, nowMs: number, out: Out): void {
     const { columns } = this.#table;
-    const place = this.#table.placeOf(nodeId) as number;
+    const slot = this.#table.slotOf(nodeId) as number;
     switch (action.type) {
       case 'startEjection':
-        columns.ejections[place] = action.params.ejection;
+        columns.ejections[slot] = action.params.ejection;
         return out.emit({ type: 'notify', event: { type: 'Ejected', nodeId, ...action.params } });
       case 'reportRefusal':
         return out.emit({ type: 'notify', event: { type: 'EjectionRefused', nodeId } });
       case 'awaitProbe':
-        columns.probe[place] = 0;
+        columns.probe[slot] = 0;
         return out.emit({ type: 'notify', event: { type: 'Probing', nodeId } });
       case 'welcomeBack':
-        columns.errorStreak[place] = 0;
-        columns.healthySinceMs[place] = nowMs;
+        columns.errorStreak[slot] = 0;
+        columns.healthySinceMs[slot] = nowMs;
         return out.emit({ type: 'notify', event: { type: 'Restored', nodeId } });
       case 'reportDrain':
         return out.emit({ type: 'notify', event: { type: 'Draining', nodeId } });
@@ -734,30 +734,30 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   }
 
   #beginStream(id: number, out: Out): void {
-    const route = placeIn(id);
-    const place = this.placeOf(route, usesIn(id));
-    if (place === -1) return;
+    const route = slotIn(id);
+    const slot = this.placeOf(route, usesIn(id));
+    if (slot === -1) return;
     this.#routes.markAsStream(route);
-    if (!this.isOrdinary(route, place))
+    if (!this.isOrdinary(route, slot))
       out.emit({ type: 'setTimer', timer: `${streamTimer}${id}`, delayMs: streamProbeMs });
   }
 
   #acceptStream(id: number, nowMs: number, out: Out): void {
-    const place = this.placeOf(placeIn(id), usesIn(id));
-    if (place === -1 || this.isOrdinary(placeIn(id), place)) return;
-    this.#table.columns.probe[place] = 0;
-    this.#table.forgetLatency(place);
-    this.#raise(this.#table.nameOf(place), { type: 'PROBE_SUCCEEDED' }, nowMs, out);
+    const slot = this.placeOf(slotIn(id), usesIn(id));
+    if (slot === -1 || this.isOrdinary(slotIn(id), slot)) return;
+    this.#table.columns.probe[slot] = 0;
+    this.#table.forgetLatency(slot);
+    this.#raise(this.#table.nameOf(slot), { type: 'PROBE_SUCCEEDED' }, nowMs, out);
   }
 
   #expireOldest(cause: 'time' | 'overflow', out: Out): void {
     const route = this.#routes.oldest();
     if (route === -1) return;
-    const place = this.#routes.endpointOf(route, this.#routes.usesOf(route));
+    const slot = this.#routes.endpointOf(route, this.#routes.usesOf(route));
     // If it was a probe, its result is unknown, and another probe is allowed.
-    this.#close(route, place);
-    const nodeId = this.#table.nameOf(place);
-    out.emit({ type: 'closed', nodeId, inFlight: this.inFlightAt(place) });
+    this.#close(route, slot);
+    const nodeId = this.#table.nameOf(slot);
+    out.emit({ type: 'closed', nodeId, inFlight: this.inFlightAt(slot) });
     out.emit({ type: 'expired', nodeId, cause });
   }
 

@@ -7,14 +7,14 @@ import { faded } from './observations.ts';
 /** The next ejection of an endpoint. Each consecutive one lasts longer, and each `forgetMs` of being healthy cancels one. */
 export function nextEjection(
   { columns }: EndpointTable,
-  place: number,
+  slot: number,
   nowMs: number,
   config: BalancerConfig['ejection'],
   cause: EjectionCause,
 ): Ejection {
-  const healthyForMs = nowMs - (columns.healthySinceMs[place] as number);
-  const forgiven = columns.mode[place] === healthyMode ? Math.floor(healthyForMs / config.forgetMs) : 0;
-  const ejection = Math.max(0, (columns.ejections[place] as number) - forgiven) + 1;
+  const healthyForMs = nowMs - (columns.healthySinceMs[slot] as number);
+  const forgiven = columns.mode[slot] === healthyMode ? Math.floor(healthyForMs / config.forgetMs) : 0;
+  const ejection = Math.max(0, (columns.ejections[slot] as number) - forgiven) + 1;
   return { cause, ejection, ejectionMs: Math.min(ejection * config.baseMs, config.maxMs) };
 }
 
@@ -40,16 +40,16 @@ export function remainingPool(
   const { mode, weight, utilization, utilizationAtMs } = table.columns;
   let [healthyOthers, ejectedOthers] = [0, 0];
   let [weightOthers, weightKnown, busy] = [0, 0, 0];
-  for (const place of table.places()) {
-    if (mode[place] !== healthyMode && !isDrained(mode[place])) ejectedOthers++;
-    if (mode[place] !== healthyMode || place === leaving) continue;
+  for (const slot of table.slots()) {
+    if (mode[slot] !== healthyMode && !isDrained(mode[slot])) ejectedOthers++;
+    if (mode[slot] !== healthyMode || slot === leaving) continue;
     healthyOthers++;
-    weightOthers += weight[place] as number;
-    const value = utilization[place] as number;
-    const isFresh = nowMs - (utilizationAtMs[place] as number) <= reportAgeMax * loadMemoryMs;
+    weightOthers += weight[slot] as number;
+    const value = utilization[slot] as number;
+    const isFresh = nowMs - (utilizationAtMs[slot] as number) <= reportAgeMax * loadMemoryMs;
     if (Number.isNaN(value) || !isFresh) continue;
-    weightKnown += weight[place] as number;
-    busy += value * (weight[place] as number);
+    weightKnown += weight[slot] as number;
+    busy += value * (weight[slot] as number);
   }
   const own = faded(
     utilization[leaving] as number,

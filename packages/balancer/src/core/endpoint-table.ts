@@ -1,6 +1,6 @@
 /**
  * A router's endpoint statistics, in columns: a pick scans every endpoint, and a thousand contiguous numbers are read in the time
- * that fifty objects take. An endpoint keeps its slot (`place`) for as long as it is listed; a free slot is reused.
+ * that fifty objects take. An endpoint keeps its slot for as long as it is listed; a free slot is reused.
  */
 import type { BalancerConfig } from '../config.ts';
 import { type Endpoint, type EndpointInput, type EndpointMode, tierOf } from './endpoint.ts';
@@ -92,7 +92,8 @@ export interface Best {
 
 export interface EndpointTableCheckpoint {
   /** In the order they were listed. */
-  readonly places: readonly (readonly [nodeId: string, place: number])[];
+  /** The slots, under the key that released traces have. */
+  readonly places: readonly (readonly [nodeId: string, slot: number])[];
   readonly free: readonly number[];
   readonly best: Best;
   /** Checkpoints of earlier versions lack some. */
@@ -105,83 +106,83 @@ export class EndpointTable {
   /** The value in the column `preferred` that marks the endpoints which the current query prefers; 0: none. */
   preferredMark = 0;
   readonly best: Best = { queue: 0, latencyMs: 1, utilization: 0, atMs: -Infinity };
-  readonly #places = new Map<string, number>();
+  readonly #slots = new Map<string, number>();
   readonly #names: string[] = [];
   readonly #free: number[] = [];
 
   get size(): number {
-    return this.#places.size;
+    return this.#slots.size;
   }
 
   /** In the order they were listed. */
-  places(): Iterable<number> {
-    return this.#places.values();
+  slots(): Iterable<number> {
+    return this.#slots.values();
   }
 
-  placeOf(nodeId: string): number | undefined {
-    return this.#places.get(nodeId);
+  slotOf(nodeId: string): number | undefined {
+    return this.#slots.get(nodeId);
   }
 
-  nameOf(place: number): string {
-    return this.#names[place] as string;
+  nameOf(slot: number): string {
+    return this.#names[slot] as string;
   }
 
   /** @param warmAtMs until when the endpoint gets fewer queries. */
   add(input: EndpointInput, nowMs: number, config: BalancerConfig, warmAtMs: number = nowMs): number {
-    const place = this.#free.pop() ?? this.#names.length;
-    if (place >= this.columns.weight.length) this.#grow();
-    this.#places.set(input.nodeId, place);
-    this.#names[place] = input.nodeId;
+    const slot = this.#free.pop() ?? this.#names.length;
+    if (slot >= this.columns.weight.length) this.#grow();
+    this.#slots.set(input.nodeId, slot);
+    this.#names[slot] = input.nodeId;
     const { columns } = this;
-    for (const name of columnNames) columns[name][place] = 0;
-    columns.pathCost[place] = 1;
-    columns.queue[place] = Number.NaN;
-    columns.utilization[place] = Number.NaN;
-    this.forgetLatency(place);
-    columns.healthySinceMs[place] = nowMs;
-    columns.warmAtMs[place] = warmAtMs;
-    this.describe(place, input, config);
-    return place;
+    for (const name of columnNames) columns[name][slot] = 0;
+    columns.pathCost[slot] = 1;
+    columns.queue[slot] = Number.NaN;
+    columns.utilization[slot] = Number.NaN;
+    this.forgetLatency(slot);
+    columns.healthySinceMs[slot] = nowMs;
+    columns.warmAtMs[slot] = warmAtMs;
+    this.describe(slot, input, config);
+    return slot;
   }
 
   /** Sets the weight and the distance of an endpoint, as its owner describes it. */
-  describe(place: number, input: EndpointInput, config: BalancerConfig): void {
-    this.columns.weight[place] = input.weight ?? 1;
-    this.columns.tier[place] = tierOf(input, config);
+  describe(slot: number, input: EndpointInput, config: BalancerConfig): void {
+    this.columns.weight[slot] = input.weight ?? 1;
+    this.columns.tier[slot] = tierOf(input, config);
   }
 
-  forgetLatency(place: number): void {
-    this.columns.latencyMs[place] = this.columns.plainLatencyMs[place] = Number.NaN;
+  forgetLatency(slot: number): void {
+    this.columns.latencyMs[slot] = this.columns.plainLatencyMs[slot] = Number.NaN;
   }
 
-  remove(place: number): void {
-    this.#places.delete(this.nameOf(place));
-    this.#names[place] = '';
-    this.#free.push(place);
+  remove(slot: number): void {
+    this.#slots.delete(this.nameOf(slot));
+    this.#names[slot] = '';
+    this.#free.push(slot);
   }
 
   /** Whether the query being routed prefers this endpoint, or has no preference. */
-  isPreferred(place: number): boolean {
-    return this.preferredMark === 0 || this.columns.preferred[place] === this.preferredMark;
+  isPreferred(slot: number): boolean {
+    return this.preferredMark === 0 || this.columns.preferred[slot] === this.preferredMark;
   }
 
-  setMode(place: number, mode: EndpointMode | 'ejectedWhileDraining'): void {
-    this.columns.mode[place] =
+  setMode(slot: number, mode: EndpointMode | 'ejectedWhileDraining'): void {
+    this.columns.mode[slot] =
       mode === 'ejectedWhileDraining' ? ejectedWhileDrainingMode : modes.indexOf(mode);
   }
 
-  modeOf(place: number): EndpointMode {
-    return modes[this.columns.mode[place] as number] as EndpointMode;
+  modeOf(slot: number): EndpointMode {
+    return modes[this.columns.mode[slot] as number] as EndpointMode;
   }
 
   /** One endpoint as an object. */
-  endpoint(place: number): Endpoint {
-    const at = (name: ColumnName): number => this.columns[name][place] as number;
+  endpoint(slot: number): Endpoint {
+    const at = (name: ColumnName): number => this.columns[name][slot] as number;
     return {
-      nodeId: this.nameOf(place),
+      nodeId: this.nameOf(slot),
       weight: at('weight'),
       tier: at('tier') as Endpoint['tier'],
-      mode: this.modeOf(place),
+      mode: this.modeOf(slot),
       inFlight: at('inFlight'),
       queue: { value: at('queue'), atMs: at('queueAtMs') },
       utilization: { value: at('utilization'), atMs: at('utilizationAtMs') },
@@ -198,11 +199,11 @@ export class EndpointTable {
 
   /** Adds an endpoint from an object as `endpoint` returns it. */
   addEndpoint(endpoint: Endpoint, config: BalancerConfig): number {
-    const place = this.add(endpoint, endpoint.healthySinceMs, config);
+    const slot = this.add(endpoint, endpoint.healthySinceMs, config);
     const { columns } = this;
-    const put = (name: ColumnName, value: number): void => void (columns[name][place] = value);
+    const put = (name: ColumnName, value: number): void => void (columns[name][slot] = value);
     put('tier', endpoint.tier);
-    this.setMode(place, endpoint.mode);
+    this.setMode(slot, endpoint.mode);
     put('inFlight', endpoint.inFlight);
     put('queue', endpoint.queue.value);
     put('queueAtMs', endpoint.queue.atMs);
@@ -214,7 +215,7 @@ export class EndpointTable {
     put('latencyAtMs', endpoint.logLatency.atMs);
     put('turn', endpoint.turn);
     put('credit', endpoint.credit);
-    return place;
+    return slot;
   }
 
   checkpoint(): EndpointTableCheckpoint {
@@ -222,20 +223,20 @@ export class EndpointTable {
     const columns = Object.fromEntries(
       columnNames.map((name) => [name, Array.from(this.columns[name].subarray(0, size))]),
     ) as Record<ColumnName, number[]>;
-    return { places: [...this.#places], free: [...this.#free], best: { ...this.best }, columns };
+    return { places: [...this.#slots], free: [...this.#free], best: { ...this.best }, columns };
   }
 
-  restore({ places, free, best, columns }: EndpointTableCheckpoint): void {
+  restore({ places: slots, free, best, columns }: EndpointTableCheckpoint): void {
     Object.assign(this.best, best);
     const size = columns.weight?.length ?? 0;
     this.columns = makeColumns(Math.max(16, 2 ** Math.ceil(Math.log2(size + 1))));
     for (const name of columnNames) this.columns[name].set(columns[name] ?? []);
     this.#names.length = 0;
-    for (let place = 0; place < size; place++) this.#names.push('');
-    this.#places.clear();
-    for (const [nodeId, place] of places) {
-      this.#places.set(nodeId, place);
-      this.#names[place] = nodeId;
+    for (let slot = 0; slot < size; slot++) this.#names.push('');
+    this.#slots.clear();
+    for (const [nodeId, slot] of slots) {
+      this.#slots.set(nodeId, slot);
+      this.#names[slot] = nodeId;
     }
     this.#free.splice(0, Infinity, ...free);
   }

@@ -42,7 +42,7 @@ const averaged = (before: number, sample: number, share: number): number =>
  */
 export function observeLoad(
   { columns }: EndpointTable,
-  place: number,
+  slot: number,
   load: LoadReport,
   nowMs: number,
   { queueAlpha }: BalancerConfig,
@@ -51,30 +51,30 @@ export function observeLoad(
   const queue = load.queueDepth ?? load.inFlight;
   const hasQueue = isSensible(queue);
   const hasUtilization = isSensible(load.utilization);
-  const share = shareOf(queueAlpha, columns.reports[place] as number);
+  const share = shareOf(queueAlpha, columns.reports[slot] as number);
   if (hasQueue) {
-    const average = averaged(columns.queue[place] as number, queue, share);
-    columns.queue[place] = average;
-    columns.queueNews[place] = isAnswer ? queue - average : 0;
-    columns.queueAtMs[place] = nowMs;
+    const average = averaged(columns.queue[slot] as number, queue, share);
+    columns.queue[slot] = average;
+    columns.queueNews[slot] = isAnswer ? queue - average : 0;
+    columns.queueAtMs[slot] = nowMs;
     const underWay = queue + (load.queueDepth !== undefined && isSensible(load.inFlight) ? load.inFlight : 0);
-    const usual = (columns.underWay[place] as number) * (1 - share) + share * underWay;
-    columns.underWay[place] = usual;
-    columns.underWayNews[place] = isAnswer ? underWay - usual : 0;
+    const usual = (columns.underWay[slot] as number) * (1 - share) + share * underWay;
+    columns.underWay[slot] = usual;
+    columns.underWayNews[slot] = isAnswer ? underWay - usual : 0;
   }
   if (hasUtilization) {
     const utilization = Math.min(load.utilization, 1);
-    columns.utilization[place] = averaged(columns.utilization[place] as number, utilization, share);
-    columns.utilizationAtMs[place] = nowMs;
+    columns.utilization[slot] = averaged(columns.utilization[slot] as number, utilization, share);
+    columns.utilizationAtMs[slot] = nowMs;
   }
   if (hasQueue || hasUtilization) {
-    columns.reports[place] = (columns.reports[place] as number) + 1;
-    columns.isGossip[place] = isAnswer ? 0 : 1;
+    columns.reports[slot] = (columns.reports[slot] as number) + 1;
+    columns.isGossip[slot] = isAnswer ? 0 : 1;
   }
   const hasLatency = isLatency(load.latencyMs);
-  if (hasLatency && Number.isNaN(columns.latencyMs[place])) {
-    columns.latencyMs[place] = columns.plainLatencyMs[place] = Math.max(latencyMinMs, load.latencyMs);
-    columns.latencyAtMs[place] = nowMs;
+  if (hasLatency && Number.isNaN(columns.latencyMs[slot])) {
+    columns.latencyMs[slot] = columns.plainLatencyMs[slot] = Math.max(latencyMinMs, load.latencyMs);
+    columns.latencyAtMs[slot] = nowMs;
   }
   return hasQueue || hasUtilization || hasLatency;
 }
@@ -85,7 +85,7 @@ export function observeLoad(
  */
 export function observeLateness(
   table: EndpointTable,
-  place: number,
+  slot: number,
   tookMs: number,
   isLate: boolean,
   nowMs: number,
@@ -94,60 +94,54 @@ export function observeLateness(
   const { lateShare, lateAtMs, latencyMs } = table.columns;
   // A node that is always slow, e.g. a distant one, does not hang.
   const isUsual =
-    tookMs < 1.2 * (latencyMs[place] as number) && hangingShare(table, place, nowMs, config) === 0;
+    tookMs < 1.2 * (latencyMs[slot] as number) && hangingShare(table, slot, nowMs, config) === 0;
   const sample = isLate && !isUsual ? 1 : 0;
-  const before = faded(
-    lateShare[place] as number,
-    lateAtMs[place] as number,
-    0,
-    config.latencyMemoryMs,
-    nowMs,
-  );
-  lateShare[place] = before + lateAlpha * (sample - before);
-  lateAtMs[place] = nowMs;
+  const before = faded(lateShare[slot] as number, lateAtMs[slot] as number, 0, config.latencyMemoryMs, nowMs);
+  lateShare[slot] = before + lateAlpha * (sample - before);
+  lateAtMs[slot] = nowMs;
 }
 
 /** The fraction of late responses of an endpoint that often hangs; 0 for any other. */
 export function hangingShare(
   { columns }: EndpointTable,
-  place: number,
+  slot: number,
   nowMs: number,
   { latencyMemoryMs }: BalancerConfig,
 ): number {
-  const lateShare = columns.lateShare[place] as number;
+  const lateShare = columns.lateShare[slot] as number;
   if (lateShare <= usualLateShare) return 0;
-  const share = faded(lateShare, columns.lateAtMs[place] as number, 0, latencyMemoryMs, nowMs);
+  const share = faded(lateShare, columns.lateAtMs[slot] as number, 0, latencyMemoryMs, nowMs);
   return share <= usualLateShare ? 0 : share;
 }
 
 /** @param isError the latency stands for an error. */
 export function observeLatency(
   { columns, best }: EndpointTable,
-  place: number,
+  slot: number,
   latencyMs: number,
   nowMs: number,
   { latencyAlpha, latencyMemoryMs }: BalancerConfig,
   isError: boolean,
 ): void {
   const sample = Math.max(latencyMinMs, latencyMs);
-  const before = columns.latencyMs[place] as number;
+  const before = columns.latencyMs[slot] as number;
   const mostMs = (isError ? errorTimesMax : slowTimesMax) * before;
-  const age = (nowMs - (columns.latencyAtMs[place] as number)) / latencyMemoryMs;
+  const age = (nowMs - (columns.latencyAtMs[slot] as number)) / latencyMemoryMs;
   // A slow endpoint is retried only when its average has decayed. If the average came back in full, it would take minutes of such
   // retries to notice a recovery.
   if (!isError && age >= outdatedAge && sample * recoveredTimes < before)
-    columns.latencyMs[place] = sample * (before / sample) ** Math.exp(-age);
+    columns.latencyMs[slot] = sample * (before / sample) ** Math.exp(-age);
   else if (!Number.isNaN(before))
-    columns.latencyMs[place] = averaged(before, Math.min(sample, mostMs), latencyAlpha);
+    columns.latencyMs[slot] = averaged(before, Math.min(sample, mostMs), latencyAlpha);
   // Errors say nothing about how fast an endpoint responds.
   else if (!isError) {
-    columns.latencyMs[place] = sample;
+    columns.latencyMs[slot] = sample;
     // This may be the first known latency of all endpoints.
     best.atMs = -Infinity;
   }
-  columns.plainLatencyMs[place] = averaged(columns.plainLatencyMs[place] as number, sample, latencyAlpha);
-  columns.latencyAtMs[place] = nowMs;
-  columns.hasAnswered[place] = 1;
+  columns.plainLatencyMs[slot] = averaged(columns.plainLatencyMs[slot] as number, sample, latencyAlpha);
+  columns.latencyAtMs[slot] = nowMs;
+  columns.hasAnswered[slot] = 1;
 }
 
 // After so many time constants (a weight under 1 %) an estimate is dropped. Otherwise it would never quite equal the floor.

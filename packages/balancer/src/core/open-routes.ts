@@ -4,7 +4,7 @@
  */
 
 /**
- * A route is identified by its slot (`place`) and by how often that slot has been used, so that a late report cannot hit the next
+ * A route is identified by its slot and by how often that slot has been used, so that a late report cannot hit the next
  * route in the same slot. A route handle has the two as small integers, which need no heap allocation; traces have them as one
  * number, the id.
  */
@@ -13,9 +13,9 @@ const slotSpan = 0x10_0000;
 const usesMax = 0x3fff_ffff;
 const none = -1;
 
-export const placeIn = (id: number): number => id % slotSpan;
+export const slotIn = (id: number): number => id % slotSpan;
 export const usesIn = (id: number): number => Math.floor(id / slotSpan);
-export const routeId = (place: number, uses: number): number => uses * slotSpan + place;
+export const routeId = (slot: number, uses: number): number => uses * slotSpan + slot;
 
 type Columns = Readonly<ReturnType<typeof makeColumns>>;
 
@@ -49,69 +49,69 @@ export class OpenRoutes {
 
   /** @returns its slot. */
   open(endpoint: number, nowMs: number, statement: number, side: number, expectedMs: number): number {
-    const place = this.#takeSlot();
+    const slot = this.#takeSlot();
     const { uses } = this.#columns;
-    this.#columns.statement[place] = statement;
-    this.#columns.side[place] = side;
-    this.#columns.expectedMs[place] = expectedMs;
-    this.#columns.endpoint[place] = endpoint;
-    this.#append(place, nowMs);
+    this.#columns.statement[slot] = statement;
+    this.#columns.side[slot] = side;
+    this.#columns.expectedMs[slot] = expectedMs;
+    this.#columns.endpoint[slot] = endpoint;
+    this.#append(slot, nowMs);
     this.#size++;
-    const before = uses[place] as number;
-    uses[place] = before === usesMax ? 1 : before + 1;
-    return place;
+    const before = uses[slot] as number;
+    uses[slot] = before === usesMax ? 1 : before + 1;
+    return slot;
   }
 
   /** How often this slot has been used. */
-  usesOf(place: number): number {
-    return this.#columns.uses[place] as number;
+  usesOf(slot: number): number {
+    return this.#columns.uses[slot] as number;
   }
 
   /** The endpoint of an open route; -1 if it is closed or never existed. */
-  endpointOf(place: number, uses: number): number {
-    if (this.#columns.uses[place] !== uses) return none;
-    return this.#columns.endpoint[place] as number;
+  endpointOf(slot: number, uses: number): number {
+    if (this.#columns.uses[slot] !== uses) return none;
+    return this.#columns.endpoint[slot] as number;
   }
 
   /** Of an open route. */
-  openedAtMs(place: number): number {
-    return this.#columns.openedAtMs[place] as number;
+  openedAtMs(slot: number): number {
+    return this.#columns.openedAtMs[slot] as number;
   }
 
   /** What an open route was opened with. */
-  statementOf(place: number): number {
-    return this.#columns.statement[place] as number;
+  statementOf(slot: number): number {
+    return this.#columns.statement[slot] as number;
   }
 
-  sideOf(place: number): number {
-    return this.#columns.side[place] as number;
+  sideOf(slot: number): number {
+    return this.#columns.side[slot] as number;
   }
 
-  expectedMsOf(place: number): number {
-    return this.#columns.expectedMs[place] as number;
+  expectedMsOf(slot: number): number {
+    return this.#columns.expectedMs[slot] as number;
   }
 
-  markAsStream(place: number): void {
-    this.#columns.streamedUse[place] = this.usesOf(place);
+  markAsStream(slot: number): void {
+    this.#columns.streamedUse[slot] = this.usesOf(slot);
   }
 
-  isStream(place: number): boolean {
-    return this.#columns.streamedUse[place] === this.usesOf(place);
+  isStream(slot: number): boolean {
+    return this.#columns.streamedUse[slot] === this.usesOf(slot);
   }
 
   /** Makes an open route the youngest, as if it were opened now. */
-  renew(place: number, nowMs: number): void {
-    this.#unlink(place);
-    this.#append(place, nowMs);
+  renew(slot: number, nowMs: number): void {
+    this.#unlink(slot);
+    this.#append(slot, nowMs);
   }
 
   /** Removes an open route. */
-  close(place: number): void {
+  close(slot: number): void {
     const { endpoint, younger } = this.#columns;
-    this.#unlink(place);
-    endpoint[place] = none;
-    younger[place] = this.#free;
-    this.#free = place;
+    this.#unlink(slot);
+    endpoint[slot] = none;
+    younger[slot] = this.#free;
+    this.#free = slot;
     this.#size--;
   }
 
@@ -122,10 +122,10 @@ export class OpenRoutes {
 
   /** Closes the routes to an endpoint that was removed: their outcomes must not count for a new endpoint of the same name. */
   forget(endpoint: number): void {
-    for (let place = this.#oldest; place !== none;) {
-      const next = this.#columns.younger[place] as number;
-      if (this.#columns.endpoint[place] === endpoint) this.close(place);
-      place = next;
+    for (let slot = this.#oldest; slot !== none;) {
+      const next = this.#columns.younger[slot] as number;
+      if (this.#columns.endpoint[slot] === endpoint) this.close(slot);
+      slot = next;
     }
   }
 
@@ -146,19 +146,19 @@ export class OpenRoutes {
     [this.#free, this.#oldest, this.#youngest] = ends;
   }
 
-  #append(place: number, nowMs: number): void {
+  #append(slot: number, nowMs: number): void {
     const { openedAtMs, older, younger } = this.#columns;
-    openedAtMs[place] = nowMs;
-    older[place] = this.#youngest;
-    younger[place] = none;
-    if (this.#youngest === none) this.#oldest = place;
-    else younger[this.#youngest] = place;
-    this.#youngest = place;
+    openedAtMs[slot] = nowMs;
+    older[slot] = this.#youngest;
+    younger[slot] = none;
+    if (this.#youngest === none) this.#oldest = slot;
+    else younger[this.#youngest] = slot;
+    this.#youngest = slot;
   }
 
-  #unlink(place: number): void {
+  #unlink(slot: number): void {
     const { older, younger } = this.#columns;
-    const [before, after] = [older[place] as number, younger[place] as number];
+    const [before, after] = [older[slot] as number, younger[slot] as number];
     if (before === none) this.#oldest = after;
     else younger[before] = after;
     if (after === none) this.#youngest = before;
@@ -167,9 +167,9 @@ export class OpenRoutes {
 
   #takeSlot(): number {
     if (this.#free !== none) {
-      const place = this.#free;
-      this.#free = this.#columns.younger[place] as number;
-      return place;
+      const slot = this.#free;
+      this.#free = this.#columns.younger[slot] as number;
+      return slot;
     }
     if (this.#used === this.#columns.uses.length) this.#grow();
     return this.#used++;

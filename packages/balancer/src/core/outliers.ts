@@ -17,14 +17,14 @@ const endpointsMin = 3;
 const slowerByMinMs = 20;
 
 interface Figures {
-  readonly place: number;
+  readonly slot: number;
   readonly tier: number;
   readonly errorShare: number;
   readonly latencyMs: number;
 }
 
 export interface Outlier {
-  readonly place: number;
+  readonly slot: number;
   readonly cause: EjectionCause;
 }
 
@@ -32,25 +32,25 @@ export interface Outlier {
 export function takeOutliers(table: EndpointTable, { ejection }: BalancerConfig): readonly Outlier[] {
   const { answers, errors, latencySumMs, mode, tier } = table.columns;
   const judged: Figures[] = [];
-  for (const place of table.places()) {
-    const count = answers[place] as number;
-    if (count >= responsesMin && mode[place] === healthyMode)
+  for (const slot of table.slots()) {
+    const count = answers[slot] as number;
+    if (count >= responsesMin && mode[slot] === healthyMode)
       judged.push({
-        place,
-        tier: tier[place] as number,
-        errorShare: (errors[place] as number) / count,
-        latencyMs: (latencySumMs[place] as number) / count,
+        slot,
+        tier: tier[slot] as number,
+        errorShare: (errors[slot] as number) / count,
+        latencyMs: (latencySumMs[slot] as number) / count,
       });
-    answers[place] = errors[place] = latencySumMs[place] = 0;
+    answers[slot] = errors[slot] = latencySumMs[slot] = 0;
   }
   if (judged.length < endpointsMin) return [];
   const errorsMax = ejection.errorShare + 3 * median(judged.map(({ errorShare }) => errorShare));
-  return judged.flatMap(({ place, tier: ownTier, errorShare, latencyMs }): Outlier[] => {
-    if (errorShare > errorsMax) return [{ place, cause: 'errorShare' }];
+  return judged.flatMap(({ slot, tier: ownTier, errorShare, latencyMs }): Outlier[] => {
+    if (errorShare > errorsMax) return [{ slot, cause: 'errorShare' }];
     const near = judged.filter((one) => one.tier === ownTier).map((one) => one.latencyMs);
     const usualMs = median(near);
     const isSlow = latencyMs > ejection.latencyTimes * usualMs && latencyMs > usualMs + slowerByMinMs;
-    return isSlow && near.length >= endpointsMin ? [{ place, cause: 'latency' }] : [];
+    return isSlow && near.length >= endpointsMin ? [{ slot, cause: 'latency' }] : [];
   });
 }
 

@@ -23,7 +23,7 @@ const modeName = (mode = 'removed'): string => modeNames[mode] ?? mode;
 
 /** Like `; y is ejected; z is draining`. Empty if all endpoints are healthy. */
 function unavailableEndpoints(table: EndpointTable, modeOf: ModeOf): string {
-  const names = Array.from(table.places(), (place) => table.nameOf(place));
+  const names = Array.from(table.slots(), (slot) => table.nameOf(slot));
   const out = names.filter((name) => modeOf(name) !== 'healthy');
   const named = out.slice(0, namesMax).map((name) => `; ${name} is ${modeName(modeOf(name))}`);
   return named.join('') + (out.length > namesMax ? `; ${out.length - namesMax} more are out of service` : '');

@@ -2,7 +2,7 @@
 import { type StrategyName, strategyNames } from '../config.ts';
 import type { Endpoint } from './endpoint.ts';
 import { EndpointTable } from './endpoint-table.ts';
-import { choose, PlaceList, type PickView } from './strategy.ts';
+import { choose, SlotList, type PickView } from './strategy.ts';
 import { strategies } from './strategies/index.ts';
 
 /** The request to route. */
@@ -42,12 +42,12 @@ function makePicker(name: StrategyName): Picker {
     name,
     pick(candidates, _request, view) {
       const table = new EndpointTable();
-      const places = new PlaceList();
+      const slots = new SlotList();
       candidates.forEach((endpoint, i) => {
         // Named by number, because the caller's endpoints may share a name.
-        places.add(table.addEndpoint({ ...endpoint, nodeId: String(i) }, view.config));
+        slots.add(table.addEndpoint({ ...endpoint, nodeId: String(i) }, view.config));
       });
-      const chosen = choose(strategies[name], table, places, view);
+      const chosen = choose(strategies[name], table, slots, view);
       candidates.forEach((endpoint, i) => {
         endpoint.turn = table.columns.turn[i] as number;
         endpoint.credit = table.columns.credit[i] as number;

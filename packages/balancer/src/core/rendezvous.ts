@@ -4,18 +4,18 @@
  */
 import { hashText } from '@cluster/core';
 import type { EndpointTable } from './endpoint-table.ts';
-import type { PlaceList } from './strategy.ts';
+import type { SlotList } from './strategy.ts';
 
 /** The endpoint with the highest score for the session. The list is never empty. @param seed the hash of the session's ID. */
-export function homeOf(seed: number, table: EndpointTable, { list, count }: PlaceList): number {
+export function homeOf(seed: number, table: EndpointTable, { list, count }: SlotList): number {
   let [home, highest] = [-1, -1];
   for (let i = 0; i < count; i++) {
-    const place = list[i] as number;
-    const uniform = (mixed(hashText(table.nameOf(place), seed)) + 0.5) / 2 ** 32;
+    const slot = list[i] as number;
+    const uniform = (mixed(hashText(table.nameOf(slot), seed)) + 0.5) / 2 ** 32;
     // The score rises with the hash, so equal weights give the same mapping as unweighted hashing.
-    const rank = (table.columns.weight[place] as number) / -Math.log(uniform);
+    const rank = (table.columns.weight[slot] as number) / -Math.log(uniform);
     if (rank <= highest) continue;
-    home = place;
+    home = slot;
     highest = rank;
   }
   return home;

@@ -19,7 +19,7 @@ import type { CheckpointOf } from '@cluster/core';
 import type { EndpointTable } from './endpoint-table.ts';
 import type { CostTerms } from './explanation.ts';
 import { faded } from './observations.ts';
-import type { PickView, PlaceList } from './strategy.ts';
+import type { PickView, SlotList } from './strategy.ts';
 
 /** The number of remembered statements, and their maximum length. Other statements cost what the average one costs. */
 const statementsMax = 1000;
@@ -126,7 +126,7 @@ export class StatementCosts {
 
   answered(
     number: number,
-    place: number,
+    slot: number,
     tookMs: number,
     nowMs: number,
     queueDepth: number | undefined,
@@ -144,19 +144,19 @@ export class StatementCosts {
     // Time spent in a queue says nothing of the node. Counted as its own, it would keep queries away long after the queue has gone, and drive them all
     // from one node to the next.
     if (queueDepth !== 0) return;
-    while (nodeAnswers.length <= place)
+    while (nodeAnswers.length <= slot)
       for (const column of [nodeAnswers, nodeLogMs, nodeAtMs]) column.push(0);
-    const answers = Math.min(responsesMax, (nodeAnswers[place] as number) + 1);
-    nodeAnswers[place] = answers;
-    nodeLogMs[place] = (nodeLogMs[place] as number) + (log - (nodeLogMs[place] as number)) / answers;
-    nodeAtMs[place] = nowMs;
+    const answers = Math.min(responsesMax, (nodeAnswers[slot] as number) + 1);
+    nodeAnswers[slot] = answers;
+    nodeLogMs[slot] = (nodeLogMs[slot] as number) + (log - (nodeLogMs[slot] as number)) / answers;
+    nodeAtMs[slot] = nowMs;
   }
 
   /** Adds what is known of the statement to the costs of adaptive. */
   weigh(
     number: number,
     { columns }: EndpointTable,
-    { list, count }: PlaceList,
+    { list, count }: SlotList,
     { config, nowMs }: PickView,
     costs: Float64Array,
   ): void {
@@ -172,19 +172,19 @@ export class StatementCosts {
     const newsMs = (freshShare * squareMs) / meanMs;
     const requestMs = waitShare.mean * meanMs + waitShare.own * statement.meanMs;
     for (let i = 0; i < count; i++) {
-      const place = list[i] as number;
-      const answers = nodeAnswers[place] ?? 0;
+      const slot = list[i] as number;
+      const answers = nodeAnswers[slot] ?? 0;
       let times = 1;
       if (answers > 0) {
-        const half = responsesHalf * (1 + (nowMs - (nodeAtMs[place] as number)) / memoryMs);
-        times = Math.exp((((nodeLogMs[place] as number) - statement.logMs) * answers) / (answers + half));
+        const half = responsesHalf * (1 + (nowMs - (nodeAtMs[slot] as number)) / memoryMs);
+        times = Math.exp((((nodeLogMs[slot] as number) - statement.logMs) * answers) / (answers + half));
       }
-      const reportedMs = queueAtMs[place] as number;
+      const reportedMs = queueAtMs[slot] as number;
       const freshness = newsMs / (newsMs + nowMs - reportedMs);
       spreadingMs[i] = (meanMs * (costs[i] as number)) / leastFactor;
       runMs[i] = statement.meanMs * times;
-      const waiting = faded(queue[place] as number, reportedMs, 0, loadMemoryMs, nowMs);
-      waitMs[i] = requestMs * (waiting + (underWayNews[place] as number) * freshness * freshness);
+      const waiting = faded(queue[slot] as number, reportedMs, 0, loadMemoryMs, nowMs);
+      waitMs[i] = requestMs * (waiting + (underWayNews[slot] as number) * freshness * freshness);
       costs[i] = (spreadingMs[i] as number) + (runMs[i] as number) + (waitMs[i] as number);
     }
   }
@@ -200,9 +200,9 @@ export class StatementCosts {
   }
 
   /** Forgets a node, whose slot may be reused. */
-  forgetNode(place: number): void {
+  forgetNode(slot: number): void {
     for (const { nodeAnswers, nodeLogMs } of this.#statements)
-      if (place < nodeAnswers.length) nodeAnswers[place] = nodeLogMs[place] = 0;
+      if (slot < nodeAnswers.length) nodeAnswers[slot] = nodeLogMs[slot] = 0;
   }
 
   /** Evicts a statement that was not used since the last sweep. @returns its slot. */

@@ -17,7 +17,7 @@ export interface PickView {
 }
 
 /** A list of endpoints, by their slots in the table: the first `count` items of `list`. Reused from pick to pick. */
-export class PlaceList {
+export class SlotList {
   list = new Int32Array(16);
   count = 0;
 
@@ -25,21 +25,21 @@ export class PlaceList {
     this.count = 0;
   }
 
-  add(place: number): void {
+  add(slot: number): void {
     if (this.count === this.list.length) {
       const larger = new Int32Array(this.count * 2);
       larger.set(this.list);
       this.list = larger;
     }
-    this.list[this.count++] = place;
+    this.list[this.count++] = slot;
   }
 }
 
 export interface Strategy {
   /** Writes to `costs` what each of the candidates costs, in their order. The lowest is chosen; it is never Infinity for all. */
-  rate(table: EndpointTable, candidates: PlaceList, view: PickView, costs: Float64Array): void;
+  rate(table: EndpointTable, candidates: SlotList, view: PickView, costs: Float64Array): void;
   /** Called with the chosen endpoint. */
-  chosen?(table: EndpointTable, place: number, candidates: PlaceList, view: PickView): void;
+  chosen?(table: EndpointTable, slot: number, candidates: SlotList, view: PickView): void;
 }
 
 let costs = new Float64Array(16);
@@ -48,7 +48,7 @@ let costs = new Float64Array(16);
 export function rate(
   strategy: Strategy,
   table: EndpointTable,
-  candidates: PlaceList,
+  candidates: SlotList,
   view: PickView,
 ): Float64Array {
   if (candidates.count > costs.length) costs = new Float64Array(candidates.list.length);
@@ -60,7 +60,7 @@ export function rate(
 export function choose(
   strategy: Strategy,
   table: EndpointTable,
-  candidates: PlaceList,
+  candidates: SlotList,
   view: PickView,
 ): number {
   const chosen = candidates.list[

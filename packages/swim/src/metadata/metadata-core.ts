@@ -34,7 +34,16 @@ import {
 import { Maps } from './maps.ts';
 import { metadataMachine } from './metadata.machine.ts';
 import type { Deltas, Digest, MapDelta, MetadataMessage, OwnerVersion } from './messages.ts';
-import { bytesWith, changes, collect, deltaSince, inLife, merge, type OwnerMap, write } from './owner-map.ts';
+import {
+  bytesWith,
+  changes,
+  collect,
+  deltaSince,
+  merge,
+  type OwnerMap,
+  withGeneration,
+  write,
+} from './owner-map.ts';
 import { Peers } from './peers.ts';
 import { digests, chunks } from './chunks.ts';
 
@@ -109,7 +118,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
       case 'START': {
         const { gossipPeriodMs, metadata } = this.#config;
         const { periodMs } = metadata;
-        this.#own = inLife(this.#own, { epoch: input.epoch, boot: this.#prng.u32() });
+        this.#own = withGeneration(this.#own, { epoch: input.epoch, boot: this.#prng.u32() });
         const firstMs = this.#prng.float() * periodMs;
         return this.#machine.start({ periodMs, gossipPeriodMs, firstMs }, nowMs, out);
       }
@@ -301,7 +310,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     const isAbove = compareVersions(heard, own) > 0;
     if (!isAbove && own.counter > 0) return;
     const epoch = isAbove ? heard.epoch + 1 : own.epoch;
-    const raised = inLife(this.#own, { epoch, boot: own.boot });
+    const raised = withGeneration(this.#own, { epoch, boot: own.boot });
     const counter = Math.max(1, own.counter);
     this.#own = { ...raised, version: { ...raised.version, counter } };
     this.#markUpdated(this.#self, nowMs, out);

@@ -1,5 +1,6 @@
 /**
- * One member's map, as held by that member or by another. It is a value: each change replaces it entirely.
+ * One member's map, as held by that member or by another. Each change returns a new map, but `write()` also mutates the
+ * entries of the map that it was given.
  *
  * It contains everything that the owner had written up to its version. A deleted key stays as a tombstone for a while. `collectedTo`
  * is the last write whose tombstone has been removed. A member that is behind that write can no longer learn of these deletions one
@@ -81,7 +82,7 @@ export function write(map: OwnerMap, key: string, value: Uint8Array | null, nowM
 }
 
 /** The same content, with the version of another generation. */
-export const inLife = (map: OwnerMap, { epoch, boot }: Generation): OwnerMap => ({
+export const withGeneration = (map: OwnerMap, { epoch, boot }: Generation): OwnerMap => ({
   ...map,
   version: { epoch, boot, counter: map.version.counter },
 });
@@ -89,8 +90,8 @@ export const inLife = (map: OwnerMap, { epoch, boot }: Generation): OwnerMap => 
 /** The writes that are missing at a member with the version `known`; null when none are. */
 export function deltaSince(owner: string, map: OwnerMap, known: Version): MapDelta | null {
   const { epoch, boot, counter } = map.version;
-  const isSameLife = compareGenerations(known, map.version) === 0;
-  const from = isSameLife ? known.counter : 0;
+  const isSameGeneration = compareGenerations(known, map.version) === 0;
+  const from = isSameGeneration ? known.counter : 0;
   if (compareGenerations(known, map.version) > 0 || from >= counter) return null;
   const whole = from < map.collectedTo;
   const entries: WrittenEntry[] = [];

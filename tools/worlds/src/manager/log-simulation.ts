@@ -32,8 +32,8 @@ const lateMs = 1500;
 const electionMs = 150;
 const imageEvery = 20;
 
-/** The behaviour of a group. None of it is a bug. */
-export interface LogHabits {
+/** The faults that a correct Raft group may show. */
+export interface LogFaults {
   /** The share of late commits. */
   readonly lateRate: number;
   /** How long a read takes at most, after its index in the log is known. */
@@ -73,20 +73,20 @@ export class LogSimulation<R extends SimulatedReplica> {
   readonly #members = new Map<string, Member<R>>();
   #image: { readonly index: number; readonly bytes: Uint8Array } | null = null;
   #leader: string | null = null;
-  readonly #habits: LogHabits;
+  readonly #faults: LogFaults;
   #isCalm = false;
 
   /**
    * @param names the members of the group.
-   * @param habits the behaviour where it differs from the usual one.
+   * @param faults overrides of the default faults.
    */
-  constructor(world: World, names: readonly string[], make: () => R, habits: Partial<LogHabits> = {}) {
+  constructor(world: World, names: readonly string[], make: () => R, faults: Partial<LogFaults> = {}) {
     this.#make = make;
     this.truth = make();
     this.#world = world;
     this.#names = names;
     const lateRate = world.prng.pick(lateRates) as number;
-    this.#habits = { lateRate, readMs: 3, unrest: 0.002, ...habits };
+    this.#faults = { lateRate, readMs: 3, unrest: 0.002, ...faults };
     this.#elect();
   }
 
@@ -169,7 +169,7 @@ export class LogSimulation<R extends SimulatedReplica> {
     const world = this.#world;
     world.after(electionMs * (0.5 + world.prng.float()), () => {
       this.#elect();
-      if (this.#leader !== null && this.#leads(this.#leader) && !this.#happens(this.#habits.unrest)) return;
+      if (this.#leader !== null && this.#leads(this.#leader) && !this.#happens(this.#faults.unrest)) return;
       const able = this.#names.filter((name) => this.#leads(name));
       const leader = able.length === 0 ? null : (world.prng.pick(able) ?? null);
       if (leader !== null && leader !== this.#leader) world.counters.add('leaderChanges');
@@ -252,7 +252,7 @@ export class LogSimulation<R extends SimulatedReplica> {
     const { name } = member;
     const finish = once(clock, timeoutMs, done, 'unsafe');
     if (this.#happens(lossRate)) return;
-    const isLate = this.#happens(this.#habits.lateRate);
+    const isLate = this.#happens(this.#faults.lateRate);
     // An event of the world, and not of the process: the command is in the network, and arrives even if its sender crashes.
     world.after(1 + world.prng.float() * (isLate ? lateMs : 5), () => {
       const leader = this.#leader;
@@ -282,7 +282,7 @@ export class LogSimulation<R extends SimulatedReplica> {
       if (leader === null || !this.#leads(leader) || !(name === leader || world.reaches(name, leader)))
         return;
       const index = this.#commands.length;
-      clock.setTimer(world.prng.float() * this.#habits.readMs, () => {
+      clock.setTimer(world.prng.float() * this.#faults.readMs, () => {
         if (name !== leader && !world.reaches(leader, name)) return;
         this.#apply(member, Math.max(index, member.appliedIndex));
         finish({ ok: true, value: index });

@@ -13,7 +13,7 @@ import { claims } from './claims-part.ts';
 import type { Frame, ManagerNode, Part, PartKind } from './frame.ts';
 import { jobs } from './jobs-part.ts';
 import { leases } from './leases-part.ts';
-import type { LogHabits } from './log-simulation.ts';
+import type { LogFaults } from './log-simulation.ts';
 import { RecordsLogSimulation } from './records-log.ts';
 import { restarts } from './restarts-part.ts';
 import { sessions } from './sessions-part.ts';
@@ -58,7 +58,7 @@ const always = [
 export interface ManagerMutant {
   readonly name: string;
   /** The behaviour of the control store's Raft group. */
-  readonly records?: Partial<LogHabits>;
+  readonly records?: Partial<LogFaults>;
   readonly weights?: NemesisOptions['weights'];
   /** Every seed has single faults. */
   readonly hasSingleFaults?: boolean;

@@ -220,7 +220,7 @@ class RaftRun {
     const world = this.#world;
     this.#losses?.mend();
     if (!(yield* until(() => this.#churn.outsidersRest, progressMs))) {
-      world.fail('who is no member asks for no votes', `not within ${progressMs} ms: ${this.#describe()}`);
+      world.fail('a removed member does not campaign', `not within ${progressMs} ms: ${this.#describe()}`);
     }
     if (!(yield* until(() => this.#churn.restores(), progressMs))) {
       world.fail(

@@ -75,59 +75,59 @@ const queueExponentOf = ({ weights, queueExponent }: BalancerConfig): number =>
  * Computes the part of an endpoint's cost that stays the same from pick to pick. Call it when a statistic of the endpoint has
  * changed.
  */
-export function derive(table: EndpointTable, place: number, { config, nowMs, routers }: PickView): void {
+export function derive(table: EndpointTable, slot: number, { config, nowMs, routers }: PickView): void {
   // Called for every response, so it must not create closures.
   const { columns, best } = table;
   const { weights, loadMemoryMs, latencyMemoryMs } = config;
-  const isGossip = columns.isGossip[place] === 1;
-  const hasAnswered = columns.hasAnswered[place] === 1;
+  const isGossip = columns.isGossip[slot] === 1;
+  const hasAnswered = columns.hasAnswered[slot] === 1;
   let queue = best.queue;
   let utilization = best.utilization;
   if (!isGossip || !hasAnswered) {
-    const queueAtMs = columns.queueAtMs[place] as number;
-    queue = faded(columns.queue[place] as number, queueAtMs, queue, loadMemoryMs, nowMs);
-    const utilizationAtMs = columns.utilizationAtMs[place] as number;
-    const reported = columns.utilization[place] as number;
+    const queueAtMs = columns.queueAtMs[slot] as number;
+    queue = faded(columns.queue[slot] as number, queueAtMs, queue, loadMemoryMs, nowMs);
+    const utilizationAtMs = columns.utilizationAtMs[slot] as number;
+    const reported = columns.utilization[slot] as number;
     utilization = faded(reported, utilizationAtMs, utilization, loadMemoryMs, nowMs);
   }
-  const latencyAtMs = columns.latencyAtMs[place] as number;
+  const latencyAtMs = columns.latencyAtMs[slot] as number;
   const bestLog = Math.log(best.latencyMs);
-  const knownMs = columns.latencyMs[place] as number;
+  const knownMs = columns.latencyMs[slot] as number;
   // An endpoint that has only failed so far counts as twice as slow as the best for each error.
   const averageLog = Number.isNaN(knownMs)
-    ? bestLog + Math.LN2 * (columns.errorStreak[place] as number)
+    ? bestLog + Math.LN2 * (columns.errorStreak[slot] as number)
     : Math.log(knownMs);
   // The logarithm decays, so that an endpoint is retried after seconds, however slow it was.
   const latencyLog = faded(averageLog, latencyAtMs, bestLog, latencyMemoryMs, nowMs);
-  const tier = columns.tier[place] as number;
+  const tier = columns.tier[slot] as number;
   const nearness = tier === 2 ? config.otherDatacenterCost : tier === 1 ? config.otherRackCost : 1;
-  const distance = nearness * (columns.pathCost[place] as number);
+  const distance = nearness * (columns.pathCost[slot] as number);
   const logCost =
     weights.latency * latencyLog +
     weights.utilization * Math.log(busynessAt(utilization)) +
     (distance === 1 ? 0 : (weights.distance / distanceWeightDefault) * Math.log(distance));
-  const holdBack = nowMs < (columns.warmAtMs[place] as number) ? coldCost : 1;
-  const late = hangingRequests * hangingShare(table, place, nowMs, config);
-  columns.restingQueue[place] = 1 + late + (isGossip && !hasAnswered ? 1 : queueShareOf(routers)) * queue;
-  columns.factor[place] = holdBack * Math.exp(logCost / (queueExponentOf(config) || 1));
+  const holdBack = nowMs < (columns.warmAtMs[slot] as number) ? coldCost : 1;
+  const late = hangingRequests * hangingShare(table, slot, nowMs, config);
+  columns.restingQueue[slot] = 1 + late + (isGossip && !hasAnswered ? 1 : queueShareOf(routers)) * queue;
+  columns.factor[slot] = holdBack * Math.exp(logCost / (queueExponentOf(config) || 1));
 }
 
 /** Finds the best known statistics, which replace unknown ones, and recomputes the costs of all endpoints. */
 function deriveAll(table: EndpointTable, view: PickView): void {
   const { columns, best } = table;
   let [queue, latencyMs, utilization] = [Infinity, Infinity, Infinity];
-  for (const place of table.places()) {
+  for (const slot of table.slots()) {
     // NaN is not below anything.
-    if ((columns.queue[place] as number) < queue) queue = columns.queue[place] as number;
-    if ((columns.latencyMs[place] as number) < latencyMs) latencyMs = columns.latencyMs[place] as number;
-    if ((columns.utilization[place] as number) < utilization)
-      utilization = columns.utilization[place] as number;
+    if ((columns.queue[slot] as number) < queue) queue = columns.queue[slot] as number;
+    if ((columns.latencyMs[slot] as number) < latencyMs) latencyMs = columns.latencyMs[slot] as number;
+    if ((columns.utilization[slot] as number) < utilization)
+      utilization = columns.utilization[slot] as number;
   }
   best.queue = queue === Infinity ? 0 : queue;
   best.latencyMs = latencyMs === Infinity ? 1 : latencyMs;
   best.utilization = utilization === Infinity ? 0 : utilization;
   best.atMs = view.nowMs;
-  for (const place of table.places()) derive(table, place, view);
+  for (const slot of table.slots()) derive(table, slot, view);
 }
 
 export const adaptive: Strategy = {
@@ -143,27 +143,26 @@ export const adaptive: Strategy = {
     if (turnsCount > 0)
       for (let i = 0; i < count; i++) lastTurn = Math.max(lastTurn, turn[list[i] as number] as number);
     for (let i = 0; i < count; i++) {
-      const place = list[i] as number;
-      let length = (restingQueue[place] as number) + (inFlight[place] as number) * routers;
-      const ownTurn = turn[place] as number;
+      const slot = list[i] as number;
+      let length = (restingQueue[slot] as number) + (inFlight[slot] as number) * routers;
+      const ownTurn = turn[slot] as number;
       if (turnsCount > 0 && ownTurn > 0) length += turnsCount / (count + lastTurn - ownTurn);
-      const ageMs = nowMs - (queueAtMs[place] as number);
+      const ageMs = nowMs - (queueAtMs[slot] as number);
       if (ageMs < freshMaxMs) {
         const freshness = freshMs / (freshMs + ageMs);
-        length += queueShare * (queueNews[place] as number) * freshness * freshness;
+        length += queueShare * (queueNews[slot] as number) * freshness * freshness;
       }
-      costs[i] = queueCounts ? length * (factor[place] as number) : (factor[place] as number);
+      costs[i] = queueCounts ? length * (factor[slot] as number) : (factor[slot] as number);
     }
     if (table.preferredMark === 0) return;
     const weight = config.weights.distance / distanceWeightDefault;
     const [times, more] = [otherDataCost ** weight, weight * otherDataRequests * routers];
     for (let i = 0; i < count; i++) {
-      const place = list[i] as number;
-      if (!table.isPreferred(place))
-        costs[i] = times * (costs[i] as number) + more * (factor[place] as number);
+      const slot = list[i] as number;
+      if (!table.isPreferred(slot)) costs[i] = times * (costs[i] as number) + more * (factor[slot] as number);
     }
   },
-  chosen({ columns }, place, _candidates, view) {
-    columns.turn[place] = view.nextTurn();
+  chosen({ columns }, slot, _candidates, view) {
+    columns.turn[slot] = view.nextTurn();
   },
 };

@@ -4,8 +4,8 @@ import type { Strategy } from '../strategy.ts';
 export const leastConnections: Strategy = {
   rate({ columns: { inFlight, weight } }, { list, count }, _view, costs) {
     for (let i = 0; i < count; i++) {
-      const place = list[i] as number;
-      costs[i] = ((inFlight[place] as number) + 1) / (weight[place] as number);
+      const slot = list[i] as number;
+      costs[i] = ((inFlight[slot] as number) + 1) / (weight[slot] as number);
     }
   },
 };

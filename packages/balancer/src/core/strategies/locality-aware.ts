@@ -11,10 +11,10 @@ import type { EndpointTable } from '../endpoint-table.ts';
 import { faded } from '../observations.ts';
 import type { PickView, Strategy } from '../strategy.ts';
 
-function hasRoom({ columns }: EndpointTable, place: number, { config, nowMs }: PickView): boolean {
+function hasRoom({ columns }: EndpointTable, slot: number, { config, nowMs }: PickView): boolean {
   const { inFlight, weight, utilization, utilizationAtMs } = columns;
-  if ((inFlight[place] as number) >= config.spillInFlight * (weight[place] as number)) return false;
-  const [value, atMs] = [utilization[place] as number, utilizationAtMs[place] as number];
+  if ((inFlight[slot] as number) >= config.spillInFlight * (weight[slot] as number)) return false;
+  const [value, atMs] = [utilization[slot] as number, utilizationAtMs[slot] as number];
   return faded(value, atMs, 0, config.loadMemoryMs, nowMs) < config.spillUtilization;
 }
 
@@ -25,15 +25,15 @@ export const localityAware: Strategy = {
     const shortest = [Infinity, Infinity, Infinity];
     const nearestRoom = [false, false, false];
     for (let i = 0; i < count; i++) {
-      const place = list[i] as number;
-      const [value, atMs] = [queue[place] as number, queueAtMs[place] as number];
+      const slot = list[i] as number;
+      const [value, atMs] = [queue[slot] as number, queueAtMs[slot] as number];
       const waiting = faded(value, atMs, 0, config.loadMemoryMs, nowMs);
-      const cost = (1 + (inFlight[place] as number) * routers + waiting) / (weight[place] as number);
+      const cost = (1 + (inFlight[slot] as number) * routers + waiting) / (weight[slot] as number);
       costs[i] = cost;
-      const at = tier[place] as number;
+      const at = tier[slot] as number;
       if (cost > (shortest[at] as number)) continue;
       const ties = cost === shortest[at] && nearestRoom[at] === true;
-      nearestRoom[at] = ties || hasRoom(table, place, view);
+      nearestRoom[at] = ties || hasRoom(table, slot, view);
       shortest[at] = cost;
     }
     const nearest = nearestRoom.indexOf(true);

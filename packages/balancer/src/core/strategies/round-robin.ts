@@ -8,7 +8,7 @@ export const roundRobin: Strategy = {
   rate({ columns: { turn } }, { list, count }, _view, costs) {
     for (let i = 0; i < count; i++) costs[i] = turn[list[i] as number] as number;
   },
-  chosen({ columns }, place, _candidates, view) {
-    columns.turn[place] = view.nextTurn();
+  chosen({ columns }, slot, _candidates, view) {
+    columns.turn[slot] = view.nextTurn();
   },
 };

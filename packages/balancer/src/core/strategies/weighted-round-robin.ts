@@ -5,9 +5,9 @@
  * Deviation: credit is counted in requests, not in units of weight. Otherwise credit earned beside a heavy endpoint would be paid out as a
  * burst of hundreds of requests once that endpoint is removed, ejected or reweighted.
  */
-import type { PlaceList, Strategy } from '../strategy.ts';
+import type { SlotList, Strategy } from '../strategy.ts';
 
-function totalOf(weight: Float64Array, { list, count }: PlaceList): number {
+function totalOf(weight: Float64Array, { list, count }: SlotList): number {
   let total = 0;
   for (let i = 0; i < count; i++) total += weight[list[i] as number] as number;
   return total;
@@ -17,15 +17,15 @@ export const weightedRoundRobin: Strategy = {
   rate({ columns: { credit, weight } }, candidates, _view, costs) {
     const total = totalOf(weight, candidates);
     for (let i = 0; i < candidates.count; i++) {
-      const place = candidates.list[i] as number;
-      costs[i] = -(credit[place] as number) - (weight[place] as number) / total;
+      const slot = candidates.list[i] as number;
+      costs[i] = -(credit[slot] as number) - (weight[slot] as number) / total;
     }
   },
   chosen({ columns: { credit, weight } }, chosen, candidates) {
     const total = totalOf(weight, candidates);
     for (let i = 0; i < candidates.count; i++) {
-      const place = candidates.list[i] as number;
-      credit[place] = (credit[place] as number) + (weight[place] as number) / total;
+      const slot = candidates.list[i] as number;
+      credit[slot] = (credit[slot] as number) + (weight[slot] as number) / total;
     }
     credit[chosen] = (credit[chosen] as number) - 1;
   },
