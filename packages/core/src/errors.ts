@@ -84,13 +84,20 @@ export function withReason<E extends Error>(error: E, signal: AbortSignal | unde
   return error;
 }
 
-/** Asserts an invariant that only a bug can violate. It is also checked in production. */
-export function assert(claim: unknown, message: string): asserts claim {
+/**
+ * Asserts an invariant that only a bug can violate. It is also checked in production.
+ * @param values are added to the message as JSON, which happens only on failure.
+ */
+export function assert(
+  claim: unknown,
+  message: string,
+  values?: Readonly<Record<string, number | string | null | undefined>>,
+): asserts claim {
   if (!claim) {
     throw new ClusterError({
       code: 'CORE_ASSERTION_FAILED',
       fault: 'bug',
-      message: `Invariant broken: ${message}.`,
+      message: `Invariant broken: ${message}${values ? ` ${JSON.stringify(values)}` : ''}.`,
       advice: 'This is a bug: please report it with the trace.',
     });
   }

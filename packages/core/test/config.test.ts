@@ -140,6 +140,9 @@ describe('an error', () => {
         message: 'Invariant broken: one leader a term.',
       }),
     );
+    expect(() => assert(false, 'one vote', { term: 3, vote: null })).toThrow(
+      'one vote {"term":3,"vote":null}.',
+    );
     expect(() => unreachable({ type: 'NEW' } as never)).toThrow('Unhandled case NEW.');
     expect(() => unreachable(1n as never)).toThrow(expect.objectContaining({ code: 'CORE_UNREACHABLE' }));
   });

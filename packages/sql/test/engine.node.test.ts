@@ -434,3 +434,11 @@ it('keeps the results that a client may retry for, and few more, also across a r
     replica.restart();
   }
 });
+
+it('reports a batch below the applied index as a bug, and does not apply it', () => {
+  replica.apply([write(5, 'CREATE TABLE t (a)')]);
+  const message = 'the applied index never decreases {"from":5,"to":4}';
+  expect(() => replica.apply([write(4, 'INSERT INTO t VALUES (1)')])).toThrow(message);
+  expect(() => replica.engine.skipTo(4)).toThrow(message);
+  expect([replica.engine.restore().appliedIndex, all('SELECT a FROM t')]).toEqual([5, []]);
+});

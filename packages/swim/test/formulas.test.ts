@@ -268,4 +268,10 @@ describe('the local incarnation', () => {
     expect(own.reserve(50)).toBe(true);
     expect([own.current, own.checkpoint().wanted]).toEqual([41, null]);
   });
+
+  it('reports a decrease as a bug', () => {
+    const own = new OwnIncarnation();
+    own.restore({ current: 9, reserved: 10, wanted: 5 });
+    expect(() => own.reserve(20)).toThrow('incarnation never decreases {"from":9,"to":5}');
+  });
 });

@@ -63,15 +63,16 @@ export class Applying {
   }
 
   load(appliedIndex: number, records: readonly SessionRecord[]): void {
-    assert(this.#batch === null, 'no batch is in flight while the state is replaced');
+    assert(this.#batch === null, 'no batch is in flight while the state is replaced', { appliedIndex });
     this.#applyTo(appliedIndex);
     this.recoveredIndex = appliedIndex;
     this.#sessions.load(records);
   }
 
   #applyTo(index: number): void {
-    assert(index >= this.#appliedIndex, 'the applied index never decreases');
-    assert(index <= this.#shared.commitIndex, 'only committed entries are applied');
+    const [appliedIndex, commitIndex] = [this.#appliedIndex, this.#shared.commitIndex];
+    assert(index >= appliedIndex, 'the applied index never decreases', { index, appliedIndex });
+    assert(index <= commitIndex, 'only committed entries are applied', { index, commitIndex });
     this.#appliedIndex = index;
   }
 
@@ -124,13 +125,13 @@ export class Applying {
     settle: (entry: Entry, verdict: Verdict) => void,
   ): void {
     const batch = this.#batch;
-    assert(batch !== null, 'results belong to a batch under way');
+    assert(batch !== null, 'results belong to a batch in flight', { appliedIndex: this.#appliedIndex });
     this.#batch = null;
     this.#applyTo(batch.lastIndex);
     let index = batch.firstIndex;
     for (const planned of batch.plan) {
       const entry = this.#shared.log.entryAt(index++);
-      assert(entry !== undefined, 'an applied entry is in the log');
+      assert(entry !== undefined, 'an applied entry is in the log', { index: index - 1 });
       if (entry.session !== null && typeof planned === 'number')
         this.#sessions.remember(entry.session, planned, results[planned] ?? nothing);
       if (isAwaited(entry)) settle(entry, verdictOn(entry, planned, results));

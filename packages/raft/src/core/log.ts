@@ -98,9 +98,10 @@ export class RaftLog implements LogView {
   append(entries: readonly Entry[]): void {
     let { lastTerm, bytes } = this;
     for (const entry of entries) {
-      assert(entry.index === this.lastIndex + 1, 'entries join the log without a gap');
-      assert(entry.term >= lastTerm, 'terms never decrease along the log');
-      lastTerm = entry.term;
+      const { index, term } = entry;
+      assert(index === this.lastIndex + 1, 'the log has no gap', { index, lastIndex: this.lastIndex });
+      assert(term >= lastTerm, 'terms never decrease along the log', { index, term, lastTerm });
+      lastTerm = term;
       this.#entries[this.#count] = entry;
       this.#bytes[this.#count++] = bytes += entryBytes(entry);
     }
@@ -124,7 +125,10 @@ export class RaftLog implements LogView {
   }
 
   truncateAfter(index: number): void {
-    assert(index >= this.#base.index, 'what a snapshot covers is never cut off');
+    assert(index >= this.#base.index, 'a snapshot is never truncated', {
+      index,
+      baseIndex: this.#base.index,
+    });
     this.#packedIndex = Math.min(this.#packedIndex, index);
     this.#shortenTo(index - this.#base.index);
   }

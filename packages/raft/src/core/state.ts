@@ -179,7 +179,8 @@ export class Shared {
   /** Raises the commit index, which never decreases. A lower index is old news. */
   commitTo(index: number): void {
     if (index <= this.#commitIndex) return;
-    assert(index <= this.log.lastIndex, 'a committed entry is in the log or in a snapshot');
+    const { lastIndex } = this.log;
+    assert(index <= lastIndex, 'a committed entry is in the log or in a snapshot', { index, lastIndex });
     this.#commitIndex = index;
   }
 
@@ -191,7 +192,8 @@ export class Shared {
   }
 
   truncateAfter(index: number): void {
-    assert(index >= this.#commitIndex, 'a committed entry is never truncated');
+    const { commitIndex } = this;
+    assert(index >= commitIndex, 'a committed entry is never truncated', { index, commitIndex });
     this.log.truncateAfter(index);
     this.membership.truncatedAfter(index);
     this.identity.truncatedAfter(index);
@@ -223,8 +225,9 @@ export class Shared {
    * on them.
    */
   setHardState(term: number, vote: string | null): void {
-    assert(term >= this.term, 'the term never decreases');
-    assert(term > this.term || this.vote === null || vote === this.vote, 'a node votes once in a term');
+    assert(term >= this.term, 'the term never decreases', { from: this.term, to: term });
+    const cast = term > this.term ? null : this.vote;
+    assert(cast === null || vote === cast, 'a node votes once in a term', { term, cast, vote });
     this.term = term;
     this.vote = vote;
     this.#hardStateIsNew = true;

@@ -38,7 +38,8 @@ export class Replica {
   }
 
   apply(entries: readonly LoggedEntry[]): Applied {
-    return this.engine.apply({ entries, sessions: [], lastIndex: entries.at(-1)?.index ?? 0 });
+    const lastIndex = entries.at(-1)?.index ?? this.engine.restore().appliedIndex;
+    return this.engine.apply({ entries, sessions: [], lastIndex });
   }
 
   results(entries: readonly LoggedEntry[]): SqlResult[] {

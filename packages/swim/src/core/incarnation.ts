@@ -1,4 +1,4 @@
-import type { CheckpointOf } from '@cluster/core';
+import { assert, type CheckpointOf } from '@cluster/core';
 
 export const incarnationMax = 0xffff_ffff;
 // A node refutes only a few times in its lifetime, and rarely several times in a minute.
@@ -30,7 +30,7 @@ export class OwnIncarnation {
       this.#wanted = Math.max(this.#wanted ?? 0, next);
       return false;
     }
-    this.#current = next;
+    this.#raiseTo(next);
     return true;
   }
 
@@ -38,9 +38,14 @@ export class OwnIncarnation {
   reserve(end: number): boolean {
     this.#reserved = Math.max(this.#reserved, end);
     if (this.#wanted === null || this.#wanted > this.#reserved) return false;
-    this.#current = this.#wanted;
+    this.#raiseTo(this.#wanted);
     this.#wanted = null;
     return true;
+  }
+
+  #raiseTo(to: number): void {
+    assert(to >= this.#current, "a member's own incarnation never decreases", { from: this.#current, to });
+    this.#current = to;
   }
 
   checkpoint() {

@@ -4,7 +4,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { ClusterError, packPlain, unpackPlain } from '@cluster/core/thread';
+import { assert, ClusterError, packPlain, unpackPlain } from '@cluster/core/thread';
 import {
   applyTransactionEntry,
   type Holder,
@@ -147,9 +147,9 @@ export class SqlEngine {
     openInternalTables(this.#connection);
     this.#loadState();
     checkRules(this.#rules);
-    this.#divergence = new DivergenceCheck(this.#connection, metaValue(this.#connection, 'applied'));
+    this.#divergence = new DivergenceCheck(this.#connection, this.#applied);
     if (this.#rules > unversioned) this.#connection.database.exec(refuseOlderReleases);
-    this.wal.committed(metaValue(this.#connection, 'applied'));
+    this.wal.committed(this.#applied);
   }
 
   get holder(): Holder | null {
@@ -174,7 +174,7 @@ export class SqlEngine {
       'SELECT client_id, last_index, owner FROM _cluster_sessions',
     );
     return {
-      appliedIndex: metaValue(this.#connection, 'applied'),
+      appliedIndex: this.#applied,
       rules: this.#rules,
       sessions: sessions.map(({ client_id: clientId, last_index: lastIndex, owner }) => ({
         clientId,
@@ -191,8 +191,7 @@ export class SqlEngine {
   /** The entries up to this one have nothing for the database, such as membership changes. */
   skipTo(index: number): void {
     this.suspend();
-    setMetaValue(this.#connection, 'applied', index);
-    this.#comparison.store(index);
+    this.#applyTo(index);
     this.wal.committed(index);
   }
 
@@ -201,8 +200,9 @@ export class SqlEngine {
     this.suspend();
     let applied: Applied | undefined;
     for (const part of partsOf(batch)) {
-      const next = this.#appliedParts.get(part.lastIndex) ?? this.#applyWithSettings(part);
-      if (!this.#appliedParts.has(part.lastIndex)) {
+      let next = this.#appliedParts.get(part.lastIndex);
+      if (next === undefined) {
+        next = this.#applyWithSettings(part);
         this.#appliedParts.set(part.lastIndex, next);
         this.wal.committed(part.lastIndex);
         if (part.settings.vacuum === true) this.wal.truncate();
@@ -268,6 +268,17 @@ export class SqlEngine {
   close(): void {
     this.suspend();
     this.#executor.close();
+  }
+
+  get #applied(): number {
+    return metaValue(this.#connection, 'applied');
+  }
+
+  #applyTo(to: number): void {
+    const from = this.#applied;
+    assert(to >= from, 'the applied index never decreases', { from, to });
+    setMetaValue(this.#connection, 'applied', to);
+    this.#comparison.store(to);
   }
 
   #applyWithSettings(part: Part): Applied {
@@ -350,19 +361,17 @@ export class SqlEngine {
     });
     this.#divergence.store();
     if (this.#version !== versionBefore) setMetaValue(this.#connection, 'version', this.#version);
-    setMetaValue(this.#connection, 'applied', part.lastIndex);
-    this.#comparison.store(part.lastIndex);
+    this.#applyTo(part.lastIndex);
     this.#connection.run('COMMIT');
-    const { schemaEpoch } = this.#connection;
     return {
       results,
       lockOutcomes,
       differsIn,
       checksums,
       comparison: this.comparison,
-      mark: this.#divergence.newest,
+      mark: this.mark,
       rules: this.#rules,
-      schemaEpoch,
+      schemaEpoch: this.#connection.schemaEpoch,
     };
   }
 
