@@ -6,6 +6,8 @@ import type { HeldLease, Leases } from '../src/locks/leases.ts';
 import { nodeLeaseRecord } from '../src/store/keys.ts';
 import { TestCluster } from './cluster.ts';
 
+const pending = Symbol('pending');
+
 const clusters: { readonly stop: () => void }[] = [];
 afterEach(() => {
   for (const { stop } of clusters.splice(0)) stop();
@@ -21,8 +23,8 @@ function nodesWithLeases(...names: string[]) {
     },
   });
   const at = (name: string): Leases => (cluster.nodes.get(name) as Coordination).leases;
-  /** The outcome of the call within this time. Null: it is still pending. */
-  const within = async <T>(ms: number, call: Promise<T>): Promise<T | null> => {
+  /** The outcome of the call within this time, or `pending`. */
+  const within = async <T>(ms: number, call: Promise<T>): Promise<T | typeof pending> => {
     let result: { readonly value: T } | { readonly error: unknown } | null = null;
     call.then(
       (value) => (result = { value }),
@@ -30,13 +32,13 @@ function nodesWithLeases(...names: string[]) {
     );
     await cluster.clock.advance(ms);
     const outcome = result as { readonly value: T } | { readonly error: unknown } | null;
-    if (outcome === null) return null;
+    if (outcome === null) return pending;
     if ('error' in outcome) throw outcome.error;
     return outcome.value;
   };
   const held = async (call: Promise<HeldLease | null>, ms = 1000): Promise<HeldLease> => {
     const lease = await within(ms, call);
-    if (lease === null) throw new Error('the name is not held');
+    if (lease === null || lease === pending) throw new Error('the name is not held');
     return lease;
   };
   const claims = (): string[] =>
@@ -97,9 +99,9 @@ describe('distributed locks', () => {
     const { at, held, within, claims } = nodesWithLeases('a', 'b', 'c');
     const first = await held(at('b').acquire('report'));
     const second = at('c').acquire('report');
-    expect(await within(1000, second)).toBeNull();
+    expect(await within(1000, second)).toBe(pending);
     const third = at('b').acquire('report');
-    expect(await within(1000, third)).toBeNull();
+    expect(await within(1000, third)).toBe(pending);
     expect(await within(100, at('a').holder('report'))).toEqual({
       nodeId: 'b',
       fence: first.fence,
@@ -108,7 +110,7 @@ describe('distributed locks', () => {
     await within(100, first.release());
     expect([first.isHeld(), first.signal.aborted]).toEqual([false, false]);
     const next = await held(second);
-    expect(await within(1000, third)).toBeNull();
+    expect(await within(1000, third)).toBe(pending);
     await within(100, next.release());
     const last = await held(third);
     expect(next.fence).toBeGreaterThan(first.fence);
@@ -121,16 +123,16 @@ describe('distributed locks', () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b', 'c');
     const lease = await held(at('b').acquire('report'));
     const next = at('c').acquire('report');
-    expect(await within(2000, next)).toBeNull();
+    expect(await within(2000, next)).toBe(pending);
     // Its heartbeats are no longer answered, and it is cut off from the control store.
     cluster.cut.add('b');
     cluster.away.add('b');
     let heldMs = 0;
     for (let ms = 0; ms < 8000 && !lease.signal.aborted; ms += 100) {
       if (lease.isHeld()) heldMs = ms;
-      expect(await within(100, next)).toBeNull();
+      expect(await within(100, next)).toBe(pending);
     }
-    expect(await within(100, next)).toBeNull();
+    expect(await within(100, next)).toBe(pending);
     expect(heldMs).toBeGreaterThan(2000);
     expect((lease.signal.reason as ClusterError).code).toBe('MANAGER_LEASE_LOST');
     expect((await held(next, 3000)).fence).toBeGreaterThan(lease.fence);
@@ -191,7 +193,7 @@ describe('distributed locks', () => {
     await within(100, Promise.all([lease.release(), lease.release()]));
     const both = [at('a').tryAcquire('report'), at('b').tryAcquire('report')];
     const got = await within(1000, Promise.all(both));
-    expect(got?.filter((one) => one !== null)).toHaveLength(1);
+    expect(got !== pending && got.filter((one) => one !== null)).toHaveLength(1);
   });
 
   it('a lock name is any well-formed string of up to 128 characters', async () => {
@@ -211,7 +213,7 @@ describe('distributed locks', () => {
       '__proto__',
     ];
     const leases = await within(2000, Promise.all(names.map((name) => at('a').tryAcquire(name))));
-    expect(leases?.map((lease) => lease?.name)).toEqual(names);
+    expect(leases).toMatchObject(names.map((name) => ({ name })));
     await held(at('a').acquire('next'));
     for (const name of ['', 'x'.repeat(129), '\ud800', 7 as unknown as string])
       await expect(at('a').acquire(name)).rejects.toMatchObject({ code: 'MANAGER_ARGUMENT_INVALID' });
@@ -220,16 +222,16 @@ describe('distributed locks', () => {
   it("watchers are notified of a lock's holder, and a slow one gets the latest", async () => {
     const { cluster, at, held, within } = nodesWithLeases('a', 'b', 'c');
     const watch = at('c').watch('report');
-    expect((await within(500, watch.next()))?.value).toBeNull();
+    expect(await within(500, watch.next())).toMatchObject({ value: null });
     const first = await held(at('a').acquire('report'));
-    expect((await within(100, watch.next()))?.value).toMatchObject({ nodeId: 'a', fence: first.fence });
+    expect(await within(100, watch.next())).toMatchObject({ value: { nodeId: 'a', fence: first.fence } });
     const next = at('b').acquire('report');
     await within(500, first.release());
     const second = await held(next);
     const third = at('a').acquire('report');
     await within(500, second.release());
     const last = await held(third);
-    expect((await within(100, watch.next()))?.value).toMatchObject({ nodeId: 'a', fence: last.fence });
+    expect(await within(100, watch.next())).toMatchObject({ value: { nodeId: 'a', fence: last.fence } });
     const end = watch.next();
     at('c').stop();
     await settle();
@@ -262,7 +264,7 @@ describe('distributed locks', () => {
     await cluster.clock.advance(10_000);
     expect([lease.isHeld(), lease.signal.aborted]).toEqual([false, true]);
     const next = at('b').acquire('report');
-    expect(await within(1000, next)).toBeNull();
+    expect(await within(1000, next)).toBe(pending);
     cluster.store.isUp = true;
     expect((await held(next, 5000)).fence).toBeGreaterThan(lease.fence);
   });
@@ -290,7 +292,7 @@ describe('distributed locks', () => {
         1000,
         released.then(() => 'released'),
       ),
-    ).toBeNull();
+    ).toBe(pending);
     expect(lease.isHeld()).toBe(false);
     cluster.store.isUp = true;
     expect((await held(at('a').acquire('report'), 5000)).isHeld()).toBe(true);
@@ -334,7 +336,7 @@ describe('distributed locks', () => {
     const other = await held(at('c').acquire('report'));
     cluster.cut.delete('b');
     cluster.away.delete('b');
-    expect(await within(5000, waiting)).toBeNull();
+    expect(await within(5000, waiting)).toBe(pending);
     await within(100, other.release());
     expect((await held(waiting)).fence).toBeGreaterThan(other.fence);
   });
@@ -353,7 +355,7 @@ describe('distributed locks', () => {
     cluster.store.controlStore().commit({ if: [], put, remove: [] }, () => undefined);
     await cluster.clock.advance(100);
     const next = at('a').acquire('report');
-    expect(await within(100, next)).toBeNull();
+    expect(await within(100, next)).toBe(pending);
     expect((await held(next, 3000)).isHeld()).toBe(true);
   });
 });
