@@ -5,7 +5,6 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { ClusterError } from '@cluster/core';
 import { checkCredentials, startTransport, type TlsCredentials } from '@cluster/transport/node';
 import { readTls } from '../src/node/credentials.ts';
-import { isStandardCertificate } from '../src/node/standard-certificate.ts';
 import { secureSetupWithServer } from '../src/node/secure-context.ts';
 import { TestAuthority } from './certificates.ts';
 
@@ -121,26 +120,6 @@ describe('the TLS self-test finds problems that no explicit check covers', () =>
       /^TRANSPORT_CERTIFICATE_UNSUITABLE: Peers would reject tls.cert when this node accepts/,
     );
   });
-});
-
-it('only certificates of the most common form skip the TLS self-test', async () => {
-  const issued = async (from: TestAuthority, ...extensions: x509.Extension[]): Promise<boolean> =>
-    isStandardCertificate(readTls(await from.issue('n1', 'prod', { extensions })));
-  const mayOnly = (usage: x509.KeyUsageFlags): x509.Extension => new x509.KeyUsagesExtension(usage, true);
-  const maySign = mayOnly(x509.KeyUsageFlags.digitalSignature);
-  expect(await issued(authority)).toBe(true);
-  expect(await issued(authority, maySign, new x509.BasicConstraintsExtension(false))).toBe(true);
-  expect(await issued(authority, mayOnly(x509.KeyUsageFlags.keyEncipherment))).toBe(false);
-  expect(await issued(authority, maySign, maySign)).toBe(false);
-  expect(await issued(authority, new x509.Extension('1.2.3.4', false, Uint8Array.of(5, 0)))).toBe(false);
-  expect(await issued(authority, new x509.BasicConstraintsExtension(true))).toBe(false);
-  expect(await issued(await authority.intermediate('between'))).toBe(false);
-  const { ca, ...own } = await authority.issue('n1');
-  expect(
-    isStandardCertificate(readTls({ ...own, ca: [ca, (await TestAuthority.create('other')).ca].flat() })),
-  ).toBe(false);
-  const [cert = '', key = ''] = certificatesOf(onKoblitzCurve);
-  expect(isStandardCertificate(readTls({ ca: cert, cert, key }))).toBe(false);
 });
 
 describe('the TLS secure context', () => {

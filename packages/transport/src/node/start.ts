@@ -20,7 +20,6 @@ import type { PeerDirectory, TransportPorts } from '../ports.ts';
 import { nodeDeflate } from './deflate.ts';
 import { inspectCredentials, type TlsCredentials } from './credentials.ts';
 import { NodeTransport } from './node-transport.ts';
-import { isStandardCertificate } from './standard-certificate.ts';
 import { selfTestHandshake } from './tls-self-test.ts';
 import { openRelayed, serveRelays } from './relay.ts';
 import { secureSetupWithServer } from './secure-context.ts';
@@ -92,7 +91,7 @@ async function open(
   const wallClock = ports.wallClock ?? systemWallClock;
   const read = inspectCredentials(tls, { nodeId, clusterName, listens: bind !== null }, wallClock);
   const setup = secureSetupWithServer(tls, read.chain, handshakeTimeoutMs);
-  if (!isStandardCertificate(read)) await selfTestHandshake(setup.server, setup.context, bind !== null);
+  await selfTestHandshake(setup.server, setup.context, bind !== null);
   const streams = new TlsStreams(setup, { handshakeTimeoutMs, handshakesMax });
   const core = {
     clock: ports.clock ?? systemClock,
