@@ -26,7 +26,7 @@ describe('planted bugs in quorum are found', () => {
     { mutant: leaseTrustedTooLong, first: 1, last: 5, invariant: notGone },
     // If the coordinator is a node, a node that is partitioned from it exposes the bug sooner.
     { mutant: leaseTrustedTooLong, first: 6, last: 10, invariant: split },
-    { mutant: leaseByLocalClock, first: 1, last: 10, invariant: 'every replica of the lease says the same' },
+    { mutant: leaseByLocalClock, first: 1, last: 10, invariant: 'replicas at one revision are equal' },
   ])('$mutant.name: $invariant', ({ mutant, first, last, invariant }) => {
     expect(hunt(quorumWorldWith(mutant), { first, last, invariant })?.invariant).toBe(invariant);
   });

@@ -10,7 +10,7 @@ import type { NodePorts, World } from '@cluster/sim';
 export interface SimulatedReplica {
   apply(index: number, command: Uint8Array): Uint8Array;
   /** Called after a batch of commands. */
-  applied(): void;
+  applied?(): void;
   image(): Uint8Array;
   install(image: Uint8Array): unknown;
 }
@@ -24,18 +24,20 @@ export interface SimulatedLog {
   onLeading(listener: () => void): void;
 }
 
-const lossRate = 0.02;
+const defaultFaults = { lossRate: 0.02, twiceRate: 0.03, lateMs: 1500, readMs: 3, unrest: 0.002 };
 /** The share of late commits: small in most seeds, and large in the others. */
 const lateRates = [0.03, 0.03, 0.3];
-const twiceRate = 0.03;
-const lateMs = 1500;
 const electionMs = 150;
 const imageEvery = 20;
 
 /** The faults that a correct Raft group may show. */
 export interface LogFaults {
-  /** The share of late commits. */
+  /** The shares of lost, duplicated and late commands. */
+  readonly lossRate: number;
+  readonly twiceRate: number;
   readonly lateRate: number;
+  /** How late a command or its duplicate is at most. */
+  readonly lateMs: number;
   /** How long a read takes at most, after its index in the log is known. */
   readonly readMs: number;
   /** How often a working leader is replaced, as a share of the regular checks. */
@@ -46,6 +48,7 @@ interface Member<R> {
   readonly name: string;
   readonly incarnation: number;
   readonly replica: R;
+  readonly onApplied: ((index: number) => void) | undefined;
   appliedIndex: number;
   /** The node that the member considers the leader. This may be wrong for a while. */
   leader: string | null;
@@ -86,7 +89,7 @@ export class LogSimulation<R extends SimulatedReplica> {
     this.#world = world;
     this.#names = names;
     const lateRate = world.prng.pick(lateRates) as number;
-    this.#faults = { lateRate, readMs: 3, unrest: 0.002, ...faults };
+    this.#faults = { ...defaultFaults, lateRate, ...faults };
     this.#elect();
   }
 
@@ -112,13 +115,18 @@ export class LogSimulation<R extends SimulatedReplica> {
     return this.#names;
   }
 
-  /** To be called when a process of a member starts. */
-  join(ports: NodePorts): { readonly replica: R; readonly log: SimulatedLog } {
+  /** To be called when a process of a member starts. `onApplied` gets the applied index after each batch or snapshot. */
+  join(
+    ports: NodePorts,
+    replica: R = this.#make(),
+    onApplied?: (index: number) => void,
+  ): { readonly replica: R; readonly log: SimulatedLog } {
     const { name, clock } = ports;
     const member: Member<R> = {
       name,
       incarnation: ports.incarnation,
-      replica: this.#make(),
+      replica,
+      onApplied,
       appliedIndex: 0,
       leader: null,
       leads: () => undefined,
@@ -129,6 +137,7 @@ export class LogSimulation<R extends SimulatedReplica> {
     if (image !== null && this.#world.prng.chance(0.5)) {
       member.replica.install(image.bytes);
       member.appliedIndex = image.index;
+      onApplied?.(image.index);
       this.#world.counters.add('recordImages');
     }
     this.#follow(member, clock);
@@ -140,12 +149,24 @@ export class LogSimulation<R extends SimulatedReplica> {
         member.leads = listener;
       },
     };
-    return { replica: member.replica, log };
+    return { replica, log };
   }
 
   /** Whether a majority of the members can reach each other. */
   get hasMajority(): boolean {
     return this.#names.some((name) => this.#leads(name));
+  }
+
+  /** Whether a request of this node arrives at a leader that has a majority. */
+  protected reachesLeader(name: string): boolean {
+    const leader = this.#leader;
+    return leader !== null && this.#leads(leader) && (name === leader || this.#world.reaches(name, leader));
+  }
+
+  /** Whether this node receives the committed commands. */
+  protected hearsLeader(name: string): boolean {
+    const leader = this.#leader;
+    return leader !== null && this.#world.reaches(leader, name) && this.#isUp(leader);
   }
 
   #happens(rate: number): boolean {
@@ -184,7 +205,7 @@ export class LogSimulation<R extends SimulatedReplica> {
       clock.setTimer(5 + world.prng.float() * 25, look);
       const leader = this.#leader;
       // A partitioned leader continues for a while, because it does not notice the partition immediately.
-      if (leader === null || !(world.reaches(leader, member.name) && this.#isUp(leader))) {
+      if (!this.hearsLeader(member.name)) {
         if (member.leader !== member.name && world.prng.chance(0.1)) member.leader = null;
         return;
       }
@@ -203,7 +224,8 @@ export class LogSimulation<R extends SimulatedReplica> {
       this.#compare(member, member.replica.apply(member.appliedIndex, command));
       if (member.appliedIndex % imageEvery === 0) this.#takeImage(member);
     }
-    member.replica.applied();
+    member.replica.applied?.();
+    member.onApplied?.(member.appliedIndex);
     const ready = member.waiting.filter(({ index }) => index <= member.appliedIndex);
     for (const one of ready) member.waiting.splice(member.waiting.indexOf(one), 1);
     for (const { done } of ready) done();
@@ -237,7 +259,7 @@ export class LogSimulation<R extends SimulatedReplica> {
   #commit(command: Uint8Array): number {
     const index = this.#commands.push(command);
     this.#answers[index] = text(this.truth.apply(index, command));
-    this.truth.applied();
+    this.truth.applied?.();
     return index;
   }
 
@@ -251,13 +273,13 @@ export class LogSimulation<R extends SimulatedReplica> {
     const world = this.#world;
     const { name } = member;
     const finish = once(clock, timeoutMs, done, 'unsafe');
+    const { lateMs, lateRate, lossRate, twiceRate } = this.#faults;
     if (this.#happens(lossRate)) return;
-    const isLate = this.#happens(this.#faults.lateRate);
+    const isLate = this.#happens(lateRate);
     // An event of the world, and not of the process: the command is in the network, and arrives even if its sender crashes.
     world.after(1 + world.prng.float() * (isLate ? lateMs : 5), () => {
       const leader = this.#leader;
-      if (leader === null || !this.#leads(leader) || !(name === leader || world.reaches(name, leader)))
-        return;
+      if (!this.reachesLeader(name)) return;
       if (isLate) world.counters.add('lateCommits');
       const index = this.#commit(command);
       if (this.#happens(twiceRate)) {
@@ -279,8 +301,7 @@ export class LogSimulation<R extends SimulatedReplica> {
     const { name } = member;
     clock.setTimer(1 + world.prng.float() * 4, () => {
       const leader = this.#leader;
-      if (leader === null || !this.#leads(leader) || !(name === leader || world.reaches(name, leader)))
-        return;
+      if (leader === null || !this.reachesLeader(name)) return;
       const index = this.#commands.length;
       clock.setTimer(world.prng.float() * this.#faults.readMs, () => {
         if (name !== leader && !world.reaches(leader, name)) return;

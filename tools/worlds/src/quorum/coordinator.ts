@@ -29,7 +29,7 @@ const missRate = 0.3;
 export class Coordinator {
   readonly #options: CoordinatorOptions;
   readonly #ledger = new LeaseLedger();
-  readonly #log: LeaseLog;
+  readonly #log: LeaseLog | null;
   /** The last roster that each node knew. It is kept over restarts, as the port promises. */
   readonly #known = new Map<string, Roster>();
   #roster: Roster;
@@ -40,7 +40,8 @@ export class Coordinator {
     this.#roster = { epoch: 1, members: options.members };
     this.#seat = options.members[0] ?? '';
     const { world, leaseOutlastMs: outlastMs, replica } = options;
-    this.#log = new LeaseLog({ world, outlastMs, replica, reached: (node) => this.#reached(node) });
+    const reached = (node: string): boolean => this.#reached(node);
+    this.#log = options.isLogged ? new LeaseLog({ world, outlastMs, replica, reached }) : null;
   }
 
   get roster(): Roster {
@@ -77,9 +78,9 @@ export class Coordinator {
   }
 
   leasePort(ports: NodePorts): LeasePort {
-    const { world, isLogged, leaseOutlastMs } = this.#options;
+    const { world, leaseOutlastMs } = this.#options;
     const { name, clock } = ports;
-    if (isLogged) return this.#log.leasePort(ports);
+    if (this.#log !== null) return this.#log.leasePort(ports);
     return {
       take: (request, done) => {
         if (!this.#reached(name)) return;

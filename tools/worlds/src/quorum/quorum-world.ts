@@ -113,8 +113,8 @@ const always = [
   'drifts',
   'bridges',
   'oddLinks',
-  'lateLeaseRequests',
-  'leaseImages',
+  'lateCommits',
+  'recordImages',
 ];
 // Counted separately for each strategy: a zero would not show in the sum over all strategies.
 const duringPartition = ['changesDuringPartition', 'additionsDuringPartition', 'restartsDuringPartition'];
