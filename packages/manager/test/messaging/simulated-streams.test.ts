@@ -1,6 +1,7 @@
 import { toPromise } from '@cluster/core';
 import { type NodePorts, World } from '@cluster/sim';
 import { rejection } from '@cluster/sim/testing';
+import type { Transport } from '@cluster/transport';
 import { expect, it } from 'vitest';
 import { SimulatedStreams } from '../../src/messaging/simulated-streams.ts';
 
@@ -23,4 +24,27 @@ it.each([
     fault: 'environment',
     message: expect.stringMatching(isPartitioned ? /within 1000 ms/ : /refused/),
   });
+});
+
+it('a dial over a relay fails, and does not throw, while the transport shuts down', () => {
+  const world = new World({ seed: 1 });
+  const ports: NodePorts[] = [];
+  world.spawn('n1', (own) => (ports.push(own), {}));
+  const streams = new SimulatedStreams({ ...(ports[0] as NodePorts), nodeId: 'n1', clusterName: 'prod' });
+  const openStream = (): never => {
+    throw new Error('shutting down');
+  };
+  streams.relayOver({ handleStream: () => undefined, openStream } as unknown as Transport, {
+    lookup: () => undefined,
+  });
+  const relay = { through: 'n2', to: 'n3', isPreferred: true };
+  const outcomes: unknown[] = [];
+  streams.dial({ host: 'n3', port: 7947, relay }, handlers, 1000, (outcome) => outcomes.push(outcome));
+  world.runFor(2000);
+  expect(outcomes).toMatchObject([
+    {
+      ok: false,
+      error: { code: 'TRANSPORT_CONNECT_FAILED', message: expect.stringContaining('shutting down') },
+    },
+  ]);
 });
