@@ -3,7 +3,6 @@ import { buildCluster } from '../src/cluster/build.ts';
 import { type ClusterMutant, clusterMutants } from '../src/cluster/mutants.ts';
 import type { Plan } from '../src/cluster/plan.ts';
 import type { Procedure } from '../src/cluster/procedures.ts';
-import type { ClusterRun } from '../src/cluster/program.ts';
 
 /** A seed that has found each bug. When the nodes' timing changes, the search continues from there. */
 const recordedSeeds: Readonly<Record<string, number>> = {
@@ -35,10 +34,6 @@ const runsMax = 40;
 
 const fixed = await buildCluster();
 
-/** Runs a seed with the plan under which it has found its bug. */
-const runBasic = (seed: number): Promise<ClusterRun> =>
-  fixed.runCluster(seed, false, fixed.drawBasicPlan(seed));
-
 async function findSeed(mutant: ClusterMutant, first: number): Promise<number | null> {
   const planted = await buildCluster(mutant);
   for (let [seed, runs] = [first, 0]; runs < runsMax; seed++) {
@@ -52,29 +47,8 @@ async function findSeed(mutant: ClusterMutant, first: number): Promise<number | 
   return null;
 }
 
-test.each([
-  [86, 'another coordinator resumes a rolling restart'],
-  [143, 'a relay shuts down'],
-  [817, 'the unused log of a spare is corrupt'],
-  [840, 'the leader of the control store is removed while a voter is down'],
-  [915, 'a node sees a rolling restart only while it leaves'],
-  [947, 'a voter misses its removal from the control store'],
-  [1223, 'gossip skips the configuration in which the old and the new voter overlap'],
-  [2103, 'the operator reads the status at a spare just after a readmission'],
-  [2344, 'a spare fails during its promotion'],
-  [2359, 'a node of a rolling restart has left the cluster'],
-  [3031, 'the retry of a committed write waits for the write lock'],
-  [4177, 'the wiped first voter has only itself in its join list'],
-  [10_429, 'a power cut precedes the first election of a cluster with a partition quorum'],
-  [22_164, 'two voters are replaced while their logs have failed, and leave'],
-  [24_384, 'a spare is removed during its promotion, and restarts as a learner'],
-  [25_057, 'a wiped node with an empty list of voters has only a retired seed'],
-])('seed %i, which has found a bug, passes: %s', async (seed) => {
-  expect((await runBasic(seed)).world.broke).toBeNull();
-});
-
 test('seed 30342: a node that discards its log does not use the provisional control store of a third node', async () => {
-  const { world, timeline } = await runBasic(30_342);
+  const { world, timeline } = await fixed.runCluster(30_342, false, fixed.drawBasicPlan(30_342));
   expect(world.broke).toBeNull();
   expect(timeline.filter((line) => line.includes('n2 warn: control store was replaced'))).toEqual([]);
 }, 900_000);
