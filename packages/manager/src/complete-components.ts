@@ -10,7 +10,7 @@ import { managerError, type ManagerErrorCode } from './errors.ts';
 import type { PathsComponent, PathsPort } from './health/ports.ts';
 import type { MembershipComponent, MembershipPort } from './membership/ports.ts';
 import type { BalancerComponent, BalancerPort } from './queries/ports.ts';
-import { dataGroup } from './replication/durable-state.ts';
+import { mainGroup } from './replication/durable-state.ts';
 import type { LogComponent, LogPort } from './replication/ports.ts';
 
 export interface NodeComponents extends Required<
@@ -22,7 +22,7 @@ export interface NodeComponents extends Required<
   readonly membership: MembershipPort;
   readonly balancer: BalancerPort;
   readonly paths: PathsPort;
-  /** The Raft logs of the data group and the shards, in that order; none on a gateway. */
+  /** The Raft logs of the main group and the shards, in that order; none on a gateway. */
   readonly logs: ReadonlyMap<number, LogPort>;
   readonly localLogs: LocalLogsComponent | null;
   readonly coordination: CoordinationPort | null;
@@ -134,7 +134,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
   balancer: completeBalancer(given.balancer),
   paths: completePaths(given.paths),
   logs: new Map(
-    [[dataGroup, given.log] as const, ...(given.shards ?? [])].flatMap(([group, log]) =>
+    [[mainGroup, given.log] as const, ...(given.shards ?? [])].flatMap(([group, log]) =>
       log === null ? [] : [[group, completeLog(log)]],
     ),
   ),

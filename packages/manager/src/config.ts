@@ -599,10 +599,10 @@ export function parseAddress(text: string): Address {
 const messageBytesMax = 16 * 1024 * 1024;
 
 /**
- * The Raft settings of the data groups. Their command size limit is raised as far as the configured message size limits
+ * The Raft settings of the main group and the shards. Their command size limit is raised as far as the configured message size limits
  * allow.
  */
-export function dataLogSettings({
+export function mainLogSettings({
   raft,
   messaging,
 }: Pick<ManagerConfig, 'raft' | 'messaging'>): ManagerConfig['raft'] {

@@ -45,7 +45,7 @@ import { endingPromptly } from './queries/row-iterator.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
 import type { BackupOptions } from './replication/backup/backup.ts';
-import { dataGroup } from './replication/durable-state.ts';
+import { mainGroup } from './replication/durable-state.ts';
 import type { Leadership } from './replication/leadership.ts';
 import { checkRestartOptions, type RollingRestartOptions } from './restart/service.ts';
 import { Runtime } from './runtime.ts';
@@ -147,7 +147,7 @@ export class PortableManager implements AsyncDisposable {
         this.state === 'left'
           ? null
           : (runtime.node?.components.coordination?.coordination.controlStore ?? null),
-      hasReplica: () => (runtime.node?.replicas.serving(dataGroup) ?? null) !== null,
+      hasReplica: () => (runtime.node?.replicas.serving(mainGroup) ?? null) !== null,
     });
   }
 
@@ -455,7 +455,7 @@ export class PortableManager implements AsyncDisposable {
     calls.check('barrier', {}, options);
     const { queries } = this.#runtime.running('barrier');
     const deadline = queryDeadline(this.#environment, options).ofRead();
-    return this.#runtime.inFlight.during(() => queries.barrier(options.group ?? dataGroup, deadline));
+    return this.#runtime.inFlight.during(() => queries.barrier(options.group ?? mainGroup, deadline));
   }
 
   /**
@@ -477,7 +477,7 @@ export class PortableManager implements AsyncDisposable {
     calls.check('openSession', {}, options);
     return this.#runtime
       .running('openSession')
-      .queries.openSession(options.group ?? dataGroup, queryDeadline(this.#environment, options));
+      .queries.openSession(options.group ?? mainGroup, queryDeadline(this.#environment, options));
   }
 
   /**

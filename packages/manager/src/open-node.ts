@@ -58,7 +58,7 @@ import { openRevocations } from './coordination/revocations.ts';
 import { Relays } from './health/relays.ts';
 import { packageLogger } from './base/package-logger.ts';
 import { scopedMetrics } from './base/scoped-metrics.ts';
-import { dataGroup, shardsIn } from './replication/durable-state.ts';
+import { mainGroup, shardsIn } from './replication/durable-state.ts';
 
 /** Where one of these is smaller than its default, a sender may have to wait for acknowledgements. */
 const senderBounds = [
@@ -76,7 +76,7 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'>
   readonly database: Database | undefined;
   /** All replicated databases, the main one first. */
   readonly shards: readonly Shard[];
-  /** Applies the data group's Raft log if there is no database. */
+  /** Applies the main group's Raft log if there is no database. */
   readonly stateMachine: StateMachine | undefined;
   readonly replicas?: ReplicaMap | undefined;
   readonly logger: Logger;
@@ -130,7 +130,7 @@ async function openNode(
   const { config, logger, metrics, nodeId, shards: databases, tracer } = parts;
   const machines =
     parts.database === undefined
-      ? [{ group: dataGroup, stateMachine: parts.stateMachine ?? volatileStateMachine() }, ...databases]
+      ? [{ group: mainGroup, stateMachine: parts.stateMachine ?? volatileStateMachine() }, ...databases]
       : databases;
   const { bootId, clock, wallClock } = ports;
   const closers: (() => Promise<void> | void)[] = [];
@@ -215,7 +215,7 @@ async function openNode(
       onError,
     });
     for (const log of opened.values()) closers.push(() => log.stop());
-    const log = opened.get(dataGroup) ?? null;
+    const log = opened.get(mainGroup) ?? null;
     const shards = new Map(shardsIn(opened));
     throwIfAborted(signal);
     const quorum = await replaceableQuorum(

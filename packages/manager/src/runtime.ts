@@ -35,7 +35,7 @@ import { Backups } from './replication/backup/backup.ts';
 import { CommandVersions } from './replication/command-version.ts';
 import { dataRoster } from './replication/data-roster.ts';
 import { Divergence } from './replication/divergence/divergence.ts';
-import { dataGroup, shardsIn } from './replication/durable-state.ts';
+import { mainGroup, shardsIn } from './replication/durable-state.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
 import type { LogPort } from './replication/ports.ts';
 import { PreferredLeader } from './replication/preferred-leader.ts';
@@ -138,7 +138,7 @@ export class Runtime {
     this.leadership = new Leadership(
       clock,
       (what) => this.lifecycle.assertOpen(what),
-      () => this.#dataLog,
+      () => this.#mainLog,
       () => this.node?.replicas.failure ?? null,
       () => wallClock.nowMs(),
       config.eventQueue,
@@ -209,7 +209,7 @@ export class Runtime {
 
   /** The leadership for reports. Unlike `leadership`, reading it leaves the Raft group quiesced. */
   get reportedLeadership(): LeadershipStatus {
-    return leadershipOf(this.#dataLog);
+    return leadershipOf(this.#mainLog);
   }
 
   /** The application may act on leadership changes, so it must learn of them promptly. An explicit `raft.quiesce` takes precedence. */
@@ -218,8 +218,8 @@ export class Runtime {
     if (this.#isQuiescenceDisabled) this.node?.replicas.openLog?.stayAwake();
   }
 
-  get #dataLog(): LogPort | null {
-    return this.lifecycle.isOpen ? (this.node?.replicas.dataLog ?? null) : null;
+  get #mainLog(): LogPort | null {
+    return this.lifecycle.isOpen ? (this.node?.replicas.mainLog ?? null) : null;
   }
 
   #started(): RunningNode {
@@ -229,7 +229,7 @@ export class Runtime {
 
   #stateChanged(state: LifecycleState): void {
     if (!this.lifecycle.isOpen) {
-      if (this.node !== null) this.events.resign(this.node.replicas.dataLog);
+      if (this.node !== null) this.events.resign(this.node.replicas.mainLog);
       if (state !== 'starting') this.#search?.stop();
     }
     this.events.publish({ type: 'LifecycleChanged', state });
@@ -280,7 +280,7 @@ export class Runtime {
       isJoining: () => lifecycle.state === 'running.joining',
       onNameLost: (refusal) => this.#componentFailed(refusal),
     });
-    const knownVoters = new KnownVoters(context, logs.get(dataGroup));
+    const knownVoters = new KnownVoters(context, logs.get(mainGroup));
     const databases = context.shards ?? [];
     const replicas = this.#own(new Replicas({ context, databases, logs, messenger, knownVoters, onBug }));
     coordination?.locateWith((parts) => replicas.addLocator(parts));
@@ -315,7 +315,7 @@ export class Runtime {
         replicas,
         onBug,
         hasWritten: () => own.data.index > 0,
-        onDiscard: () => this.events.noLeader(replicas.dataLog),
+        onDiscard: () => this.events.noLeader(replicas.mainLog),
       }),
     );
     const changes = this.#own(new NodeChanges({ context, dispatcher, own, replicas, isOpen }));
@@ -573,7 +573,7 @@ export class Runtime {
       await settle(coordination?.stop()),
       await settle(quorum?.stop()),
       ...(await Promise.all(shardsIn(logs).map(([, shard]) => settle(shard.stop())))),
-      await settle(logs.get(dataGroup)?.stop()),
+      await settle(logs.get(mainGroup)?.stop()),
       await settle(membership.stop()),
       await settle(messenger.close()),
     ];

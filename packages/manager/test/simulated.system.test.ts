@@ -175,7 +175,7 @@ async function idle(config: ManagerConfigInput = {}, listens = false) {
   const { world, managers } = made;
   const sent = (): number =>
     Number(/raft_messages_sent_total\{group="0"\} (\d+)/.exec(managers[0].prometheus())?.[1]);
-  /** Whether the data group sends few messages. One that is not quiescent sends 100 or more in this time. */
+  /** Whether the main group sends few messages. One that is not quiescent sends 100 or more in this time. */
   const rests = async (): Promise<boolean> => {
     await world.pass(4000);
     const before = sent();

@@ -117,7 +117,7 @@ export class Story implements Playable<Summary> {
     await cluster.until('every node holds its lease', () => waiting.size === 0, bounds.lease);
   }
 
-  /** On a busy machine, an election may be in progress, and the control store may take longer than the data group to replace a voter. */
+  /** On a busy machine, an election may be in progress, and the control store may take longer than the main group to replace a voter. */
   async #awaitFaultTolerance(): Promise<void> {
     const { state } = this.cluster;
     const isTolerant = (): boolean => (state.status.get(state.leader ?? '')?.faultTolerance ?? 0) >= 1;

@@ -67,7 +67,7 @@ interface Thread {
   readonly mailbox: Mailbox;
 }
 
-/** Enough for the data log, the control store's log and a snapshot to sync concurrently. */
+/** Enough for the main log, the control store's log and a snapshot to sync concurrently. */
 const threadsMax = 3;
 
 class FileThreads {

@@ -12,7 +12,7 @@ const managerEvents: ReadonlySet<unknown> = new Set([
   'HotspotCleared',
 ]);
 
-/** Drops the lines that would appear twice. Those of the other Raft groups, which follow the data group, become debug output. */
+/** Drops the lines that would appear twice. Those of the other Raft groups, which follow the main group, become debug output. */
 export const packageLogger = (logger: Logger): Logger => ({
   log: (level, message, fields) => {
     if (!managerEvents.has(fields?.['event'])) logger.log(level, message, fields);

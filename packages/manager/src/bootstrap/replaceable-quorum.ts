@@ -1,4 +1,4 @@
-/** Lets bootstrap replace the quorum group together with the data group, and withholds the quorum while the node is isolated. */
+/** Lets bootstrap replace the quorum group together with the main group, and withholds the quorum while the node is isolated. */
 import type { QuorumComponent } from '../quorum/ports.ts';
 import type { QuorumChange } from '../types.ts';
 

@@ -8,7 +8,7 @@ import type { AppliedEntry } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, codeOf, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import { areInDifferentHistories } from '../replication/earlier-history.ts';
 import { decodeChange, emptyAnchor, encodeAnchor } from './wire.ts';
 
@@ -45,7 +45,7 @@ const lastReplicaWaitMs = 5000;
 /** Ends when the signal aborts or the manager stops. @throws ClusterError `MANAGER_CHANGES_GONE`, `MANAGER_RIGHT_MISSING` */
 export const followChanges = (
   feed: ChangeFeedOptions,
-  { fromIndex, group = dataGroup, signal: given }: ChangeOptions,
+  { fromIndex, group = mainGroup, signal: given }: ChangeOptions,
 ): AsyncGenerator<AppliedEntry, void, undefined> =>
   interruptible(given, (signal) => {
     const reader = new ChangeReader(feed, group, signal);

@@ -4,7 +4,7 @@ import type { AppliedEntry } from '@cluster/transactions';
 import { codeOf } from '../errors.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import type { MessageOf } from '../messaging/messages.ts';
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { type ChangeFeedOptions, type ChangeOptions, followChanges } from './change-feed.ts';
 import { ChangeSource, indexGone, patienceMs } from './change-source.ts';
@@ -64,7 +64,7 @@ export class NodeChanges {
         own,
         // The local replica comes first: reading it needs no network.
         sources: (group) => {
-          const others = replicas.locate(replicas.databaseOf(group) === null ? dataGroup : group).peers();
+          const others = replicas.locate(replicas.databaseOf(group) === null ? mainGroup : group).peers();
           return replicas.serving(group) === null ? others : [nodeId, ...others];
         },
         ask: (to, { group, fromIndex, entries = [] }, signal) =>

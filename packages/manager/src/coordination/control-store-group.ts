@@ -1,7 +1,7 @@
 /**
  * The Raft group of the control store on this node. It opens on first use, by this node or another member, so a cluster
- * that needs no coordination has no second Raft log. The data log decides its founders, and its
- * configuration then follows that of the data group.
+ * that needs no coordination has no second Raft log. The main log decides its founders, and its
+ * configuration then follows that of the main group.
  */
 import { type Clock, type ClusterError, describeError, type Logger } from '@cluster/core';
 import { type LeaseTimings, LogStore, type Records, RecordsReplica } from '@cluster/leases';
@@ -143,7 +143,7 @@ export class ControlStoreGroup {
     await opened?.log.stop();
   }
 
-  /** The data group may still work, so this node continues, and uses the control store replicas of other members. */
+  /** The main group may still work, so this node continues, and uses the control store replicas of other members. */
   #failed(error: ClusterError): void {
     this.#options.logger.log('error', error.line);
     this.#opened?.following.cancel();

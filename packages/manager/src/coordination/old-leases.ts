@@ -7,7 +7,7 @@ import { Deadline } from '../deadline.ts';
  * Waits until the node leases of a cluster that has been restored or recovered have expired. A process that has outlived that cluster
  * trusts its locks until then, and the new control store has no record of them. An etcd keeps its records, so it needs no wait.
  *
- * The data log waits, and not just the control store: nodes that join later cannot tell that the cluster was restored, and the
+ * The main log waits, and not just the control store: nodes that join later cannot tell that the cluster was restored, and the
  * revocations in the control store must be readable as soon as the data is.
  */
 export async function waitForOldLeases(

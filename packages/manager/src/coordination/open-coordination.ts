@@ -44,12 +44,12 @@ export interface OpenCoordinationInput {
   readonly tracer: Tracer | undefined;
   readonly clock: Clock;
   readonly wallClock: WallClock;
-  /** The command version that all members of the data group support; 0 if they have not agreed on one. */
+  /** The command version that all members of the main group support; 0 if they have not agreed on one. */
   readonly commandVersion: () => number;
   /** Returns a new alphanumeric ID at each call. */
   readonly randomId: () => string;
   readonly logs: Pick<Logs, 'channelOf' | 'delete' | 'isStored' | 'openBeside'>;
-  /** Absent: the control store is not founded through the data log. */
+  /** Absent: the control store is not founded through the main log. */
   readonly foundings?: Pick<GroupFoundings, 'isAboutToFound' | 'openOnDemand'>;
   /** An isolated node neither uses nor serves a control store in Raft: it may belong to the wrong cluster. */
   readonly isolation: { readonly isIsolated: boolean; onIsolationChanged(listener: () => void): void };

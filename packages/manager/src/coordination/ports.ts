@@ -27,11 +27,11 @@ export interface CoordinationComponent {
     create: (parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>) => GroupLocator,
   ): void;
   /**
-   * Discards the local control store replica along with the data log. The node then uses the replicas of other nodes.
+   * Discards the local control store replica along with the main log. The node then uses the replicas of other nodes.
    * @param isBootstrapping the node was no member, and is about to create the cluster.
    */
   leaveGroup(isBootstrapping?: boolean): Promise<void>;
-  /** Rejoins the control store group after the data log was reopened. */
+  /** Rejoins the control store group after the main log was reopened. */
   enterGroup(): void;
   stop(): Promise<void>;
 }

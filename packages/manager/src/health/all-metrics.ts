@@ -2,7 +2,7 @@
 import { askUser } from '@cluster/core';
 import { loadOf } from '../base/database-load.ts';
 import type { AllMetrics, ManagerMetrics, MetricValues } from '../base/metrics.ts';
-import type { DataGroup } from '../replication/replicas.ts';
+import type { DatabaseGroup } from '../replication/replicas.ts';
 import type { MonitoredNode } from './node-health.ts';
 
 /** @param node null before the start. */
@@ -58,7 +58,7 @@ export function allMetrics(
 }
 
 /** Summarises the databases of a node: the longest apply in flight, and the oldest complete scrub. */
-function databaseMetrics(groups: readonly DataGroup[]): MetricValues {
+function databaseMetrics(groups: readonly DatabaseGroup[]): MetricValues {
   const scrubs = groups.flatMap(
     ({ database }) => askUser(undefined, 'database.scrubStatus()', () => database?.scrubStatus?.()) ?? [],
   );

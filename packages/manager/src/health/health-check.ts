@@ -1,7 +1,7 @@
 /** Derives the readiness of a node from the state of its components. */
 import type { ClusterError } from '@cluster/core';
 import type { VoterReport } from '../messaging/control-schemas.ts';
-import { dataGroupName, groupLabel, type PeerReport, replicaIn } from '../replication/fault-tolerance.ts';
+import { mainGroupName, groupLabel, type PeerReport, replicaIn } from '../replication/fault-tolerance.ts';
 import { leaderlessMsMax } from '../replication/voter-reports.ts';
 import { describeDiskProblem, type DiskProblem } from '../base/disk-problem.ts';
 import type { LogStatus } from '../replication/ports.ts';
@@ -336,18 +336,18 @@ function voteChecks({ log, logFailure, nodeId, reports, voters }: HealthInput): 
   if (typeof own !== 'object' || logFailure !== null) return [];
   // A wiped voter learns that it is one only from the others.
   const isListed = voters.some((id) => {
-    const { state, staging = [], voters: listed = [] } = replicaIn(reports?.get(id), dataGroupName) ?? {};
+    const { state, staging = [], voters: listed = [] } = replicaIn(reports?.get(id), mainGroupName) ?? {};
     return state !== 'wiped' && [...listed, ...staging].includes(nodeId);
   });
-  const isMember = (replicaIn(own, dataGroupName)?.state ?? 'none') !== 'none';
+  const isMember = (replicaIn(own, mainGroupName)?.state ?? 'none') !== 'none';
   // A wiped voter that is removed before it has received an entry does not learn that from its own log.
   const isRemoved =
-    log === null && voters.some((id) => replicaIn(reports?.get(id), dataGroupName)?.state === 'voting');
+    log === null && voters.some((id) => replicaIn(reports?.get(id), mainGroupName)?.state === 'voting');
   if (!isListed && (!isMember || isRemoved)) return [];
-  // The other checks describe the data group of a voter in more detail.
+  // The other checks describe the main group of a voter in more detail.
   const isDescribed = log?.status.standing === 'voter' && log.status.isLogIncomplete !== true;
   const problems = own.replicas.flatMap(({ group, state }) =>
-    replicaProblems[state] === null || (group === dataGroupName && isDescribed && state !== 'unverified')
+    replicaProblems[state] === null || (group === mainGroupName && isDescribed && state !== 'unverified')
       ? []
       : `${groupLabel(group)} ${replicaProblems[state]}`,
   );
@@ -466,7 +466,7 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
   const needed = log === null ? 1 : majority;
   const detail = `${reachable.length} of ${voters.length} voters reachable, ${needed} needed`;
   const others = (input.advertisedVoters ?? []).filter((id) => !voters.includes(id));
-  const hasNoReplica = (id: string): boolean => replicaIn(reports?.get(id), dataGroupName)?.state === 'none';
+  const hasNoReplica = (id: string): boolean => replicaIn(reports?.get(id), mainGroupName)?.state === 'none';
   if (log === null && reachable.every(hasNoReplica) && others.length > 0)
     return check(
       false,

@@ -19,7 +19,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { BalancerPort } from '../queries/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import type { LeadershipStatus } from '../replication/leadership.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Replicas } from '../replication/replicas.ts';
@@ -286,7 +286,7 @@ export class HealthReporter {
     const own = database?.checksums?.engine;
     if (id === nodeId) return own?.version ?? null;
     const unannounced = hasReplica ? own?.unannouncedVersion : undefined;
-    return (await requestEngine(components.messenger, id, { group: dataGroup, index: 0 }, unannounced, call))
+    return (await requestEngine(components.messenger, id, { group: mainGroup, index: 0 }, unannounced, call))
       .engine;
   }
 

@@ -40,7 +40,7 @@ interface Voter {
   readonly state: 'up' | 'down' | 'wiped';
 }
 
-/** The voters of the data group, by their reports. */
+/** The voters of the main group, by their reports. */
 export function votersOf(
   { group, voters, available }: VoterSet,
   reports: ReadonlyMap<string, PeerReport>,
@@ -75,7 +75,7 @@ export interface Observations {
 
 type VoterSets = readonly [VoterSet, ...VoterSet[]];
 
-/** @param voters those of the data group. */
+/** @param voters those of the main group. */
 export function survivalOf(voters: readonly Voter[], sets: VoterSets, seen: Observations): Survival {
   // A node with an expired certificate keeps its connections, but cannot replace one. It serves writes now, and adds no tolerance.
   const { expired } = seen;

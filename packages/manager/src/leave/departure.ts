@@ -29,7 +29,7 @@ export class Departure {
     this.#options = options;
     const { context, messenger, onBug, replicas, reports } = options;
     const { clock, config, nodeId, tracer } = context;
-    const status = () => replicas.dataLog?.status() ?? null;
+    const status = () => replicas.mainLog?.status() ?? null;
     const shared = { nodeId, clock, tracer, timings: leaveTimings, status, onBug };
     this.#permits = new LeavePermits({
       ...shared,
@@ -111,7 +111,7 @@ export class Departure {
 
   #decide(nodeId: string): Promise<string | null> {
     // A quiesced leader rarely hears from its followers. The barrier wakes the group, so that the retry sees who is up.
-    this.#options.replicas.dataLog?.barrier({ timeoutMs: barrierMs }).catch(() => undefined);
+    this.#options.replicas.mainLog?.barrier({ timeoutMs: barrierMs }).catch(() => undefined);
     return new Promise((resolve) => this.#permits.request(nodeId, resolve));
   }
 

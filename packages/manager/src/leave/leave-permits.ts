@@ -1,6 +1,6 @@
-/** Runs `leave-permits.machine.ts` at the leader of the data group. */
+/** Runs `leave-permits.machine.ts` at the leader of the main group. */
 import { type Clock, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
-import { dataGroupName, type VoterSet } from '../replication/fault-tolerance.ts';
+import { mainGroupName, type VoterSet } from '../replication/fault-tolerance.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import { type LeavePermitsEvent, leavePermitsMachine } from './leave-permits.machine.ts';
 import type { LeaveTimings } from './leave.machine.ts';
@@ -91,7 +91,7 @@ export class LeavePermits {
       ...set,
       available: set.available.filter((id) => caughtUp.includes(id)),
     }));
-    const voterSets = [{ group: dataGroupName, voters, available: caughtUp }, ...others] as const;
+    const voterSets = [{ group: mainGroupName, voters, available: caughtUp }, ...others] as const;
     const boots = this.#options.boots();
     const boot = Object.hasOwn(boots, from) ? (boots[from] as string) : null;
     this.#responders.push(respond);

@@ -1,11 +1,11 @@
 /**
- * The voters of the data group, as far as this node knows. A replica reads them from its Raft log. Any other node follows gossip, or else
+ * The voters of the main group, as far as this node knows. A replica reads them from its Raft log. Any other node follows gossip, or else
  * the `voters` setting, so there they are only routing hints.
  */
 import type { NodeContext } from '../context.ts';
 
-/** The Raft log of the data group. */
-interface DataLog {
+/** The Raft log of the main group. */
+interface MainLog {
   position(): { readonly voters: readonly string[] };
 }
 
@@ -14,7 +14,7 @@ export class KnownVoters {
   role: 'replica' | 'gateway' | 'failed' = 'gateway';
   readonly #nodeId: string;
   readonly #listed: readonly string[];
-  readonly #log: DataLog | undefined;
+  readonly #log: MainLog | undefined;
   #advertised: readonly string[] = [];
   /** On a gateway whose list of voters is outdated: those that it has followed since. */
   #followed: readonly string[] | null = null;
@@ -22,7 +22,7 @@ export class KnownVoters {
   #followedLogId: string | null = null;
 
   /** @param log undefined on a node that is configured as a gateway. */
-  constructor({ config, nodeId }: Pick<NodeContext, 'config' | 'nodeId'>, log: DataLog | undefined) {
+  constructor({ config, nodeId }: Pick<NodeContext, 'config' | 'nodeId'>, log: MainLog | undefined) {
     this.#nodeId = nodeId;
     this.#listed = config.voters ?? [];
     this.#log = log;

@@ -215,7 +215,7 @@ export const controlMessages = {
   }),
   /** Exchanges the state of the sender's replicas: `replication/voter-reports.ts`. */
   voterReport: since('0.4', { id: extended(4), from: nodes, request: voterReport, response: voterReport }),
-  /** Compares a sample of the rows at one Raft log index: `replication/divergence-samples.ts`. */
+  /** Compares a sample of the rows at one Raft log index: `replication/divergence/divergence-samples.ts`. */
   dataSample: since('0.4', {
     id: extended(5),
     from: nodes,
@@ -285,7 +285,7 @@ export const controlMessages = {
     ),
     response: empty,
   }),
-  /** A member's replicas of these Raft groups. It reports none unless its data log has this ID. */
+  /** A member's replicas of these Raft groups. It reports none unless its main log has this ID. */
   groupSurvey: since('0.5', {
     id: extended(13),
     from: nodes,
@@ -296,7 +296,7 @@ export const controlMessages = {
     ),
     response: json('founding reports', z.array(schemas.foundingReportSchema), kibi * kibi),
   }),
-  /** Holds back the writes of explicit sessions for a backup's lock, or resumes them: `replication/write-gate.ts`. */
+  /** Holds back the writes of explicit sessions for a backup's lock, or resumes them: `replication/backup/write-gate.ts`. */
   writeGate: since('0.5', {
     id: extended(14),
     from: nodes,

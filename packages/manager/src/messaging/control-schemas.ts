@@ -26,7 +26,7 @@ export type GroupLeader = z.output<typeof groupLeaderSchema>;
 
 /** A Raft configuration change, forwarded to the leader. */
 export const rosterRequestSchema = z.strictObject({
-  /** The Raft group: the data group, or the quorum coordinator, whose voters are the roster. */
+  /** The Raft group: the main group, or the quorum coordinator, whose voters are the roster. */
   log: z.enum(['data', 'coordinator']),
   change: z.strictObject({
     nodeId: z.string().regex(/^[A-Za-z0-9._-]{1,128}$/),
@@ -134,7 +134,7 @@ export const voterReportSchema = z.object({
   /** Orders the reports of one process. */
   boot: z.string().max(128),
   sequence: index,
-  /** The data group has a leader, or has been without one for no longer than an election takes. */
+  /** The main group has a leader, or has been without one for no longer than an election takes. */
   hasLeader: z.boolean(),
   /** Empty on a node without a Raft log. */
   replicas: z.array(
@@ -158,7 +158,7 @@ export const voterReportSchema = z.object({
 export const extendedVoterReportSchema = voterReportSchema.extend({
   /** The other voters of its groups to which this node has no connection. */
   disconnected: z.array(name).optional(),
-  /** The groups other than the data group in which this node has log entries, and knows no leader. */
+  /** The groups other than the main group in which this node has log entries, and knows no leader. */
   leaderless: z.array(name).optional(),
 });
 export type VoterReport = z.output<typeof extendedVoterReportSchema>;

@@ -7,7 +7,7 @@ import { type EngineStateMachine, openLogFolder } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
 import { startTransport } from '@cluster/transport/node';
 import type { NodePorts } from '../node-ports.ts';
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import { inMemoryDirectory } from '../replication/open-in-memory.ts';
 import type { ManagerConfig } from '../config.ts';
 import { serveBackups } from './backup-file.ts';
@@ -62,7 +62,7 @@ export function nodePorts({
     const directories = databases.flatMap(({ group, database: { logDir } }) =>
       logDir === undefined ? [] : [[group, dirname(logDir)] as const],
     );
-    if (engine !== undefined) directories.push([dataGroup, dirname(engine.logDir)]);
+    if (engine !== undefined) directories.push([mainGroup, dirname(engine.logDir)]);
     await recordDatabaseDirectories(dataDir, new Map(directories)).catch((error: unknown) =>
       logger.log('warn', 'cannot record the database directories: `cluster recover` will need --databases', {
         error: describeError(error),

@@ -9,7 +9,7 @@ import * as z from 'zod';
 import { managerError } from '../errors.ts';
 import {
   controlStoreSeed,
-  dataGroup,
+  mainGroup,
   keptSpans,
   raftGroups,
   recordKinds,
@@ -17,7 +17,7 @@ import {
 
 /** What `recoverLogs()` of `@cluster/raft/node` needs to recover a manager's cluster. */
 export interface RecoveryPlan {
-  /** The data group and the shards. */
+  /** The main group and the shards. */
   readonly logs: readonly LogPlace[];
   /** The new control store, if the old one has records to keep. */
   readonly seeds: readonly LogSeed[];
@@ -49,7 +49,7 @@ export async function planRecovery(
     ...one.keys(),
   ]);
   const omitted = [...new Set([...stored, ...configured])].filter(
-    (group) => group !== dataGroup && !recovered.includes(group),
+    (group) => group !== mainGroup && !recovered.includes(group),
   );
   const { seeds, losses } = await planControlStore(dataDirs);
   return {

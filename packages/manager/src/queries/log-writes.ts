@@ -3,7 +3,7 @@ import type { Done } from '@cluster/core';
 import { type NodeContext, queryDeadline } from '../context.ts';
 import { logMissing } from '../errors.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import type { RemoteLog } from '../replication/remote-log.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { ProposeOptions, ProposeResult } from './options.ts';
@@ -33,7 +33,7 @@ export class LogWrites {
     onRejected?: (error: unknown) => void,
   ): Promise<ProposeResult> {
     const { bootstrap, context, inFlight, replicas } = this.#options;
-    const { group = dataGroup, session, signal, timeoutMs = context.config.queryTimeoutMs } = options;
+    const { group = mainGroup, session, signal, timeoutMs = context.config.queryTimeoutMs } = options;
     const proposer = replicas.serving(group)?.proposer ?? null;
     const isUsual = session === undefined && signal === undefined && timeoutMs > 0;
     if (!isUsual || proposer === null || replicas.databaseOf(group) !== null || !bootstrap.isDecided)
@@ -72,7 +72,7 @@ export class LogWrites {
     const ended = inFlight.begin();
     try {
       const given = bootstrap.isDecided ? options : await afterBootstrap(options, 'propose');
-      const { group = dataGroup, session } = given;
+      const { group = mainGroup, session } = given;
       const deadline = queryDeadline(context, given);
       const replica = replicas.serving(group);
       if (session !== undefined) await replica?.proposer.authorize(session, replicas.self, deadline);

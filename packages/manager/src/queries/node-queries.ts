@@ -13,7 +13,7 @@ import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
 import { actorOf, boundOwner, type BoundSession, markOf } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import type { Replica } from '../replication/replica.ts';
 import { BoundSessionSupport } from './bound-session-support.ts';
 import type { ClientGuard } from './client-permissions.ts';
@@ -55,7 +55,7 @@ export class NodeQueries {
     this.#boundSessions = new BoundSessionSupport(options);
     this.routing = new QueryRouting(options);
     replicas.onChange((group) => {
-      if (group !== dataGroup) return;
+      if (group !== mainGroup) return;
       this.routing.stop();
       this.routing = new QueryRouting(options);
     });
@@ -83,7 +83,7 @@ export class NodeQueries {
     );
   }
 
-  routeRequest(sql: string, { group = dataGroup, key, readOnly, sessionId }: RouteOptions): RouteRequest {
+  routeRequest(sql: string, { group = mainGroup, key, readOnly, sessionId }: RouteOptions): RouteRequest {
     const { replicas } = this.#options;
     return {
       key,
@@ -91,7 +91,7 @@ export class NodeQueries {
       readOnly: readOnly ?? replicas.databaseOf(group)?.classify(sql, []).readOnly ?? true,
       sessionId,
       ownerId: this.#ownerOf(sessionId),
-      shard: group === dataGroup ? undefined : replicas.locate(group).view(),
+      shard: group === mainGroup ? undefined : replicas.locate(group).view(),
     };
   }
 
@@ -105,7 +105,7 @@ export class NodeQueries {
     const { self } = replicas;
     const proposer = replicas.serving(group)?.proposer;
     // Older voters know only the request without a group.
-    if (proposer === undefined && group === dataGroup) return this.routing.openRemoteWriter(self, deadline);
+    if (proposer === undefined && group === mainGroup) return this.routing.openRemoteWriter(self, deadline);
     return (proposer ?? replicas.requireRemote(group, 'openSession')).openWriter(self, deadline);
   }
 
@@ -201,7 +201,7 @@ export class NodeQueries {
     handleControl(messenger, controlMessages.openSession, (owner, peer) => this.#openWriter(owner, peer));
     handleControl(messenger, controlMessages.openBoundSession, (owner, peer) => this.#openBound(owner, peer));
     handleControl(messenger, controlMessages.leader, (_request, { role, from }) => {
-      return replicas.locate(this.#groupOf(identityOf(role, from)) ?? dataGroup).report().leaderId;
+      return replicas.locate(this.#groupOf(identityOf(role, from)) ?? mainGroup).report().leaderId;
     });
     handleControl(messenger, controlMessages.topology, () => {
       const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? knownVoters.hosts() : [];
@@ -237,7 +237,7 @@ export class NodeQueries {
     const { guard, replicas } = this.#options;
     const name = guard.databaseOf(identity);
     return name === mainParticipant
-      ? dataGroup
+      ? mainGroup
       : replicas.databases.find((shard) => shard.name === name)?.group;
   }
 
@@ -245,14 +245,14 @@ export class NodeQueries {
     const actor = actorOf(message, peer);
     const { guard, replicas } = this.#options;
     const group = this.#groupOf(actor);
-    if (group === dataGroup) return this.routing.main.serve(message, peer);
+    if (group === mainGroup) return this.routing.main.serve(message, peer);
     const replica = group === undefined ? null : replicas.serving(group);
     if (replica === null)
       return this.routing.forward(
         { ...message, actor: this.#forwardedActor(message, actor) },
         peer,
         guard.databaseOf(actor),
-        group ?? dataGroup,
+        group ?? mainGroup,
       );
     return this.routing.ofShard(replica).serve({ ...message, routed: true }, peer);
   }
@@ -263,7 +263,7 @@ export class NodeQueries {
     if (owner === undefined) return actor;
     const { replicas } = this.#options;
     const database =
-      replicas.databaseOf(this.#groupOf(actor) ?? dataGroup) ?? replicas.databases[0]?.database;
+      replicas.databaseOf(this.#groupOf(actor) ?? mainGroup) ?? replicas.databases[0]?.database;
     try {
       return database?.classify(splitIdempotencyKey(message.sql).sql, message.params).readOnly === false
         ? owner

@@ -5,7 +5,7 @@
  * have within a few milliseconds; one that has not waits. A transaction returns no index, so the first read after it is
  * linearizable, and returns one.
  */
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 
 /** What a read requires of the replica that serves it. */
 export interface ReadNeeds {
@@ -80,9 +80,9 @@ export class OwnWrites {
 
 /** A log index has a meaning only in its Raft group. */
 export class OwnWritesByGroup {
-  /** Of the data group, which `query()` reads. */
+  /** Of the main group, which `query()` reads. */
   readonly data = new OwnWrites();
-  readonly #groups = new Map<number, OwnWrites>([[dataGroup, this.data]]);
+  readonly #groups = new Map<number, OwnWrites>([[mainGroup, this.data]]);
 
   of(group: number): OwnWrites {
     let own = this.#groups.get(group);

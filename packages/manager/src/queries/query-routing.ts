@@ -13,7 +13,7 @@ import type { ClusterMessage, ClusterMessageInput, MessageOf } from '../messagin
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import { type BoundSession, markFields } from '../messaging/session-owner.ts';
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { Replica } from '../replication/replica.ts';
 import { Heartbeats } from './heartbeats.ts';
@@ -57,7 +57,7 @@ export class QueryRouting {
     const send: QueryServiceOptions['send'] = (to, message, call) => this.#send(to, message, call);
     this.#remote = new RemoteQueries({
       clock,
-      failover: replicas.remote(dataGroup).failover,
+      failover: replicas.remote(mainGroup).failover,
       port: {
         query: send,
         openBound: (to, owner, call) =>
@@ -72,7 +72,7 @@ export class QueryRouting {
       send: (to, message, call) => dispatcher.send(to, message, call),
       holdsData: (id) => knownVoters.hosts().includes(id),
       withMark: (deadline, work) =>
-        (replicas.serving(dataGroup)?.proposer ?? this.#remote).withMark(deadline, work),
+        (replicas.serving(mainGroup)?.proposer ?? this.#remote).withMark(deadline, work),
     });
     this.load = new LoadMeter(
       database,

@@ -10,7 +10,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Silence } from '../messaging/silence.ts';
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import type { Replica } from '../replication/replica.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { databaseError, rowsToSend } from './database-error.ts';
@@ -58,7 +58,7 @@ export class ReplicaReads {
 
   async read(sql: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
     const { context, replicas } = this.#options;
-    const { consistency = 'linearizable', group = dataGroup } = options;
+    const { consistency = 'linearizable', group = mainGroup } = options;
     replicas.locate(group);
     const database = this.#database(group);
     const deadline = queryDeadline(context, options).ofRead();
@@ -83,7 +83,7 @@ export class ReplicaReads {
   }
 
   /** The rows of a database for the application, or for another process. @param reader its identity. */
-  async *rows(sql: string, params: Params, options: RowsOptions, group = dataGroup, reader?: string): Rows {
+  async *rows(sql: string, params: Params, options: RowsOptions, group = mainGroup, reader?: string): Rows {
     const { context, messenger, replicas } = this.#options;
     const database = this.#database(group);
     const { signal } = options;
@@ -91,7 +91,7 @@ export class ReplicaReads {
     const replica = replicas.serving(group);
     if (replica === null) {
       // The request names no database, and a forwarded one is never forwarded again. A client tries the next node.
-      if (group !== dataGroup || reader?.startsWith('node/') === true) replicas.requireServing(group);
+      if (group !== mainGroup || reader?.startsWith('node/') === true) replicas.requireServing(group);
       return yield* rowsOfNodes(messenger, replicas.locate(group).candidates(), { sql, params, signal });
     }
     if (database.rows === undefined) return yield* (await this.read(sql, params, { ...options, group })).rows;

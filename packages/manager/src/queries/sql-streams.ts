@@ -51,7 +51,7 @@ export class GatewayChannel extends SqlStreamChannel implements DatabaseChannel 
     super(controlMessages.gatewayTransaction);
   }
 
-  /** As `attach`. @param locator of the data group. */
+  /** As `attach`. @param locator of the main group. */
   open(messenger: MessengerComponent, nodeId: string, locator: GroupLocator): void {
     this.attach(messenger);
     this.replicas = () => locator.candidates();

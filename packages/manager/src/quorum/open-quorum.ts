@@ -39,7 +39,7 @@ export interface QuorumParts {
   readonly swim: Swim;
   readonly messenger: MessengerComponent;
   readonly logs: Pick<Logs, 'openSmall'>;
-  /** The data group, whose members follow the roster when that shrinks. */
+  /** The main group, whose members follow the roster when that shrinks. */
   readonly data: LogPort | null;
   readonly logger: Logger;
   readonly metrics: Metrics;

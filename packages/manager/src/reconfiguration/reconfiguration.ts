@@ -13,7 +13,7 @@ import { handleControl, orFailure } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
-import { dataGroupName, marginOf, replicaIn, type VoterSet } from '../replication/fault-tolerance.ts';
+import { mainGroupName, marginOf, replicaIn, type VoterSet } from '../replication/fault-tolerance.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeChange, RosterRequest } from '../messaging/control-schemas.ts';
@@ -112,7 +112,7 @@ export class Reconfiguration {
   async #successorProgress(): Promise<string | null> {
     const { context, reports, snapshotsTo } = this.#options;
     const [staged] = [...reports.all.values()].flatMap(
-      (report) => replicaIn(report, dataGroupName)?.staging ?? [],
+      (report) => replicaIn(report, mainGroupName)?.staging ?? [],
     );
     return staged === undefined || context.config.autopilot === undefined ? null : snapshotsTo(staged);
   }
@@ -179,7 +179,7 @@ export class Reconfiguration {
       // A sole voter stays eligible, because Raft refuses its removal.
       const isSole = knownVoters.all().every((id) => id === nodeId);
       if (!members.isGone(nodeId) && !isSole) await withdraw(messenger, membership, nodeId);
-      // The node leaves the quorum roster before it loses its vote in the data group.
+      // The node leaves the quorum roster before it loses its vote in the main group.
       await quorum?.roster.remove(nodeId, deadline);
       try {
         return await roster.change({ nodeId, becomes: 'removed', epoch }, deadline);

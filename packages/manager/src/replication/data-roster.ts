@@ -1,4 +1,4 @@
-/** Configuration changes of the data group, which complete when the shards and the control store have followed. */
+/** Configuration changes of the main group, which complete when the shards and the control store have followed. */
 import type { NodeContext } from '../context.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { shardsIn } from './durable-state.ts';

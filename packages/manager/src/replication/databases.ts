@@ -3,7 +3,7 @@ import type { Clock } from '@cluster/core';
 import type { Database, Participant } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import { managerError } from '../errors.ts';
-import { dataGroup } from './durable-state.ts';
+import { mainGroup } from './durable-state.ts';
 import { Shard } from './shard.ts';
 
 /** A replicated database in addition to the main one, with its own Raft group and its own leader. */
@@ -53,7 +53,7 @@ export function checkDatabases(
     if (own === database || shards.findIndex((other) => other.database === own) !== at)
       refuse(`the database of ${name} is already used by another Raft group`);
   }
-  const main = database === undefined ? [] : [{ group: dataGroup, name: mainParticipant, database }];
+  const main = database === undefined ? [] : [{ group: mainGroup, name: mainParticipant, database }];
   return [...main, ...shards].map((shard) => new Shard({ ...shard, clock }));
 }
 

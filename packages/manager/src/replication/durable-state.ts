@@ -17,11 +17,11 @@ export const raftGroups = {
 } as const;
 
 /** The group of the main database or state machine. Calls use it by default, and all other groups follow its configuration. */
-export const dataGroup: number = raftGroups.data.groupId;
+export const mainGroup: number = raftGroups.data.groupId;
 
 /** The entries of the shards, in a map by Raft group. */
 export const shardsIn = <T>(groups: ReadonlyMap<number, T>): readonly (readonly [number, T])[] =>
-  [...groups].filter(([group]) => group !== dataGroup);
+  [...groups].filter(([group]) => group !== mainGroup);
 
 const groupNames: ReadonlyMap<number, string> = new Map([
   [raftGroups.data.groupId, 'data'],

@@ -1,6 +1,6 @@
 /** Fault tolerance over all Raft groups. `survives()`, `status()`, leave, `removeNode` and rolling restart all compute it here. */
 import type { VoterReport } from '../messaging/control-schemas.ts';
-import { dataGroup } from './durable-state.ts';
+import { mainGroup } from './durable-state.ts';
 
 /** A set of voters of which a Raft group needs a majority. A group has two during a joint configuration. */
 export interface VoterSet {
@@ -18,10 +18,10 @@ export type Link = readonly [string, string];
 /** A peer's latest report. `unknown`: it runs a release that sends none, and is assumed to be healthy. */
 export type PeerReport = VoterReport | 'unknown';
 
-export const dataGroupName = 'data';
+export const mainGroupName = 'data';
 
-/** The name of the data group or a shard in reports. */
-export const groupName = (group: number): string => (group === dataGroup ? dataGroupName : `shard ${group}`);
+/** The name of the main group or a shard in reports. */
+export const groupName = (group: number): string => (group === mainGroup ? mainGroupName : `shard ${group}`);
 
 /** A group of a report, as messages name it. */
 export const groupLabel = (name: string): string =>
@@ -77,10 +77,10 @@ export const replicaIn = (
   report === 'unknown' ? undefined : report?.replicas.find((replica) => replica.group === group);
 
 /**
- * The voter sets of all groups, those of the data group first. A voter elects by the configuration in its own log, so while a change
+ * The voter sets of all groups, those of the main group first. A voter elects by the configuration in its own log, so while a change
  * spreads, every configuration that a voter still has is included.
  *
- * @param known the voters of the data group as far as this node knows. Only their reports are trusted to name configurations.
+ * @param known the voters of the main group as far as this node knows. Only their reports are trusted to name configurations.
  * @param reports of the reachable nodes, this one included.
  */
 export function voterSetsOf(
@@ -118,6 +118,6 @@ export function voterSetsOf(
     const distinct = new Map(lists.map((voters) => [voters.toSorted().join(), voters]));
     return (distinct.size === 0 ? [known] : [...distinct.values()]).map((voters) => setOf(group, voters));
   };
-  const groups = new Set([dataGroupName, ...replicas.map(({ group }) => group)]);
+  const groups = new Set([mainGroupName, ...replicas.map(({ group }) => group)]);
   return [...groups].flatMap(setsOf) as [VoterSet, ...VoterSet[]];
 }

@@ -1,7 +1,7 @@
 /**
  * Makes the Raft configuration of one group follow that of another. The leader of the following group adds and removes
  * members one at a time. If it fails, the next leader completes the change. A leader that is being removed, or whose
- * data log has failed, no longer learns of changes, and transfers leadership instead.
+ * main log has failed, no longer learns of changes, and transfers leadership instead.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import type { LogPort, LogStatus, MemberChange } from './ports.ts';
@@ -11,7 +11,7 @@ const checkIntervalMs = 1000;
 const soonMs = 50;
 const changeTimeoutMs = 30_000;
 const responsiveMs = 2000;
-/** Limits the leader changes while the data logs of all voters have failed. */
+/** Limits the leader changes while the main logs of all voters have failed. */
 const transferBackoffMs = 30_000;
 
 /** The next change that gives `follower` the members of `data`; null when there is none now. Additions come before removals. */
@@ -52,8 +52,8 @@ const silentVoters = (status: LogStatus): readonly string[] =>
   silentMembers(status).filter((node) => status.voters.includes(node));
 
 /**
- * A silent voter whose replacement already votes in this group; undefined if there is none. It must lose its vote here before the data
- * group removes it: with four voters, a second failure would otherwise cost this group its quorum while the data group looks healthy.
+ * A silent voter whose replacement already votes in this group; undefined if there is none. It must lose its vote here before the main
+ * group removes it: with four voters, a second failure would otherwise cost this group its quorum while the main group looks healthy.
  */
 function replacedVoter(status: LogStatus, expectedVoters: number): string | undefined {
   const silent = silentVoters(status);

@@ -1,7 +1,7 @@
 /**
  * Finds the members and the leader of one Raft group, for queries, proposals, transactions, backups and the control store.
  *
- * A member reads both from its replica. Any other node takes the voters of the data group, whose configuration all groups
+ * A member reads both from its replica. Any other node takes the voters of the main group, whose configuration all groups
  * follow, and asks one of them for the leader. These are routing hints: a node without a replica rejects the call.
  *
  * A member that has lost its leader asks too. If another member still has one, only the link to the leader is broken. The
@@ -27,7 +27,7 @@ export interface GroupLocatorOptions {
   readonly messenger: Pick<MessengerComponent, 'isConnected' | 'request'>;
   /** The local replica; null while this node is not a member. */
   readonly log: () => LogComponent | null;
-  /** The voters of the data group, as far as this node knows. */
+  /** The voters of the main group, as far as this node knows. */
   readonly dataVoters: () => readonly string[];
   /** Called when the local replica becomes detached. */
   readonly onDetached?: () => void;

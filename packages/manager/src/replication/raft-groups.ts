@@ -13,9 +13,9 @@ import {
 import type { StateMachine } from '@cluster/transactions';
 import type { LogPort } from './ports.ts';
 import { componentDefaults } from '../defaults.ts';
-import { dataLogSettings, type ManagerConfig } from '../config.ts';
+import { mainLogSettings, type ManagerConfig } from '../config.ts';
 import type { DiskProblems } from './disk-problems.ts';
-import { dataGroup, groupNameOf, raftGroups } from './durable-state.ts';
+import { mainGroup, groupNameOf, raftGroups } from './durable-state.ts';
 import { followMembers } from './follow-members.ts';
 import { awaitFounding, decideFoundings } from './founding/founding-adapter.ts';
 import type { GroupFoundings } from './founding/group-foundings.ts';
@@ -54,16 +54,16 @@ export interface LogsOptions {
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
   readonly tracer: Tracer | undefined;
-  /** Group 0 is the data group. All others are shards. */
+  /** Group 0 is the main group. All others are shards. */
   readonly machines: readonly ReplicatedMachine[];
   readonly ports: { readonly clock: Clock; readonly seed: () => number };
   readonly folder: Pick<NodeFolder, 'disk' | 'openLogs'>;
   readonly foundings: GroupFoundings;
   readonly diskProblems?: DiskProblems | undefined;
-  /** The initial voters of a data log that is still empty. Empty: it waits to be added. Null: the node hosts no groups. */
+  /** The initial voters of a main log that is still empty. Empty: it waits to be added. Null: the node hosts no groups. */
   readonly voters: readonly string[] | null;
   readonly channel: RaftChannel;
-  /** Awaited before a restored or recovered data log starts, until its new cluster has committed a log ID. */
+  /** Awaited before a restored or recovered main log starts, until its new cluster has committed a log ID. */
   readonly beforeRestoredStart?: () => Promise<void>;
   readonly onError: (error: unknown) => void;
 }
@@ -78,7 +78,7 @@ type GroupSettings = Pick<
 interface InitialVoters {
   /** For an empty log. None: it waits for its founding, or to be added. */
   readonly ofEmptyLog: readonly string[];
-  /** Release 0.4 derived them from the settings and the data log. Only the oldest logs still need them, which record no voters. */
+  /** Release 0.4 derived them from the settings and the main log. Only the oldest logs still need them, which record no voters. */
   readonly derived: readonly string[];
 }
 
@@ -141,7 +141,7 @@ export class Logs {
   readonly channelOf: (groupId: number) => RaftChannel;
   #voters: readonly string[] | null;
   #firstTerm = 0;
-  /** The voters of a data log that was empty when it was opened. The groups that are opened with it have the same founders. */
+  /** The voters of a main log that was empty when it was opened. The groups that are opened with it have the same founders. */
   #cofounders: readonly string[] = [];
 
   constructor(options: LogsOptions) {
@@ -173,23 +173,23 @@ export class Logs {
         this.#voters.length > 1 ? 'warn' : 'info',
         'the Raft log is in memory only and is lost on restart: set dataDir to make it durable',
       );
-    const ports = { channel: this.channelOf(dataGroup), stateMachine: main.stateMachine };
+    const ports = { channel: this.channelOf(mainGroup), stateMachine: main.stateMachine };
     const data = logComponent(
-      await this.#start(raftGroups.data.folder, this.#dataSettings(dataGroup), ports, this.#wal, {
+      await this.#start(raftGroups.data.folder, this.#dataSettings(mainGroup), ports, this.#wal, {
         ofEmptyLog: this.#voters,
         derived: this.#voters,
       }),
       onError,
     );
     try {
-      return new Map([[dataGroup, data], ...(await this.#openShards(shards, data))]);
+      return new Map([[mainGroup, data], ...(await this.#openShards(shards, data))]);
     } catch (error) {
       await data.stop();
       throw error;
     }
   }
 
-  /** Opens a small Raft group beside the data group; null on a node without a log. */
+  /** Opens a small Raft group beside the main group; null on a node without a log. */
   async openSmall(name: string, settings: GroupSettings, stateMachine: StateMachine): Promise<Raft | null> {
     if (this.#voters === null) return null;
     return this.#start(
@@ -201,7 +201,7 @@ export class Logs {
     );
   }
 
-  /** Opens a small Raft group on demand, possibly long after the data group was bootstrapped. */
+  /** Opens a small Raft group on demand, possibly long after the main group was bootstrapped. */
   openBeside(data: LogPort, name: string, settings: GroupSettings, ports: GroupPorts): Promise<Raft> {
     return this.#start(name, settings, ports, smallWal, {
       ofEmptyLog: [],
@@ -311,11 +311,11 @@ export class Logs {
     { ofEmptyLog, derived }: InitialVoters,
   ): Promise<Raft> {
     const { config, foundings, nodeId, logger, metrics, tracer, ports } = this.#options;
-    const { groupId = dataGroup } = settings;
+    const { groupId = mainGroup } = settings;
     // The message size of a group with its own command size follows from that, not from a limit that is meant for the data.
     const ignored = settings.commandBytesMax === undefined ? ['wal'] : ['wal', 'messageBytesMax'];
-    const given = Object.entries(dataLogSettings(config)).filter(([name]) => !ignored.includes(name));
-    const isData = groupId === dataGroup;
+    const given = Object.entries(mainLogSettings(config)).filter(([name]) => !ignored.includes(name));
+    const isData = groupId === mainGroup;
     const { isEmpty, isRestored, storage } = await readAhead(
       fromTerm(folder.ports.storage, isData ? this.#firstTerm : 0),
       groupId,
@@ -335,7 +335,7 @@ export class Logs {
         groupName: groupNameOf(groupId),
       },
       () => {
-        if (isData) foundings.setDataLog(null);
+        if (isData) foundings.setMainLog(null);
         else foundings.setReplica(groupId, null);
         return onStop();
       },

@@ -1,4 +1,4 @@
-/** This node's replica of one Raft group, the data group or a shard, while the node is in its configuration. */
+/** This node's replica of one Raft group, the main group or a shard, while the node is in its configuration. */
 import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';

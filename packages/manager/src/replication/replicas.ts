@@ -1,5 +1,5 @@
 /**
- * The Raft groups of data at a running node: the data group and the shards.
+ * The Raft groups of data at a running node: the main group and the shards.
  *
  * A node can be added to a group and removed from it while it runs. Outside the Raft configuration it has no replica, and
  * calls the members instead. It keeps its Raft log open, because it may be added again.
@@ -14,7 +14,7 @@ import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
-import { dataGroup } from './durable-state.ts';
+import { mainGroup } from './durable-state.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
 import type { LogChange, LogPort } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
@@ -23,7 +23,7 @@ import { Replica } from './replica.ts';
 import type { Shard } from './shard.ts';
 
 /** An open Raft group of data. Its database is null if another kind of state machine applies it. */
-export interface DataGroup {
+export interface DatabaseGroup {
   readonly name: string;
   readonly database: Database | null;
   readonly log: LogPort;
@@ -71,7 +71,7 @@ export class Replicas {
     const { context, databases, logs, messenger } = options;
     this.self = identityOf('node', context.nodeId);
     this.databases = databases;
-    for (const id of new Set([dataGroup, ...logs.keys(), ...databases.map(({ group }) => group)])) {
+    for (const id of new Set([mainGroup, ...logs.keys(), ...databases.map(({ group }) => group)])) {
       const shard = databases.find(({ group }) => group === id);
       const locator = this.addLocator({
         group: id,
@@ -81,7 +81,7 @@ export class Replicas {
       this.#groups.set(id, {
         id,
         shard,
-        database: id === dataGroup ? context.database : (shard?.database ?? null),
+        database: id === mainGroup ? context.database : (shard?.database ?? null),
         log: logs.get(id) ?? null,
         locator,
         replica: null,
@@ -89,7 +89,7 @@ export class Replicas {
         failure: null,
       });
     }
-    this.#data = this.#group(dataGroup);
+    this.#data = this.#group(mainGroup);
     watchLongWrites(options);
     for (const group of this.#groups.values())
       group.log?.onEvent((change) => this.#logChanged(group, change));
@@ -105,13 +105,13 @@ export class Replicas {
     this.refresh();
   }
 
-  /** The replica of the data group; null while this node is a gateway. */
+  /** The replica of the main group; null while this node is a gateway. */
   get data(): Replica | null {
     return this.#data.replica;
   }
 
-  /** The Raft log of the data group; null while this node is a gateway. */
-  get dataLog(): LogPort | null {
+  /** The Raft log of the main group; null while this node is a gateway. */
+  get mainLog(): LogPort | null {
     return this.data?.log ?? null;
   }
 
@@ -119,12 +119,12 @@ export class Replicas {
     return this.#data.locator;
   }
 
-  /** The error that stopped the Raft log of the data group; null if there was none. */
+  /** The error that stopped the Raft log of the main group; null if there was none. */
   get failure(): ClusterError | null {
     return this.#data.failure;
   }
 
-  /** The Raft log of the data group, whether or not this node is in its configuration. Null once it has failed. */
+  /** The Raft log of the main group, whether or not this node is in its configuration. Null once it has failed. */
   get openLog(): LogPort | null {
     return this.failure === null ? this.#data.log : null;
   }
@@ -134,8 +134,8 @@ export class Replicas {
     return this.#data.log?.status().term ?? 0;
   }
 
-  /** The data group and the shards, whether or not this node is in their configuration, without those whose log has failed. */
-  get groups(): readonly DataGroup[] {
+  /** The main group and the shards, whether or not this node is in their configuration, without those whose log has failed. */
+  get groups(): readonly DatabaseGroup[] {
     return [...this.#groups.values()].flatMap(({ failure, log, shard }) =>
       log === null || failure !== null
         ? []
@@ -143,12 +143,12 @@ export class Replicas {
     );
   }
 
-  /** The Raft groups of data that this node is configured with, the data group first. */
+  /** The Raft groups of data that this node is configured with, the main group first. */
   get ids(): readonly number[] {
     return [...this.#groups.keys()];
   }
 
-  /** The replicas that this node hosts now, that of the data group first. */
+  /** The replicas that this node hosts now, that of the main group first. */
   get all(): readonly Replica[] {
     return [...this.#groups.values()].flatMap(({ replica }) => replica ?? []);
   }
@@ -192,7 +192,7 @@ export class Replicas {
     return this.#group(group).locator;
   }
 
-  /** Creates the locator of a Raft group whose configuration follows that of the data group. */
+  /** Creates the locator of a Raft group whose configuration follows that of the main group. */
   addLocator(parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>): GroupLocator {
     const { context, knownVoters, messenger } = this.#options;
     const { clock, nodeId } = context;
@@ -259,7 +259,7 @@ export class Replicas {
     if (this.#isStopped) return;
     const { id, failure, locator, log, replica: before } = group;
     const isMember = log !== null && failure === null && log.position().standing !== 'none';
-    if (id === dataGroup)
+    if (id === mainGroup)
       this.#options.knownVoters.role = isMember ? 'replica' : failure === null ? 'gateway' : 'failed';
     if (isMember === (before !== null)) return locator.check();
     group.replica = isMember ? this.#replica(group, log) : null;

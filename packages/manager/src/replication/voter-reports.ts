@@ -15,9 +15,9 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import type { VoterReport } from '../messaging/control-schemas.ts';
 import { hasStarted, orThrow, type Reply, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { dataGroup, shardsIn } from './durable-state.ts';
+import { mainGroup, shardsIn } from './durable-state.ts';
 import {
-  dataGroupName,
+  mainGroupName,
   groupName,
   majorityOf,
   type PeerReport,
@@ -200,7 +200,7 @@ export class VoterReports {
     return voterSetsOf(voters, new Map<string, PeerReport>([...assumed, ...this.all]));
   }
 
-  /** The Raft groups other than the data group whose log has stopped at this node, with the cause. */
+  /** The Raft groups other than the main group whose log has stopped at this node, with the cause. */
   get failures(): ReadonlyMap<string, ClusterError> {
     const { coordination, logs, quorum } = this.#options;
     const failureOf = (log: LogComponent | undefined) => log && this.#failures.get(log);
@@ -241,18 +241,18 @@ export class VoterReports {
 
   #replicas(): Pick<VoterReport, 'replicas' | 'leaderless'> {
     const { context, coordination, logs, quorum, replicas } = this.#options;
-    const data = logs.get(dataGroup)?.status();
+    const data = logs.get(mainGroup)?.status();
     const leaderless: string[] = [];
     if (data === undefined) return { replicas: [], leaderless };
     if (replicas.failure !== null)
-      return { replicas: [{ group: dataGroupName, state: 'failed', ...noMembers }], leaderless };
+      return { replicas: [{ group: mainGroupName, state: 'failed', ...noMembers }], leaderless };
     // A node that waits for its disk cannot make up a majority.
     const isPaused = context.diskProblems?.current.some(isPause) === true;
     const of = (group: string, status: LogStatus, isCaughtUp = true): Replica => {
       const state = stateOf(context.nodeId, status, isCaughtUp && !isPaused);
       const { voters, outgoing = [], staging = [], membersIndex: index } = status;
       const members = { voters: [...voters], outgoing: [...outgoing], staging: [...staging], index };
-      if (group !== dataGroupName && state !== 'none' && status.lastIndex > 0 && status.leaderId === null)
+      if (group !== mainGroupName && state !== 'none' && status.lastIndex > 0 && status.leaderId === null)
         leaderless.push(group);
       return { group, state, ...(state === 'none' ? noMembers : members) };
     };

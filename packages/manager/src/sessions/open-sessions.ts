@@ -10,7 +10,7 @@ import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import type { BalancerPort } from '../queries/ports.ts';
-import { dataGroup } from '../replication/durable-state.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import { groupName, replicaIn } from '../replication/fault-tolerance.ts';
 import type { LogPort } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
@@ -83,10 +83,10 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
     datacenterOf: options.datacenterOf,
     groups: () => {
       const shards = replicas.databases
-        .filter(({ group }) => group !== dataGroup)
+        .filter(({ group }) => group !== mainGroup)
         .map(({ group }, at) => [`shard ${at + 1}`, groupName(group), replicas.logOf(group)] as const);
       const logs = [
-        ['data', 'data', replicas.dataLog] as const,
+        ['data', 'data', replicas.mainLog] as const,
         ['records', 'records', controlStore.log()] as const,
         ...shards,
       ];

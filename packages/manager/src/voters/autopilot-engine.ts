@@ -24,7 +24,7 @@ export type ObservedServer = Omit<Server, 'health' | 'isNewest' | 'isStalled' | 
     readonly isOverdue?: boolean;
   };
 
-/** What the leader of the data group sees. */
+/** What the leader of the main group sees. */
 export interface LeaderView {
   readonly term: number;
   /** The Raft configuration in effect is committed. */

@@ -1,7 +1,7 @@
 /**
- * Keeps `voters.expect` voters, as Consul's autopilot does. It acts only at the leader of the data group, and changes one member at a time,
+ * Keeps `voters.expect` voters, as Consul's autopilot does. It acts only at the leader of the main group, and changes one member at a time,
  * through Raft, which alone is responsible for safety. It stores nothing: a new leader derives what is left to do from the configuration.
- * The shards and the control store follow the members of the data group.
+ * The shards and the control store follow the members of the main group.
  */
 import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';

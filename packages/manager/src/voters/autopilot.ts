@@ -1,4 +1,4 @@
-/** Automatic voter management at a node with `voters: { expect }`: binds the engine to gossip and to the data group. */
+/** Automatic voter management at a node with `voters: { expect }`: binds the engine to gossip and to the main group. */
 import { type CallOptions, complete, describeError } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
@@ -10,7 +10,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { RequireRoster } from '../replication/data-roster.ts';
-import { dataGroupName, replicaIn } from '../replication/fault-tolerance.ts';
+import { mainGroupName, replicaIn } from '../replication/fault-tolerance.ts';
 import type { LogStatus } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
@@ -214,7 +214,7 @@ export class Autopilot {
     const [members, { all }] = [membership.members(), reports];
     return [...status.voters, ...(status.staging ?? [])].map((id) => {
       const { incarnation, state } = members.find((member) => member.id === id) ?? {};
-      const hasFailed = replicaIn(all.get(id), dataGroupName)?.state === 'failed';
+      const hasFailed = replicaIn(all.get(id), mainGroupName)?.state === 'failed';
       return { id, incarnation, isUp: (state === 'Alive' || state === 'Suspect') && !hasFailed };
     });
   }
@@ -228,7 +228,7 @@ export class Autopilot {
     try {
       const { membersIndex, voters } = log.status();
       if (reason === 'failed' && voters.includes(nodeId)) {
-        // The other groups demote it first, so that all are fault tolerant again when the data group reports its removal.
+        // The other groups demote it first, so that all are fault tolerant again when the main group reports its removal.
         const others = voters.filter((id) => id !== nodeId);
         await roster.followed(others, undefined, new Deadline(clock, config.attemptTimeoutMs, signal));
         await roster.followed(others, nodeId, new Deadline(clock, demotionMs, signal)).catch(() => undefined);

@@ -122,7 +122,7 @@ it('every node says that only `cluster recover` helps once a majority has lost i
   for (const name of names) expect(await advice(name)).toEqual([true, true]);
 });
 
-it('a voter whose control store has failed is not ready and does not count, although its data log works', async () => {
+it('a voter whose control store has failed is not ready and does not count, although its main log works', async () => {
   const cluster = await formed();
   const { world } = cluster;
   await world.settle(cluster.at('n1').leases.acquire('first'));

@@ -64,7 +64,7 @@ describe('a Raft group that follows the membership of another', () => {
     expect(changes).toHaveLength(2);
   });
 
-  it('has its leadership transferred to a member of the data group when its leader is no longer one', async () => {
+  it('has its leadership transferred to a member of the main group when its leader is no longer one', async () => {
     const [clock, data, own] = [new ManualClock(), new FakeLog(), new FakeLog()];
     const asked: string[] = [];
     own.transferPlan = async (to) => void asked.push(to);
@@ -92,7 +92,7 @@ describe('a Raft group that follows the membership of another', () => {
     expect(asked).toEqual(['n3']);
   });
 
-  it('ignores the members of a failed data log, and transfers leadership to the next voter, with a backoff', async () => {
+  it('ignores the members of a failed main log, and transfers leadership to the next voter, with a backoff', async () => {
     const [clock, own] = [new ManualClock(), new FakeLog()];
     const data = Object.assign(new FakeLog(), { hasFailed: () => true });
     const calls: unknown[] = [];

@@ -46,7 +46,7 @@ it('nodes that expect different numbers wait for the higher one', async () => {
   expect((await cluster.failing('n2'))['log']).toBe('none; 1 of 5 expected voters have met');
 });
 
-it('spares replace two voters in turn, in the data group, the shard and the control store', async () => {
+it('spares replace two voters in turn, in the main group, the shard and the control store', async () => {
   const cluster = await formed(5);
   const { world } = cluster;
   await world.settle(
@@ -61,7 +61,7 @@ it('spares replace two voters in turn, in the data group, the shard and the cont
     world.crash(victim);
     await cluster.until(`${victim} is replaced`, () => cluster.voters('n3') === after);
   }
-  // Immediately: every group must be fault tolerant again when the data group reports the replacement.
+  // Immediately: every group must be fault tolerant again when the main group reports the replacement.
   world.crash('n3');
   expect(await cluster.query('n5', 'GET key')).toBe(1);
   expect((await world.settle(cluster.at('n5').read('GET bolts', { group: 3 }))).rows).toEqual([[7]]);

@@ -74,12 +74,12 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     needs: (plan) => startsWith(plan, 'replaceDisk', 2) && plan.voters === 3 && plan.isAged,
   },
   controlStoreIgnored: {
-    name: 'survives() counts only the voters of the data group',
+    name: 'survives() counts only the voters of the main group',
     patches: [
       {
         file: 'replication/fault-tolerance.ts',
         find: '[...groups].flatMap',
-        replace: '[dataGroupName].flatMap',
+        replace: '[mainGroupName].flatMap',
       },
     ],
     breaks: [invariants.tolerant],

@@ -16,7 +16,7 @@ import { backoffMs, type Clock, describeError, toPromise } from '@cluster/core';
 import type { DatabaseTransactions, TransactionOutcome } from '@cluster/transactions';
 import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
-import { dataGroup } from '../durable-state.ts';
+import { mainGroup } from '../durable-state.ts';
 import type { Replica } from '../replica.ts';
 import type { Shard } from '../shard.ts';
 import type { WriteGates } from './write-gates.ts';
@@ -34,7 +34,7 @@ export interface BackupTransactions {
 export interface CutOptions {
   readonly clock: Clock;
   readonly gates: Pick<WriteGates, 'set'>;
-  /** The data group first. */
+  /** The main group first. */
   readonly replicas: readonly Replica[];
   /** Null without a control store, where no transaction can exist. */
   readonly transactions: BackupTransactions | null;
@@ -266,7 +266,7 @@ function pin(
   return new Promise((resolve) => {
     const backup = log.backup({
       ...label,
-      folder: group === dataGroup ? '.' : shardsFolder,
+      folder: group === mainGroup ? '.' : shardsFolder,
       closingCommands: lock?.closingCommands,
       onPinned: () => {
         lock?.noteHolder();

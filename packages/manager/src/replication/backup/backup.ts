@@ -53,7 +53,7 @@ export class Backups {
   }
 
   /**
-   * The bytes of a backup file: the kept records of the control store, the log of the data group, then that of each shard.
+   * The bytes of a backup file: the kept records of the control store, the log of the main group, then that of each shard.
    * @throws ClusterError `MANAGER_BACKUP_FAILED`, `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_ABORTED`, or raft's.
    */
   take(options: BackupOptions): AsyncGenerator<Uint8Array> {

@@ -1,12 +1,12 @@
 /** Implements the ports of the founding with `@cluster/raft`. */
 import { annotationsMax, type Raft } from '@cluster/raft';
 import type { GroupFoundings } from './group-foundings.ts';
-import type { DataLogView } from './ports.ts';
+import type { MainLogView } from './ports.ts';
 
-/** Lets this replica of the data group decide the foundings. */
+/** Lets this replica of the main group decide the foundings. */
 export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): void {
   const { core } = replica;
-  const view = (): DataLogView | null => {
+  const view = (): MainLogView | null => {
     const { commitIndex, configuration, configurationIndex, leftOut, log, nodeId, role, term } =
       replica.status();
     const { voters, outgoing, learners } = configuration;
@@ -32,7 +32,7 @@ export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): v
   replica.onEvent(({ type }) => {
     if (type === 'LeaderChanged' || type === 'MembersChanged' || type === 'Failed') foundings.refresh();
   });
-  foundings.setDataLog({
+  foundings.setMainLog({
     view,
     barrier: (timeoutMs, done) => void replica.read(done, { timeoutMs }),
     annotate: (annotations) => {
@@ -42,7 +42,7 @@ export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): v
   });
 }
 
-/** Lets the data log found this replica's group. */
+/** Lets the main log found this replica's group. */
 export function awaitFounding(
   { replica }: Raft,
   foundings: GroupFoundings,

@@ -1,14 +1,14 @@
-/** Decides the next step in the founding of one Raft group, from the data log and the members' reports. */
+/** Decides the next step in the founding of one Raft group, from the main log and the members' reports. */
 import type { FoundingReport } from '../../messaging/control-schemas.ts';
 import type { Founding } from './founding-record.ts';
 
-/** The committed configuration of the data group, and this node's part in it. */
+/** The committed configuration of the main group, and this node's part in it. */
 export interface Electorate {
   readonly nodeId: string;
   readonly isLeader: boolean;
   readonly voters: readonly string[];
   readonly learners: readonly string[];
-  /** The voters that bootstrapped the data log. They may have bootstrapped other groups with it, or under an older release. */
+  /** The voters that bootstrapped the main log. They may have bootstrapped other groups with it, or under an older release. */
   readonly initialVoters: readonly string[];
 }
 
@@ -19,7 +19,7 @@ export interface GroupSurvey {
 }
 
 export type FoundingStep =
-  /** The leader of the data group appends this founding. */
+  /** The leader of the main group appends this founding. */
   | { readonly type: 'record'; readonly founding: Founding }
   /** This node is a founder. */
   | { readonly type: 'bootstrap'; readonly founders: readonly string[] }

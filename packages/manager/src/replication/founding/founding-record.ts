@@ -1,6 +1,6 @@
-/** The foundings in the data log. They are annotations of that log, so no state machine or change feed sees them. */
+/** The foundings in the main log. They are annotations of that log, so no state machine or change feed sees them. */
 
-/** How a Raft group beside the data group came to exist. */
+/** How a Raft group beside the main group came to exist. */
 export type Founding =
   /** These voters are to bootstrap the group. */
   | { readonly generation: number; readonly founders: readonly string[]; readonly log: null }

@@ -1,21 +1,21 @@
 /**
- * How a member of the data group takes part in founding the other Raft groups: the control store, the shards and the quorum group.
+ * How a member of the main group takes part in founding the other Raft groups: the control store, the shards and the quorum group.
  *
  * A group must be bootstrapped once, by one list of voters. A node cannot derive that list from its own view: the cluster may have
- * grown, and an empty directory may be new, wiped or reset. So the data log decides, in three steps:
+ * grown, and an empty directory may be new, wiped or reset. So the main log decides, in three steps:
  *
  * 1. Its leader asks the members. If the group is absent, it records a founding: the next generation, and the current voters.
  * 2. Each founder confirms with a read barrier that the founding is still open, and bootstraps its empty replica.
  * 3. The leader records the group's log ID, which closes the founding. A founder that is wiped later waits to be added again.
  *
  * A group that exists without a record, from an older release or from a backup, is adopted by step 3 alone. So is one that was
- * bootstrapped together with the data log, by the same voters.
+ * bootstrapped together with the main log, by the same voters.
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
 
 export type FoundingEvent =
-  /** The data log or a local replica has changed, and a group is not settled. */
+  /** The main log or a local replica has changed, and a group is not settled. */
   | { readonly type: 'UNSETTLED' }
   | { readonly type: 'SETTLED' }
   /** All members have responded or timed out. `hasSteps`: their reports call for a step of this node. */
@@ -25,7 +25,7 @@ export type FoundingEvent =
 
 const retryMs = { first: 10, last: 2000 };
 
-/** Founds or adopts each Raft group through the data log. */
+/** Founds or adopts each Raft group through the main log. */
 export const foundingMachine = setup({
   types: { context: {} as { readonly attempts: number }, events: {} as FoundingEvent },
   guards: {
@@ -49,7 +49,7 @@ export const foundingMachine = setup({
   on: { SETTLED: '.settled', UNSETTLED: { actions: 'resetBackoff' } },
   states: {
     settled: {
-      description: 'Every open group has the log ID that the data log records for it.',
+      description: 'Every open group has the log ID that the main log records for it.',
       entry: 'resetBackoff',
       on: { UNSETTLED: 'surveying' },
     },
@@ -67,7 +67,7 @@ export const foundingMachine = setup({
     },
     confirming: {
       description:
-        'Waiting for a read barrier of the data group. A node that replays the log must not act on a founding that was closed since.',
+        'Waiting for a read barrier of the main group. A node that replays the log must not act on a founding that was closed since.',
       entry: 'awaitBarrier',
       on: {
         CONFIRMED: [{ guard: 'isCurrent', target: 'waiting', actions: 'takeSteps' }, { target: 'waiting' }],

@@ -9,7 +9,7 @@ import { raftGroups } from '../durable-state.ts';
 import { type FoundingStep, type GroupSurvey, isAbsent, isSettled, nextStep } from './founding-plan.ts';
 import { decodeFoundings, encodeFoundings, type Foundings } from './founding-record.ts';
 import { type FoundingEvent, foundingMachine } from './founding.machine.ts';
-import type { DataLogView, FoundedReplica, FoundingLog, OnDemandGroup } from './ports.ts';
+import type { MainLogView, FoundedReplica, FoundingLog, OnDemandGroup } from './ports.ts';
 
 export interface GroupFoundingsOptions {
   readonly nodeId: string;
@@ -20,9 +20,9 @@ export interface GroupFoundingsOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The reports of the members, and the state of the data log when they were asked. */
+/** The reports of the members, and the state of the main log when they were asked. */
 interface Survey {
-  readonly view: DataLogView;
+  readonly view: MainLogView;
   readonly groups: ReadonlyMap<number, GroupSurvey>;
 }
 
@@ -38,7 +38,7 @@ const premisesOf = ({
   voters,
   learners,
   annotations = new Map(),
-}: DataLogView): string => JSON.stringify([log, term, isLeader, voters, learners, [...annotations]]);
+}: MainLogView): string => JSON.stringify([log, term, isLeader, voters, learners, [...annotations]]);
 
 export class GroupFoundings {
   readonly #options: GroupFoundingsOptions;
@@ -76,8 +76,8 @@ export class GroupFoundings {
     });
   }
 
-  /** Sets the replica of the data group, or null once it is closed. Call `refresh` when its view changes. */
-  setDataLog(data: FoundingLog | null): void {
+  /** Sets the replica of the main group, or null once it is closed. Call `refresh` when its view changes. */
+  setMainLog(data: FoundingLog | null): void {
     this.#data = data;
     this.refresh();
   }
@@ -89,13 +89,13 @@ export class GroupFoundings {
     this.refresh();
   }
 
-  /** Lets the data log and other members open a group on this node. */
+  /** Lets the main log and other members open a group on this node. */
   openOnDemand(group: number, onDemand: OnDemandGroup): void {
     this.#onDemand.set(group, onDemand);
     this.refresh();
   }
 
-  /** Whether this node is a voter of the data group, and no founding of this group has been closed. */
+  /** Whether this node is a voter of the main group, and no founding of this group has been closed. */
   isAboutToFound(group: number): boolean {
     const view = this.#data?.view();
     return (

@@ -3,8 +3,8 @@ import type { Done } from '@cluster/core';
 import type { FoundingReport } from '../../messaging/control-schemas.ts';
 import type { Electorate } from './founding-plan.ts';
 
-/** The data log as this node has it. */
-export interface DataLogView extends Omit<Electorate, 'nodeId'> {
+/** The main log as this node has it. */
+export interface MainLogView extends Omit<Electorate, 'nodeId'> {
   /** Null until the log ID is committed. */
   readonly log: string | null;
   readonly term: number;
@@ -13,10 +13,10 @@ export interface DataLogView extends Omit<Electorate, 'nodeId'> {
   readonly annotations: ReadonlyMap<string, number> | undefined;
 }
 
-/** The local replica of the data group. */
+/** The local replica of the main group. */
 export interface FoundingLog {
   /** Null if this node is no member, or its log has stopped. */
-  view(): DataLogView | null;
+  view(): MainLogView | null;
   barrier(timeoutMs: number, done: Done<unknown>): void;
   /** @returns false if they do not fit into the log. */
   annotate(annotations: ReadonlyMap<string, number>): boolean;

@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import type { TraceView } from '@cluster/core';
 
-/** The core of a manager's data group, and of a standalone Raft with the default group ID. */
+/** The core of a manager's main group, and of a standalone Raft with the default group ID. */
 export const mainGroup = 'raft:0';
 
 const groupCore = /^(?:raft|comparison|divergence|commandVersion|replicaProgress):(\d+)$/;
