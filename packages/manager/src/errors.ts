@@ -314,9 +314,6 @@ export function codeOf(error: unknown): unknown {
   return remoteCode;
 }
 
-/** Whether a peer has no handler for a request, usually because it runs an older release. */
-export const isUnknownType = (error: unknown): boolean => codeOf(error) === 'TRANSPORT_UNKNOWN_TYPE';
-
 /** Rejects a call that needs the control store on a node with `coordination: false`. */
 export function controlStoreMissing(what: string): never {
   throw managerError(

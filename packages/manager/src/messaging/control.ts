@@ -104,13 +104,13 @@ export function handleControl<Request, Response>(
 }
 
 /**
- * Sends a control message, and resolves to its response.
- * @throws ClusterError of the transport; `isUnknownType` tells whether the peer is too old for the message.
+ * Sends a control message that every release handles, and resolves to its response. Later messages need `tryControl`.
+ * @throws ClusterError of the transport.
  */
 export async function requestControl<Request, Response>(
   messenger: Pick<MessengerComponent, 'request'>,
   to: string,
-  { id, request, response }: ControlMessage<Request, Response>,
+  { id, request, response }: ControlMessage<Request, Response, '0.1'>,
   body: NoInfer<Request>,
   options: SendOptions,
 ): Promise<Response> {

@@ -2,7 +2,7 @@
 import { ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { isUnknownType } from '../../src/errors.ts';
+import { codeOf } from '../../src/errors.ts';
 import { handleControl, json, requestControl } from '../../src/messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../../src/messaging/control-messages.ts';
 import { envelopeTypeId, extended, withExtendedTypes } from '../../src/messaging/extended-types.ts';
@@ -92,9 +92,11 @@ describe('an extended message', () => {
   it('is rejected as an unknown type by a node that knows only other extended messages', async () => {
     const { messenger } = connected();
     handleControl(messenger, { ...double, id: extended(0) }, (value) => value);
-    expect(isUnknownType(await rejection(requestControl(messenger, 'n1', double, 4, {})))).toBe(true);
+    expect(codeOf(await rejection(requestControl(messenger, 'n1', double, 4, {})))).toBe(
+      'TRANSPORT_UNKNOWN_TYPE',
+    );
     const truncated = messenger.request('n1', envelopeTypeId, Uint8Array.of(0), {});
-    expect(isUnknownType(await rejection(truncated))).toBe(true);
+    expect(codeOf(await rejection(truncated))).toBe('TRANSPORT_UNKNOWN_TYPE');
   });
 
   it('is rejected from a role that may not send it', async () => {
