@@ -1,21 +1,50 @@
-/** The manager of a released commit and the current one, in the same form. */
+/** The releases from which a cluster can be upgraded, and their packages in the same form as the current ones. */
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as Manager from '@cluster/manager/node';
-import { bundle, packagesOf } from '@cluster/programs';
+import { bundle, bundleWithSql, packagesOf, previousBinding } from '@cluster/programs';
+import type * as Sql from '@cluster/sql';
 
-const packagesOfToday = fileURLToPath(new URL('../../../packages', import.meta.url));
+export interface Release {
+  readonly version: string;
+  readonly commit: string;
+  /** Its SQLite binding. Null: it has neither the SQL database nor sessions. */
+  readonly binding: 'previous' | 'current' | null;
+}
 
-/** @param folder where its sources and its bundle go. */
-export const managerOf = async (commit: string, folder: string): Promise<typeof Manager> =>
-  bundled(await packagesOf(commit, folder), join(folder, 'released'));
+/** Oldest first. */
+export const releases: readonly Release[] = [
+  { version: '0.1', commit: 'fa4ca10', binding: null },
+  { version: '0.2', commit: '898edb0', binding: 'previous' },
+  { version: '0.3', commit: '7623203e', binding: 'previous' },
+  // It has the version 0.3.0, and the control messages of 0.4 except the extended ones.
+  { version: '0.4 preview', commit: '4c23fe74', binding: 'previous' },
+  { version: '0.4', commit: '20293cd4', binding: 'previous' },
+  { version: '0.5', commit: '9b256300', binding: 'current' },
+];
 
-export const managerOfToday = (folder: string): Promise<typeof Manager> =>
-  bundled(packagesOfToday, join(folder, 'today'));
+export type Packages = typeof Manager & Partial<Pick<typeof Sql, 'sqlite'>>;
+
+const currentSources = fileURLToPath(new URL('../../../packages', import.meta.url));
+
+/** @param directory where its sources and its bundle go. */
+export const releasedPackages = async ({ commit, binding }: Release, directory: string): Promise<Packages> =>
+  bundled(await packagesOf(commit, directory), join(directory, 'released'), binding);
+
+export const currentPackages = (directory: string): Promise<Packages> =>
+  bundled(currentSources, join(directory, 'current'), 'current');
+
+const load = <Module>(path: string): Promise<Module> => import(/* @vite-ignore */ pathToFileURL(path).href);
 
 /** Plain JavaScript: several times quicker to load than through a test's loader. */
-async function bundled(packages: string, outdir: string): Promise<typeof Manager> {
-  const programs = { manager: join(packages, 'manager', 'src', 'node.ts') };
-  const { manager } = await bundle({ programs, outdir });
-  return (await import(/* @vite-ignore */ pathToFileURL(manager).href)) as typeof Manager;
+async function bundled(root: string, outdir: string, binding: Release['binding']): Promise<Packages> {
+  const manager = join(root, 'manager/src/node.ts');
+  if (binding === null) return load((await bundle({ programs: { manager }, outdir })).manager);
+  const programs = { manager, sql: join(root, 'sql/src/node.ts') };
+  const paths = await bundleWithSql(
+    { programs, outdir, packagesOf: { root, importer: join(root, 'sql') } },
+    binding === 'previous' ? previousBinding : undefined,
+  );
+  const { sqlite } = await load<typeof Sql>(paths.sql);
+  return { ...(await load<typeof Manager>(paths.manager)), sqlite };
 }

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const project = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** The directory of the SQLite binding that the releases so far have used, with SQLite 3.53.0. */
+/** The directory of the SQLite binding of the releases before 0.5, with SQLite 3.53.0. */
 export const previousBinding: string = join(project, 'tools/programs/node_modules/sqlite-previous');
 
 /** False in an archive of the sources, and in a clone that is too shallow. */
@@ -28,7 +28,7 @@ export async function packagesOf(commit: string, folder: string): Promise<string
   return packages;
 }
 
-/** Its siblings and its SQLite are those of that commit. Other third-party packages are those installed here, in the same version ranges. */
+/** Its siblings are those of that commit, and SQLite is `previousBinding`. Other third-party packages are those installed here, in the same version ranges. */
 async function linkDependencies(packages: string, name: string): Promise<void> {
   const manifest = JSON.parse(await readFile(join(packages, name, 'package.json'), 'utf8')) as {
     dependencies?: Record<string, string>;
