@@ -17,8 +17,8 @@ export class QueryWindow {
   }
 
   /**
-   * Queries a second: the mean over a minute, or over the last five seconds if that is higher. The mean over a minute alone would notice a burst of k
-   * times a threshold only 60 / k seconds later.
+   * Queries a second: the mean over a minute, or over the last five seconds if that is higher. The mean over a minute alone would notice a
+   * burst of k times a threshold only 60 / k seconds later.
    * @param seconds number of complete seconds that were counted.
    */
   rate(second: number, seconds: number): number {

@@ -3,7 +3,10 @@ import type { RouteReason } from './core/explanation.ts';
 
 /** The outcome of a routed request. */
 export interface Outcome {
-  /** False if the endpoint failed (connection refused, timeout, server error). An application error such as "no such table" is ok. Null: unknown. */
+  /**
+   * False if the endpoint failed (connection refused, timeout, server error). An application error such as "no such table" is ok. Null:
+   * unknown.
+   */
   readonly ok: boolean | null;
   /**
    * Default, also for an invalid value: the time since the pick. If `ok` is null, the request was cancelled after this time, and counts as

@@ -16,8 +16,8 @@ export interface Attempt {
   /** Passes on the load that the endpoint reported in its response. */
   readonly reportLoad: (load: LoadReport) => void;
   /**
-   * Call it when you begin to pass on a streamed response or a WebSocket, and return only when that has ended. The latency is measured up to
-   * this call, and `attemptTimeoutMs` and `routeTtlMs` no longer apply. A later error counts against the endpoint, but is not retried.
+   * Call it when you begin to pass on a streamed response or a WebSocket, and return only when that has ended. The latency is measured up
+   * to this call, and `attemptTimeoutMs` and `routeTtlMs` no longer apply. A later error counts against the endpoint, but is not retried.
    */
   readonly streaming: () => void;
 }

@@ -141,7 +141,10 @@ describe('data locality when every node can serve a query', () => {
   const replicas = { replicasOf: (key: string) => ({ k: ['a'], gone: ['x'] })[key] };
   const preferred = { key: 'k', prefersReplicas: true };
 
-  /** Serves queries for data that only `a` holds by four workers a node, 10 ms each. @returns the share that `a` gets, and the longest time. */
+  /**
+   * Serves queries for data that only `a` holds by four workers a node, 10 ms each.
+   * @returns the share that `a` gets, and the longest time.
+   */
   function serve(everyMs: number) {
     const { balancer, clock } = workbench(['a', 'b', 'c'], {}, { replicas });
     const freeAtMs = new Map(['a', 'b', 'c'].map((nodeId) => [nodeId, [0, 0, 0, 0]]));

@@ -19,7 +19,8 @@ const patterns = [
 ] as const;
 
 /**
- * The constraint that the message of an error names. It travels as text, because nodes of all releases can read that. Null for any other message.
+ * The constraint that the message of an error names. It travels as text, because nodes of all releases can read that. Null for any other
+ * message.
  */
 function constraintIn(message: string): BrokenConstraint | null {
   const from = /rows of (.*) refer to rows of .* that do not exist\.?$/s.exec(message)?.[1];

@@ -5,8 +5,8 @@ interface Link {
 }
 
 /**
- * Callbacks of calls in flight, which are added and removed constantly. It is not a Set: a busy Set leaves tables behind, which keep ended calls in memory
- * until the next full garbage collection.
+ * Callbacks of calls in flight, which are added and removed constantly. It is not a Set: a busy Set leaves tables behind, which keep ended
+ * calls in memory until the next full garbage collection.
  */
 export class CallbackList {
   #last: Link | null = null;

@@ -39,8 +39,8 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
   /**
    * A few named plain values that the trace shows for the core, e.g. its term. Called only while tracing.
    *
-   * @param changed the machine steps of the input just handled: the result needs only the values that these may have changed, and those that cannot
-   * be derived from them. Null asks for all values.
+   * @param changed the machine steps of the input just handled: the result needs only the values that these may have changed, and those
+   * that cannot be derived from them. Null asks for all values.
    */
   readonly view?: ((changed: readonly MachineStep[] | null) => TraceView) | undefined;
   /** The inputs that complete an effect's operation. The trace names the step of that effect as their cause, whatever port did the work. */

@@ -3,7 +3,10 @@ import { type AnyLogger, toLogger } from './any-logger.ts';
 import { type Clock, type Logger, silentLogger } from './ports.ts';
 import { callUser } from './user-callback.ts';
 
-/** Adapts a user's logger to the port, and ignores its errors, so that a failed log write cannot stop a protocol or become an unhandled rejection. */
+/**
+ * Adapts a user's logger to the port, and ignores its errors, so that a failed log write cannot stop a protocol or become an unhandled
+ * rejection.
+ */
 export function guardedLogger(given: AnyLogger | undefined): Logger {
   const logger = toLogger(given);
   return logger === silentLogger

@@ -92,7 +92,8 @@ export class MetricsRegistry implements Metrics {
 
   /**
    * Prometheus text.
-   * @param options with `baseUnits`, times are in seconds and rates in bytes per second, as Prometheus recommends, and names get the matching suffix.
+   * @param options with `baseUnits`, times are in seconds and rates in bytes per second, as Prometheus recommends, and names get the
+   * matching suffix.
    */
   prometheus({ baseUnits = false }: { readonly baseUnits?: boolean } = {}): string {
     const lines: string[] = [];

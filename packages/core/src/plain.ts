@@ -1,7 +1,7 @@
 /**
  * Plain data, of which inputs, effects, contexts and checkpoints consist: the values of JSON, and bytes, bigints,
- * undefined, Map, Set, errors, dates and other built-in objects, also in cycles. Traces, checkpoints and comparisons all use this module, so that they treat
- * values alike. Encoding loses nothing, because a replay compares its effects with the recorded ones.
+ * undefined, Map, Set, errors, dates and other built-in objects, also in cycles. Traces, checkpoints and comparisons all use this module,
+ * so that they treat values alike. Encoding loses nothing, because a replay compares its effects with the recorded ones.
  */
 import { fromBase64, toBase64 } from './base64.ts';
 import { type BuiltIn, createBuiltIn, describeBuiltIn } from './built-in-values.ts';

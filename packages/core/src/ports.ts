@@ -118,7 +118,10 @@ export interface DiskFile {
   close(done: Done<void>): void;
 }
 
-/** A plain write to another file, which `writeDurably` may attempt once its own bytes are durable. That saves a round trip to another thread. */
+/**
+ * A plain write to another file, which `writeDurably` may attempt once its own bytes are durable. That saves a round trip to another
+ * thread.
+ */
 export interface NextWrite {
   readonly file: DiskFile;
   readonly offset: number;
@@ -127,7 +130,10 @@ export interface NextWrite {
   onAttempted(): void;
 }
 
-/** A directory tree; paths are relative, with `/`, and the root is ''. Errors carry the codes of `diskError`. A created, renamed or removed name is durable only after `syncDirectory` of its directory. */
+/**
+ * A directory tree; paths are relative, with `/`, and the root is ''. Errors carry the codes of `diskError`. A created, renamed or removed
+ * name is durable only after `syncDirectory` of its directory.
+ */
 export interface Disk {
   /** Creates a directory and its parents. An existing directory is not an error. */
   makeDirectory(path: string, done: Done<void>): void;

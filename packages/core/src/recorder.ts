@@ -21,7 +21,8 @@ const packedInput = { type: 'PACKED' };
  * checkpoint in a dump is followed by all later steps of its core, and the dump can be replayed. At most `capacity`
  * such checkpoints are kept: cores that come and go without a step would otherwise add up.
  *
- * With `rareStepsMax`, rare transitions and their causes outlive the ring, and a dump has the state of each core wherever steps are missing.
+ * With `rareStepsMax`, rare transitions and their causes outlive the ring, and a dump has the state of each core wherever steps are
+ * missing.
  */
 export class RingRecorder implements TraceSink {
   readonly #capacity: number;
@@ -77,7 +78,9 @@ export class RingRecorder implements TraceSink {
     return records;
   }
 
-  /** A step with the machine definitions that the records from `from` up to `to` (exclusive) carried: for a reader that has skipped these. */
+  /**
+   * A step with the machine definitions that the records from `from` up to `to` (exclusive) carried: for a reader that has skipped these.
+   */
   withDefinitions(step: TraceStep, from: number, to: number): TraceStep {
     const skipped = this.#definitions.filter(([number]) => number >= from && number < to);
     if (skipped.length === 0) return step;

@@ -69,7 +69,10 @@ export function replay<C extends ProtocolCore<never, never>>(
   return { core, steps: count, divergence: null };
 }
 
-/** Removes the prose next to each stable error code, and the explanation of a balancer's pick, so that rewording a message does not make older traces diverge. */
+/**
+ * Removes the prose next to each stable error code, and the explanation of a balancer's pick, so that rewording a message does not make
+ * older traces diverge.
+ */
 function withoutWording(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutWording);
   if (ClusterError.is(value)) return [value.code, value.fault, value.retry, value.stateChanged];

@@ -220,7 +220,10 @@ export class Stepper<M extends AnyStateMachine> {
     return order === null ? data : { ...data, nodes: order };
   }
 
-  /** The order of active states decides which of two conflicting transitions wins. @returns null if it is the one in which they are written. */
+  /**
+   * The order of active states decides which of two conflicting transitions wins.
+   * @returns null if it is the one in which they are written.
+   */
   #orderOf(nodes: AnyMachineSnapshot['_nodes'], data: SnapshotData): readonly string[] | null {
     const written = (this.load(data) as AnyMachineSnapshot)._nodes;
     return written.every(({ id }, i) => id === nodes[i]?.id) ? null : nodes.map(idOf);

@@ -5,7 +5,8 @@ import { describeError } from './errors.ts';
 
 /**
  * Calls a user's callback whose result is not needed. If it throws, or returns a promise that rejects, the error is logged as
- * "`name` threw" and never reaches the caller or becomes an unhandled rejection. The callback is not awaited, and runs outside the caller's async context.
+ * "`name` threw" and never reaches the caller or becomes an unhandled rejection. The callback is not awaited, and runs outside the caller's
+ * async context.
  *
  * @param name identifies the callback in the log, e.g. `'event listener'` or `'onFailure callback'`.
  */

@@ -12,8 +12,8 @@ export interface WorkersOptions {
   /** Measures how long each statement takes. */
   readonly clock: Pick<Clock, 'nowMs'>;
   /**
-   * Whether heavy statements never get the last worker: those that take more than four times as long as the average one. In a mix, the slowest light
-   * statements then take half of the time, and the slowest heavy ones a sixth more. Default true; needs two workers.
+   * Whether heavy statements never get the last worker: those that take more than four times as long as the average one. In a mix, the
+   * slowest light statements then take half of the time, and the slowest heavy ones a sixth more. Default true; needs two workers.
    */
   readonly lightFirst?: boolean;
 }

@@ -188,8 +188,8 @@ export class HealthMonitor {
   /**
    * Measures the capacity of the path to a peer, by sending about a megabyte.
    * @returns in Mbit/s.
-   * @throws ClusterError `HEALTH_TRAIN_IMPOSSIBLE` if the port `sendTrain` is missing or the peer is not watched; `HEALTH_ABORTED`; or the error
-   * of the transfer.
+   * @throws ClusterError `HEALTH_TRAIN_IMPOSSIBLE` if the port `sendTrain` is missing or the peer is not watched; `HEALTH_ABORTED`; or the
+   * error of the transfer.
    */
   async measureBandwidth(peer: string, options: Pick<CallOptions, 'signal'> = {}): Promise<number> {
     calls.check('measureBandwidth', {}, options);

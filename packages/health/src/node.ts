@@ -22,7 +22,9 @@ export { tcpProber } from './node/tcp-prober.ts';
 
 /** The settings of a health monitor, and how to start it. */
 export interface StartHealthOptions extends HealthConfigInput, TelemetryOptions, TraceOptions {
-  /** The initial peers: each a `host:port` (TCP probes), a URL (HTTP probes), or any name that your own prober understands. Default: none. */
+  /**
+   * The initial peers: each a `host:port` (TCP probes), a URL (HTTP probes), or any name that your own prober understands. Default: none.
+   */
   readonly endpoints?: readonly (string | { readonly nodeId: string })[] | undefined;
   /** Further initial peers, like `endpoints`. */
   readonly hosts?: readonly string[] | undefined;

@@ -1,4 +1,7 @@
-/** @packageDocumentation Breakpoints, display names, trace merging, explanations of violations, and xstate inspection events. Runs in a browser. */
+/**
+ * @packageDocumentation Breakpoints, display names, trace merging, explanations of violations, and xstate inspection events. Runs in a
+ * browser.
+ */
 export { type Breakpoint, formatBreakpoint, hitsBreakpoint, parseBreakpoint } from './breakpoint.ts';
 export { type DisplayNames, displayNames } from './display/display-names.ts';
 export { displayStep, displayTimer, displayViewEntry } from './display/display-step.ts';

@@ -3,7 +3,8 @@
  * step that sent it.
  *
  * Nodes send nothing extra for this: a message is recognised by its content. Equal messages that are sent in a burst are matched in
- * order; older ones, such as earlier heartbeats, count as lost. Wall clocks have a resolution of 1 ms and differ between machines, so a receiver waits for its sender.
+ * order; older ones, such as earlier heartbeats, count as lost. Wall clocks have a resolution of 1 ms and differ between machines, so a
+ * receiver waits for its sender.
  */
 import {
   ClusterError,

@@ -29,7 +29,7 @@ export const renewed = (clock: Clock, { renewalMs, signal }: Deadline): Deadline
     : renewableDeadline(clock, renewalMs, { signal });
 
 /**
- * The pause before a call tries all nodes again. It grows with the age of the call, so that a long outage causes few attempts, and the end of a
- * short one is noticed soon.
+ * The pause before a call tries all nodes again. It grows with the age of the call, so that a long outage causes few attempts, and the end
+ * of a short one is noticed soon.
  */
 export const retryPauseMs = (elapsedMs: number): number => Math.min(Math.max(25, elapsedMs / 10), 250);

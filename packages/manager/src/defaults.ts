@@ -1,4 +1,7 @@
-/** The manager's defaults for settings of the packages that it composes, where they differ from the packages' own. `api/manager.txt` lists them. */
+/**
+ * The manager's defaults for settings of the packages that it composes, where they differ from the packages' own. `api/manager.txt` lists
+ * them.
+ */
 export const componentDefaults = {
   raft: {
     applyEveryMs: 10,

@@ -1,4 +1,6 @@
-/** @packageDocumentation Re-exports `@cluster/sessions`, also with the names of 0.2, and adds the replacement of nodes that serve sessions. */
+/**
+ * @packageDocumentation Re-exports `@cluster/sessions`, also with the names of 0.2, and adds the replacement of nodes that serve sessions.
+ */
 import type { Reconciler } from '@cluster/leases';
 import * as current from '@cluster/sessions';
 import { withAlias, withCurrentNames, type WithOldNames } from './base/renamed.ts';

@@ -1,6 +1,6 @@
 /**
- * Calls that come too early, too late, or with wrong arguments. Each is refused with a typed error, changes nothing and leaves nothing behind.
- * Every public method has to be in these lists.
+ * Calls that come too early, too late, or with wrong arguments. Each is refused with a typed error, changes nothing and leaves nothing
+ * behind. Every public method has to be in these lists.
  */
 import { getEventListeners } from 'node:events';
 import { ClusterError } from '@cluster/core';

@@ -14,7 +14,9 @@ export interface SessionLimits {
 export const sessionBytesMax = 64 * 1024;
 /** Requests that may wait for one session. */
 export const waitingMax = 128;
-/** Calls that one process has in flight to one session. It queues further ones, so that several callers together stay below `waitingMax`. */
+/**
+ * Calls that one process has in flight to one session. It queues further ones, so that several callers together stay below `waitingMax`.
+ */
 export const inFlightMax = 16;
 /** Calls that one process queues, for all sessions together. */
 export const queuedMax = 65_536;

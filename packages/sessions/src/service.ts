@@ -40,8 +40,8 @@ export interface Sessions extends SessionManager {
   serve(open: OpenSession): void;
   /**
    * Sends a request to a session's owner, opening the session if needed. The request is applied exactly once, even
-   * across a failover or migration. Concurrent calls are queued and sent in order, but a retry may reorder them. The timeout defaults to `queryTimeoutMs` and
-   * is at most 30 s. `request` may be reused immediately. The response may share its `buffer`: copy it before you
+   * across a failover or migration. Concurrent calls are queued and sent in order, but a retry may reorder them. The timeout defaults to
+   * `queryTimeoutMs` and is at most 30 s. `request` may be reused immediately. The response may share its `buffer`: copy it before you
    * transfer it.
    * @throws ClusterError `MANAGER_SESSION_LOST` (once, if the state was lost), `MANAGER_SESSION_TIMEOUT`,
    * `MANAGER_SESSION_FAILED`, `MANAGER_OVERLOADED`, or the handler's error.

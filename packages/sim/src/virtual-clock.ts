@@ -4,7 +4,10 @@ import { anyIncarnation, Schedule, type Scheduled } from './schedule.ts';
 // With fewer cancelled timers than this, removing them would cost more than it frees.
 const sweepFrom = 64;
 
-/** Virtual time for the tests of one core, without a world: timers fire when `advance` or `runUntil` passes them, in the order of their due times. */
+/**
+ * Virtual time for the tests of one core, without a world: timers fire when `advance` or `runUntil` passes them, in the order of their due
+ * times.
+ */
 export class VirtualClock implements Clock {
   readonly #schedule = new Schedule();
   #nowMs = 0;

@@ -6,7 +6,8 @@ import type { Statement } from './statements.ts';
 const dateFunctions = /^(?:date|time|datetime|julianday|unixepoch|strftime|timediff)$/;
 
 /**
- * SQLite rejects `'now'` in an index, because its entries would not be found later. Our date functions cannot tell when an index calls them.
+ * SQLite rejects `'now'` in an index, because its entries would not be found later. Our date functions cannot tell when an index calls
+ * them.
  * @throws ClusterError `SQL_NOT_ALLOWED`
  */
 export function checkClockIndexes(statements: readonly Statement[]): void {

@@ -1,16 +1,19 @@
 /**
  * The command versions, and what each has changed.
  *
- * Nodes of several releases apply one Raft log, and it keeps what older releases have written. So each command states its version, in the field `rules`.
- * To change how a command is applied, or to add a kind of command:
+ * Nodes of several releases apply one Raft log, and it keeps what older releases have written. So each command states its version, in the
+ * field `rules`. To change how a command is applied, or to add a kind of command:
  *
  * 1. Add a feature with the next version to {@link introducedIn}.
  * 2. Where the command is applied, check the command's version with {@link supports}, and keep the behaviour of older ones.
- * 3. Where a write is accepted, check the `ActiveVersion`. The manager raises it once every member of the Raft group supports it. Until then,
- *    reject what needs it.
+ * 3. Where a write is accepted, check the `ActiveVersion`. The manager raises it once every member of the Raft group supports it. Until
+ *    then, reject what needs it.
  */
 
-/** The version of commands that state none. They are applied exactly as 0.2.0 did: they may call `percentile()`, create an R-Tree and count `sqlite_schema`. */
+/**
+ * The version of commands that state none. They are applied exactly as 0.2.0 did: they may call `percentile()`, create an R-Tree and count
+ * `sqlite_schema`.
+ */
 export const unversioned = 0;
 
 export const introducedIn = {

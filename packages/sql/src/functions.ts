@@ -4,8 +4,8 @@
  */
 
 /**
- * Deterministic functions: the same arguments give the same result on every replica. Transcendental functions are missing, because C libraries
- * differ in the last digit.
+ * Deterministic functions: the same arguments give the same result on every replica. Transcendental functions are missing, because C
+ * libraries differ in the last digit.
  */
 const deterministic =
   `-> ->> abs avg ceil ceiling char coalesce concat concat_ws count cume_dist dense_rank first_value floor format glob group_concat hex
@@ -18,7 +18,10 @@ const deterministic =
     /\s+/,
   );
 
-/** Time and random functions. Each write carries a time and a seed, so that every replica gets the same results: see node/apply/worker/deterministic-functions.ts. */
+/**
+ * Time and random functions. Each write carries a time and a seed, so that every replica gets the same results: see
+ * node/apply/worker/deterministic-functions.ts.
+ */
 const timeAndRandom = [
   'current_date',
   'current_time',

@@ -1,9 +1,9 @@
 /**
  * Scripts: a whole transaction as one command, since command version 3.
  *
- * A script travels as the only parameter of a query that ends with a marker, and its outcome as the only value of the result. So it is routed,
- * retried, deduplicated and batched like any other query. The SQL before the marker is only a label, for spans and routing statistics. Any client can
- * send such a query: the script is validated here, and each of its statements passes the authorizer.
+ * A script travels as the only parameter of a query that ends with a marker, and its outcome as the only value of the result. So it is
+ * routed, retried, deduplicated and batched like any other query. The SQL before the marker is only a label, for spans and routing
+ * statistics. Any client can send such a query: the script is validated here, and each of its statements passes the authorizer.
  */
 import { ClusterError } from '@cluster/core/thread';
 import type { QueryRows, SqlValue, Statement } from '@cluster/transactions';

@@ -1,4 +1,7 @@
-/** Seeds for `random()` and `randomblob()` in writes. The node that accepts a write draws one, and every replica derives the same values from it. */
+/**
+ * Seeds for `random()` and `randomblob()` in writes. The node that accepts a write draws one, and every replica derives the same values
+ * from it.
+ */
 
 /** A string has 128 random bits, and keys a stream cipher. A number has 32 bits, as in all command versions before `secureSeeds`. */
 export type Seed = string | number;

@@ -41,8 +41,9 @@ export class StatementSplitter {
   #first: { readonly line: number; at: number } | null = null;
 
   /**
-   * @param onStatement receives the line number of each statement's first token, as soon as that is read. With it, the text is a script of the
-   * `sqlite3` shell: between statements, a line that begins with a dot is returned as a statement, and one that begins with `#` is a comment.
+   * @param onStatement receives the line number of each statement's first token, as soon as that is read. With it, the text is a script of
+   * the `sqlite3` shell: between statements, a line that begins with a dot is returned as a statement, and one that begins with `#` is a
+   * comment.
    */
   constructor(onStatement?: (line: number) => void) {
     this.#onStatement = onStatement;

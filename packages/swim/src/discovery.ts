@@ -24,8 +24,8 @@ function endpointOf({ address, tags }: Member, tag: string): string | undefined 
 }
 
 /**
- * A directory for `startTransport(options, { directory })`. It resolves a member's name to the port or `host:port` in its tag. A dead member
- * keeps its address until it is reaped, because gossip may be wrong about it.
+ * A directory for `startTransport(options, { directory })`. It resolves a member's name to the port or `host:port` in its tag. A dead
+ * member keeps its address until it is reaped, because gossip may be wrong about it.
  * @throws ClusterError `SWIM_ARGUMENT_INVALID`
  */
 export function memberDirectory(swim: Pick<Swim, 'members'>, tag: string): MemberDirectory {

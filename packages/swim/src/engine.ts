@@ -300,8 +300,8 @@ export class SwimEngine {
 
   /**
    * Call this when you have proof by other means, such as a certificate, that the member of this name is at this gossip address. The
-   * member's claim from there is then accepted immediately. Without proof, it would have to wait until the member at the old address has been
-   * dead for `nameReclaimMs`.
+   * member's claim from there is then accepted immediately. Without proof, it would have to wait until the member at the old address has
+   * been dead for `nameReclaimMs`.
    */
   vouch(name: string, address: Address): void {
     if (this.#admissionFilter.allows(address)) this.#dispatch({ type: 'VOUCHED', name, address });

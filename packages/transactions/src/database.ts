@@ -1,6 +1,6 @@
 /**
- * @packageDocumentation The `Database` port, and the SQL helpers for code that implements or calls it: parameter validation, named parameters, a
- * tokenizer, and the engine of interactive transactions.
+ * @packageDocumentation The `Database` port, and the SQL helpers for code that implements or calls it: parameter validation, named
+ * parameters, a tokenizer, and the engine of interactive transactions.
  */
 export type { InteractiveTransaction, TransactionExecution } from './interactive/interactive-transaction.ts';
 export {

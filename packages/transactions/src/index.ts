@@ -1,4 +1,6 @@
-/** @packageDocumentation Two-phase commit across several databases, and the ports that a database implements. It does not depend on Node.js. */
+/**
+ * @packageDocumentation Two-phase commit across several databases, and the ports that a database implements. It does not depend on Node.js.
+ */
 export {
   TransactionReconciler,
   type TransactionReconcilerOptions,

@@ -1,9 +1,9 @@
 /**
- * Queues for transactions that were aborted by a conflict. Each database has a queue on this node, and only its head retries. Without them, each commit
- * among forty transactions on one row aborts all the others, and most of them time out.
+ * Queues for transactions that were aborted by a conflict. Each database has a queue on this node, and only its head retries. Without them,
+ * each commit among forty transactions on one row aborts all the others, and most of them time out.
  *
- * A transaction enters the queues of all its databases in one step, so they cannot deadlock. The queues only save work: the votes decide what commits.
- * So a transaction that takes too long, such as one whose callback hangs, delays the others by at most `turnMs`.
+ * A transaction enters the queues of all its databases in one step, so they cannot deadlock. The queues only save work: the votes decide
+ * what commits. So a transaction that takes too long, such as one whose callback hangs, delays the others by at most `turnMs`.
  */
 import type { Clock } from '@cluster/core';
 

@@ -193,8 +193,8 @@ export class Transactions implements TransactionManager {
   }
 
   /**
-   * Forces the outcome of an in-doubt transaction whose decision is missing because the control store was lost or restored. Participants then apply it.
-   * An existing decision cannot be changed.
+   * Forces the outcome of an in-doubt transaction whose decision is missing because the control store was lost or restored. Participants
+   * then apply it. An existing decision cannot be changed.
    * @throws ClusterError `MANAGER_TRANSACTION_ENDED` when it was decided otherwise, `MANAGER_ARGUMENT_INVALID`, or the store's
    */
   async force(id: string, outcome: TransactionOutcome, options: { readonly reason: string }): Promise<void> {
@@ -369,8 +369,8 @@ class OpenTransaction implements Transaction {
   }
 
   /**
-   * The error as the caller should see it. If the caller has not ended the transaction, it was aborted because its time was up, or because this
-   * node has lost its lease. In both cases nothing has happened, so the error is a refusal.
+   * The error as the caller should see it. If the caller has not ended the transaction, it was aborted because its time was up, or because
+   * this node has lost its lease. In both cases nothing has happened, so the error is a refusal.
    */
   #errorForCaller(failure: ClusterError): ClusterError {
     if (failure.code !== 'MANAGER_TRANSACTION_ENDED') return failure;

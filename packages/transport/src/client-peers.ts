@@ -1,6 +1,6 @@
 /**
- * The processes of one client. Replicas of a service share a certificate, and each has a connection and a session of its own. Together they have the
- * limits of one peer.
+ * The processes of one client. Replicas of a service share a certificate, and each has a connection and a session of its own. Together they
+ * have the limits of one peer.
  */
 import { isClient, peerOf } from './peer/lifecycle/identity.ts';
 import type { Peer } from './peer/peer.ts';

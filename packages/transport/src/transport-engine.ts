@@ -161,8 +161,8 @@ export class TransportEngine {
   }
 
   /**
-   * Sends a one-way message, in order and without completion. False: it was dropped. The bytes are copied immediately. It goes to all processes of a
-   * client.
+   * Sends a one-way message, in order and without completion. False: it was dropped. The bytes are copied immediately. It goes to all
+   * processes of a client.
    */
   post(
     to: string,

@@ -305,7 +305,8 @@ export class Transport {
 
   /**
    * Rejects these certificates from now on, and closes their connections.
-   * @param names the complete revocation list: `node/<id>`, `client/<id>`, or `certificate/<SHA-256 fingerprint>` in lower case without colons.
+   * @param names the complete revocation list: `node/<id>`, `client/<id>`, or `certificate/<SHA-256 fingerprint>` in lower case without
+   * colons.
    */
   revoke(names: ReadonlySet<string>): void {
     this.#engine.revoke(names);

@@ -44,8 +44,8 @@ export function pairedRatio(
 export const quartiles: Interval = (sorted) => [quantile(sorted, 0.25), quantile(sorted, 0.75)];
 
 /**
- * Where the true median lies, with a confidence of at least 95 % and for any distribution (Conover, Practical Nonparametric Statistics, 3.2):
- * from the n-th smallest to the n-th largest run. Fewer than six runs cannot show as much; theirs is the whole range.
+ * Where the true median lies, with a confidence of at least 95 % and for any distribution (Conover, Practical Nonparametric Statistics,
+ * 3.2): from the n-th smallest to the n-th largest run. Fewer than six runs cannot show as much; theirs is the whole range.
  */
 export const medianInterval: Interval = (sorted) => {
   const count = sorted.length;

@@ -1,6 +1,6 @@
 /**
- * The default demo. Under load, the leader is killed for good and a spare is promoted. Then a second voter is killed, replaced and restarted.
- * Without a spare, the killed leader is restarted instead.
+ * The default demo. Under load, the leader is killed for good and a spare is promoted. Then a second voter is killed, replaced and
+ * restarted. Without a spare, the killed leader is restarted instead.
  *
  * Every step waits for its result with a generous timeout. The times are reported, but never fail the demo.
  */

@@ -2,8 +2,8 @@
  * Interactive transactions on real SQLite, in whole simulated nodes: `pnpm sim ./tools/fuzz/src/sql-world.ts --seeds 1..100`.
  *
  * Programs move money in transactions of several statements, think between them, and die. So do the nodes. In half of the seeds, some nodes
- * begin with the database of the last release, and may return from a crash with that of today. It lies here, and not among the worlds, because
- * it needs files and the history of the repository.
+ * begin with the database of the last release, and may return from a crash with that of today. It lies here, and not among the worlds,
+ * because it needs files and the history of the repository.
  */
 import { ClusterError } from '@cluster/core';
 import type { OwnWorld, World } from '@cluster/sim';

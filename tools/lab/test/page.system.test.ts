@@ -60,7 +60,9 @@ function liveStep(
   return { kind: 'step', ...place, cause: null, input, machines: [], effects };
 }
 
-/** Runs in the page: what the panels show of n3 after each frame, until the run pauses. The ring is a canvas, so its texts are intercepted. */
+/**
+ * Runs in the page: what the panels show of n3 after each frame, until the run pauses. The ring is a canvas, so its texts are intercepted.
+ */
 async function samplePanels(): Promise<readonly Record<string, string | undefined>[]> {
   const ring = document
     .querySelector<HTMLCanvasElement>('.ring canvas')

@@ -25,7 +25,9 @@ const calls = {
 };
 ${answerCalls}`;
 
-/** What the page shows at its current step. The ring and the timeline are canvases, so their texts are intercepted while they are redrawn. */
+/**
+ * What the page shows at its current step. The ring and the timeline are canvases, so their texts are intercepted while they are redrawn.
+ */
 const shown = (page: Page): Promise<Record<'table' | 'ring' | 'timeline', readonly string[]>> =>
   page.evaluate(() => {
     const [ring, timeline] = ['.ring canvas', '.time canvas'].map((selector) => {

@@ -1,4 +1,7 @@
-/** The child's side of a {@link ProcessGroup}: its configuration, its messages and its failure. It is small, because every bundle contains it. */
+/**
+ * The child's side of a {@link ProcessGroup}: its configuration, its messages and its failure. It is small, because every bundle contains
+ * it.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, ClusterError } from '@cluster/core';
 

@@ -28,7 +28,10 @@ export async function packagesOf(commit: string, folder: string): Promise<string
   return packages;
 }
 
-/** Its siblings are those of that commit, and SQLite is `previousBinding`. Other third-party packages are those installed here, in the same version ranges. */
+/**
+ * Its siblings are those of that commit, and SQLite is `previousBinding`. Other third-party packages are those installed here, in the same
+ * version ranges.
+ */
 async function linkDependencies(packages: string, name: string): Promise<void> {
   const manifest = JSON.parse(await readFile(join(packages, name, 'package.json'), 'utf8')) as {
     dependencies?: Record<string, string>;

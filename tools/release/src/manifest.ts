@@ -57,8 +57,8 @@ export function publishedManifest(manifest: Manifest): Manifest {
 }
 
 /**
- * The manifest of a package that is installed beside its siblings. They are peers: so all share one copy, and pnpm takes the files that it was
- * given. It would ask a registry for the dependencies of a file.
+ * The manifest of a package that is installed beside its siblings. They are peers: so all share one copy, and pnpm takes the files that it
+ * was given. It would ask a registry for the dependencies of a file.
  */
 export function withPeers(manifest: Manifest): Manifest {
   const entries = Object.entries(manifest.dependencies ?? {});

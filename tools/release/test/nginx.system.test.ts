@@ -1,4 +1,5 @@
-// Three nodes restart in turn behind real nginx with deploy/nginx.conf, while a libSQL client reads and writes. No request may fail from a restart.
+// Three nodes restart in turn behind real nginx with deploy/nginx.conf, while a libSQL client reads and writes. No request may fail from a
+// restart.
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
-// A node with the environment of deploy/kubernetes.yaml, in a network namespace, under every name and address that Kubernetes documents for it.
+// A node with the environment of deploy/kubernetes.yaml, in a network namespace, under every name and address that Kubernetes documents for
+// it.
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

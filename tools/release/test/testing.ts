@@ -1,8 +1,8 @@
 /**
  * Lets a test use the packages as users do: packed, and installed in an empty project.
  *
- * Packing takes a while, so the tarballs are cached under a hash of their inputs, and shared by all test files and runs. Installing needs no
- * registry: a tarball is unpacked, and the third-party dependencies that it declares are linked from the workspace.
+ * Packing takes a while, so the tarballs are cached under a hash of their inputs, and shared by all test files and runs. Installing needs
+ * no registry: a tarball is unpacked, and the third-party dependencies that it declares are linked from the workspace.
  */
 import { createHash } from 'node:crypto';
 import {

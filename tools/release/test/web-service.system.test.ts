@@ -1,4 +1,6 @@
-/** Runs the packed packages as a guest of a web service: under node:cluster, with OpenTelemetry preloaded, through a reload of every worker. */
+/**
+ * Runs the packed packages as a guest of a web service: under node:cluster, with OpenTelemetry preloaded, through a reload of every worker.
+ */
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';

@@ -100,8 +100,8 @@ function runOne(kind: WorldKind, seed: number, { traces }: RunSeedsOptions): See
 
 /**
  * Runs a function without the stacks of errors. A simulated network makes thousands of errors in a second, and recording where takes a
- * tenth of the time. A failing seed is explained by its trace. Any other error is a bug of the world itself, so the run is repeated to get its
- * stack.
+ * tenth of the time. A failing seed is explained by its trace. Any other error is a bug of the world itself, so the run is repeated to get
+ * its stack.
  */
 function withoutStacks<T>(run: () => T): T {
   const before = Error.stackTraceLimit;

@@ -1,6 +1,7 @@
 /**
- * The worlds as Node loads them from one file. Vitest looks up every name that a module imports each time it is used, which is a sixth of the
- * time that many seeds take. Test files that run in one process share the module, and with it the code that V8 has compiled for its loops.
+ * The worlds as Node loads them from one file. Vitest looks up every name that a module imports each time it is used, which is a sixth of
+ * the time that many seeds take. Test files that run in one process share the module, and with it the code that V8 has compiled for its
+ * loops.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -4,7 +4,10 @@ import type { BalancerConfig } from '../config.ts';
 /** An endpoint to route requests to. */
 export interface EndpointInput {
   readonly nodeId: string;
-  /** Relative capacity; default 1. Used by weighted-round-robin, least-connections, locality-aware and session hashing; not by adaptive or round-robin. */
+  /**
+   * Relative capacity; default 1. Used by weighted-round-robin, least-connections, locality-aware and session hashing; not by adaptive or
+   * round-robin.
+   */
   readonly weight?: number | undefined;
   readonly datacenter?: string | undefined;
   readonly rack?: string | undefined;

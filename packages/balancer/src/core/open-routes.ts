@@ -1,6 +1,6 @@
 /**
- * The open routes, which have no outcome yet, oldest first. All expire after the same time, so the order of opening is the order of expiry and
- * one timer serves them all. They are kept in columns and linked by number, so that a route costs no object here.
+ * The open routes, which have no outcome yet, oldest first. All expire after the same time, so the order of opening is the order of expiry
+ * and one timer serves them all. They are kept in columns and linked by number, so that a route costs no object here.
  */
 
 /**

@@ -1,4 +1,6 @@
-/** The strategies as functions over objects, for callers that keep their own endpoints. Each call runs the same code on a table of its own. */
+/**
+ * The strategies as functions over objects, for callers that keep their own endpoints. Each call runs the same code on a table of its own.
+ */
 import { type StrategyName, strategyNames } from '../config.ts';
 import type { Endpoint } from './endpoint.ts';
 import { EndpointTable } from './endpoint-table.ts';
@@ -17,7 +19,9 @@ export interface PickRequest {
   readonly readOnly?: boolean | undefined;
   /** Only these nodes. */
   readonly candidates?: readonly string[] | undefined;
-  /** Preferred nodes: `adaptive` picks others only while these are much busier. Ignored if the key restricts the request to its replicas. */
+  /**
+   * Preferred nodes: `adaptive` picks others only while these are much busier. Ignored if the key restricts the request to its replicas.
+   */
   readonly preferred?: readonly string[] | undefined;
   /** Never these nodes, e.g. those that a retry has already tried. */
   readonly exclude?: readonly string[] | undefined;

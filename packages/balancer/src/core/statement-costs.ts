@@ -141,8 +141,8 @@ export class StatementCosts {
     const log = Math.log(Math.max(0.01, tookMs));
     statement.meanMs += share * (tookMs - statement.meanMs);
     statement.logMs += share * (log - statement.logMs);
-    // Time spent in a queue says nothing of the node. Counted as its own, it would keep queries away long after the queue has gone, and drive them all
-    // from one node to the next.
+    // Time spent in a queue says nothing of the node. Counted as its own, it would keep queries away long after the queue has gone, and
+    // drive them all from one node to the next.
     if (queueDepth !== 0) return;
     while (nodeAnswers.length <= slot)
       for (const column of [nodeAnswers, nodeLogMs, nodeAtMs]) column.push(0);

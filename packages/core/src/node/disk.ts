@@ -16,7 +16,10 @@ const finish =
   (error: NodeJS.ErrnoException | null): void =>
     done(error ? { ok: false, error: fromDiskFailure(error, what) } : { ok: true, value: undefined });
 
-/** A directory as a {@link Disk}. New files are readable only by this user. Paths are relative to `root` and cannot leave it (a symbolic link placed inside can). */
+/**
+ * A directory as a {@link Disk}. New files are readable only by this user. Paths are relative to `root` and cannot leave it (a symbolic
+ * link placed inside can).
+ */
 export function fileDisk(root: string): Disk {
   const base = resolve(root);
   const inside = (path: string, done: Done<never>, body: (full: string) => void): void => {

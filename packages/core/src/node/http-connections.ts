@@ -1,8 +1,8 @@
 /**
  * Limits what an HTTP server spends on connections that have not authenticated.
  *
- * `server.maxConnections` refuses the newest connection, so a program that leaks idle ones locks everyone out. Here the oldest idle connection of the
- * busiest address is closed instead, as the transport does with pending handshakes.
+ * `server.maxConnections` refuses the newest connection, so a program that leaks idle ones locks everyone out. Here the oldest idle
+ * connection of the busiest address is closed instead, as the transport does with pending handshakes.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';

@@ -2,7 +2,9 @@ import { isIP } from 'node:net';
 import type { Done } from '../ports.ts';
 import { fromNetworkFailure } from './system-error.ts';
 
-/** The callers of each lookup in flight. A lookup cannot be cancelled and occupies a thread of libuv's pool, so retries must not pile up. */
+/**
+ * The callers of each lookup in flight. A lookup cannot be cancelled and occupies a thread of libuv's pool, so retries must not pile up.
+ */
 const waiting = new Map<string, Done<readonly string[]>[]>();
 
 /**

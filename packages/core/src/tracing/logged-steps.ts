@@ -1,4 +1,7 @@
-/** Records warnings and errors as steps, so that a trace also has the failures that no core hears of, such as a full disk that is waited out. */
+/**
+ * Records warnings and errors as steps, so that a trace also has the failures that no core hears of, such as a full disk that is waited
+ * out.
+ */
 import { describeError } from '../errors.ts';
 import type { Clock, Logger } from '../ports.ts';
 import type { Tracer } from '../tracer.ts';

@@ -115,7 +115,9 @@ export class RareSteps {
     return longest;
   }
 
-  /** Drops the oldest step. If one subject dominates the series, drops its oldest step, but not the first of all, which tells when it began. */
+  /**
+   * Drops the oldest step. If one subject dominates the series, drops its oldest step, but not the first of all, which tells when it began.
+   */
   #dropFrom(key: string): void {
     const { steps, countBySubject } = this.#series.get(key) as Series;
     const [subject, count] = [...countBySubject].reduce((most, one) => (one[1] > most[1] ? one : most));

@@ -7,8 +7,9 @@ import type { Tracer } from '../tracer.ts';
 /** How a running node records its steps for `cluster-lab`. */
 export interface TraceOptions {
   /**
-   * Keeps the most recent steps, and older rare transitions, in memory for `dumpTrace()`. `true` keeps 4,096, which takes about 12 MB. `{ steps: 0 }` is the same as
-   * `false`. The result of `startTrace()` makes several packages share one trace. Default: off, unless `inspect` is set or `@cluster/lab/vitest` is loaded.
+   * Keeps the most recent steps, and older rare transitions, in memory for `dumpTrace()`. `true` keeps 4,096, which takes about 12 MB.
+   * `{ steps: 0 }` is the same as `false`. The result of `startTrace()` makes several packages share one trace. Default: off, unless
+   * `inspect` is set or `@cluster/lab/vitest` is loaded.
    */
   readonly trace?: boolean | TraceSettings | SharedTrace | undefined;
   /**
@@ -49,7 +50,10 @@ export const nodeIdIn = (trace: TraceOptions['trace']): string | undefined =>
 
 /** What `dumpTrace()` includes. */
 export interface DumpTraceOptions {
-  /** Includes application data: Raft commands, results, snapshot chunks, SQL statements, session IDs, the fields of log lines, and gossip payloads (which may hold gossip keys). Default: they are redacted. */
+  /**
+   * Includes application data: Raft commands, results, snapshot chunks, SQL statements, session IDs, the fields of log lines, and gossip
+   * payloads (which may hold gossip keys). Default: they are redacted.
+   */
   readonly values?: boolean | undefined;
 }
 

@@ -4,7 +4,10 @@ import { ClusterError, describeError } from '@cluster/core';
 import type { Prober } from '../ports.ts';
 import { connectingProber, hostInvalid } from './connecting-prober.ts';
 
-/** Peers are `host:port`, or `[address]:port` for IPv6. The round trip is the time to connect, without the DNS lookup. The timeout defaults to that of the monitor. */
+/**
+ * Peers are `host:port`, or `[address]:port` for IPv6. The round trip is the time to connect, without the DNS lookup. The timeout defaults
+ * to that of the monitor.
+ */
 export function tcpProber({ timeoutMs }: { readonly timeoutMs?: number } = {}): Prober {
   return connectingProber(timeoutMs, (peer) => {
     const [host, port] = parseHost(peer);

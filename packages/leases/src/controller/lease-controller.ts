@@ -401,7 +401,10 @@ export class LeaseController {
     });
   }
 
-  /** Runs the reconcilers that the failover machines select, and stores their new steps. @returns when the next pass is due even if no record changes; null: never. */
+  /**
+   * Runs the reconcilers that the failover machines select, and stores their new steps.
+   * @returns when the next pass is due even if no record changes; null: never.
+   */
   *#pass(): Task<number | null> {
     const open = [...this.#options.records.all(failoverRecord)]
       .filter(([, { value }]) => value.step !== 'done')
@@ -435,7 +438,8 @@ export class LeaseController {
       }
       return [{ revision: held.revision, put: failoverRecord.put(lease, { ...held.value, step }) }];
     });
-    // Many nodes may have failed at once, and each commit takes time, so steps are written together. After a refusal the next round tries again.
+    // Many nodes may have failed at once, and each commit takes time, so steps are written together. After a refusal the next round tries
+    // again.
     while (steps.length > 0) {
       const some = steps.splice(0, stepsPerCommit);
       const change = {

@@ -148,7 +148,8 @@ export class Claims {
 
   claim(name: string, listener: ClaimListener): Claim {
     const claim = String(++this.#count);
-    // The need is never cancelled, so that the next claim does not have to wait for a lease. It is repeated, because ending the lease clears it.
+    // The need is never cancelled, so that the next claim does not have to wait for a lease. It is repeated, because ending the lease
+    // clears it.
     this.#options.lease.need(anyLease);
     const own: OwnClaim = {
       name,

@@ -102,7 +102,8 @@ export class LockQueues {
 
   /**
    * Calls the listener with the queue as it is, and whenever it may have changed.
-   * @param keyOf makes it the listener of one claim, which is called after each `read`, and when that claim is removed or becomes the first.
+   * @param keyOf makes it the listener of one claim, which is called after each `read`, and when that claim is removed or becomes the
+   * first.
    */
   follow(name: string, listener: Listener, keyOf?: () => string | undefined): Cancellable {
     const prefix = prefixOf(name);

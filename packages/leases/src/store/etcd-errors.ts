@@ -1,4 +1,6 @@
-/** Turns a failed etcd request into an error that quotes the server. A proxy, and etcd's own HTTP layer, respond with text instead of JSON. */
+/**
+ * Turns a failed etcd request into an error that quotes the server. A proxy, and etcd's own HTTP layer, respond with text instead of JSON.
+ */
 import type { ClusterError } from '@cluster/core';
 import * as z from 'zod';
 import { leasesError, leasesErrors } from '../errors.ts';

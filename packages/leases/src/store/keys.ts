@@ -148,7 +148,9 @@ export const claimRecord = new RecordKind(
   }),
 );
 
-/** `once/<name>/<key>.`: the call that runs the job, and the time of day until which the key is kept. Older releases ignore these records. */
+/**
+ * `once/<name>/<key>.`: the call that runs the job, and the time of day until which the key is kept. Older releases ignore these records.
+ */
 export const onceRecord = new RecordKind('once/', z.looseObject({ by: z.string(), until: z.number() }));
 
 export const failoverSteps = ['sessions', 'transactions', 'load', 'done'] as const;

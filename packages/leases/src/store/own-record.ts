@@ -15,8 +15,8 @@ export type OwnedResult = 'committed' | 'refused' | 'lost';
 /** The result of a commit that depends on a record of this node. */
 export interface OwnedCommit {
   /**
-   * `refused` and `lost` say that the commit will not happen from now on. If the outcome of an earlier attempt was unknown, that attempt may
-   * have been committed. Read the records to find out.
+   * `refused` and `lost` say that the commit will not happen from now on. If the outcome of an earlier attempt was unknown, that attempt
+   * may have been committed. Read the records to find out.
    */
   readonly result: OwnedResult;
   readonly revision: number;

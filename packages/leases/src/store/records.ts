@@ -1,4 +1,6 @@
-/** The map of records, as every replica of the embedded store holds it. It does no I/O: equal commits at equal revisions give equal maps. */
+/**
+ * The map of records, as every replica of the embedded store holds it. It does no I/O: equal commits at equal revisions give equal maps.
+ */
 import {
   type Change,
   type Commit,

@@ -1,4 +1,7 @@
-/** The pure core of bootstrap: turns observations, responses and completed writes into events of `manager.bootstrap`, and its actions into effects. */
+/**
+ * The pure core of bootstrap: turns observations, responses and completed writes into events of `manager.bootstrap`, and its actions into
+ * effects.
+ */
 import {
   assert,
   type CheckpointOf,

@@ -1,4 +1,6 @@
-/** Tracks whether the cluster of this node has been used. Locks and sessions count like writes when two clusters meet, or one starts over. */
+/**
+ * Tracks whether the cluster of this node has been used. Locks and sessions count like writes when two clusters meet, or one starts over.
+ */
 import { nodeLeaseRecord } from '@cluster/leases';
 import { slotRecord } from '@cluster/sessions';
 import type { CoordinationPort } from '../coordination/ports.ts';

@@ -1,4 +1,7 @@
-/** The Raft groups of a node under the control of bootstrap: tracks whether they have data, gates writes, and replaces them while they are empty. */
+/**
+ * The Raft groups of a node under the control of bootstrap: tracks whether they have data, gates writes, and replaces them while they are
+ * empty.
+ */
 import { callRestore, type Clock, snapshotsOf } from '@cluster/core';
 import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';

@@ -1,4 +1,7 @@
-/** What bootstrap reads from gossip, Raft and the joins. The core is given only the changes, so that a trace step stays small in a large cluster. */
+/**
+ * What bootstrap reads from gossip, Raft and the joins. The core is given only the changes, so that a trace step stays small in a large
+ * cluster.
+ */
 import { plainDifference, plainEqual } from '@cluster/core';
 import type { Peer, Situation } from './survey.ts';
 

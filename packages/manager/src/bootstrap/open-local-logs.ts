@@ -1,4 +1,7 @@
-/** Opens the Raft groups of a node under the control of bootstrap, with the initial voters that its settings and its data directory call for. */
+/**
+ * Opens the Raft groups of a node under the control of bootstrap, with the initial voters that its settings and its data directory call
+ * for.
+ */
 import type { Disk } from '@cluster/core';
 import type { RaftChannel } from '@cluster/raft';
 import type { ManagerConfig } from '../config.ts';

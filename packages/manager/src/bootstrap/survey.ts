@@ -1,4 +1,7 @@
-/** Condenses the member list, the local Raft log and the stored bootstrap state into the few facts that `manager.bootstrap`, joins and removals decide on. */
+/**
+ * Condenses the member list, the local Raft log and the stored bootstrap state into the few facts that `manager.bootstrap`, joins and
+ * removals decide on.
+ */
 import type { LogClaim } from './log-claim.ts';
 import { isForeign, isRestoreOf, logIdOf, yieldsTo } from './precedence.ts';
 
@@ -220,7 +223,10 @@ export function knowsLogIds({ claim, peers }: Situation, initialVoters: readonly
   return others.length === 0 || [claim, ...others].every(isKnown);
 }
 
-/** The voters of a second cluster that make a join fail. A stray node in the gossip pool does not keep a member of the larger cluster from rejoining. */
+/**
+ * The voters of a second cluster that make a join fail. A stray node in the gossip pool does not keep a member of the larger cluster from
+ * rejoining.
+ */
 export function secondCluster({ claim, peers }: Situation, isFenced: boolean): readonly string[] {
   const foreign = foreignPeers(claim, peers).map(({ id }) => id);
   const fellows = peers.filter(
@@ -230,8 +236,8 @@ export function secondCluster({ claim, peers }: Situation, isFenced: boolean): r
 }
 
 /**
- * What it takes to remove a node. Forgetting it needs no leader, and is enough for a voter of a different cluster that has stopped, and for a
- * holder that nodes without a log wait for.
+ * What it takes to remove a node. Forgetting it needs no leader, and is enough for a voter of a different cluster that has stopped, and for
+ * a holder that nodes without a log wait for.
  */
 export function removalOf(
   situation: Situation,

@@ -1,4 +1,7 @@
-/** The nodes to which a client sends writes. It caches the leader, so that they need no forwarding; if the cache is stale, the node forwards them. */
+/**
+ * The nodes to which a client sends writes. It caches the leader, so that they need no forwarding; if the cache is stale, the node forwards
+ * them.
+ */
 import type { Clock } from '@cluster/core';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { tryControl } from '../messaging/peer-support.ts';

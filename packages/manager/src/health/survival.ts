@@ -24,7 +24,10 @@ export interface DatacenterSurvival {
 
 /** The failures that the cluster can currently tolerate and still accept writes and grant locks, in every Raft group. */
 export interface Survival {
-  /** How many more voters may fail. A voter counts only if it has its data and its vote, and is connected to this node and to the other voters that count. Negative: that many must return before writes resume. */
+  /**
+   * How many more voters may fail. A voter counts only if it has its data and its vote, and is connected to this node and to the other
+   * voters that count. Negative: that many must return before writes resume.
+   */
   readonly nodes: number;
   /** Sorted by name. Empty if no voter has a datacenter. */
   readonly datacenters: readonly DatacenterSurvival[];

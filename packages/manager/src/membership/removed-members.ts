@@ -29,7 +29,9 @@ export class RemovedMembers {
     );
   }
 
-  /** A node that knows the member to be alive keeps it. One that cannot be reached, or runs a release before 0.3, forgets it after a day. */
+  /**
+   * A node that knows the member to be alive keeps it. One that cannot be reached, or runs a release before 0.3, forgets it after a day.
+   */
   async forget(nodeId: string): Promise<void> {
     await Promise.allSettled(this.#parts.others().map((to) => this.#forgetAt(to, nodeId)));
     this.#forgetHere(nodeId);

@@ -112,7 +112,10 @@ export async function serveBackups(
   return close;
 }
 
-/** The first byte tells what follows: a backup, or the text of an error. An error in the middle truncates the backup, which the reader notices. */
+/**
+ * The first byte tells what follows: a backup, or the text of an error. An error in the middle truncates the backup, which the reader
+ * notices.
+ */
 async function* answer(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let hasBegun = false;
   try {

@@ -129,7 +129,10 @@ export class ClusterNetworkManager extends PortableManager {
    * code is that of the first.
    */
   static create(options?: CreateOptions): Promise<ClusterNetworkManager>;
-  /** The same, with a logger or a metrics registry as the second argument. It is a separate form, so that `list.map(ClusterNetworkManager.create)` compiles. */
+  /**
+   * The same, with a logger or a metrics registry as the second argument. It is a separate form, so that
+   * `list.map(ClusterNetworkManager.create)` compiles.
+   */
   static create(options?: CreateOptions, ports?: CreatePorts): Promise<ClusterNetworkManager>;
   static async create(
     first: AnyOptions | string = {},

@@ -30,7 +30,9 @@ export interface QueryEngine<Record extends SnapshotRecord = SnapshotRecord> ext
 export interface EngineDatabaseOptions<Record extends SnapshotRecord = SnapshotRecord> extends EngineOptions<
   QueryEngine<Record>
 > {
-  /** Runs before the request is routed, also on nodes without a replica. Throw to reject an invalid request before it enters the Raft log. */
+  /**
+   * Runs before the request is routed, also on nodes without a replica. Throw to reject an invalid request before it enters the Raft log.
+   */
   readonly classify: (request: EngineRequest) => 'read' | 'write';
 }
 
@@ -45,8 +47,8 @@ const calls = new CallChecks('MANAGER_CONFIG_INVALID', {
 });
 
 /**
- * Creates the `database` of a manager, or of a shard, from a storage engine. The manager opens the engine when it starts, and closes it when
- * it stops.
+ * Creates the `database` of a manager, or of a shard, from a storage engine. The manager opens the engine when it starts, and closes it
+ * when it stops.
  *
  * @throws ClusterError `MANAGER_CONFIG_INVALID`
  */

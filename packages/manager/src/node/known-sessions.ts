@@ -1,6 +1,6 @@
 /**
- * The sessions that a node has called, in a file of its data directory. Session state is only in memory, so a restart of all nodes loses it.
- * With this file, the next call fails with `MANAGER_SESSION_LOST` instead of silently opening an empty session.
+ * The sessions that a node has called, in a file of its data directory. Session state is only in memory, so a restart of all nodes loses
+ * it. With this file, the next call fails with `MANAGER_SESSION_LOST` instead of silently opening an empty session.
  */
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,7 +1,8 @@
 /**
  * Runs the database's admission check of a write, which may be a dry run of minutes.
  *
- * A gateway or client retries after `attemptTimeoutMs`. So the check of its write outlives an attempt, and the next attempt continues to wait for it.
+ * A gateway or client retries after `attemptTimeoutMs`. So the check of its write outlives an attempt, and the next attempt continues to
+ * wait for it.
  */
 import { type Clock, notBegun, type TimerHandle } from '@cluster/core';
 import type { Database, SessionMark, SqlValue, WriteAdmission } from '@cluster/transactions';

@@ -1,4 +1,7 @@
-/** Query routing for one role of a node, replica or gateway. A change of role replaces it, so no client session or cached leader carries over. */
+/**
+ * Query routing for one role of a node, replica or gateway. A change of role replaces it, so no client session or cached leader carries
+ * over.
+ */
 import { type ClusterError, failureOf, rateLimitedLogger } from '@cluster/core';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import type { NodeContext } from '../context.ts';

@@ -1,4 +1,6 @@
-/** Carries the requests of an open SQL transaction to the node that runs it: from another node's SQL server, or from a gateway's database. */
+/**
+ * Carries the requests of an open SQL transaction to the node that runs it: from another node's SQL server, or from a gateway's database.
+ */
 import type { DatabaseChannel } from '@cluster/transactions/database';
 import { managerError } from '../errors.ts';
 import { type ControlMessage, handleControl } from '../messaging/control.ts';

@@ -3,8 +3,8 @@
  *
  * 1. *Route:* without a usable replica, the node sends the statement to a member, which starts here again.
  * 2. *Admit:* the write waits for long writes ahead of it, and for the database's admission check.
- * 3. *Encode* it as a deterministic command, and check who owns its client session. If it then has to wait, it is encoded again, so that its
- *    time is that after the wait.
+ * 3. *Encode* it as a deterministic command, and check who owns its client session. If it then has to wait, it is encoded again, so that
+ *    its time is that after the wait.
  * 4. *Queue* it fairly among the writes of clients.
  * 5. `Replica.proposeFor` waits for the write lock, and *batches*, *numbers* and *proposes* it. `manager.propose()` enters there.
  */

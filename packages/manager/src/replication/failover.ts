@@ -1,4 +1,6 @@
-/** Sends a call to one node after another, until one gives a final response. Gateways and clients use it for calls that are safe to retry. */
+/**
+ * Sends a call to one node after another, until one gives a final response. Gateways and clients use it for calls that are safe to retry.
+ */
 import type { Clock, ClusterError } from '@cluster/core';
 import { type Deadline, renewed, retryPauseMs } from '../deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';

@@ -1,6 +1,6 @@
 /**
- * Raft messages over the transport: one-way, unacknowledged, and ordered unless they are urgent. They are dropped when the queue is full, and
- * Raft retransmits.
+ * Raft messages over the transport: one-way, unacknowledged, and ordered unless they are urgent. They are dropped when the queue is full,
+ * and Raft retransmits.
  */
 import type { RaftChannel } from '@cluster/raft';
 import type { Transport } from '@cluster/transport';

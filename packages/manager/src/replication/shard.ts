@@ -41,7 +41,9 @@ export class Shard {
   readonly gate: WriteGate;
   /** Null before the start, on a gateway, and for a database that does not report long writes. */
   longWrites: LongWrites | null = null;
-  /** Another program has changed the data, and the verdict of `unverified-replica.ts` is pending. No result may be based on it meanwhile. */
+  /**
+   * Another program has changed the data, and the verdict of `unverified-replica.ts` is pending. No result may be based on it meanwhile.
+   */
   isUnverified = false;
   readonly #clock: Clock;
 

@@ -372,7 +372,9 @@ export class RollingRestart {
     return isLeaving?.() !== true && clock.nowMs() - this.#enteredMs >= ownStopMs;
   }
 
-  /** Watches a node that has come back. A short obstacle is harmless. A lasting one, or another lease, means that the node is not healthy. */
+  /**
+   * Watches a node that has come back. A short obstacle is harmless. A lasting one, or another lease, means that the node is not healthy.
+   */
   #soak(obstacle: string | null, left: number, lease: string | null): void {
     const { patienceMs, returnMs, soakMs } = this.#plan;
     const nowMs = this.#parts.clock.nowMs();

@@ -1,4 +1,7 @@
-/** Runs `manager.autopilot` on callback ports: tracks how long each node has been up or down, and makes the changes that the machine asks for. */
+/**
+ * Runs `manager.autopilot` on callback ports: tracks how long each node has been up or down, and makes the changes that the machine asks
+ * for.
+ */
 import {
   type Clock,
   type ClusterError,
@@ -20,7 +23,10 @@ export type ObservedServer = Omit<Server, 'health' | 'isNewest' | 'isStalled' | 
   Liveness & {
     /** For a staged learner that has responded in this term. */
     readonly backlog?: Backlog | undefined;
-    /** It has left while another voter waits to leave, or is staged with the Raft log of a different cluster. If it is down, it is replaced without waiting for `replaceAfterMs`. */
+    /**
+     * It has left while another voter waits to leave, or is staged with the Raft log of a different cluster. If it is down, it is replaced
+     * without waiting for `replaceAfterMs`.
+     */
     readonly isOverdue?: boolean;
   };
 

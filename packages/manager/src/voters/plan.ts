@@ -10,7 +10,10 @@ export interface Server {
   readonly role: 'voter' | 'staged' | 'spare';
   readonly datacenter: string;
   readonly rack: string;
-  /** `failed`: down for `replaceAfterMs`, or has left while another voter waits to leave. `stable`: up for long enough to take the vote of a healthy voter. */
+  /**
+   * `failed`: down for `replaceAfterMs`, or has left while another voter waits to leave. `stable`: up for long enough to take the vote of a
+   * healthy voter.
+   */
   readonly health: 'failed' | 'down' | 'up' | 'stable';
   /** It runs with `voters: { expect }`. Other nodes are never promoted, and are removed only when they have failed. */
   readonly isManaged: boolean;
@@ -49,8 +52,8 @@ function cheapest(servers: readonly Server[], cost: (server: Server) => number):
 }
 
 /**
- * The healthy voter that the others can best do without. The leader stays, which saves an election. Among equals, one that was recently down
- * goes first, and the newest one last.
+ * The healthy voter that the others can best do without. The leader stays, which saves an election. Among equals, one that was recently
+ * down goes first, and the newest one last.
  */
 const mostDispensable = (voters: readonly Server[], leaderId: string): Server | undefined =>
   cheapest(

@@ -2,7 +2,9 @@
 import type { Shared } from './state.ts';
 import type { LogBase } from './types.ts';
 
-/** The log may grow to this many times the size of the last snapshot. Then snapshots take a fifth of what the disk writes (thesis 5.1.3). */
+/**
+ * The log may grow to this many times the size of the last snapshot. Then snapshots take a fifth of what the disk writes (thesis 5.1.3).
+ */
 const expansion = 4;
 
 /**

@@ -111,7 +111,9 @@ export class HighWaterMark {
     return { file: this.#file, offset: 0, bytes: encodeMark(mark), onAttempted };
   }
 
-  /** Writes a mark in the background, unless the disk has done so. After a failed write, the file has an earlier mark, which is still true. */
+  /**
+   * Writes a mark in the background, unless the disk has done so. After a failed write, the file has an earlier mark, which is still true.
+   */
   write(mark: Mark): void {
     if (mark === this.#mark) return;
     this.#mark = mark;

@@ -45,7 +45,8 @@ export class CopyMessage {
 
   /**
    * @param lease the lease that the message is for. A node that was restarted has another lease, and refuses the message.
-   * @param nowSeconds the time by this node's clock, to which all times in the message refer. So the clocks of two nodes are never compared.
+   * @param nowSeconds the time by this node's clock, to which all times in the message refer. So the clocks of two nodes are never
+   * compared.
    */
   begin(lease: string, nowSeconds: number): void {
     this.#packer.text(lease).u32(nowSeconds);

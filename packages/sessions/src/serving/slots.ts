@@ -57,8 +57,8 @@ export interface SlotsOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-// New requests wait while a slot is handed over. So a handover is deferred while a request has been running for longer than `longRunMs`, but for
-// `deferMs` at most.
+// New requests wait while a slot is handed over. So a handover is deferred while a request has been running for longer than `longRunMs`,
+// but for `deferMs` at most.
 const longRunMs = 100;
 const handoverWaitMs = 250;
 const deferMs = 10_000;

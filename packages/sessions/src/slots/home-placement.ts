@@ -1,6 +1,6 @@
 /**
- * Moves slots to their homes, the datacenters from which they are called most. The slots of each home are spread evenly over its nodes, and all
- * other slots over all nodes. No slot is in two of these groups, so no move undoes another one.
+ * Moves slots to their homes, the datacenters from which they are called most. The slots of each home are spread evenly over its nodes, and
+ * all other slots over all nodes. No slot is in two of these groups, so no move undoes another one.
  */
 import { type Held, nodeOfLease } from '@cluster/leases';
 import { balanceSlots, type Placement, type PlacementInput } from './placement.ts';

@@ -132,8 +132,9 @@ export function placeSlots(input: PlacementInput): readonly Placement[] {
 }
 
 /**
- * The first placements, as many as fit into one commit. Each ended lease adds its failover record to the commit, and the lease controller's own record is one
- * more condition. Commits are filled up because each waits for the last one, and callers wait for the slots of ended leases.
+ * The first placements, as many as fit into one commit. Each ended lease adds its failover record to the commit, and the lease controller's
+ * own record is one more condition. Commits are filled up because each waits for the last one, and callers wait for the slots of ended
+ * leases.
  */
 export function fitInCommit(placements: readonly Placement[]): readonly Placement[] {
   const ended = new Set<string>();

@@ -38,7 +38,10 @@ export interface SlotReconcilerOptions {
 
 const movesMax = 2;
 
-/** The age of each lease, as this lease controller has seen it. A new lease controller begins at zero for all leases, which only delays moves. */
+/**
+ * The age of each lease, as this lease controller has seen it. A new lease controller begins at zero for all leases, which only delays
+ * moves.
+ */
 class LeaseAges {
   readonly #options: SlotReconcilerOptions;
   readonly #since = new Map<string, number>();
@@ -162,8 +165,8 @@ const isAwaited = ({ orphanOf, revision, record }: Placement): boolean =>
   orphanOf !== null || revision === 0 || record.copy === null;
 
 /**
- * Commits placements as long as callers wait for any of them. The others wait for the next pass. They are less urgent, and the records may have
- * changed by then.
+ * Commits placements as long as callers wait for any of them. The others wait for the next pass. They are less urgent, and the records may
+ * have changed by then.
  */
 function commitSequentially(
   context: ControllerContext,

@@ -1,4 +1,7 @@
-/** Computes the slot of a session, by FNV-1a over the UTF-16 units of its id. This must never change, because all nodes and clients must agree. */
+/**
+ * Computes the slot of a session, by FNV-1a over the UTF-16 units of its id. This must never change, because all nodes and clients must
+ * agree.
+ */
 import { slotCount } from './slot-record.ts';
 
 /** UTF-16 units of a session's id. */

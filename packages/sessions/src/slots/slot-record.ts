@@ -21,7 +21,9 @@ export const slotRecord = new RecordKind(
     next: z.looseObject({ owner: leaseId, copy: leaseId.nullable() }).nullable(),
     /** The epoch since which no state of the slot was lost. */
     since: epoch,
-    /** The datacenter from which the slot is called most. Absent: none stands out. Nodes of older releases keep it, and do not act on it. */
+    /**
+     * The datacenter from which the slot is called most. Absent: none stands out. Nodes of older releases keep it, and do not act on it.
+     */
     home: z.string().optional(),
   }),
 );
@@ -30,9 +32,9 @@ export const slotRecord = new RecordKind(
 export type SlotRecord = RecordOf<typeof slotRecord>;
 
 /**
- * The epoch at which a slot without state starts. It follows the wall clock, because callers and backup replicas outlive a control store that is
- * put back from a cold copy, and reject epochs below those that they know. It rises a thousand times slower than the era, so that a clock that is
- * ahead does not reach the epochs of the next control store.
+ * The epoch at which a slot without state starts. It follows the wall clock, because callers and backup replicas outlive a control store
+ * that is put back from a cold copy, and reject epochs below those that they know. It rises a thousand times slower than the era, so that a
+ * clock that is ahead does not reach the epochs of the next control store.
  * @param era the second at which the control store was created.
  */
 export const firstEpochAt = (era: number, wallMs: number): number =>

@@ -99,7 +99,9 @@ export class SlotWriter {
     };
   }
 
-  /** A single change may have caused the refusal of all, so each is tried alone. After the refusal of a single change, its record is read. */
+  /**
+   * A single change may have caused the refusal of all, so each is tried alone. After the refusal of a single change, its record is read.
+   */
   #refuse(changes: readonly SlotChange[]): void {
     if (changes.length > 1) {
       for (const change of changes) this.#commit([change]);
@@ -124,8 +126,8 @@ export class SlotWriter {
 }
 
 /**
- * How many of the changes fit into one commit. Its conditions are each slot, each lease that gets something, and the lease of this node. A store
- * takes one change of a key, so a second change of the same slot has to wait for the next commit.
+ * How many of the changes fit into one commit. Its conditions are each slot, each lease that gets something, and the lease of this node. A
+ * store takes one change of a key, so a second change of the same slot has to wait for the next commit.
  */
 function countForCommit(changes: readonly SlotChange[]): number {
   const leases = new Set<string>();

@@ -1,4 +1,6 @@
-/** The owner of each slot, as far as this node knows. The table learns from the watched records, and sooner from this node's own commits. */
+/**
+ * The owner of each slot, as far as this node knows. The table learns from the watched records, and sooner from this node's own commits.
+ */
 import { formatRecord, type Held, nodeOfLease, type RecordsView } from '@cluster/leases';
 import { slotOf } from './slot-of.ts';
 import { slotCount, type SlotRecord, slotRecord } from './slot-record.ts';

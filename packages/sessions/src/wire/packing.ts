@@ -1,8 +1,8 @@
 /**
  * Reads and writes the binary messages of sessions: big-endian numbers, and text and bytes after their length.
  *
- * The code works byte by byte, without a DataView. Creating a DataView costs more than a message, and makes V8 allocate a buffer outside its heap
- * even for a small array.
+ * The code works byte by byte, without a DataView. Creating a DataView costs more than a message, and makes V8 allocate a buffer outside
+ * its heap even for a small array.
  */
 import { sessionsError } from '../errors.ts';
 
@@ -163,7 +163,10 @@ export class Packer {
     return message;
   }
 
-  /** As `take`, but writes the message into `former` if the lengths are equal. For a small message, a new array costs more than everything else. */
+  /**
+   * As `take`, but writes the message into `former` if the lengths are equal. For a small message, a new array costs more than everything
+   * else.
+   */
   takeOver(former: Uint8Array): Uint8Array {
     if (former.length !== this.#length) return this.take();
     former.set(this.lend());

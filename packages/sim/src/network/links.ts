@@ -1,9 +1,9 @@
 /**
  * The links between hosts: which hosts reach each other, and how long packets take.
  *
- * A packet is lost when the link is cut at its departure or at its arrival: so a partition also stops packets in flight. Packets of a link keep their order unless the options say otherwise, as in a quiet network. If a link
- * has a limited bandwidth, packets leave one after the other, and those that would wait too long are dropped, as by a
- * full queue.
+ * A packet is lost when the link is cut at its departure or at its arrival: so a partition also stops packets in flight. Packets of a link
+ * keep their order unless the options say otherwise, as in a quiet network. If a link has a limited bandwidth, packets leave one after the
+ * other, and those that would wait too long are dropped, as by a full queue.
  */
 import type { Prng } from '@cluster/core';
 import { anySide, type Host } from '../host.ts';

@@ -66,28 +66,29 @@ export interface SqliteOptions {
   /** Maximum size of a result of `query` and `read`, in bytes. Default 8 MiB. `rows()` has no limit. */
   readonly resultBytesMax?: number;
   /**
-   * Time limit of the dry run for a write that may never end, such as a recursive CTE or a join without a condition, in milliseconds. A database
-   * larger than 50 MB gets proportionally more, a transaction that changes the schema 12 times as much, and `migrate()` has no limit. Default 5000.
+   * Time limit of the dry run for a write that may never end, such as a recursive CTE or a join without a condition, in milliseconds. A
+   * database larger than 50 MB gets proportionally more, a transaction that changes the schema 12 times as much, and `migrate()` has no
+   * limit. Default 5000.
    */
   readonly writeTimeMaxMs?: number;
   /**
-   * Reserves a child process for light queries. A query is heavy if it takes more than four times the average of the long-running ones. Light queries
-   * then rarely wait, and the slowest heavy ones take about a sixth longer. Default false.
+   * Reserves a child process for light queries. A query is heavy if it takes more than four times the average of the long-running ones.
+   * Light queries then rarely wait, and the slowest heavy ones take about a sixth longer. Default false.
    */
   readonly lightFirst?: boolean;
   /**
-   * Rate at which the background scrub verifies the page checksums of the database, in bytes per second. 0 turns it off; pages are then still verified at
-   * startup, at checkpoints and for snapshots. Default 4 MiB.
+   * Rate at which the background scrub verifies the page checksums of the database, in bytes per second. 0 turns it off; pages are then
+   * still verified at startup, at checkpoints and for snapshots. Default 4 MiB.
    */
   readonly scrubBytesPerSecond?: number;
   /**
-   * Indexes of Raft log entries that are not applied. Use it to recover from a write that never ends: stop all nodes, and start them with the same
-   * list. A warning names the entry.
+   * Indexes of Raft log entries that are not applied. Use it to recover from a write that never ends: stop all nodes, and start them with
+   * the same list. A warning names the entry.
    */
   readonly skipEntries?: readonly number[];
   /**
-   * The script of the database's worker threads. A bundled program must pass the URL of its build of `@cluster/sql/worker`. Without it, as with
-   * `null`, statements run on the main thread, and a long one blocks the event loop.
+   * The script of the database's worker threads. A bundled program must pass the URL of its build of `@cluster/sql/worker`. Without it, as
+   * with `null`, statements run on the main thread, and a long one blocks the event loop.
    */
   readonly worker?: URL | null;
 }
@@ -435,7 +436,10 @@ export class SqliteDatabase implements Database {
     return this.#obstacle ?? (isFull ? diskFull(this.#dir) : error);
   }
 
-  /** Calls the listener when this replica pauses or rejects writes for lack of disk space or file descriptors, and with null when it resumes. */
+  /**
+   * Calls the listener when this replica pauses or rejects writes for lack of disk space or file descriptors, and with null when it
+   * resumes.
+   */
   onDiskProblem(listener: (error: ClusterError | null, isPaused?: boolean) => void): () => void {
     return this.#pause.listen(listener);
   }

@@ -1,6 +1,6 @@
 /**
- * What a database takes from its host. `system-ports.ts` binds these to Node, and the simulation to virtual time, where a seed also orders the
- * messages between threads. Synchronous file calls need no port: SQLite reads the same files, and they cannot reorder events.
+ * What a database takes from its host. `system-ports.ts` binds these to Node, and the simulation to virtual time, where a seed also orders
+ * the messages between threads. Synchronous file calls need no port: SQLite reads the same files, and they cannot reorder events.
  */
 import type { BigIntStats, OpenMode } from 'node:fs';
 import type { Clock, Random } from '@cluster/core';
@@ -18,8 +18,8 @@ export interface SqlPorts extends WorkerPorts {
   readonly files: Files;
   startThread(data: ThreadData): ThreadPort;
   /**
-   * Starts a thread that can be killed inside a statement. Null if there is none: then writes get no dry run, and threads run every query, however
-   * long it takes.
+   * Starts a thread that can be killed inside a statement. Null if there is none: then writes get no dry run, and threads run every query,
+   * however long it takes.
    */
   readonly startProcess: ((data: ThreadData) => ThreadPort) | null;
   /** Runs a function when the current callback has returned, before any I/O. */

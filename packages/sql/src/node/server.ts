@@ -23,13 +23,13 @@ export type { ConnectionOptions } from './clients/connection.ts';
 /** The address of the server, and how clients authenticate. */
 export interface ServeSqlOptions extends ConnectionOptions {
   /**
-   * Binds a float parameter without a fraction as INTEGER, as 0.3 did. `@libsql/client` sends every number as a float, so a TEXT column then stores
-   * `4711` instead of `4711.0`. Give all servers the same value. Default false, as in libSQL.
+   * Binds a float parameter without a fraction as INTEGER, as 0.3 did. `@libsql/client` sends every number as a float, so a TEXT column
+   * then stores `4711` instead of `4711.0`. Give all servers the same value. Default false, as in libSQL.
    */
   readonly integralFloatsAsIntegers?: boolean;
   /**
-   * Reports a constraint violation with its extended code, such as `SQLITE_CONSTRAINT_UNIQUE`, instead of `SQLITE_CONSTRAINT`. Payload needs that to
-   * recognise a duplicate. Give all servers the same value. Default false.
+   * Reports a constraint violation with its extended code, such as `SQLITE_CONSTRAINT_UNIQUE`, instead of `SQLITE_CONSTRAINT`. Payload
+   * needs that to recognise a duplicate. Give all servers the same value. Default false.
    */
   readonly extendedErrorCodes?: boolean;
   /** `host:port`; port 0 picks a free one. Default `127.0.0.1:8080`. A non-loopback address needs `tls` and a token. */
@@ -42,12 +42,16 @@ export interface ServeSqlOptions extends ConnectionOptions {
   readonly tls?: { readonly cert: string; readonly key: string };
   /** Maximum number of connections. Default: 4096, or three quarters of the process's file descriptors if that is less. */
   readonly connectionsMax?: number;
-  /** How long an idle HTTP connection stays open, in milliseconds. It must exceed the idle timeout of a load balancer in front. Default 75,000. */
+  /**
+   * How long an idle HTTP connection stays open, in milliseconds. It must exceed the idle timeout of a load balancer in front. Default
+   * 75,000.
+   */
   readonly idleTimeoutMs?: number;
   /**
-   * Set it behind a load balancer, so that `drain()` rejects no HTTP request. The server then keeps serving for so many milliseconds, in which the
-   * load balancer notices that the node is not ready; 0 is enough for one without health checks. Next it stops listening, and ends each connection
-   * with its next response. Open transactions continue through other nodes. Default: none, and `drain()` responds with HTTP 503.
+   * Set it behind a load balancer, so that `drain()` rejects no HTTP request. The server then keeps serving for so many milliseconds, in
+   * which the load balancer notices that the node is not ready; 0 is enough for one without health checks. Next it stops listening, and
+   * ends each connection with its next response. Open transactions continue through other nodes. Default: none, and `drain()` responds with
+   * HTTP 503.
    */
   readonly drainDelayMs?: number;
 }
@@ -57,8 +61,8 @@ export interface SqlServer {
   /** The `url` for clients. */
   readonly url: string;
   /**
-   * Closes gracefully; call it before `manager.leave()`. New requests fail with HTTP 503 (but see `drainDelayMs`), or with `SQLITE_BUSY` over WebSocket. Requests in flight and
-   * open transactions get `timeoutMs` (default 10,000) to finish. A call of `close()` ends the wait.
+   * Closes gracefully; call it before `manager.leave()`. New requests fail with HTTP 503 (but see `drainDelayMs`), or with `SQLITE_BUSY`
+   * over WebSocket. Requests in flight and open transactions get `timeoutMs` (default 10,000) to finish. A call of `close()` ends the wait.
    */
   drain(options?: { readonly timeoutMs?: number }): Promise<void>;
   /** Rolls back open transactions, and closes all connections. */
@@ -68,7 +72,10 @@ export interface SqlServer {
 /** Connections that the system queues during a burst. Beyond that, clients retry after a second. */
 const backlog = 4096;
 
-/** Ignores an offer of any protocol but WebSocket, such as `h2c` (RFC 9110, 7.8). Node would hand every such request to the `upgrade` listener. */
+/**
+ * Ignores an offer of any protocol but WebSocket, such as `h2c` (RFC 9110, 7.8). Node would hand every such request to the `upgrade`
+ * listener.
+ */
 class HttpRequest extends IncomingMessage {
   declare private isUpgradeOffered: boolean;
 

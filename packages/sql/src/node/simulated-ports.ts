@@ -1,8 +1,10 @@
 /**
- * The ports of a database in a simulated process. SQLite and its files are real, but all time is virtual, and nothing completes between two events.
+ * The ports of a database in a simulated process. SQLite and its files are real, but all time is virtual, and nothing completes between two
+ * events.
  *
- * Threads and processes run their real code, one whole request per event. Each message is copied, and is delayed by a time that the seed decides. So
- * calls to different threads overtake each other, and a reply may arrive long after its work has become visible to other connections.
+ * Threads and processes run their real code, one whole request per event. Each message is copied, and is delayed by a time that the seed
+ * decides. So calls to different threads overtake each other, and a reply may arrive long after its work has become visible to other
+ * connections.
  */
 import * as fs from 'node:fs';
 import type { Clock, Prng, Random, WallClock } from '@cluster/core';

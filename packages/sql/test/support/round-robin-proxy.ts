@@ -1,4 +1,5 @@
-// Sends each HTTP request to the next node that accepts a connection. It is a process of its own, because the native libSQL client blocks its thread.
+// Sends each HTTP request to the next node that accepts a connection. It is a process of its own, because the native libSQL client blocks
+// its thread.
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';

@@ -86,7 +86,9 @@ export class SavedState {
     }
   }
 
-  /** Also saves failed members, which may be up again by the next start (Serf #333), and members that were not found, which may be cut off. */
+  /**
+   * Also saves failed members, which may be up again by the next start (Serf #333), and members that were not found, which may be cut off.
+   */
   #peers(): readonly SavedPeer[] {
     const { name: own } = this.#context.config;
     const others = this.#context.members().filter(({ name, state }) => name !== own && state !== 'Left');

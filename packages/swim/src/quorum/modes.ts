@@ -17,7 +17,8 @@ export type Permission =
 /**
  * - `strict`: without quorum nothing is read or written.
  * - `read-only-stale`: without quorum reads are served for `staleMaxMs`, and marked; writes are refused.
- * - `available`: reads and writes are allowed on every side, and on nodes that stood down. For data that can be merged (CRDT, last write wins).
+ * - `available`: reads and writes are allowed on every side, and on nodes that stood down. For data that can be merged (CRDT, last write
+ *   wins).
  */
 export function permits(
   mode: PartitionMode,

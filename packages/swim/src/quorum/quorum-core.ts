@@ -73,7 +73,10 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     this.#machine.start(undefined, 0, discardEffects);
   }
 
-  /** `joining`, `rostered.entering`, `.whole`, `.suspected.settling`, `.suspected.wavering`, `.deciding`, `.deferring`, `.asking`, `.upheld` or `downed`. */
+  /**
+   * `joining`, `rostered.entering`, `.whole`, `.suspected.settling`, `.suspected.wavering`, `.deciding`, `.deferring`, `.asking`, `.upheld`
+   * or `downed`.
+   */
   get partition(): string {
     return this.#machine.state;
   }

@@ -1,9 +1,9 @@
 /**
  * Finds the members on our side of a partition: a set in which every member reaches every other.
  *
- * A member that only some of the others reach would count on both sides of a partition. Such indirectly connected members are excluded first:
- * the one with the most broken links, and among equals the youngest on the roster.
- * Deviation: Akka's resolver excludes both ends of every broken link.
+ * A member that only some of the others reach would count on both sides of a partition. Such indirectly connected members are excluded
+ * first: the one with the most broken links, and among equals the youngest on the roster. Deviation: Akka's resolver excludes both ends of
+ * every broken link.
  */
 export interface Links {
   readonly self: string;

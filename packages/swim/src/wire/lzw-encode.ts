@@ -9,8 +9,8 @@ const endCode = 257;
 const tableMax = (1 << 12) - 1;
 const firstWidth = 9;
 
-// One open-addressed table for all calls, with twice as many slots as codes. An entry has the word's key (20 bits), then its code (12 bits).
-// Codes stay below 4,095, so an entry of all ones means empty.
+// One open-addressed table for all calls, with twice as many slots as codes. An entry has the word's key (20 bits), then its code (12
+// bits). Codes stay below 4,095, so an entry of all ones means empty.
 const slots = 1 << 13;
 const slotShift = 32 - 13;
 const empty = -1;

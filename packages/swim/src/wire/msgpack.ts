@@ -1,8 +1,8 @@
 /**
  * msgpack as Go's memberlist writes it: the old specification, where one "raw" type serves for text and bytes alike.
  *
- * A library for the current specification decodes raw as text, which destroys addresses. So this reader returns raw values as bytes, and the
- * code for each field converts them. It also reads the newer str8 and bin types, but no extensions. Every length is checked against the
+ * A library for the current specification decodes raw as text, which destroys addresses. So this reader returns raw values as bytes, and
+ * the code for each field converts them. It also reads the newer str8 and bin types, but no extensions. Every length is checked against the
  * available bytes before anything is allocated.
  */
 import { DecodeCache } from './decode-cache.ts';

@@ -1,7 +1,7 @@
 /**
  * The format of TCP streams: [label] [encryption with its length] [compression], then one push/pull half, a ping, an ack, a user message or
- * an error. An unencrypted push/pull does not begin with its length, so the decoder reads member by member as bytes arrive. It never buffers
- * more than the configured size.
+ * an error. An unencrypted push/pull does not begin with its length, so the decoder reads member by member as bytes arrive. It never
+ * buffers more than the configured size.
  */
 import {
   type Ack,

@@ -56,7 +56,10 @@ export class TransactionReconciler implements Reconciler {
   readonly #awaited = new Set<string>();
   /** Transactions whose outcome every participant has applied, so that their records can be removed. */
   readonly #acknowledged = new Set<string>();
-  /** The last transaction whose participants were notified. The next pass begins after it, so that an absent participant does not block the others. */
+  /**
+   * The last transaction whose participants were notified. The next pass begins after it, so that an absent participant does not block the
+   * others.
+   */
   #lastNotified = '';
   #onAllResponded: (() => void) | null = null;
 

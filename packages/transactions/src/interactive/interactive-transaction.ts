@@ -13,8 +13,8 @@ export interface TransactionExecution {
   /** It can run only on top of pending commits of the same kind. */
   readonly kind: string;
   /**
-   * Turns its writes into a pending commit, on which later transactions run. `violated`: a deferred constraint fails, and it stays open. `conflict`: a
-   * result that its client saw has changed.
+   * Turns its writes into a pending commit, on which later transactions run. `violated`: a deferred constraint fails, and it stays open.
+   * `conflict`: a result that its client saw has changed.
    */
   seal(lockId: string, done: Done<'sealed' | 'violated' | 'conflict'>): void;
   /** Puts the commit into the Raft log. The replicas reject it unless the write that it names was the last one. */

@@ -1,8 +1,9 @@
 /**
  * The interactive transactions of one replica: their machines, their write queue, and what this replica knows of the writes that they see.
  *
- * The lock is no proof that a transaction has missed no write, because the leader may have released it. A Raft round trip that starts after the
- * transaction began is one: the request for the lock, or a read barrier after which the log shows no other writer since the lock was granted.
+ * The lock is no proof that a transaction has missed no write, because the leader may have released it. A Raft round trip that starts after
+ * the transaction began is one: the request for the lock, or a read barrier after which the log shows no other writer since the lock was
+ * granted.
  */
 import { type Clock, type Done, Driver, type Tracer } from '@cluster/core';
 import type { LockOutcome } from '../ports/held-data.ts';

@@ -1,10 +1,11 @@
 /**
  * One interactive transaction on a replicated database, at the replica that runs it.
  *
- * It reads from a snapshot until it needs the write lock. Then it runs speculatively, on top of the commits that this node has proposed and that have
- * no result yet, so that it does not wait for their Raft round trip. Its results are therefore provisional. A client acts on three of them: the commit,
- * the rollback and a statement's error. Each is *confirmed* first: the writes that the transaction saw are committed, and it has missed none that was
- * acknowledged before it began. For a commit, the replicas check that. For the other two, this node does.
+ * It reads from a snapshot until it needs the write lock. Then it runs speculatively, on top of the commits that this node has proposed and
+ * that have no result yet, so that it does not wait for their Raft round trip. Its results are therefore provisional. A client acts on
+ * three of them: the commit, the rollback and a statement's error. Each is *confirmed* first: the writes that the transaction saw are
+ * committed, and it has missed none that was acknowledged before it began. For a commit, the replicas check that. For the other two, this
+ * node does.
  */
 import { effect, failures } from '@cluster/core';
 import { setup } from 'xstate';

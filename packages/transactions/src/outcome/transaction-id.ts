@@ -59,8 +59,8 @@ export function parseTransactionId(id: string): TransactionId | null {
 }
 
 /**
- * The ID under which a transaction holds the database lock after `BEGIN IMMEDIATE`, before it is prepared. It has the form of a transaction ID, so that
- * older nodes can parse it. Null for an ID that no coordinator has generated.
+ * The ID under which a transaction holds the database lock after `BEGIN IMMEDIATE`, before it is prepared. It has the form of a transaction
+ * ID, so that older nodes can parse it. Null for an ID that no coordinator has generated.
  */
 export function turnOf(id: string): string | null {
   const name = parseTransactionId(id);

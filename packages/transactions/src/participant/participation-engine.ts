@@ -40,7 +40,10 @@ export interface ParticipationEngineOptions {
    */
   readonly lookFor: readonly string[];
   readonly lookMs: number;
-  /** The name of the control store; null if not known yet. Transactions of a different cluster are ignored. Without it, all count as this cluster's. */
+  /**
+   * The name of the control store; null if not known yet. Transactions of a different cluster are ignored. Without it, all count as this
+   * cluster's.
+   */
   readonly recordsName?: () => string | null;
   /** A coordinator whose connection is lost counts as lost after this time. Default 500. */
   readonly coordinatorLostMs?: number;

@@ -1,8 +1,8 @@
 /**
  * The ports through which the manager replicates a database or any other state machine.
  *
- * The manager never inspects SQL or commands. The database classifies statements, encodes a write as a deterministic command, and applies commands in
- * log order.
+ * The manager never inspects SQL or commands. The database classifies statements, encodes a write as a deterministic command, and applies
+ * commands in log order.
  */
 import type { ClusterError, Done, Logger } from '@cluster/core';
 import type { QueryRows, SqlValue, StatementResult } from '../sql/sql.ts';
@@ -37,13 +37,16 @@ export interface SessionChange {
   readonly type: 'open' | 'close';
   readonly clientId: number;
   readonly index: number;
-  /** The owner of a session that opens. Store it with the session and return it from `restore`, or no client can use the session after a restart. */
+  /**
+   * The owner of a session that opens. Store it with the session and return it from `restore`, or no client can use the session after a
+   * restart.
+   */
   readonly owner?: string;
 }
 
 /**
- * Applies the Raft log in order, one batch at a time. The applied index, the sessions and the data must become durable atomically, or all be
- * volatile: the log resumes where `restore` says.
+ * Applies the Raft log in order, one batch at a time. The applied index, the sessions and the data must become durable atomically, or all
+ * be volatile: the log resumes where `restore` says.
  */
 export interface StateMachine {
   /** Reports what the state machine holds when the node starts. */
@@ -68,8 +71,8 @@ export interface StateMachine {
   /** The former name of `snapshots`. If both are set, this one is used. */
   readonly images?: StateImages | undefined;
   /**
-   * Registers the listener to call when the stored state is found corrupt; called once, before `restore`. The replica then stops applying and
-   * serving, gives up leadership, and installs a snapshot from a healthy replica.
+   * Registers the listener to call when the stored state is found corrupt; called once, before `restore`. The replica then stops applying
+   * and serving, gives up leadership, and installs a snapshot from a healthy replica.
    */
   onCorruption?(listener: (reason: string) => void): void;
 }
@@ -94,20 +97,23 @@ export interface StateImages {
     image: ByteSource,
     done: Done<void>,
   ): void;
-  /** Makes every batch applied so far durable. With it, log compaction copies nothing, and snapshots are taken only for followers and backups. */
+  /**
+   * Makes every batch applied so far durable. With it, log compaction copies nothing, and snapshots are taken only for followers and
+   * backups.
+   */
   readonly flush?: ((done: Done<void>) => void) | undefined;
 }
 
 /**
- * Command versions, which let several releases apply one log identically. Each command states its version: an integer that rises whenever a release
- * adds a command or changes how one is applied. A command without one has version 0.
+ * Command versions, which let several releases apply one log identically. Each command states its version: an integer that rises whenever a
+ * release adds a command or changes how one is applied. A command without one has version 0.
  */
 export interface DatabaseRules {
   /** The newest command version that this release supports. */
   readonly newest: number;
   /**
-   * The version of the commands that `encodeWrite` creates now. It is at least the highest that this replica has applied, so it never decreases, even
-   * across a restart. 0 in a new replica.
+   * The version of the commands that `encodeWrite` creates now. It is at least the highest that this replica has applied, so it never
+   * decreases, even across a restart. 0 in a new replica.
    */
   current(): number;
   /** Called when every member of the Raft group supports this version. */
@@ -125,8 +131,8 @@ export interface WriteSharing {
 }
 
 /**
- * Lets the majority of the replicas identify one that has diverged. The database divides the Raft log into numbered blocks, and computes a checksum
- * for each that is the same on all equal replicas.
+ * Lets the majority of the replicas identify one that has diverged. The database divides the Raft log into numbered blocks, and computes a
+ * checksum for each that is the same on all equal replicas.
  */
 export interface ReplicaChecksums {
   /** This replica's checksum of a block. Null if it has none, and always while it is corrupt. Installing a snapshot discards them all. */
@@ -167,9 +173,9 @@ export interface DatabaseEngine {
   /** The state after the last applied entry. It must be stored with the data. */
   comparisonState(): ComparisonState;
   /**
-   * Encodes a command that makes every replica checksum the first or the next part of its data. In the state `scanned`, the next command carries this
-   * replica's checksum instead: a replica with another one must report a mismatch. From the end of its scan, each must keep its own as the checksum
-   * of a block.
+   * Encodes a command that makes every replica checksum the first or the next part of its data. In the state `scanned`, the next command
+   * carries this replica's checksum instead: a replica with another one must report a mismatch. From the end of its scan, each must keep
+   * its own as the checksum of a block.
    */
   encodeComparisonStep(isFirst: boolean): Uint8Array;
   /** Repairs the indexes that another version has built. */
@@ -227,9 +233,14 @@ export interface Database extends DatabaseReading, DatabaseWriting, DatabaseMoni
 
 /** Optional: fast and streamed reads. */
 export interface DatabaseReading {
-  /** Whether every error of a read is retried on another replica, as in 0.3, unless it has `retryable: false` or is a `ClusterError`. Default false. */
+  /**
+   * Whether every error of a read is retried on another replica, as in 0.3, unless it has `retryable: false` or is a `ClusterError`.
+   * Default false.
+   */
   readonly retriesReads?: boolean;
-  /** A fast path for a short statement, without a deadline or routing. Returns null if the statement may be slow and must go through `read`. */
+  /**
+   * A fast path for a short statement, without a deadline or routing. Returns null if the statement may be slow and must go through `read`.
+   */
   readNow?(sql: string, params: readonly SqlValue[]): QueryRows | Promise<QueryRows | null> | null;
   /** Streams a result of any size. Without it, `manager.rows()` buffers the whole result. */
   rows?(sql: string, params: readonly SqlValue[], caller?: string): AsyncIterable<readonly SqlValue[]>;
@@ -296,16 +307,16 @@ export interface DatabaseMonitoring {
   /** Load that the manager cannot see, such as the queue of a worker pool. */
   load?(): DatabaseLoad;
   /**
-   * Calls the listener with `DISK_FULL` or `DISK_TOO_MANY_FILES` while this replica is paused for that reason, and with null when it resumes.
-   * With `isPaused` false, the replica still applies entries, and only rejects new writes.
+   * Calls the listener with `DISK_FULL` or `DISK_TOO_MANY_FILES` while this replica is paused for that reason, and with null when it
+   * resumes. With `isPaused` false, the replica still applies entries, and only rejects new writes.
    * @returns a function that removes the listener.
    */
   onDiskProblem?(listener: (error: ClusterError | null, isPaused?: boolean) => void): () => void;
   /** The paths of its files, which need not exist. The metrics report their size, and the free space on their disks. */
   readonly monitoredFiles?: readonly string[];
   /**
-   * The last entry whose changes a read sees now, even if `apply` has not completed yet. No read may have seen a later one. Null: it is unknown.
-   * With this method and `load().applying`, nodes stay ready and serve reads while all replicas apply a long entry.
+   * The last entry whose changes a read sees now, even if `apply` has not completed yet. No read may have seen a later one. Null: it is
+   * unknown. With this method and `load().applying`, nodes stay ready and serve reads while all replicas apply a long entry.
    */
   visibleIndex?(): number | null;
   /** Calls the listener when this replica has diverged from another. @returns a function that removes the listener. */
@@ -313,8 +324,8 @@ export interface DatabaseMonitoring {
   /** With it, a replica that has diverged from the majority is repaired automatically. */
   readonly checksums?: ReplicaChecksums;
   /**
-   * The progress of the background verification of the stored data: the pages verified so far, and when it last completed, in milliseconds since the
-   * epoch. The verification at startup counts as complete.
+   * The progress of the background verification of the stored data: the pages verified so far, and when it last completed, in milliseconds
+   * since the epoch. The verification at startup counts as complete.
    */
   scrubStatus?(): { readonly pagesVerified: number; readonly lastScrubAtMs: number | null };
   /**

@@ -1,8 +1,10 @@
 /**
- * What a database needs in addition to the port `Database` to take part in transactions, and the rules by which its replicas apply transactions.
+ * What a database needs in addition to the port `Database` to take part in transactions, and the rules by which its replicas apply
+ * transactions.
  *
- * A prepared transaction locks ("holds") all data of the database. Every replica refuses the ordinary writes that follow in the log, until the
- * outcome is in the log, too. The database itself stores the holder together with the applied index, so a restart or a snapshot does not lose it.
+ * A prepared transaction locks ("holds") all data of the database. Every replica refuses the ordinary writes that follow in the log, until
+ * the outcome is in the log, too. The database itself stores the holder together with the applied index, so a restart or a snapshot does
+ * not lose it.
  */
 import type { ClusterError, Done } from '@cluster/core';
 import { transactionOfTurn } from '../outcome/transaction-id.ts';
@@ -36,24 +38,30 @@ export type LockOutcome = 'write' | 'commit' | 'grant' | 'writeRefused' | 'lockR
 /** The methods through which a database participates in two-phase commit. */
 export interface DatabaseTransactions {
   /**
-   * Called once for each statement, when it arrives. Adds what its result depends on besides the data, such as the time and a seed for random
-   * numbers, so that it has the same result whenever it runs. Without this call, the database has to refuse such statements.
+   * Called once for each statement, when it arrives. Adds what its result depends on besides the data, such as the time and a seed for
+   * random numbers, so that it has the same result whenever it runs. Without this call, the database has to refuse such statements.
    */
   accept?(statement: Statement): Statement;
   /**
-   * Runs the statements in order on this replica's state, in one transaction, and rolls it back. Completes with one result for each statement, or
-   * with the error of the first one that fails.
+   * Runs the statements in order on this replica's state, in one transaction, and rolls it back. Completes with one result for each
+   * statement, or with the error of the first one that fails.
    */
   rehearse(statements: readonly Statement[], done: Done<readonly StatementResult[]>): void;
-  /** Whether this error of `rehearse` has rolled back the whole transaction, as `INSERT OR ROLLBACK` does. By default only the statement fails. */
+  /**
+   * Whether this error of `rehearse` has rolled back the whole transaction, as `INSERT OR ROLLBACK` does. By default only the statement
+   * fails.
+   */
   isRollback?(error: ClusterError): boolean;
   /** Encodes an entry as a command for the log. Every replica applies it by {@link applyTransactionEntry}. */
   encode(entry: TransactionEntry): Uint8Array;
-  /** The transaction that holds the lock of this replica. It must be known when `restore`, `apply` or `install` of the state machine completes. */
+  /**
+   * The transaction that holds the lock of this replica. It must be known when `restore`, `apply` or `install` of the state machine
+   * completes.
+   */
   holder(): Pick<Holder, 'id' | 'timeoutMs'> | null;
   /**
-   * One outcome for each entry of the batch that was applied last; see {@link lockOutcomeOf}. With it, writes that have waited for the lock run before
-   * it is granted again. Without it, only the nodes that wait are served in order.
+   * One outcome for each entry of the batch that was applied last; see {@link lockOutcomeOf}. With it, writes that have waited for the lock
+   * run before it is granted again. Without it, only the nodes that wait are served in order.
    */
   lockOutcomes?(): readonly LockOutcome[];
 }
@@ -66,7 +74,10 @@ export interface HoldingStore {
   execute(statement: Statement): void;
 }
 
-/** An entry that changes nothing in any release. It waits in the queue of the lock for writes that cannot, because a refusal would be their result. */
+/**
+ * An entry that changes nothing in any release. It waits in the queue of the lock for writes that cannot, because a refusal would be their
+ * result.
+ */
 export const placeholderEntry = { kind: 'finish', id: 'placeholder', outcome: 'aborted' } as const;
 
 /** The lock outcome of a transaction's entry. @param holder before the entry is applied. */
@@ -78,7 +89,9 @@ export function lockOutcomeOf(entry: TransactionEntry, holder: Pick<Holder, 'id'
   return transactionOfTurn(entry.id) === null ? null : 'lockRefused';
 }
 
-/** Applies an entry of a transaction. While there is a holder, ordinary writes must be rejected with `MANAGER_DATA_HELD` as their result. */
+/**
+ * Applies an entry of a transaction. While there is a holder, ordinary writes must be rejected with `MANAGER_DATA_HELD` as their result.
+ */
 export function applyTransactionEntry(store: HoldingStore, entry: TransactionEntry): void {
   const holder = store.holder();
   if (entry.kind === 'prepare') {

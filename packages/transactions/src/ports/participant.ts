@@ -1,7 +1,7 @@
 /**
  * What a database must be able to do to take part in transactions: the four calls of XA. PostgreSQL has them as `PREPARE TRANSACTION`,
- * `COMMIT PREPARED`, `ROLLBACK PREPARED` and `pg_prepared_xacts`. The calls have callbacks instead of promises, so that the simulator owns the order
- * of events.
+ * `COMMIT PREPARED`, `ROLLBACK PREPARED` and `pg_prepared_xacts`. The calls have callbacks instead of promises, so that the simulator owns
+ * the order of events.
  */
 import type { Done } from '@cluster/core';
 import type { SqlValue, StatementResult } from '../sql/sql.ts';

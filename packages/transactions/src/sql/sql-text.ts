@@ -12,8 +12,8 @@ export const givenName = (params: readonly SqlValue[], at: number): string | num
   names.get(params)?.[at] ?? at;
 
 /**
- * The statement with numbers in place of names: `WHERE id = :id` becomes `WHERE id = ?1`. The values are copied, because the caller may reuse
- * the array or a buffer before the statement runs.
+ * The statement with numbers in place of names: `WHERE id = :id` becomes `WHERE id = ?1`. The values are copied, because the caller may
+ * reuse the array or a buffer before the statement runs.
  * @param argument where the values come from, for errors.
  * @throws ClusterError `MANAGER_ARGUMENT_INVALID` for a missing, unused or invalid parameter.
  */

@@ -1,4 +1,7 @@
-/** Runs `writeQueueMachine`: admits the interactive write transactions of one node, under a cluster-wide lock. Clients are served round-robin. */
+/**
+ * Runs `writeQueueMachine`: admits the interactive write transactions of one node, under a cluster-wide lock. Clients are served
+ * round-robin.
+ */
 import {
   assert,
   backoffMs,
@@ -67,7 +70,9 @@ interface Tenure<Lock> {
 
 /** A lock is not kept beyond this age, so that it ends within the default timeout of the transaction that holds it. */
 const keptMaxMs = 5000;
-/** A writer that meets a kept lock waits for two more Raft round trips. Then no lock is kept for a pause, which doubles while that recurs. */
+/**
+ * A writer that meets a kept lock waits for two more Raft round trips. Then no lock is kept for a pause, which doubles while that recurs.
+ */
 const pauseMs = { first: 250, longest: 8000, forgottenAfter: 16_000 };
 
 export function rethrow(error: unknown): never {

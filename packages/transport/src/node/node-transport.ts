@@ -50,8 +50,8 @@ export class NodeTransport extends Transport {
   }
 
   /**
-   * Replaces the certificate, key and trusted CAs without downtime. Each peer that can be dialled gets a new connection, which continues its
-   * session and streams. A peer whose CA is no longer trusted is disconnected immediately.
+   * Replaces the certificate, key and trusted CAs without downtime. Each peer that can be dialled gets a new connection, which continues
+   * its session and streams. A peer whose CA is no longer trusted is disconnected immediately.
    *
    * To rotate the CA of a cluster, first trust both CAs on all nodes, then install new certificates, and finally remove the old CA.
    *

@@ -55,8 +55,8 @@ export const secureServer = (settings: SecureContextOptions, handshakeTimeoutMs:
   });
 
 /**
- * Dials with any certificate of the server: `certified` of the stream has the verdict. A peer is identified by its SAN URI, which the engine
- * compares on both sides, and not by its host name.
+ * Dials with any certificate of the server: `certified` of the stream has the verdict. A peer is identified by its SAN URI, which the
+ * engine compares on both sides, and not by its host name.
  */
 export function connectSecurely(secureContext: SecureContext, where: ConnectionOptions): TLSSocket {
   const options = {

@@ -21,7 +21,9 @@ export interface TransportOptions
    * It is allowed only on loopback addresses.
    */
   readonly tls: TlsCredentials | 'development';
-  /** Must match the cluster name in every certificate. Required, except with development certificates, where it defaults to `development`. */
+  /**
+   * Must match the cluster name in every certificate. Required, except with development certificates, where it defaults to `development`.
+   */
   readonly clusterName?: string | undefined;
   /**
    * The listen address, such as `'127.0.0.1:7000'`. Port 0 picks a free port, and null only dials. Default: this node's entry in `peers`,

@@ -46,7 +46,10 @@ export const frameTypes = {
   window: 27,
   /** The sender has stopped reading the stream. Only for peers with the capability `stop`. */
   stop: 28,
-  /** Small messages, each with a header without a number. Type id 0: MESSAGE, 1: RESPONSE, 2: REQUEST. Only for peers with the capability `batches-64k`. */
+  /**
+   * Small messages, each with a header without a number. Type id 0: MESSAGE, 1: RESPONSE, 2: REQUEST. Only for peers with the capability
+   * `batches-64k`.
+   */
   batch: 29,
 } as const;
 /** The numeric code of a frame type. */

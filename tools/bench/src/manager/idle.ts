@@ -15,7 +15,10 @@ const settlingRuns = 30;
 /** A round has to be long, because requesting its figures also wakes a node. */
 const roundRuns = 5;
 
-/** With these entries, a bundle has a file for each package and all that it exports, as a release has. One large file takes more memory to load. */
+/**
+ * With these entries, a bundle has a file for each package and all that it exports, as a release has. One large file takes more memory to
+ * load.
+ */
 const packageEntries = Object.fromEntries(
   [
     'core',

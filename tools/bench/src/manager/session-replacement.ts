@@ -1,6 +1,6 @@
 /**
- * How long session calls take while all nodes that serve them are replaced by others with new names, one by one: each new node is ready before an
- * old one leaves.
+ * How long session calls take while all nodes that serve them are replaced by others with new names, one by one: each new node is ready
+ * before an old one leaves.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress, silentLogger } from '@cluster/core';

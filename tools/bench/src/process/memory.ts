@@ -10,8 +10,8 @@ export async function settledBytes(): Promise<number> {
 const kept: unknown[] = [];
 
 /**
- * Keeps some 40 MB of objects. V8 lets a heap grow far while its last ten collections have seen it grow. So a dozen follow, as they have in a process
- * that has run for a while. It needs `--expose-gc`.
+ * Keeps some 40 MB of objects. V8 lets a heap grow far while its last ten collections have seen it grow. So a dozen follow, as they have in
+ * a process that has run for a while. It needs `--expose-gc`.
  */
 export async function fillHeap(): Promise<void> {
   kept.push(Array.from({ length: 600_000 }, (_, id) => ({ id, name: `k${id}` })));

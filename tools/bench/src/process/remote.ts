@@ -84,7 +84,9 @@ export async function killAll(
   await Promise.all(Array.from(processes, (one) => one.kill('SIGKILL')));
 }
 
-/** Runs something while each process writes a CPU profile to `<directory>/<label>-<its name>.cpuprofile`; without a directory it just runs. */
+/**
+ * Runs something while each process writes a CPU profile to `<directory>/<label>-<its name>.cpuprofile`; without a directory it just runs.
+ */
 export async function profiled<T>(
   remotes: readonly Remote[],
   directory: string | undefined,

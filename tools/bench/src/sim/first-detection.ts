@@ -13,9 +13,10 @@
  *
  *   E = integral over t >= 0 of s(t)^m
  *
- * which tends to 1 for large n. Where k die together, m - (k - 1) are left to probe, in rounds that are as long. The probe fails at the end of its period, when the relays have been silent too: the first suspicion
- * comes after E + 1 periods. SWIM (4.1) counts whole periods under independent random choices, hence its e/(e - 1) = 1.58: there
- * all probe in step, and a period in which the dead one is chosen counts from the moment of the choice.
+ * which tends to 1 for large n. Where k die together, m - (k - 1) are left to probe, in rounds that are as long. The probe fails at the end
+ * of its period, when the relays have been silent too: the first suspicion comes after E + 1 periods. SWIM (4.1) counts whole periods under
+ * independent random choices, hence its e/(e - 1) = 1.58: there all probe in step, and a period in which the dead one is chosen counts from
+ * the moment of the choice.
  */
 export const paperPeriods = Math.E / (Math.E - 1);
 

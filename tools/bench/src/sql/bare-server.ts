@@ -1,6 +1,6 @@
 /**
- * The baseline for HTTP: the least server that `@libsql/client` can run TPC-B against, on one SQLite file. It has no replication, threads, validation
- * or error handling.
+ * The baseline for HTTP: the least server that `@libsql/client` can run TPC-B against, on one SQLite file. It has no replication, threads,
+ * validation or error handling.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';

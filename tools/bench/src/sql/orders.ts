@@ -1,4 +1,7 @@
-/** An indexed join of three tables, as an ORM sends it: a user's ten newest orders with their items. The SQL is valid in SQLite and in PostgreSQL. */
+/**
+ * An indexed join of three tables, as an ORM sends it: a user's ten newest orders with their items. The SQL is valid in SQLite and in
+ * PostgreSQL.
+ */
 const users = 5000;
 
 /** It takes its numbers from the accounts of TPC-B. */

@@ -1,6 +1,6 @@
 /**
- * A new required member of a released interface breaks every program that implements the interface, such as a test with a mock. `api/released`
- * lists the members that each interface had in the last release.
+ * A new required member of a released interface breaks every program that implements the interface, such as a test with a mock.
+ * `api/released` lists the members that each interface had in the last release.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

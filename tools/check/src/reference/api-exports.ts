@@ -1,6 +1,6 @@
 /**
- * What the entries of a package export, with their comments, as the sources say it. A parser is enough: the sources name their types, and no
- * type checker has to look at nine packages for a page of the docs.
+ * What the entries of a package export, with their comments, as the sources say it. A parser is enough: the sources name their types, and
+ * no type checker has to look at nine packages for a page of the docs.
  */
 import type { Class, ClassElement, MethodDefinition, TSSignature } from 'oxc-parser';
 import {

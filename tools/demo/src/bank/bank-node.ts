@@ -1,4 +1,6 @@
-/** The extra work of a node in `demo --bank`: it runs a teller of the nemesis on three SQLite shards, and counts the money in its replicas. */
+/**
+ * The extra work of a node in `demo --bank`: it runs a teller of the nemesis on three SQLite shards, and counts the money in its replicas.
+ */
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { accounts, branches, firstGroup, openingBalance, statements, Teller } from '@cluster/nemesis/bank';
 import type { BankAct, FromNode } from '../protocol.ts';

@@ -1,6 +1,6 @@
 /**
- * The manifests of `deploy/` on a real control plane, under steady writes: first start, an update, an update while a node crashes, three nodes to
- * five and back, all pods at once, a lost volume, a restore and a recovery.
+ * The manifests of `deploy/` on a real control plane, under steady writes: first start, an update, an update while a node crashes, three
+ * nodes to five and back, all pods at once, a lost volume, a restore and a recovery.
  */
 import { randomUUID } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';

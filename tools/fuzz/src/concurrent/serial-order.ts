@@ -1,6 +1,6 @@
 /**
- * Checks a history for strict serializability: it searches for one order of the transactions that respects real time, and in which plain SQLite
- * returns what the clients saw. The search is that of Wing and Gong (1993), with Lowe's memory of visited states (2017).
+ * Checks a history for strict serializability: it searches for one order of the transactions that respects real time, and in which plain
+ * SQLite returns what the clients saw. The search is that of Wing and Gong (1993), with Lowe's memory of visited states (2017).
  */
 import { DatabaseFile } from '@cluster/sql/internal';
 import { schema, tables } from './workload.ts';

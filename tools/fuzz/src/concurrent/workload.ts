@@ -1,4 +1,7 @@
-/** Statements on a few rows, so that concurrent transactions conflict. Each written value is unique, so a result shows which write it has seen. */
+/**
+ * Statements on a few rows, so that concurrent transactions conflict. Each written value is unique, so a result shows which write it has
+ * seen.
+ */
 import type { Prng } from '@cluster/core';
 
 export const schema = `

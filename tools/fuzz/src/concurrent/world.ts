@@ -1,6 +1,6 @@
 /**
- * Concurrent connections at three voters and a gateway, while leaders crash and the network fails. What the clients saw must fit one serial order on
- * plain SQLite. Run it with `pnpm sim ./tools/fuzz/src/concurrent/world.ts --seeds 1..100`.
+ * Concurrent connections at three voters and a gateway, while leaders crash and the network fails. What the clients saw must fit one serial
+ * order on plain SQLite. Run it with `pnpm sim ./tools/fuzz/src/concurrent/world.ts --seeds 1..100`.
  */
 import type { OwnWorld, World } from '@cluster/sim';
 import { type Manager, onSqlNodes, type SqlNodes, voters } from '../sql-nodes.ts';

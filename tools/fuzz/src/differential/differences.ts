@@ -1,6 +1,6 @@
 /**
- * The differences from SQLite that the differential fuzzer expects or avoids. Any other difference is a failure. Each value is a phrase of the section
- * "Differences from SQLite" in the README of `@cluster/sql`, and a test checks that it is there.
+ * The differences from SQLite that the differential fuzzer expects or avoids. Any other difference is a failure. Each value is a phrase of
+ * the section "Differences from SQLite" in the README of `@cluster/sql`, and a test checks that it is there.
  */
 export const differences = {
   writerWaits: 'A writer waits for the write lock',

@@ -1,8 +1,9 @@
 /**
- * Generates statements that give the query optimizer choices: subqueries, `EXISTS`, `IN`, `OR`, joins, `LIMIT` and `OFFSET`, in reads and writes.
+ * Generates statements that give the query optimizer choices: subqueries, `EXISTS`, `IN`, `OR`, joins, `LIMIT` and `OFFSET`, in reads and
+ * writes.
  *
- * Each has exactly one right result, whatever its plan and SQLite version: every `LIMIT` follows a total order, and there are no floats. Values come
- * from a small range, so that a subquery often has several matches.
+ * Each has exactly one right result, whatever its plan and SQLite version: every `LIMIT` follows a total order, and there are no floats.
+ * Values come from a small range, so that a subquery often has several matches.
  */
 import type { Prng } from '@cluster/core';
 

@@ -1,6 +1,6 @@
 /**
- * One script: a few connections take turns, so that their transactions overlap. Each has a twin on a plain SQLite file, which gives the expected
- * results. One write at a time may wait for another connection's lock: its twin runs when the lock is released.
+ * One script: a few connections take turns, so that their transactions overlap. Each has a twin on a plain SQLite file, which gives the
+ * expected results. One write at a time may wait for another connection's lock: its twin runs when the lock is released.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Prng } from '@cluster/core';

@@ -1,4 +1,6 @@
-/** The ways into the cluster, behind one interface. Each returns results in its own encoding, and translates those of the reference into it. */
+/**
+ * The ways into the cluster, behind one interface. Each returns results in its own encoding, and translates those of the reference into it.
+ */
 import type { Prng } from '@cluster/core';
 import type { SqlValue, Statement } from '@cluster/manager';
 import type { LibsqlClient, LibsqlInValue, LibsqlResultSet, LibsqlTransaction } from '@cluster/sql';

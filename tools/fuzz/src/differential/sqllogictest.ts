@@ -1,6 +1,6 @@
 /**
- * Runs files in the format of SQLite's sqllogictest (https://sqlite.org/sqllogictest) against a cluster, over WebSocket. Plain SQLite runs them too: the
- * corpus is older than our SQLite, so only a result that differs from both is a failure.
+ * Runs files in the format of SQLite's sqllogictest (https://sqlite.org/sqllogictest) against a cluster, over WebSocket. Plain SQLite runs
+ * them too: the corpus is older than our SQLite, so only a result that differs from both is a failure.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';

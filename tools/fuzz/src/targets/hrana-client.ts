@@ -1,4 +1,7 @@
-/** Raw Hrana clients, over HTTP and WebSocket. Unlike `@libsql/client`, they keep a stream open between statements, and show the types of values. */
+/**
+ * Raw Hrana clients, over HTTP and WebSocket. Unlike `@libsql/client`, they keep a stream open between statements, and show the types of
+ * values.
+ */
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import type { SqlValue } from '@cluster/manager';

@@ -1,6 +1,7 @@
 /**
- * Sends the same scripts to a cluster and to a plain SQLite file, on connections at different nodes: in process, over HTTP behind a load balancer, and
- * over WebSocket. Rows, types, column names, errors, the transaction state and the final contents must agree, except as `differences.ts` lists.
+ * Sends the same scripts to a cluster and to a plain SQLite file, on connections at different nodes: in process, over HTTP behind a load
+ * balancer, and over WebSocket. Rows, types, column names, errors, the transaction state and the final contents must agree, except as
+ * `differences.ts` lists.
  */
 import { join } from 'node:path';
 import type { Prng } from '@cluster/core';

@@ -1,6 +1,6 @@
 /**
- * Statements that try to get around the authorizer, on every path into the database and under each permission. Whatever they are, a reader changes
- * nothing, no file appears, the replicas stay equal, and the next write succeeds.
+ * Statements that try to get around the authorizer, on every path into the database and under each permission. Whatever they are, a reader
+ * changes nothing, no file appears, the replicas stay equal, and the next write succeeds.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

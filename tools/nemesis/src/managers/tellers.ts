@@ -1,4 +1,6 @@
-/** The load at each node: a teller that moves random amounts between random accounts of two branches, and now and then adds up everything. */
+/**
+ * The load at each node: a teller that moves random amounts between random accounts of two branches, and now and then adds up everything.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';
 import type { ClusterNetworkManager } from '@cluster/manager/node';

@@ -24,7 +24,10 @@ type Plugin = NonNullable<BundleOptions<string>['plugins']>[number];
 
 const source = (name: string): string => fileURLToPath(new URL(`../../src/cluster/${name}`, import.meta.url));
 
-/** The `cluster` command and `ClusterClient.connect()` bind Node's sockets and clocks. For their files: the imports to replace, each by a module of `host/`. */
+/**
+ * The `cluster` command and `ClusterClient.connect()` bind Node's sockets and clocks. For their files: the imports to replace, each by a
+ * module of `host/`.
+ */
 const substitutes: readonly (readonly [RegExp, Readonly<Record<string, string>>])[] = [
   [
     /packages\/(?:cli|manager|raft)\/src/,

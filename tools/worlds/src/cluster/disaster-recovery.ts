@@ -1,4 +1,7 @@
-/** Backups, restores and recovery from quorum loss, as in `backups.md`. The commands write real directories, which are copied to simulated disks. */
+/**
+ * Backups, restores and recovery from quorum loss, as in `backups.md`. The commands write real directories, which are copied to simulated
+ * disks.
+ */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { Deployment } from './deployment.ts';
@@ -208,7 +211,9 @@ async function readSurvivor(operator: Operator, survivor: Machine): Promise<List
   return lists;
 }
 
-/** The recovered data begins with the survivor's. The rest, from the end of its logs, is from writes whose outcome was open or successful. */
+/**
+ * The recovered data begins with the survivor's. The rest, from the end of its logs, is from writes whose outcome was open or successful.
+ */
 async function checkRecovered(
   operator: Operator,
   survivor: Machine,

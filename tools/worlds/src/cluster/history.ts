@@ -27,7 +27,10 @@ export class History {
   readonly #initial: Pending = { id: 'restore', steps: [], call: -1, return: 0, status: 'ok' };
   #isInitialKnown = true;
 
-  /** Ends this history. A statement that is in flight may take effect here, in the next cluster, or in both. @returns the next cluster's history. */
+  /**
+   * Ends this history. A statement that is in flight may take effect here, in the next cluster, or in both.
+   * @returns the next cluster's history.
+   */
   next(): History {
     const next = new History();
     next.#clock = this.#clock;

@@ -1,4 +1,7 @@
-/** Faults that last longer than those of the nemesis, or lose data. Each strikes a healthy cluster, within what the guides promise to survive. */
+/**
+ * Faults that last longer than those of the nemesis, or lose data. Each strikes a healthy cluster, within what the guides promise to
+ * survive.
+ */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Prng } from '@cluster/core';
@@ -181,7 +184,9 @@ const cutOffMinority: Procedure = async (operator) => {
     });
 };
 
-/** A second cluster finds this one: staging, restored from a backup with the old `join` list, or new nodes that have met each other first. */
+/**
+ * A second cluster finds this one: staging, restored from a backup with the old `join` list, or new nodes that have met each other first.
+ */
 async function meetStranger(operator: Operator, isRestored: boolean): Promise<void> {
   const { deployment, prng } = operator;
   if (deployment.members.length > 8 || (await operator.whenReady()) === null) return;

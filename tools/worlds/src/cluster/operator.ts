@@ -1,4 +1,7 @@
-/** The operator's view of the cluster, which comes only from `status()`, `healthCheck()` and `survives()`, and its response to what they say. */
+/**
+ * The operator's view of the cluster, which comes only from `status()`, `healthCheck()` and `survives()`, and its response to what they
+ * say.
+ */
 import type { Prng } from '@cluster/core';
 import type { ClusterStatus, ManagerConfigInput } from '@cluster/manager';
 import { ClientProcess } from './client-process.ts';
@@ -164,7 +167,9 @@ export class Operator {
     );
   }
 
-  /** The guides demand a valid `join` address. A node that finds no peer without one is the operator's error, which its status must name. */
+  /**
+   * The guides demand a valid `join` address. A node that finds no peer without one is the operator's error, which its status must name.
+   */
   async #excuseIfAlone(machine: Machine): Promise<void> {
     await this.wait(5000);
     const result = await machine.call((manager) =>

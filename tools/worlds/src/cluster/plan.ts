@@ -1,4 +1,6 @@
-/** What a seed has drawn before it runs. It does not depend on the code under test, so a sweep can skip the seeds that cannot matter to it. */
+/**
+ * What a seed has drawn before it runs. It does not depend on the code under test, so a sweep can skip the seeds that cannot matter to it.
+ */
 import { Prng } from '@cluster/core';
 import { backup, disasters, restoreTwice } from './disaster-recovery.ts';
 import { incidents, loseVoterDuringElections } from './incidents.ts';

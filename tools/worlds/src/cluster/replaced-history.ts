@@ -1,4 +1,6 @@
-/** The cluster's history is replaced without `cluster restore`, while clients and spares keep running. They must notice that by themselves. */
+/**
+ * The cluster's history is replaced without `cluster restore`, while clients and spares keep running. They must notice that by themselves.
+ */
 import type { ClusterStatus } from '@cluster/manager';
 import type { ClientProcess } from './client-process.ts';
 import { endCluster, loseQuorum, readNewCluster, recordsOf, workOn } from './disaster-recovery.ts';
@@ -72,7 +74,10 @@ async function startAll(operator: Operator, machines: readonly Machine[]): Promi
   }
 }
 
-/** A spare with the Raft log of the old cluster must not keep the others from voting. It may be needed later, so its advice is then followed. */
+/**
+ * A spare with the Raft log of the old cluster must not keep the others from voting. It may be needed later, so its advice is then
+ * followed.
+ */
 async function expectVoters(operator: Operator): Promise<void> {
   const { hasAutopilot, members, mix } = operator.deployment;
   if (!hasAutopilot) return;

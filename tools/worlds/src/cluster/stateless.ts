@@ -1,6 +1,6 @@
 /**
- * The README's form: nodes without a database or a data directory, which all know one seed address. They are redeployed one at a time in any
- * order, and in the end a majority of the voters may crash together, or all of them while a spare holds a lock.
+ * The README's form: nodes without a database or a data directory, which all know one seed address. They are redeployed one at a time in
+ * any order, and in the end a majority of the voters may crash together, or all of them while a spare holds a lock.
  */
 import { invariants } from './invariants.ts';
 import { type Machine, namesOf } from './machine.ts';

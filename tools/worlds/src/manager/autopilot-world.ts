@@ -1,6 +1,7 @@
 /**
- * Simulates `manager.autopilot` on five to nine nodes in up to three datacenters, some of which are lost for good. The Raft group is a model
- * that commits whatever its leader asks for while a majority is reachable, so every bad plan shows. The `cluster` world uses real groups.
+ * Simulates `manager.autopilot` on five to nine nodes in up to three datacenters, some of which are lost for good. The Raft group is a
+ * model that commits whatever its leader asks for while a majority is reachable, so every bad plan shows. The `cluster` world uses real
+ * groups.
  */
 import { ClusterError, type Done, type Prng } from '@cluster/core';
 import {

@@ -1,7 +1,7 @@
 /**
- * Simulates `manager.comparison` and the majority vote after it, on two to five replicas that are upgraded one by one. Some writes have another result on
- * the new engine. The Raft log and the database are models: leadership moves at random, proposals are delayed, lost or duplicated, and a repair copies
- * the replica of whichever node leads.
+ * Simulates `manager.comparison` and the majority vote after it, on two to five replicas that are upgraded one by one. Some writes have
+ * another result on the new engine. The Raft log and the database are models: leadership moves at random, proposals are delayed, lost or
+ * duplicated, and a repair copies the replica of whichever node leads.
  */
 import { decodeJson, Driver, encodeJson, MachineCore, type MachineEffect, type Prng } from '@cluster/core';
 import { type ComparisonEvent, DivergenceVote, type EngineReport } from '@cluster/manager/internal';

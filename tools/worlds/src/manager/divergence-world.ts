@@ -1,7 +1,7 @@
 /**
- * Simulates `manager.divergence` on two to seven replicas. The database is a model: each replica applies the blocks of one Raft log at its own
- * pace, and keeps their checksums in memory. A diverged replica has a wrong checksum whenever the scan of the rows passes the difference.
- * Only the node that accepts the writes publishes its checksums, so when that node is wrong, only the others see a mismatch.
+ * Simulates `manager.divergence` on two to seven replicas. The database is a model: each replica applies the blocks of one Raft log at its
+ * own pace, and keeps their checksums in memory. A diverged replica has a wrong checksum whenever the scan of the rows passes the
+ * difference. Only the node that accepts the writes publishes its checksums, so when that node is wrong, only the others see a mismatch.
  */
 import { decodeJson, encodeJson, type Prng } from '@cluster/core';
 import { DivergenceVote } from '@cluster/manager/internal';

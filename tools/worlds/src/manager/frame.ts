@@ -26,7 +26,10 @@ export interface Frame {
   readonly nodes: ReadonlyMap<string, ManagerNode>;
   /** All times of the protocols are a tenth of the defaults. */
   readonly ttlMs: number;
-  /** Number of faults so far, where each hits one node or one link, and ends before the next one. Null: there are others, or several at a time. */
+  /**
+   * Number of faults so far, where each hits one node or one link, and ends before the next one. Null: there are others, or several at a
+   * time.
+   */
   readonly singleFaults: number | null;
   /** At this time all faults end, and users begin nothing new. */
   readonly faultsEndMs: number;

@@ -1,6 +1,6 @@
 /**
- * Listens to the sessions of the simulated manager. Each request is emitted as an event, so a listener has to hear every answered request once, in
- * order, and under one number, whichever nodes serve the session meanwhile.
+ * Listens to the sessions of the simulated manager. Each request is emitted as an event, so a listener has to hear every answered request
+ * once, in order, and under one number, whichever nodes serve the session meanwhile.
  */
 import type { TraceSubject } from '@cluster/core';
 import { answerKinds, decodeEventPage, type SessionEngine } from '@cluster/sessions';

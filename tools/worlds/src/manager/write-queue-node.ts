@@ -1,4 +1,7 @@
-/** One process of the `write-queue` world, with its clients. A transaction reads the last element of the list, and appends one or rolls back. */
+/**
+ * One process of the `write-queue` world, with its clients. A transaction reads the last element of the list, and appends one or rolls
+ * back.
+ */
 import type { Clock, Done, Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
 import { type HolderWatch, LogParticipant } from '@cluster/transactions';

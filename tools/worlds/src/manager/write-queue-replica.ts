@@ -1,6 +1,6 @@
 /**
- * The database of the `write-queue` world: an append-only list, of which only the last element matters. As in `@cluster/sql`, a commit names the write
- * that it ran after, and every replica rejects it unless that is the last one.
+ * The database of the `write-queue` world: an append-only list, of which only the last element matters. As in `@cluster/sql`, a commit
+ * names the write that it ran after, and every replica rejects it unless that is the last one.
  */
 import { type Clock, packPlain, unpackPlain } from '@cluster/core';
 import {

@@ -1,9 +1,11 @@
 /**
- * Simulates `transactions.interactive` and `transactions.writeQueue` on three replicas, through crashes, partitions and leader changes. The machines and
- * the database lock (`LogParticipant`) are production code. The Raft log, the database and its speculative execution are models.
+ * Simulates `transactions.interactive` and `transactions.writeQueue` on three replicas, through crashes, partitions and leader changes. The
+ * machines and the database lock (`LogParticipant`) are production code. The Raft log, the database and its speculative execution are
+ * models.
  *
- * A run has five phases: faults, during which clients also abandon transactions; recovery; a steady phase, in which the lock has to prevent all
- * conflicts, and has to be fair; a phase with one client, whose node keeps the lock until another writes; and a partition of a node that keeps it.
+ * A run has five phases: faults, during which clients also abandon transactions; recovery; a steady phase, in which the lock has to prevent
+ * all conflicts, and has to be fair; a phase with one client, whose node keeps the lock until another writes; and a partition of a node
+ * that keeps it.
  */
 import type { Prng } from '@cluster/core';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';

@@ -139,8 +139,8 @@ interface Run {
 const nameLostCode = 3;
 
 /**
- * Runs until the first SIGINT or SIGTERM, then drains the SQL port and leaves; a second signal ends these waits. Ends by itself when the node or its
- * Raft log has failed, so that a supervisor restarts it.
+ * Runs until the first SIGINT or SIGTERM, then drains the SQL port and leaves; a second signal ends these waits. Ends by itself when the
+ * node or its Raft log has failed, so that a supervisor restarts it.
  * @returns the exit code.
  */
 async function run(

@@ -74,7 +74,9 @@ export const sqlCommand: MakeCommand = (context, done) =>
       done(0);
     });
 
-/** An argument runs atomically, as one query. If that rejects it for its PRAGMA, transaction control or dot command, it runs as a script. */
+/**
+ * An argument runs atomically, as one query. If that rejects it for its PRAGMA, transaction control or dot command, it runs as a script.
+ */
 async function ranAsQuery(
   sql: string,
   cluster: ShellCluster,

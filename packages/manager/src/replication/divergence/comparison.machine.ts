@@ -1,13 +1,14 @@
 /**
  * Compares the whole contents of a database's replicas once after an upgrade of its engine.
  *
- * Two versions of an engine can give one statement different results. The usual checks may miss that for long: a restart discards the block checksums,
- * and their scan of the rows is slow. So a replica whose data another version has written reports that a comparison is due.
+ * Two versions of an engine can give one statement different results. The usual checks may miss that for long: a restart discards the block
+ * checksums, and their scan of the rows is slow. So a replica whose data another version has written reports that a comparison is due.
  *
- * When all members run the same version, the leader proposes the steps of a scan to the Raft log. Every replica therefore checksums the same rows at the
- * same index, however busy the database is. The last entry carries the leader's checksum. A replica with another one starts the majority vote of
- * `divergence.machine.ts`, and stays due until it is repaired or a later comparison finds it equal. The progress is replicated state, so a new leader
- * resumes it. This machine only schedules the steps: it never decides that a replica is wrong.
+ * When all members run the same version, the leader proposes the steps of a scan to the Raft log. Every replica therefore checksums the
+ * same rows at the same index, however busy the database is. The last entry carries the leader's checksum. A replica with another one
+ * starts the majority vote of `divergence.machine.ts`, and stays due until it is repaired or a later comparison finds it equal. The
+ * progress is replicated state, so a new leader resumes it. This machine only schedules the steps: it never decides that a replica is
+ * wrong.
  */
 import { effect, failures } from '@cluster/core';
 import type { ComparisonState } from '@cluster/transactions';

@@ -1,9 +1,10 @@
 /**
- * Compares the replicas of one database by time. Block checksums advance with the Raft log, so they find nothing in a cluster with few writes.
+ * Compares the replicas of one database by time. Block checksums advance with the Raft log, so they find nothing in a cluster with few
+ * writes.
  *
- * The leader checksums the next rows of a scan, and asks the members to do the same. A sample counts only if its replica has applied exactly
- * the leader's index, which under load is rare, but then the blocks advance. Each sample has a block number of its own, so a mismatch is
- * decided by the same majority vote (`divergence.machine.ts`).
+ * The leader checksums the next rows of a scan, and asks the members to do the same. A sample counts only if its replica has applied
+ * exactly the leader's index, which under load is rare, but then the blocks advance. Each sample has a block number of its own, so a
+ * mismatch is decided by the same majority vote (`divergence.machine.ts`).
  */
 import type { DataSample, ReplicaChecksums } from '@cluster/transactions';
 import { agreedMembers } from '../committed-members.ts';

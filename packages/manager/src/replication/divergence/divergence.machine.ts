@@ -6,7 +6,8 @@
  * all members for their checksum. Its request carries its own, which starts the same comparison at a member that has another.
  *
  * A replica marks only itself corrupt, and only when a majority of the members share one checksum that is not its own. Raft then repairs
- * it from a snapshot. Without such a majority nothing is discarded, and the comparison continues. A replica that no majority can confirm is not ready.
+ * it from a snapshot. Without such a majority nothing is discarded, and the comparison continues. A replica that no majority can confirm is
+ * not ready.
  */
 import { effect, failures } from '@cluster/core';
 import { assign, setup } from 'xstate';

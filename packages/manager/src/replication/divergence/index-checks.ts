@@ -1,6 +1,7 @@
 /**
- * Schedules a database's check for stale indexes, once all members run one engine version. Every member checks its own replica: writes during a rolling
- * upgrade leave different entries on each. The members need not agree on anything, because a rebuild is an ordinary write and is idempotent.
+ * Schedules a database's check for stale indexes, once all members run one engine version. Every member checks its own replica: writes
+ * during a rolling upgrade leave different entries on each. The members need not agree on anything, because a rebuild is an ordinary write
+ * and is idempotent.
  */
 import { backoffMs, describeError, type Logger } from '@cluster/core';
 import type { IndexCheck } from '@cluster/transactions';

@@ -227,7 +227,9 @@ export class GroupFoundings {
     this.#record(recorded, changed);
   }
 
-  /** A founding is recorded only after the previous generation has ended, so the wait may count from the time at which this node sees it. */
+  /**
+   * A founding is recorded only after the previous generation has ended, so the wait may count from the time at which this node sees it.
+   */
   #mustWait(group: number, generation: number): boolean {
     if (generation === 1) return false;
     const nowMs = this.#options.clock.nowMs();

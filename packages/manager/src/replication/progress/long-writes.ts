@@ -102,7 +102,8 @@ export class LongWrites {
   }
 
   /**
-   * Keeps a new write out of the Raft log while it would wait there, so that its outcome is known if it times out. Undefined: it need not wait.
+   * Keeps a new write out of the Raft log while it would wait there, so that its outcome is known if it times out. Undefined: it need not
+   * wait.
    * @param share of the time until the deadline for which it waits.
    * @throws ClusterError `MANAGER_WRITES_BLOCKED`
    */

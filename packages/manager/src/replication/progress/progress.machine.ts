@@ -1,14 +1,15 @@
 /**
  * A read index that does not include an entry which every replica is still applying.
  *
- * Raft's read index is the commit index (thesis 6.4), so reads wait for a committed index build. But a linearizable read needs only the writes that
- * were acknowledged or read before it began, and such a write is visible at some replica. So the reader polls *all* voters and learners, and uses the
- * highest index that is visible at any. A quorum is not enough: the replica that is missing may have finished the entry.
+ * Raft's read index is the commit index (thesis 6.4), so reads wait for a committed index build. But a linearizable read needs only the
+ * writes that were acknowledged or read before it began, and such a write is visible at some replica. So the reader polls *all* voters and
+ * learners, and uses the highest index that is visible at any. A quorum is not enough: the replica that is missing may have finished the
+ * entry.
  *
- * The members must also account for processes that are not polled: their own predecessors before a restart, removed nodes, and a node that a deposed
- * leader was about to add. So a replica reports a bound only after it has passed an ordinary read barrier since its start, since the Raft configuration
- * (the *epoch*) was committed, and since its own last attempt to change it. All bounds of a poll must be of one epoch. No clock is involved, and a
- * leader election changes nothing.
+ * The members must also account for processes that are not polled: their own predecessors before a restart, removed nodes, and a node that
+ * a deposed leader was about to add. So a replica reports a bound only after it has passed an ordinary read barrier since its start, since
+ * the Raft configuration (the *epoch*) was committed, and since its own last attempt to change it. All bounds of a poll must be of one
+ * epoch. No clock is involved, and a leader election changes nothing.
  */
 import { effect, failures } from '@cluster/core';
 import { assign, setup } from 'xstate';

@@ -1,8 +1,8 @@
 /**
  * Runs `progress.machine.ts` for one replica, and keeps the latest reports of the others.
  *
- * Replicas exchange reports only while one of them applies a long entry or executes a long transaction. A request carries the report of its sender, so
- * replicas that are idle learn of it, too.
+ * Replicas exchange reports only while one of them applies a long entry or executes a long transaction. A request carries the report of its
+ * sender, so replicas that are idle learn of it, too.
  */
 import {
   type Clock,

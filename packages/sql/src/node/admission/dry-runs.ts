@@ -1,8 +1,9 @@
 /**
  * Detects a write that never ends before it is in the Raft log. There it would stop every replica, again after each restart.
  *
- * Most writes need no dry run: SQLite's plan shows that their work is proportional to the data. That is checked once per SQL string and schema. Other
- * writes first run in a child process, which is killed at the time limit. The first of these ways that gives an answer counts:
+ * Most writes need no dry run: SQLite's plan shows that their work is proportional to the data. That is checked once per SQL string and
+ * schema. Other writes first run in a child process, which is killed at the time limit. The first of these ways that gives an answer
+ * counts:
  *
  * 1. A single statement reads the database, and discards its changes. That blocks nothing.
  * 2. The statements really run, and are rolled back. That blocks the writer, so it gets `writeTimeMaxMs` only.

@@ -1,8 +1,9 @@
 /**
  * Retries applying a batch after a failure of this node: a full disk, no file descriptors, no memory.
  *
- * A replica that lacks space or descriptors keeps retrying. After any other failure it stops, but only if another replica has applied the same
- * entries, so that the cluster continues without it. If no replica can apply them, all keep retrying, because otherwise all would stop.
+ * A replica that lacks space or descriptors keeps retrying. After any other failure it stops, but only if another replica has applied the
+ * same entries, so that the cluster continues without it. If no replica can apply them, all keep retrying, because otherwise all would
+ * stop.
  */
 import type { ClusterError, Done, Outcome } from '@cluster/core';
 import type { SqlPorts } from '../ports.ts';

@@ -2,7 +2,8 @@
  * Splits a batch of the log where the settings change, because SQLite changes foreign keys only between two transactions. Each part is a
  * transaction, which also stores how far it goes. So the log continues in the right place after a crash between two parts.
  *
- * A write that may be long also begins a part, so that reads see the earlier entries meanwhile. That is a guess from its SQL, and changes no result.
+ * A write that may be long also begins a part, so that reads see the earlier entries meanwhile. That is a guess from its SQL, and changes
+ * no result.
  */
 import type { StateMachine } from '@cluster/transactions';
 import { type Command, readCommand } from '../../commands.ts';

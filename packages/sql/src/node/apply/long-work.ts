@@ -1,8 +1,9 @@
 /**
- * Tracks what keeps the writer thread busy for long: a Raft log entry, or the statements of a transaction. The manager reads it through `load()`.
+ * Tracks what keeps the writer thread busy for long: a Raft log entry, or the statements of a transaction. The manager reads it through
+ * `load()`.
  *
- * Applying entries rolls a transaction's statements back, and they run again with its next one. So entries wait for a long transaction, which also
- * keeps the database lock, until it commits or has been idle for as long as a lock normally lasts.
+ * Applying entries rolls a transaction's statements back, and they run again with its next one. So entries wait for a long transaction,
+ * which also keeps the database lock, until it commits or has been idle for as long as a lock normally lasts.
  */
 import type { Clock, Done } from '@cluster/core';
 import type { DatabaseLoad } from '@cluster/transactions';

@@ -1,7 +1,8 @@
 /**
  * `VACUUM` as a Raft log entry. It can renumber implicit rowids, so every replica runs it at the same index.
  *
- * It cannot share a transaction with the applied index. A replica that crashes in between runs it again, which changes nothing: the rowids are dense.
+ * It cannot share a transaction with the applied index. A replica that crashes in between runs it again, which changes nothing: the rowids
+ * are dense.
  */
 import { describeError } from '@cluster/core/thread';
 import { noRows, type SqlResult } from '../../results.ts';

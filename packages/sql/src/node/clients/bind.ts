@@ -111,8 +111,8 @@ export function numbered(
 const hasSeveralStatements = (sql: string): boolean => sql.includes(';') && splitStatements(sql).length > 1;
 
 /**
- * An expression and its parameter that yield the value, which the driver itself may not bind exactly. The sign removes the affinity of the cast. With
- * arithmetic, such as `? + 0.0`, compiling takes quadratic time: SQLite compares each constant operand with all earlier ones.
+ * An expression and its parameter that yield the value, which the driver itself may not bind exactly. The sign removes the affinity of the
+ * cast. With arithmetic, such as `? + 0.0`, compiling takes quadratic time: SQLite compares each constant operand with all earlier ones.
  */
 function exactly(parameter: string, value: GivenValue): readonly [string, SqlValue] {
   if (value instanceof WholeReal) return [`(+CAST(${parameter} AS REAL))`, value.value];

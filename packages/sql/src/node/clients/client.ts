@@ -1,6 +1,6 @@
 /**
- * The database as an in-process `Client` of `@libsql/client`, for ORMs and other code that takes one. The types mirror that package, which need not be
- * installed.
+ * The database as an in-process `Client` of `@libsql/client`, for ORMs and other code that takes one. The types mirror that package, which
+ * need not be installed.
  */
 import type { SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
@@ -72,8 +72,8 @@ export interface LibsqlClient {
 /** Options of `libsqlClient()`. */
 export interface LibsqlClientOptions extends ConnectionOptions {
   /**
-   * How integers are returned, as in `@libsql/client`: with `number`, one beyond 2^53 throws a `RangeError`. Default: a number where that is exact, and
-   * otherwise a `bigint`.
+   * How integers are returned, as in `@libsql/client`: with `number`, one beyond 2^53 throws a `RangeError`. Default: a number where that
+   * is exact, and otherwise a `bigint`.
    */
   readonly intMode?: 'number' | 'bigint' | 'string';
 }

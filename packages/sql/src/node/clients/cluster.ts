@@ -158,8 +158,9 @@ export class ClusterAccess {
   }
 
   /**
-   * A single INSERT, UPDATE or DELETE is first sent as a plain write, which costs half as much as a script. If that fails, it has changed nothing.
-   * The script then supplies what a plain write lacks: SQLite's result code, the rows that `OR FAIL` keeps, and the connection's counters.
+   * A single INSERT, UPDATE or DELETE is first sent as a plain write, which costs half as much as a script. If that fails, it has changed
+   * nothing. The script then supplies what a plain write lacks: SQLite's result code, the rows that `OR FAIL` keeps, and the connection's
+   * counters.
    */
   write(script: Script): Promise<Served> {
     const step = this.#local?.supportsScripts === true ? plainWriteOf(script) : null;

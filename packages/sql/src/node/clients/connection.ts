@@ -1,8 +1,8 @@
 /**
  * A connection as SQLite clients know it, with an open transaction, savepoints and PRAGMA settings. Any node can serve one.
  *
- * A statement in autocommit mode and a batch are one script each. An interactive transaction is a `LocalTransaction`, which a gateway runs on another
- * node.
+ * A statement in autocommit mode and a batch are one script each. An interactive transaction is a `LocalTransaction`, which a gateway runs
+ * on another node.
  */
 import { ClusterError, refusalFor } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
@@ -50,11 +50,14 @@ import { LocalTransaction } from './transaction.ts';
 
 /** Options of `libsqlClient()` and `serveSql()`. */
 export interface ConnectionOptions {
-  /** How long a transaction may be open before it is rolled back, in milliseconds. Time spent executing its writes does not count. Default 10,000. */
+  /**
+   * How long a transaction may be open before it is rolled back, in milliseconds. Time spent executing its writes does not count. Default
+   * 10,000.
+   */
   readonly transactionMaxMs?: number;
   /**
-   * Which writes a read outside a transaction sees. Default `linearizable`: all that were acknowledged before it, at any node. `read-your-writes`: those
-   * of this node. `stale`: whatever the replica has. The latter two save a Raft round trip.
+   * Which writes a read outside a transaction sees. Default `linearizable`: all that were acknowledged before it, at any node.
+   * `read-your-writes`: those of this node. `stale`: whatever the replica has. The latter two save a Raft round trip.
    */
   readonly consistency?: ReadConsistency;
 }

@@ -1,6 +1,6 @@
 /**
- * Interactive transactions at a node without a replica. Each runs as a `LocalTransaction` on one replica, the leader's if possible, and this node
- * forwards its calls: see `gateway-service.ts`.
+ * Interactive transactions at a node without a replica. Each runs as a `LocalTransaction` on one replica, the leader's if possible, and
+ * this node forwards its calls: see `gateway-service.ts`.
  */
 import { ClusterError, describeError } from '@cluster/core';
 import { transactionsError } from '@cluster/transactions';

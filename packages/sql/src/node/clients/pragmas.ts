@@ -41,7 +41,10 @@ const constantsBeforeScripts = new Map<string, Answer>([
   ['foreign_key_check', { columns: ['table', 'rowid', 'parent', 'fkid'], rows: [] }],
   ['user_version', { columns: ['user_version'], rows: [[0n]] }],
 ]);
-/** Each node tunes these itself. They change no result, so setting them is ignored. Reading returns the value that comes closest, if there is one. */
+/**
+ * Each node tunes these itself. They change no result, so setting them is ignored. Reading returns the value that comes closest, if there
+ * is one.
+ */
 const tuning = new Map<string, SqlValue>([
   ['analysis_limit', 0n],
   ['auto_vacuum', 0n],

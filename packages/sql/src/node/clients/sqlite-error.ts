@@ -36,8 +36,8 @@ const busy = 5;
 /** An error with the fields of `LibsqlError`, which applications and ORMs read. */
 export class SqliteError extends Error {
   /**
-   * Such as `SQLITE_CONSTRAINT`. After `SQLITE_BUSY` nothing was applied: retry the transaction. If it may have been applied, the error keeps its own
-   * code, such as `MANAGER_TRANSACTION_UNKNOWN`.
+   * Such as `SQLITE_CONSTRAINT`. After `SQLITE_BUSY` nothing was applied: retry the transaction. If it may have been applied, the error
+   * keeps its own code, such as `MANAGER_TRANSACTION_UNKNOWN`.
    */
   readonly code: string;
   /** Such as `SQLITE_CONSTRAINT_UNIQUE`. */

@@ -1,8 +1,9 @@
 /**
  * An interactive transaction on this node's replica.
  *
- * It reads from a snapshot until its first write. Then it runs speculatively on the writer thread, and its commit is one conditional script in the Raft
- * log: see `speculation.ts`. `interactiveMachine` of `@cluster/transactions` decides when it takes the lock, commits, retries and fails.
+ * It reads from a snapshot until its first write. Then it runs speculatively on the writer thread, and its commit is one conditional script
+ * in the Raft log: see `speculation.ts`. `interactiveMachine` of `@cluster/transactions` decides when it takes the lock, commits, retries
+ * and fails.
  */
 import { ClusterError, complete, type TimerHandle, toPromise } from '@cluster/core';
 import { transactionsError } from '@cluster/transactions';

@@ -1,4 +1,7 @@
-/** Synchronous `fsync` by path. Never use it on the database file while a connection is open: closing a descriptor drops the POSIX locks of the process. */
+/**
+ * Synchronous `fsync` by path. Never use it on the database file while a connection is open: closing a descriptor drops the POSIX locks of
+ * the process.
+ */
 import { closeSync, fsyncSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 

@@ -59,7 +59,8 @@ export const setAppliedIndex = (path: string, index: number): void =>
   );
 
 /**
- * Checks the b-trees and the freelist. Constraints, indexes and FTS5 tables do not count: statements can break those on every replica alike.
+ * Checks the b-trees and the freelist. Constraints, indexes and FTS5 tables do not count: statements can break those on every replica
+ * alike.
  * @throws CorruptFile
  */
 export function checkStructure(path: string): void {

@@ -1,9 +1,9 @@
 /**
  * The descriptor through which this package reads the database file itself.
  *
- * Closing any descriptor of a file drops all POSIX locks that the process has on it. SQLite would not notice, and another process could then delete the
- * WAL. The driver really closes a connection only when its statements have been garbage collected, and a database may be opened again before that. So
- * a process has one descriptor per file, and closes it when all its users have been collected.
+ * Closing any descriptor of a file drops all POSIX locks that the process has on it. SQLite would not notice, and another process could
+ * then delete the WAL. The driver really closes a connection only when its statements have been garbage collected, and a database may be
+ * opened again before that. So a process has one descriptor per file, and closes it when all its users have been collected.
  */
 import { type BigIntStats, constants, statSync } from 'node:fs';
 import type { Files, OpenFile } from '../ports.ts';
@@ -25,7 +25,9 @@ export class MainDescriptor {
     this.#key = key;
   }
 
-  /** Creates the file if it is missing. The caller must have locked the directory, and call {@link keepFor} before it awaits anything else. */
+  /**
+   * Creates the file if it is missing. The caller must have locked the directory, and call {@link keepFor} before it awaits anything else.
+   */
   static async open(path: string, files: Files): Promise<MainDescriptor> {
     const found = statSync(path, { bigint: true, throwIfNoEntry: false });
     const known = found && byFile.get(keyOf(found));

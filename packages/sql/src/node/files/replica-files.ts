@@ -1,4 +1,7 @@
-/** Opens, replaces and closes the files of a replica, with the threads that use them. A corrupt replica has nothing open that callers can reach. */
+/**
+ * Opens, replaces and closes the files of a replica, with the threads that use them. A corrupt replica has nothing open that callers can
+ * reach.
+ */
 import { chmodSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ClusterError, describeError, toPromise } from '@cluster/core';
@@ -77,7 +80,9 @@ export class ReplicaFiles {
     return this.#locking;
   }
 
-  /** Replaces the database by the snapshot that `snapshot-install.ts` has staged. Queries and transactions in flight fail; new calls wait. */
+  /**
+   * Replaces the database by the snapshot that `snapshot-install.ts` has staged. Queries and transactions in flight fail; new calls wait.
+   */
   replace(): Promise<Open> {
     if (!this.isLocked) return Promise.reject(failed('it is closed'));
     return this.#openAfter(this.#close());

@@ -23,9 +23,15 @@ export interface CsvFormat {
   readonly delimiter?: string | undefined;
   /** The delimiter that the file's name suggests, such as a tab for `.tsv`. It is used if the first lines contain it. */
   readonly expectedDelimiter?: string | undefined;
-  /** `none`: a double quote is an ordinary character. `double`: it encloses fields. By default it does, and quotes that seem to merge rows are reported. */
+  /**
+   * `none`: a double quote is an ordinary character. `double`: it encloses fields. By default it does, and quotes that seem to merge rows
+   * are reported.
+   */
   readonly quote?: 'double' | 'none' | undefined;
-  /** A field without quotes that means NULL, such as `\N` or the empty string. By default, only an empty field outside a text column is NULL. */
+  /**
+   * A field without quotes that means NULL, such as `\N` or the empty string. By default, only an empty field outside a text column is
+   * NULL.
+   */
   readonly nullText?: string | undefined;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Converts CSV fields by the declared type of their column. SQLite would store `t`, `1,5` or `31/01/2024` as text in any column, where conditions,
- * sums and date functions then misread it. So a value is converted if it has one meaning, and is otherwise rejected or reported.
- * Scheduled jobs depend on what loads today, so a new check may only warn.
+ * Converts CSV fields by the declared type of their column. SQLite would store `t`, `1,5` or `31/01/2024` as text in any column, where
+ * conditions, sums and date functions then misread it. So a value is converted if it has one meaning, and is otherwise rejected or
+ * reported. Scheduled jobs depend on what loads today, so a new check may only warn.
  */
 import type { SqlValue } from '@cluster/transactions';
 import { isUnambiguousDate, sqliteDate, sqliteTime } from './csv-dates.ts';
@@ -32,7 +32,10 @@ export class InvalidValue {
   }
 }
 
-/** Returns the value to insert. A number stays a string, which the column's affinity converts. @param doubt is told if it may not be what was meant. */
+/**
+ * Returns the value to insert. A number stays a string, which the column's affinity converts.
+ * @param doubt is told if it may not be what was meant.
+ */
 export type Conversion = (field: string, doubt: (problem: string) => void) => SqlValue | InvalidValue;
 
 const numberTypes =

@@ -1,6 +1,6 @@
 /**
- * FTS5 tables in a dump. It contains the shadow tables in which SQLite keeps their text and index, and these cannot be written directly. So the text is
- * inserted into the FTS5 table itself, and an index over another table is rebuilt at the end.
+ * FTS5 tables in a dump. It contains the shadow tables in which SQLite keeps their text and index, and these cannot be written directly. So
+ * the text is inserted into the FTS5 table itself, and an index over another table is rebuilt at the end.
  */
 import { ClusterError } from '@cluster/core';
 import { sqlTokens } from '@cluster/transactions/thread';

@@ -25,10 +25,10 @@ export interface CsvImportResult extends ImportResult {
 }
 
 /**
- * Appends the rows of a CSV file to a table. The header names the columns. A missing table is created with TEXT columns, as in `sqlite3`. After an
- * error or a crash, call it again with the same file to resume.
- * @param csv a string, bytes or a stream. Bytes are UTF-8, or UTF-16 with a byte order mark, and may be gzipped. All values are checked before the
- * first write, except those of a stream: pass a function that opens the stream to have it read twice.
+ * Appends the rows of a CSV file to a table. The header names the columns. A missing table is created with TEXT columns, as in `sqlite3`.
+ * After an error or a crash, call it again with the same file to resume.
+ * @param csv a string, bytes or a stream. Bytes are UTF-8, or UTF-16 with a byte order mark, and may be gzipped. All values are checked
+ * before the first write, except those of a stream: pass a function that opens the stream to have it read twice.
  * @throws ClusterError `SQL_ARGUMENT_INVALID`, or the error of the database for a row; its message names the line.
  */
 export async function importCsv(

@@ -37,7 +37,10 @@ export async function* foreignKeyWarnings(cluster: Querying): AsyncGenerator<str
   }
 }
 
-/** One warning for each table that rejects writes, and each view that cannot be read. @param names of the objects to check, in lower case. */
+/**
+ * One warning for each table that rejects writes, and each view that cannot be read.
+ * @param names of the objects to check, in lower case.
+ */
 export async function* schemaWarnings(cluster: Querying, names: ReadonlySet<string>): AsyncGenerator<string> {
   if (names.size === 0) return;
   const schema = await rowsOf(cluster, 'SELECT type, tbl_name, sql FROM sqlite_schema WHERE sql IS NOT NULL');

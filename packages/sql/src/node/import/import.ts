@@ -11,8 +11,8 @@ import { LineEndings, ScriptReader } from './script-reader.ts';
 import { StatementLimit } from './statement-limit.ts';
 
 /**
- * Loads a script as `sqlite3` would, such as the output of its `.dump` or of `dumpSqlite()`. It holds only a chunk in memory. After an error or a
- * crash, call it again with the same script to resume.
+ * Loads a script as `sqlite3` would, such as the output of its `.dump` or of `dumpSqlite()`. It holds only a chunk in memory. After an
+ * error or a crash, call it again with the same script to resume.
  * @param cluster a manager or a client
  * @param script a string, bytes or a stream. Bytes are UTF-8, or UTF-16 with a byte order mark, and may be gzipped.
  * @throws ClusterError the error of the database for a statement; its message names the line.

@@ -58,12 +58,12 @@ const retryMs = 100;
 const progressMs = 1000;
 
 /**
- * Applies the pending schema migrations in order, each atomically, however long they take. Call it on every node after startup; the first node
- * applies them, and the others wait. Append new migrations, and never edit an applied one. Line endings, a byte order mark and trailing whitespace are
- * ignored.
+ * Applies the pending schema migrations in order, each atomically, however long they take. Call it on every node after startup; the first
+ * node applies them, and the others wait. Append new migrations, and never edit an applied one. Line endings, a byte order mark and
+ * trailing whitespace are ignored.
  *
- * A migration that drops a table runs with foreign keys off, so it can rebuild the table. All foreign keys are checked at its end. A `VACUUM` in a
- * migration runs after its other statements have committed.
+ * A migration that drops a table runs with foreign keys off, so it can rebuild the table. All foreign keys are checked at its end. A
+ * `VACUUM` in a migration runs after its other statements have committed.
  * @param changes scripts, as strings or as the bytes of their files: UTF-8, or UTF-16 with a byte order mark.
  * @returns how many migrations this call has applied.
  * @throws ClusterError `SQL_MIGRATION_CHANGED`, `SQL_NODES_OUTDATED`, `MANAGER_ABORTED`, or the error of the database for a migration.

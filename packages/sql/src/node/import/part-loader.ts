@@ -39,8 +39,8 @@ export interface ImportOptions {
   /** Called before an unfinished import resumes, with the number of statements, or of CSV rows, that are loaded already. */
   readonly onResume?: ((loaded: number) => void) | undefined;
   /**
-   * What to do about an unfinished import. `resume` skips what it has loaded, even if rows are missing. `restart` loads the whole input, and deletes
-   * nothing. By default it resumes if its rows are still there, starts again if all are gone, and otherwise fails.
+   * What to do about an unfinished import. `resume` skips what it has loaded, even if rows are missing. `restart` loads the whole input,
+   * and deletes nothing. By default it resumes if its rows are still there, starts again if all are gone, and otherwise fails.
    */
   readonly unfinished?: 'resume' | 'restart' | undefined;
 }

@@ -1,7 +1,7 @@
 /**
- * The tables in which the cluster tracks unfinished imports. An import's ID is the digest of its first part, so concurrent calls with one input share
- * a record. Each pass over the input also has a random run ID. Every change of the record is conditional on it, so that a slow call can neither
- * continue a run that has ended nor remove the record of a later one.
+ * The tables in which the cluster tracks unfinished imports. An import's ID is the digest of its first part, so concurrent calls with one
+ * input share a record. Each pass over the input also has a random run ID. Every change of the record is conditional on it, so that a slow
+ * call can neither continue a run that has ended nor remove the record of a later one.
  */
 import { ClusterError } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';

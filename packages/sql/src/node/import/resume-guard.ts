@@ -1,10 +1,10 @@
 /**
- * Ties the progress of an import to its data. Digests prove only that the input is the same. Between two calls, a user may also have emptied the
- * table, or changed the input so that it looks like a new import.
+ * Ties the progress of an import to its data. Digests prove only that the input is the same. Between two calls, a user may also have
+ * emptied the table, or changed the input so that it looks like a new import.
  *
- * So each part records how many rows its tables must have, and a resumed import compares these counts and a sample of the skipped rows with the
- * tables. Both follow from the input, so the check also works for the imports of earlier releases, which recorded no counts. A delete trigger would
- * be exact, but an abandoned import would leave it in the user's schema.
+ * So each part records how many rows its tables must have, and a resumed import compares these counts and a sample of the skipped rows with
+ * the tables. Both follow from the input, so the check also works for the imports of earlier releases, which recorded no counts. A delete
+ * trigger would be exact, but an abandoned import would leave it in the user's schema.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';

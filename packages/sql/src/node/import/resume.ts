@@ -1,6 +1,6 @@
 /**
- * Finds out where an interrupted import resumes. The cluster has the digests of the parts that it has loaded. Each release divides a script in its
- * own way, so all of them read the script side by side, and the one that reproduces those digests loads the rest.
+ * Finds out where an interrupted import resumes. The cluster has the digests of the parts that it has loaded. Each release divides a script
+ * in its own way, so all of them read the script side by side, and the one that reproduces those digests loads the rest.
  */
 import { createHash } from 'node:crypto';
 import { Footprint } from './footprint.ts';

@@ -94,7 +94,10 @@ const firstLineMax = 64 * 1024;
 /** `legacy` converts as imports before 0.4 did, which also took a CRLF inside a string on the first line for a line ending. */
 type LineEndingMode = 'convert' | 'legacy' | 'keep';
 
-/** If the first line ends with CRLF, outside a string, every CRLF becomes LF, also inside strings, as in `sqlite3`. Otherwise a CRLF is data. */
+/**
+ * If the first line ends with CRLF, outside a string, every CRLF becomes LF, also inside strings, as in `sqlite3`. Otherwise a CRLF is
+ * data.
+ */
 export class LineEndings {
   readonly #mode: LineEndingMode;
   readonly #crLines = new CrLines();

@@ -19,8 +19,8 @@ const unusable = (path: string, cause: unknown): ClusterError =>
   });
 
 /**
- * Streams a consistent dump of a SQLite database file, for `importSql()`. Unlike `.dump` of `sqlite3`, it keeps rowids, `user_version`, and text
- * that is not valid UTF-8.
+ * Streams a consistent dump of a SQLite database file, for `importSql()`. Unlike `.dump` of `sqlite3`, it keeps rowids, `user_version`, and
+ * text that is not valid UTF-8.
  * @throws ClusterError `SQL_ARGUMENT_INVALID`
  */
 export async function* dumpSqlite(path: string): AsyncGenerator<string> {

@@ -84,7 +84,9 @@ function withRows(sql: string, insert: RowInsert): TableChange {
 const literalLengthMax = 2000;
 const literal = /^(?:x?'(?:[^']|'')*'|[-+]?[\d.]+(?:e[-+]?\d+)?)$/i;
 
-/** The literals of the first row. Null for a value that may be stored as another: NULL, an expression, or an integer that REAL would round. */
+/**
+ * The literals of the first row. Null for a value that may be stored as another: NULL, an expression, or an integer that REAL would round.
+ */
 export function firstRowOf(sql: string, { head }: RowInsert): readonly (string | null)[] {
   const values: (string | null)[] = [];
   let [depth, from] = [0, 0];

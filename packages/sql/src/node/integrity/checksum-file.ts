@@ -1,8 +1,9 @@
 /**
  * The sidecar file with a CRC-32 of every database page.
  *
- * It consists of blocks of 4 KiB, each of which begins with its own CRC-32, seeded with its number. Block 0 is the header, and each further one has the
- * checksums of 1,023 pages. Numbers are big-endian. A block that is torn or corrupt only loses its checksums, so it never raises an alarm.
+ * It consists of blocks of 4 KiB, each of which begins with its own CRC-32, seeded with its number. Block 0 is the header, and each further
+ * one has the checksums of 1,023 pages. Numbers are big-endian. A block that is torn or corrupt only loses its checksums, so it never
+ * raises an alarm.
  */
 import { constants, fsyncSync, ftruncateSync, readFileSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';

@@ -1,6 +1,6 @@
 /**
- * The Raft log entries of a full comparison. They are not database commands: every release applies them without any effect on the data, and with the
- * same result. So they need no command version, and do not prevent a downgrade.
+ * The Raft log entries of a full comparison. They are not database commands: every release applies them without any effect on the data, and
+ * with the same result. So they need no command version, and do not prevent a downgrade.
  */
 import { packPlain, unpackPlain } from '@cluster/core/thread';
 import { sqliteVersion } from '../sqlite/driver.ts';
@@ -16,8 +16,8 @@ export type ComparisonStatus =
   | { readonly state: 'scanning' | 'scanned'; readonly index: number; readonly sum: number };
 
 /**
- * The block number of a comparison is this plus the index of its last step. That is above the blocks of the Raft log. It is below the manager's
- * samples, or far above them once a restore has raised the index.
+ * The block number of a comparison is this plus the index of its last step. That is above the blocks of the Raft log. It is below the
+ * manager's samples, or far above them once a restore has raised the index.
  */
 export const firstComparisonBlock: number = 2 ** 43;
 

@@ -1,6 +1,7 @@
 /**
- * Rebuilds stale indexes: those with an expression that another SQLite version has evaluated differently. Such an index misses rows and accepts
- * duplicates. Releases did not record which version built an index, so the check is due whenever a replica opens data that has such an index.
+ * Rebuilds stale indexes: those with an expression that another SQLite version has evaluated differently. Such an index misses rows and
+ * accepts duplicates. Releases did not record which version built an index, so the check is due whenever a replica opens data that has such
+ * an index.
  */
 import { ClusterError } from '@cluster/core';
 import type { Database, IndexCheck, IndexCheckHost, QueryRows } from '@cluster/transactions';

@@ -1,4 +1,7 @@
-/** How the first release of `importCsv()` converted CSV fields. It only finishes an import that began so, which is recognised by its SQL: that must never change. */
+/**
+ * How the first release of `importCsv()` converted CSV fields. It only finishes an import that began so, which is recognised by its SQL:
+ * that must never change.
+ */
 import {
   type Conversion,
   type CsvColumn,

@@ -1,6 +1,7 @@
 /**
  * Statements and transactions without scripts, in a cluster that has not reached command version 3. A
- * transaction is one of `manager.transactions` on the main database, with two-phase commit. Results lose the difference between INTEGER and REAL.
+ * transaction is one of `manager.transactions` on the main database, with two-phase commit. Results lose the difference between INTEGER and
+ * REAL.
  */
 import { ClusterError } from '@cluster/core';
 import type { SqlValue, Statement, StatementResult, Transaction } from '@cluster/transactions';
@@ -138,8 +139,8 @@ class TwoPhaseTransaction implements OpenTransaction {
 }
 
 /**
- * A transaction with foreign keys off, as migration tools use it to rebuild a table. Its writes are buffered and have empty results. They run as one
- * SQL string at the commit.
+ * A transaction with foreign keys off, as migration tools use it to rebuild a table. Its writes are buffered and have empty results. They
+ * run as one SQL string at the commit.
  */
 class Rebuild implements OpenTransaction {
   isOpen = true;

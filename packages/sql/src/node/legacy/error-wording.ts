@@ -1,8 +1,8 @@
 /**
  * Error text in the results of commands before version 3.
  *
- * Replicas compare checksums of their results, so during a rolling upgrade every release must store the same bytes for the same command. Results of
- * older commands are therefore stored in the old wording, and translated back when they are read.
+ * Replicas compare checksums of their results, so during a rolling upgrade every release must store the same bytes for the same command.
+ * Results of older commands are therefore stored in the old wording, and translated back when they are read.
  */
 import type { SqlResult } from '../../results.ts';
 

@@ -1,6 +1,6 @@
 /**
- * How 0.3 divided a script into parts, with its quirks. It only finishes an import that 0.3 began, which is recognised by the digests of these parts:
- * so the SQL that it produces must never change.
+ * How 0.3 divided a script into parts, with its quirks. It only finishes an import that 0.3 began, which is recognised by the digests of
+ * these parts: so the SQL that it produces must never change.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
 import { StatementSplitter } from '../../split.ts';

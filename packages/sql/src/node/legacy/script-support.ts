@@ -4,7 +4,10 @@ import { initialCounters, packScript, scriptSql } from '../../script.ts';
 import type { LocalReplica } from '../transactions/local-replica.ts';
 import { sleep } from '../ports.ts';
 
-/** A new cluster agrees on its command version within `firstMs`, so the first statements wait for that. Later, a mixed cluster is asked again rarely. */
+/**
+ * A new cluster agrees on its command version within `firstMs`, so the first statements wait for that. Later, a mixed cluster is asked
+ * again rarely.
+ */
 const probeMs = { first: 1500, pause: 25, again: 1000 };
 
 type Query = (

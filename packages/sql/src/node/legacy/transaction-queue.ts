@@ -1,6 +1,7 @@
 /**
- * The queue of one node's two-phase commit write transactions. Their clients have seen results, so the cluster cannot retry them, and a conflict would
- * be the client's error. The first in the queue takes the database lock. If it stays first for too long, the next one starts, and only risks a conflict.
+ * The queue of one node's two-phase commit write transactions. Their clients have seen results, so the cluster cannot retry them, and a
+ * conflict would be the client's error. The first in the queue takes the database lock. If it stays first for too long, the next one
+ * starts, and only risks a conflict.
  */
 import { type Clock, FairQueue, type TimerHandle } from '@cluster/core';
 import { SqliteError } from '../clients/sqlite-error.ts';

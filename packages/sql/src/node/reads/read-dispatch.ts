@@ -1,8 +1,9 @@
 /**
  * Chooses where a query runs.
  *
- * Point reads run on the main thread. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated. So threads run only
- * queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller cancels.
+ * Point reads run on the main thread. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated. So
+ * threads run only queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller
+ * cancels.
  */
 import { type Clock, type Done, onAbort, StatementTimes, toPromise } from '@cluster/core';
 import type { SqlValue, Statement } from '@cluster/transactions';

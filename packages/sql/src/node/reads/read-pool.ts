@@ -14,8 +14,8 @@ import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
 
 const threadsMax = 4;
 /**
- * How long a query waits before a further thread is started for it. To start one takes about as long, and costs 9 MB. On a machine that is short of
- * CPUs, queries wait although none is long, and a further thread would not help.
+ * How long a query waits before a further thread is started for it. To start one takes about as long, and costs 9 MB. On a machine that is
+ * short of CPUs, queries wait although none is long, and a further thread would not help.
  */
 const growAfterMs = 100;
 /** Further threads end when none has been needed for this time. Each keeps what its largest queries have allocated. */

@@ -1,11 +1,12 @@
 /**
  * Runs point reads and small joins on the main thread. A round trip to a worker thread would take ten times as long.
  *
- * The SQLite binding cannot interrupt a statement, so its bytecode is checked first: see `row-meter.ts`. A query that turns out to be longer,
- * or to need a lock, goes to a worker thread. The cost of a row depends on its values, so their size is limited, and so is the time of a query.
+ * The SQLite binding cannot interrupt a statement, so its bytecode is checked first: see `row-meter.ts`. A query that turns out to be
+ * longer, or to need a lock, goes to a worker thread. The cost of a row depends on its values, so their size is limited, and so is the time
+ * of a query.
  *
- * All reads of one event loop turn share a snapshot, which halves their cost. It ends before the event loop continues, and when a write is applied. So a
- * read always sees the writes that this process knows of.
+ * All reads of one event loop turn share a snapshot, which halves their cost. It ends before the event loop continues, and when a write is
+ * applied. So a read always sees the writes that this process knows of.
  */
 import type { Clock } from '@cluster/core';
 import type { Statement, StatementResult } from '@cluster/transactions';

@@ -1,4 +1,6 @@
-/** The certificate of a SQL server. It is reloaded when its files change, and its expiry is reported like that of the node's certificate. */
+/**
+ * The certificate of a SQL server. It is reloaded when its files change, and its expiry is reported like that of the node's certificate.
+ */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { describeError } from '@cluster/core';

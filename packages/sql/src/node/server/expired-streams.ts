@@ -1,6 +1,6 @@
 /**
- * The requests that an expired stream still accepts. libSQL's Rust client keeps its last baton after an HTTP error, so `ROLLBACK` is the only way in
- * which its connection can recover. Any other statement would run outside the transaction that its client takes to be open.
+ * The requests that an expired stream still accepts. libSQL's Rust client keeps its last baton after an HTTP error, so `ROLLBACK` is the
+ * only way in which its connection can recover. Any other statement would run outside the transaction that its client takes to be open.
  */
 import { noRows, type SqlSuccess } from '../../results.ts';
 import type { BoundStatement } from '../clients/bind.ts';

@@ -111,7 +111,10 @@ export class HranaStream {
     }
   }
 
-  /** Runs a batch, and returns its results as cursor entries. If the last step is a query that exceeds the result limit, its rows are streamed. */
+  /**
+   * Runs a batch, and returns its results as cursor entries. If the last step is a query that exceeds the result limit, its rows are
+   * streamed.
+   */
   async cursor(given: Batch, limit: ResponseLimit): Promise<AsyncIterable<object>> {
     limit.lease.isInTransaction = () => !this.connection.isAutocommit;
     const results = await this.#runBatch(given, limit);
@@ -152,7 +155,8 @@ export class HranaStream {
   }
 
   /**
-   * Recognises how clients send `batch()`: BEGIN, statements that each need the previous one to succeed, COMMIT, and ROLLBACK unless that succeeded.
+   * Recognises how clients send `batch()`: BEGIN, statements that each need the previous one to succeed, COMMIT, and ROLLBACK unless that
+   * succeeded.
    * @returns null for anything else.
    */
   #transactionAt(steps: Batch['steps'], begin: number): WholeTransaction | null {

@@ -1,4 +1,7 @@
-/** Encodes large responses chunk by chunk, as the client reads them. As one string, a response would take several times the memory of its results. */
+/**
+ * Encodes large responses chunk by chunk, as the client reads them. As one string, a response would take several times the memory of its
+ * results.
+ */
 
 /** A chunk has at least so many characters, unless it is the last. */
 export const chunkLength = 64 * 1024;

@@ -53,7 +53,8 @@ export class ServerLimits {
 
   /**
    * Counts the connection for the first client that uses it. A named client gets its share, and one with all permissions whatever is free.
-   * @param mayBorrow whether it can be closed after one request. Then it may exceed the share, but is closed for a newer one if the server is full.
+   * @param mayBorrow whether it can be closed after one request. Then it may exceed the share, but is closed for a newer one if the server
+   * is full.
    * @returns whether it may stay open.
    * @throws HttpError `TOO_MANY_CONNECTIONS`
    */

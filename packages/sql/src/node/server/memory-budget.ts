@@ -6,8 +6,9 @@
  * 1. The small allowance of its connection, so that small requests never wait.
  * 2. Its client's share of a second pool, which only requests of moderate size use. So they do not wait for large transfers.
  * 3. Its client's share of the common pool; see `Shares`.
- * 4. The overdraft, which has no bound here, and which one request holds at a time. So a request that exceeds the share is served, and requests that
- *    each hold a part of the pool cannot deadlock. Open transactions have an overdraft of their own, since the other requests may be waiting for them.
+ * 4. The overdraft, which has no bound here, and which one request holds at a time. So a request that exceeds the share is served, and
+ *    requests that each hold a part of the pool cannot deadlock. Open transactions have an overdraft of their own, since the other requests
+ *    may be waiting for them.
  */
 import { Shares } from '@cluster/core';
 import { HttpError } from './http-error.ts';

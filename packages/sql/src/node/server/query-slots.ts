@@ -1,8 +1,9 @@
 /**
- * Limits how many results that may be large are computed concurrently. They are in memory, here and at the replica that serves them, before the
- * budget knows their size.
+ * Limits how many results that may be large are computed concurrently. They are in memory, here and at the replica that serves them, before
+ * the budget knows their size.
  *
- * A query holds its slot only while it runs, and never while it waits for memory or for its client. A query whose results have been small needs none.
+ * A query holds its slot only while it runs, and never while it waits for memory or for its client. A query whose results have been small
+ * needs none.
  */
 import { Fifo } from '@cluster/core';
 

@@ -1,8 +1,9 @@
 /**
  * Limits the results in one Hrana response, and charges them to the server's memory budget. A request may have any number of statements.
  *
- * The size of a result is known only once it is in memory. To reserve the maximum for each statement would let only a few run at a time. So a query
- * runs first, and is charged for its real size. If its result does not fit, it drops that, waits for so much memory, and runs again.
+ * The size of a result is known only once it is in memory. To reserve the maximum for each statement would let only a few run at a time. So
+ * a query runs first, and is charged for its real size. If its result does not fit, it drops that, waits for so much memory, and runs
+ * again.
  */
 import type { SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
@@ -67,7 +68,10 @@ export class ResponseLimit implements ResultLimit {
       );
   }
 
-  /** Executes a statement and counts its result. @throws SqliteError instead if the limit is reached, unless the statement may end a transaction */
+  /**
+   * Executes a statement and counts its result.
+   * @throws SqliteError instead if the limit is reached, unless the statement may end a transaction
+   */
   async run(sql: string, execute: () => Promise<SqlSuccess>): Promise<SqlSuccess> {
     if (this.isReached && !beginsWithControl(sql)) this.check();
     return this.admit(isQuery(sql) ? sql : null, async () => {

@@ -1,8 +1,9 @@
 /**
  * The graceful shutdown of a SQL server.
  *
- * Neither libSQL clients nor load balancers retry a POST that has been sent, even after HTTP 503. They do try another node if the connection is refused,
- * and they open a new one after `Connection: close`. So a server behind a load balancer first gets rid of its connections in those two ways.
+ * Neither libSQL clients nor load balancers retry a POST that has been sent, even after HTTP 503. They do try another node if the
+ * connection is refused, and they open a new one after `Connection: close`. So a server behind a load balancer first gets rid of its
+ * connections in those two ways.
  */
 import type { Server } from 'node:http';
 import { Server as Listener } from 'node:net';

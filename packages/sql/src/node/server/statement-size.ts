@@ -1,4 +1,6 @@
-/** Refuses a statement whose compilation would exhaust the node. SQLite needs about 100 bytes for each token, and cannot be given a budget. */
+/**
+ * Refuses a statement whose compilation would exhaust the node. SQLite needs about 100 bytes for each token, and cannot be given a budget.
+ */
 import { sqlTokens } from '@cluster/transactions/thread';
 import { SqliteError } from '../clients/sqlite-error.ts';
 

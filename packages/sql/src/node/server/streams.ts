@@ -1,9 +1,10 @@
 /**
- * Hrana streams over HTTP. Each response carries a *baton*, with which the next request continues the stream, at any node behind a load balancer.
+ * Hrana streams over HTTP. Each response carries a *baton*, with which the next request continues the stream, at any node behind a load
+ * balancer.
  *
- * A stream without a transaction and without stored SQL is stateless: the baton itself holds the connection's settings. Any other stays at its node,
- * which the baton names beside a secret, and other nodes forward its requests. That baton ends with the settings too, so they survive the
- * loss of the stream.
+ * A stream without a transaction and without stored SQL is stateless: the baton itself holds the connection's settings. Any other stays at
+ * its node, which the baton names beside a secret, and other nodes forward its requests. That baton ends with the settings too, so they
+ * survive the loss of the stream.
  */
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';

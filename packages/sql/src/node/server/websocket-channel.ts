@@ -1,7 +1,9 @@
 /**
- * The messages of one WebSocket, with flow control in both directions. It closes the socket if the peer is gone, or holds memory that others wait for.
+ * The messages of one WebSocket, with flow control in both directions. It closes the socket if the peer is gone, or holds memory that
+ * others wait for.
  *
- * It keeps reading while requests wait, up to a limit. They may all wait for the write lock, whose holder sends its COMMIT through the same socket.
+ * It keeps reading while requests wait, up to a limit. They may all wait for the write lock, whose holder sends its COMMIT through the same
+ * socket.
  */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';

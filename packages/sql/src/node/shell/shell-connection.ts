@@ -1,6 +1,6 @@
 /**
- * The connection of `cluster sql`. A statement that needs no connection state is an ordinary query, which survives a failover and works on nodes of
- * every release. The others run on a connection at one node: see `shell-service.ts`.
+ * The connection of `cluster sql`. A statement that needs no connection state is an ordinary query, which survives a failover and works on
+ * nodes of every release. The others run on a connection at one node: see `shell-service.ts`.
  */
 import { ClusterError } from '@cluster/core';
 import { type QueryResult, transactionsError } from '@cluster/transactions';

@@ -1,8 +1,8 @@
 /**
  * Streams a snapshot straight from the database file, while writes and checkpoints continue.
  *
- * Every page is verified against its checksum at the time of the snapshot. A page that differs has been overwritten since, and the writer thread has
- * then kept a copy; see `pin` of `page-checksums.ts`. The stream is a SQLite file.
+ * Every page is verified against its checksum at the time of the snapshot. A page that differs has been overwritten since, and the writer
+ * thread has then kept a copy; see `pin` of `page-checksums.ts`. The stream is a SQLite file.
  */
 import type { Done } from '@cluster/core';
 import { FreeSpace } from './free-space.ts';

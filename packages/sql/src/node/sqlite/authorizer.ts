@@ -1,6 +1,6 @@
 /**
- * The policy of SQLite's authorizer. SQLite reports each table, function and PRAGMA while it compiles a statement, so the decision does not depend on
- * how the SQL is written. Anything unknown is denied.
+ * The policy of SQLite's authorizer. SQLite reports each table, function and PRAGMA while it compiles a statement, so the decision does not
+ * depend on how the SQL is written. Anything unknown is denied.
  */
 import { predates, supports, unversioned } from '../../command-version.ts';
 import {
@@ -82,8 +82,8 @@ const internalSinceScripts = /^sqlite_(fail|(add|drop|find)_constraint)$/;
 const ofThisFile = new Set(['dbstat', 'sqlite_dbpage', 'sqlite_stmt', 'bytecode', 'tables_used']);
 
 /**
- * Why a statement is compiled. `write`, `create` and `alter` run on every replica, and a `query` on one. `describe` has the permissions of a query, but
- * may name writes, because it is never executed.
+ * Why a statement is compiled. `write`, `create` and `alter` run on every replica, and a `query` on one. `describe` has the permissions of
+ * a query, but may name writes, because it is never executed.
  */
 export type Purpose = 'query' | 'describe' | 'write' | 'create' | 'alter';
 

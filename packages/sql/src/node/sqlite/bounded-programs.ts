@@ -1,15 +1,18 @@
 /**
  * Proves from SQLite's bytecode that a query cannot run for long without calling the row meter, which can stop it: see `row-meter.ts`.
  *
- * The program is a graph of operations. Every cycle in it has to call the meter, with three exceptions. A loop over a sorter or a coroutine takes each
- * row once, and an earlier loop has paid for that row. A loop over a temporary list, as for `IN`, may run again for each row of another, so the sizes
- * of these lists are multiplied, and limited. An unknown operation fails the proof.
+ * The program is a graph of operations. Every cycle in it has to call the meter, with three exceptions. A loop over a sorter or a coroutine
+ * takes each row once, and an earlier loop has paid for that row. A loop over a temporary list, as for `IN`, may run again for each row of
+ * another, so the sizes of these lists are multiplied, and limited. An unknown operation fails the proof.
  */
 // oxlint-disable-next-line no-restricted-imports -- It only hides a function name from users' statements, and changes no result.
 import { randomBytes } from 'node:crypto';
 import type { Operation } from './plans.ts';
 
-/** The function that counts visited rows. Its name is secret: a write that called it would fail differently on replicas that do not define it. */
+/**
+ * The function that counts visited rows. Its name is secret: a write that called it would fail differently on replicas that do not define
+ * it.
+ */
 export const rowMeter = `_cluster_row_${randomBytes(8).toString('hex')}`;
 
 /** What a thread can afford between two calls of the meter. */

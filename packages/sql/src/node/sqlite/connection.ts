@@ -260,7 +260,8 @@ export class Connection {
   }
 
   /**
-   * The fast path for a single-row insert, at a third of the usual cost: a failure leaves nothing to undo, and the driver reports the counts.
+   * The fast path for a single-row insert, at a third of the usual cost: a failure leaves nothing to undo, and the driver reports the
+   * counts.
    * @returns null for any other statement, and on first use. Then nothing has happened.
    */
   insertOne(sql: string, values: readonly SqlValue[]): SqlResult | null {
@@ -291,8 +292,8 @@ export class Connection {
   }
 
   /**
-   * Makes SQLite drop its plans, after a change of the schema or its statistics, and after such a change was rolled back. An old plan could return
-   * rows in another order than on a replica that has just started.
+   * Makes SQLite drop its plans, after a change of the schema or its statistics, and after such a change was rolled back. An old plan could
+   * return rows in another order than on a replica that has just started.
    */
   refreshPlans(): void {
     if (!this.#plansChanged) return;
@@ -323,8 +324,8 @@ export class Connection {
   }
 
   /**
-   * Runs transactions that write to disk only when they commit. `SQLITE_FULL` then concerns a table and not the disk, so it is the result on every
-   * replica.
+   * Runs transactions that write to disk only when they commit. `SQLITE_FULL` then concerns a table and not the disk, so it is the result
+   * on every replica.
    */
   inMemory<T>(work: () => T): T {
     this.database.exec('PRAGMA cache_spill = OFF; PRAGMA temp_store = MEMORY;');
@@ -341,7 +342,10 @@ export class Connection {
     return this.#isInMemory;
   }
 
-  /** Runs statements without reading their rows. Only then does every error have a result code, which tells a statement's errors from the node's. */
+  /**
+   * Runs statements without reading their rows. Only then does every error have a result code, which tells a statement's errors from the
+   * node's.
+   */
   forErrors<T>(work: () => T): T {
     this.#isForErrors = true;
     try {
@@ -452,7 +456,9 @@ export class Connection {
     });
   }
 
-  /** Stands for "nothing was inserted". No table may keep the maximum rowid. Before command version 3, an inserted rowid 0 was not reported. */
+  /**
+   * Stands for "nothing was inserted". No table may keep the maximum rowid. Before command version 3, an inserted rowid 0 was not reported.
+   */
   get #noRowId(): bigint {
     return supports(this.#rules, 'counters') ? largestRowId : 0n;
   }

@@ -1,6 +1,6 @@
 /**
- * Recognises transaction control and PRAGMA statements. SQLite parses them, on an empty database, and tells the authorizer what they would do. We
- * execute what it reports, and never the text itself.
+ * Recognises transaction control and PRAGMA statements. SQLite parses them, on an empty database, and tells the authorizer what they would
+ * do. We execute what it reports, and never the text itself.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
 import type { SavepointStep } from '../../script.ts';

@@ -1,8 +1,9 @@
 /**
  * How values and errors pass between JavaScript and SQLite.
  *
- * These rules are part of the replication protocol: they decide what a Raft log entry stores, and its result and the rows enter the checksums that
- * replicas compare. They are those of version 1 of the binding, which earlier releases use. Changing one needs a new command version.
+ * These rules are part of the replication protocol: they decide what a Raft log entry stores, and its result and the rows enter the
+ * checksums that replicas compare. They are those of version 1 of the binding, which earlier releases use. Changing one needs a new command
+ * version.
  */
 import type { SqlValue } from '@cluster/transactions';
 
@@ -11,8 +12,8 @@ export function toParameters(values: readonly SqlValue[]): readonly SqlValue[] {
   const parameters = values.map(toParameter);
   const [first] = values;
   if (typeof first !== 'object' || first === null || first instanceof Uint8Array) return parameters;
-  // The binding treats an object in the first position as named parameters, and binds the values after it from the first parameter on. The last
-  // parameter would keep its value from the previous call. Logs of older releases have such objects, where a caller passed a Date.
+  // The binding treats an object in the first position as named parameters, and binds the values after it from the first parameter on. The
+  // last parameter would keep its value from the previous call. Logs of older releases have such objects, where a caller passed a Date.
   const entries = Object.entries<SqlValue>(first).map(([name, value]) => [name, toParameter(value)]);
   return [
     Array.isArray(first) ? first : (Object.fromEntries(entries) as SqlValue),
@@ -24,7 +25,10 @@ export function toParameters(values: readonly SqlValue[]): readonly SqlValue[] {
 /** The binding rejects an array, with the number of its parameter. It would bind `undefined` as NULL. */
 const unbindable = [] as unknown as SqlValue;
 
-/** A 32-bit integer is an INTEGER, and so is a number less than epsilon above one (see `values.ts`). The binding would bind every number as REAL. */
+/**
+ * A 32-bit integer is an INTEGER, and so is a number less than epsilon above one (see `values.ts`). The binding would bind every number as
+ * REAL.
+ */
 function toParameter(value: SqlValue = unbindable): SqlValue {
   if (typeof value !== 'number') return value;
   const isInteger = value - Math.floor(value) < Number.EPSILON && value >= -(2 ** 31) && value < 2 ** 31;

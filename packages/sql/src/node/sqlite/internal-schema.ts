@@ -1,4 +1,7 @@
-/** The internal tables: the applied index, the results for deduplication, the idempotency keys, the database lock and the state of the divergence check. */
+/**
+ * The internal tables: the applied index, the results for deduplication, the idempotency keys, the database lock and the state of the
+ * divergence check.
+ */
 import { reserved } from './authorizer.ts';
 import type { Connection } from './connection.ts';
 import { DatabaseFile } from './driver.ts';
@@ -22,8 +25,8 @@ const schema = Object.entries(tables)
   .join(';');
 
 /**
- * Releases without command versions insert into this table at startup and after each batch, and newer ones update it. So the trigger makes the
- * former reject data that they cannot apply commands to.
+ * Releases without command versions insert into this table at startup and after each batch, and newer ones update it. So the trigger makes
+ * the former reject data that they cannot apply commands to.
  */
 export const refuseOlderReleases = `
   CREATE TRIGGER IF NOT EXISTS _cluster_rules BEFORE INSERT ON _cluster_copy

@@ -1,4 +1,7 @@
-/** Hides the internal tables from schema queries. Tools show every table that they find, and their migrations drop the ones that they do not know. */
+/**
+ * Hides the internal tables from schema queries. Tools show every table that they find, and their migrations drop the ones that they do not
+ * know.
+ */
 import { sqlTokens } from '@cluster/transactions/thread';
 import { reserved } from './authorizer.ts';
 

@@ -1,6 +1,7 @@
 /**
- * Adds the row meter to the loops that no common table expression can shadow: table-valued functions, the schema table, and recursion. It becomes the
- * first condition of their `SELECT`, and is always true. A loop that this scanner misses fails the proof of `bounded-programs.ts`.
+ * Adds the row meter to the loops that no common table expression can shadow: table-valued functions, the schema table, and recursion. It
+ * becomes the first condition of their `SELECT`, and is always true. A loop that this scanner misses fails the proof of
+ * `bounded-programs.ts`.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
 import { rowMeter } from './bounded-programs.ts';
@@ -70,7 +71,10 @@ const endsClause = (words: readonly string[], at: number): boolean =>
   (words[at] === 'window' && words[at + 2] === 'as') ||
   (words[at] === 'on' && words[at + 1] === 'conflict');
 
-/** Parses `[schema.]name[(arguments)] [[AS] alias]`. @returns the positions of the alias or name, and of what follows. Null for an ordinary table. */
+/**
+ * Parses `[schema.]name[(arguments)] [[AS] alias]`.
+ * @returns the positions of the alias or name, and of what follows. Null for an ordinary table.
+ */
 function unshadowedTableAt(
   words: readonly string[],
   start: number,

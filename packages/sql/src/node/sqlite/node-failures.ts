@@ -1,6 +1,6 @@
 /**
- * Tells failures of this node's disk or memory from errors of a statement. The latter are results, the same on every replica. The former are not: the
- * other replicas execute the statement, so this one must retry or stop.
+ * Tells failures of this node's disk or memory from errors of a statement. The latter are results, the same on every replica. The former
+ * are not: the other replicas execute the statement, so this one must retry or stop.
  */
 import { resultCodeOf } from './driver.ts';
 
@@ -40,7 +40,10 @@ export const isSystemError = (error: unknown): boolean => error instanceof Error
 /** A check has shown that the files of this replica are corrupt. */
 export class CorruptFile extends Error {}
 
-/** What SQLite and FTS5 say about a corrupt file. Statements can cause the same errors in an intact one, so they are only a reason to verify it. */
+/**
+ * What SQLite and FTS5 say about a corrupt file. Statements can cause the same errors in an intact one, so they are only a reason to verify
+ * it.
+ */
 export const suggestsCorruption = (error: unknown): boolean =>
   error instanceof Error &&
   /disk image is malformed|malformed database schema|not a database|file format|vtable constructor failed|fts5: (?:corrupt|missing row|checksum)/.test(
@@ -50,8 +53,8 @@ export const suggestsCorruption = (error: unknown): boolean =>
 let onSuspicion: ((error: Error) => void) | null = null;
 
 /**
- * Runs synchronous work. The listener sees each error that suggests corruption before it can become the result of a statement, since all of those pass
- * through {@link isNodeFailure}. It may throw {@link CorruptFile} instead.
+ * Runs synchronous work. The listener sees each error that suggests corruption before it can become the result of a statement, since all of
+ * those pass through {@link isNodeFailure}. It may throw {@link CorruptFile} instead.
  */
 export function watchingForCorruption<T>(listener: (error: Error) => void, work: () => T): T {
   onSuspicion = listener;

@@ -164,7 +164,9 @@ function depthOf(plan: readonly PlanStep[], parent: number, counts = scans): num
 /** The bytecode of a longer statement takes many times its size in memory. */
 const longText = 16 * 1024;
 
-/** A long `INSERT … VALUES` without its rows after the second, unless they have subqueries. It has the same plan. Other SQL is unchanged. */
+/**
+ * A long `INSERT … VALUES` without its rows after the second, unless they have subqueries. It has the same plan. Other SQL is unchanged.
+ */
 export function withFewRows(sql: string): string {
   if (sql.length <= longText || !/^\s*(?:insert|replace)\b/i.test(sql)) return sql;
   let [depth, rows, cutAt, endAt, isInList] = [0, 0, 0, 0, false];

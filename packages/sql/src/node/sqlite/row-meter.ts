@@ -1,10 +1,11 @@
 /**
  * Stops a query that visits too many rows, although the SQLite binding cannot interrupt a statement.
  *
- * Whether a join or an aggregate is cheap depends on the data, and only running it shows that. So each of its tables is shadowed by a common table
- * expression that calls a function for each visited row, and that function throws at the limit. The query runs in this form only if its bytecode shows
- * that no loop escapes the function: see `bounded-programs.ts`. Window queries and FTS5 fail that check. Table-valued functions and recursion
- * get the meter from `metered-loops.ts`, but never on the main thread: a single step can parse a large JSON document.
+ * Whether a join or an aggregate is cheap depends on the data, and only running it shows that. So each of its tables is shadowed by a
+ * common table expression that calls a function for each visited row, and that function throws at the limit. The query runs in this form
+ * only if its bytecode shows that no loop escapes the function: see `bounded-programs.ts`. Window queries and FTS5 fail that check.
+ * Table-valued functions and recursion get the meter from `metered-loops.ts`, but never on the main thread: a single step can parse a large
+ * JSON document.
  *
  * The Raft log gets a write as its client sent it. So a write runs under the meter only as a trial, which takes the place of a dry run.
  */

@@ -1,9 +1,9 @@
 /**
  * Keeps worker threads out of the SQLite binding while the process exits.
  *
- * `process.exit()` terminates all threads. If one is inside the binding, its next Node-API call fails with a C++ exception that the binding cannot
- * turn into a JavaScript one, and the process aborts. So the main thread first waits until each thread is between two statements, where it then parks.
- * That delays no exit: Node cannot terminate a thread inside a statement, and waits for it, too.
+ * `process.exit()` terminates all threads. If one is inside the binding, its next Node-API call fails with a C++ exception that the binding
+ * cannot turn into a JavaScript one, and the process aborts. So the main thread first waits until each thread is between two statements,
+ * where it then parks. That delays no exit: Node cannot terminate a thread inside a statement, and waits for it, too.
  */
 
 /** The cells of a gate. */
@@ -31,7 +31,10 @@ export function insideGate<T>(work: () => T): T {
   }
 }
 
-/** Called between statements. If the process is exiting, it blocks until the thread is terminated. SQLite recovers from that as from a crash. */
+/**
+ * Called between statements. If the process is exiting, it blocks until the thread is terminated. SQLite recovers from that as from a
+ * crash.
+ */
 export function parkIfExiting(): void {
   if (own === null || Atomics.load(own, exitingCell) === 0) return;
   setState(idle);

@@ -64,7 +64,10 @@ export interface ReaderCalls {
   /** The next page; one without rows is the end. */
   next(): SqlResult;
   stop(): void;
-  /** Whether the plans of all statements of a write show that their work is proportional to the data. Null: its only statement does not compile. */
+  /**
+   * Whether the plans of all statements of a write show that their work is proportional to the data. Null: its only statement does not
+   * compile.
+   */
   judge(...sql: string[]): boolean | null;
   /** Fails if the b-trees of the file are corrupt. */
   checkStructure(): void;

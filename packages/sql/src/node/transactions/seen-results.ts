@@ -1,4 +1,6 @@
-/** The results that a transaction's client has seen. They are compared when its statements run again, so a digest is enough for a large one. */
+/**
+ * The results that a transaction's client has seen. They are compared when its statements run again, so a digest is enough for a large one.
+ */
 import { createHash } from 'node:crypto';
 import { pack } from '../../packed.ts';
 import type { SqlResult } from '../../results.ts';

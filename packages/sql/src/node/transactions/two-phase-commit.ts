@@ -1,4 +1,7 @@
-/** This replica as a participant of two-phase commit: it validates a transaction's statements, executes them provisionally, and encodes its entries. */
+/**
+ * This replica as a participant of two-phase commit: it validates a transaction's statements, executes them provisionally, and encodes its
+ * entries.
+ */
 import { type ClusterError, toPromise } from '@cluster/core';
 import type { DatabaseTransactions, Statement, StatementResult } from '@cluster/transactions';
 import type { LockOutcome } from '@cluster/transactions/database';

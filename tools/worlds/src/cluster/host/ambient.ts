@@ -1,6 +1,6 @@
 /**
- * The simulated host of the code that has no ports: `ClusterClient.connect()` and the `cluster` command call Node's timers, clocks, entropy and
- * sockets directly. `build.ts` replaces those by the modules of this directory, so that this code runs unchanged in virtual time.
+ * The simulated host of the code that has no ports: `ClusterClient.connect()` and the `cluster` command call Node's timers, clocks, entropy
+ * and sockets directly. `build.ts` replaces those by the modules of this directory, so that this code runs unchanged in virtual time.
  *
  * All promises settle between two events, so the code that runs always belongs to the process of the latest event.
  */

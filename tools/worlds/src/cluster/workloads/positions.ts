@@ -1,4 +1,7 @@
-/** Applications that hold log positions: write sessions, `minIndex` and change feeds. Each host stores them, so they outlive its processes and every restore. */
+/**
+ * Applications that hold log positions: write sessions, `minIndex` and change feeds. Each host stores them, so they outlive its processes
+ * and every restore.
+ */
 import type { AppliedEntry } from '@cluster/transactions';
 import type { History } from '../history.ts';
 import { invariants } from '../invariants.ts';

@@ -1,10 +1,10 @@
 /**
- * Dry-runs a statement in a child process. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated, but a process
- * can be killed.
+ * Dry-runs a statement in a child process. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated,
+ * but a process can be killed.
  *
- * `run` opens the database read-only. Each table that the write changes is shadowed by a view with the same rows, whose triggers change nothing. So the
- * write reads what it would read, blocks no other write, and needs no copy of the data. `replay` is for a statement that depends on uncommitted writes,
- * or that cannot run on views.
+ * `run` opens the database read-only. Each table that the write changes is shadowed by a view with the same rows, whose triggers change
+ * nothing. So the write reads what it would read, blocks no other write, and needs no copy of the data. `replay` is for a statement that
+ * depends on uncommitted writes, or that cannot run on views.
  */
 import { statSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';

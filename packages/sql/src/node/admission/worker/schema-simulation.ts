@@ -1,4 +1,7 @@
-/** Plans statements that follow a schema change, as in a migration. The changes are made in a scratch database with the same schema and no rows. */
+/**
+ * Plans statements that follow a schema change, as in a migration. The changes are made in a scratch database with the same schema and no
+ * rows.
+ */
 import { initialCounters } from '../../../script.ts';
 import { usualSettings } from '../../../settings.ts';
 import { isSchemaChange, type Statement } from '../../../statements.ts';

@@ -1,6 +1,6 @@
 /**
- * libSQL's `ALTER TABLE t ALTER COLUMN c TO <definition>`, which drizzle-kit sends. As in libSQL, it edits the table's definition and leaves the stored
- * values as they are. So it cannot change what determines the layout of rows or indexes.
+ * libSQL's `ALTER TABLE t ALTER COLUMN c TO <definition>`, which drizzle-kit sends. As in libSQL, it edits the table's definition and
+ * leaves the stored values as they are. So it cannot change what determines the layout of rows or indexes.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
 import { noRows, type SqlResult } from '../../../results.ts';
@@ -86,7 +86,10 @@ function definitionIn(sql: string, column: string): { readonly start: number; re
   return null;
 }
 
-/** Creates the table in a scratch database, which validates it, and describes how its rows and indexes are stored. @throws Error of SQLite */
+/**
+ * Creates the table in a scratch database, which validates it, and describes how its rows and indexes are stored.
+ * @throws Error of SQLite
+ */
 function layoutOf(sql: string, table: string, column: string, rules: number): string {
   const scratch = new DatabaseFile(':memory:');
   try {

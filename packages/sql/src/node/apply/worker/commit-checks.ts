@@ -1,8 +1,8 @@
 /**
  * Finds the errors that SQLite would raise only at COMMIT, and temporary objects, which a replica would lose when it restarts.
  *
- * Many commands share one SQLite transaction, and how they are grouped differs between replicas. So each command is checked at its own end, and the
- * shared COMMIT cannot fail because of one.
+ * Many commands share one SQLite transaction, and how they are grouped differs between replicas. So each command is checked at its own end,
+ * and the shared COMMIT cannot fail because of one.
  */
 import { supports } from '../../../command-version.ts';
 import { noRows, type SqlResult } from '../../../results.ts';
@@ -10,8 +10,8 @@ import type { Connection } from '../../sqlite/connection.ts';
 import { foreignKeyError } from '../../sqlite/driver.ts';
 
 /**
- * The driver does not expose SQLite's count of deferred foreign key violations. But when a row is inserted into a parent table, SQLite scans the child
- * table only if that count is not zero. The key of this child table is computed by a function, which notices the scan.
+ * The driver does not expose SQLite's count of deferred foreign key violations. But when a row is inserted into a parent table, SQLite
+ * scans the child table only if that count is not zero. The key of this child table is computed by a function, which notices the scan.
  */
 const probeSchema = `
   CREATE TEMP TABLE IF NOT EXISTS _cluster_probe_parent (id PRIMARY KEY) WITHOUT ROWID;

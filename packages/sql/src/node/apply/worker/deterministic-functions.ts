@@ -1,6 +1,6 @@
 /**
- * Deterministic time and random numbers for writes. The node that accepts a write reads its clock and draws a seed once. Every replica then uses these
- * for `datetime('now')`, `CURRENT_TIMESTAMP` and `random()`, also in column defaults and triggers.
+ * Deterministic time and random numbers for writes. The node that accepts a write reads its clock and draws a seed once. Every replica then
+ * uses these for `datetime('now')`, `CURRENT_TIMESTAMP` and `random()`, also in column defaults and triggers.
  */
 import { supports } from '../../../command-version.ts';
 import type { Seed } from '../../../seed.ts';

@@ -1,6 +1,6 @@
 /**
- * One replica of the database. It applies commands in log order. The data, the applied index and the results for deduplication are written in one
- * transaction, so after a crash the Raft log resumes exactly where the data is.
+ * One replica of the database. It applies commands in log order. The data, the applied index and the results for deduplication are written
+ * in one transaction, so after a crash the Raft log resumes exactly where the data is.
  */
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';

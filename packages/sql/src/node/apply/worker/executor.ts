@@ -1,4 +1,7 @@
-/** Executes writes and scripts inside the open transaction of the writer connection, deterministically. A failure is a result like any other. */
+/**
+ * Executes writes and scripts inside the open transaction of the writer connection, deterministically. A failure is a result like any
+ * other.
+ */
 import { ClusterError } from '@cluster/core/thread';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
 import { predates, supports } from '../../../command-version.ts';
@@ -35,7 +38,10 @@ import { guardSchemaChange } from './schema-guard.ts';
 
 /** Maximum result of a write. Every replica stores it for deduplication. */
 const writeResultBytesMax = 1024 * 1024;
-/** Maximum rows of a script, in bytes, since many scripts can share a log entry. A client runs a batch with more as an interactive transaction. */
+/**
+ * Maximum rows of a script, in bytes, since many scripts can share a log entry. A client runs a batch with more as an interactive
+ * transaction.
+ */
 const scriptRowBytesMax = 32 * 1024;
 /** Rows that a query in a transaction may visit although its plan does not bound them. Beyond them it needs a dry run. */
 const visitsMax = 100_000;
@@ -61,8 +67,8 @@ export const writeOptions: StepOptions = {
 export const replayOptions: StepOptions = { output: 'none', resultBytesMax: 0, readsLocally: false };
 
 /**
- * In autocommit mode, only `OR FAIL` keeps the changes before an error. Inside a transaction, as here, SQLite also keeps them after errors that it does
- * not expect, such as a datatype mismatch.
+ * In autocommit mode, only `OR FAIL` keeps the changes before an error. Inside a transaction, as here, SQLite also keeps them after errors
+ * that it does not expect, such as a datatype mismatch.
  */
 const mayBeOrFail = ({ error, code }: SqlFailure): boolean =>
   code === triggerError || /^(?:UNIQUE|NOT NULL|CHECK) constraint failed/.test(error);
@@ -190,7 +196,8 @@ export class Executor {
   }
 
   /**
-   * Runs a statement of a transaction that is not {@link isBounded}, if it visits few rows. Otherwise nothing happens, and the result is `mayBeLong`.
+   * Runs a statement of a transaction that is not {@link isBounded}, if it visits few rows. Otherwise nothing happens, and the result is
+   * `mayBeLong`.
    * @param write executes it, if it is a write.
    */
   runIfCheap(
@@ -285,8 +292,8 @@ export class Executor {
   }
 
   /**
-   * The driver reports errors without a result code while rows are read, and a trigger can raise the message of an I/O error. So after an apparent node
-   * failure, statements first run without their rows.
+   * The driver reports errors without a result code while rows are read, and a trigger can raise the message of an I/O error. So after an
+   * apparent node failure, statements first run without their rows.
    */
   #withResultCode(run: () => SqlResult): SqlResult {
     const { connection } = this;

@@ -54,7 +54,8 @@ export class FaultRecovery {
 
   #throwIfShort(error: unknown): void {
     if (!isNodeFailure(error) || this.hasFilledDisk(error)) throw error;
-    // SQLite does not tell why it cannot create a file. This throws `EMFILE`, or `ENOSPC` without a free inode. A restart removes files with such a name.
+    // SQLite does not tell why it cannot create a file. This throws `EMFILE`, or `ENOSPC` without a free inode. A restart removes files
+    // with such a name.
     const probe = `${this.#path}.image-probe`;
     writeFileSync(probe, '');
     rmSync(probe);

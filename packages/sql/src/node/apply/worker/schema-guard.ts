@@ -16,14 +16,19 @@ const countReserved = `
     + (SELECT count(*) FROM sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k
        WHERE s.type = 'table' AND ${isReserved('k."table"')}) AS count`;
 
-/** Indexes on the shadow tables of FTS5, and foreign keys that refer to them. Either makes its own writes fail, which it does not survive. */
+/**
+ * Indexes on the shadow tables of FTS5, and foreign keys that refer to them. Either makes its own writes fail, which it does not survive.
+ */
 const countOnShadow = `
   WITH shadow AS MATERIALIZED (SELECT lower(name) AS name FROM temp.pragma_table_list WHERE type = 'shadow')
   SELECT (SELECT count(*) FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL AND lower(tbl_name) IN shadow)
     + (SELECT count(*) FROM sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k
        WHERE s.type = 'table' AND s.sql LIKE '%references%' AND lower(k."table") IN shadow) AS count`;
 
-/** SQLite reports `CREATE TRIGGER temp.x` like any other trigger. A temporary table could shadow a PRAGMA that we read, or `sqlite_sequence`. */
+/**
+ * SQLite reports `CREATE TRIGGER temp.x` like any other trigger. A temporary table could shadow a PRAGMA that we read, or
+ * `sqlite_sequence`.
+ */
 const countTemporary = `
   SELECT count(*) AS count FROM sqlite_temp_schema
   WHERE type = 'trigger' OR sql LIKE 'create virtual%' OR name = 'sqlite_sequence' OR lower(name) GLOB 'pragma_*'`;

@@ -1,11 +1,13 @@
 /**
  * Keeps a table rebuild (https://sqlite.org/lang_altertable.html, section 7) from deleting the rows of other tables.
  *
- * Migration tools send `PRAGMA foreign_keys = OFF` first. But libSQL clients open a stream for each statement, so the `DROP TABLE` arrives with foreign
- * keys on, perhaps at another node. Applying the PRAGMA to all streams of its token would corrupt the writes of other applications. So foreign keys are
- * turned off only if the token has sent it and the table has a replacement. If either is in doubt, the statement is refused.
+ * Migration tools send `PRAGMA foreign_keys = OFF` first. But libSQL clients open a stream for each statement, so the `DROP TABLE` arrives
+ * with foreign keys on, perhaps at another node. Applying the PRAGMA to all streams of its token would corrupt the writes of other
+ * applications. So foreign keys are turned off only if the token has sent it and the table has a replacement. If either is in doubt, the
+ * statement is refused.
  *
- * The node that accepts the statement decides, and logs an ordinary script with foreign keys on or off. So replicas of any release apply it alike.
+ * The node that accepts the statement decides, and logs an ordinary script with foreign keys on or off. So replicas of any release apply it
+ * alike.
  */
 import type { SqlResult } from '../../../results.ts';
 import { SqliteError } from '../sqlite-error.ts';

@@ -1,6 +1,6 @@
 /**
- * Records in the control store that a client has turned `foreign_keys` off or `legacy_alter_table` on, so that all nodes know it after the stream has
- * closed. A record is only evidence for `rebuild-guard.ts`: it never becomes the setting of another connection.
+ * Records in the control store that a client has turned `foreign_keys` off or `legacy_alter_table` on, so that all nodes know it after the
+ * stream has closed. A record is only evidence for `rebuild-guard.ts`: it never becomes the setting of another connection.
  */
 import { type Clock, toPromise, type WallClock } from '@cluster/core';
 import type { DatabaseHost } from '@cluster/transactions/database';

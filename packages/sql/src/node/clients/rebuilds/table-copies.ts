@@ -79,7 +79,10 @@ export class TableGraph {
     return this.#references.filter(({ child, parent }) => parent === table && child !== table);
   }
 
-  /** A table whose rows an `ON DELETE` action would change if this one were dropped. @param orBlocks includes rows that would fail the drop. */
+  /**
+   * A table whose rows an `ON DELETE` action would change if this one were dropped.
+   * @param orBlocks includes rows that would fail the drop.
+   */
   async affectedByDrop(table: string, orBlocks = false): Promise<string | null> {
     for (const { child, column, onDelete } of this.referencesTo(table)) {
       if (!orBlocks && (onDelete === 'NO ACTION' || onDelete === 'RESTRICT')) continue;

@@ -1,4 +1,7 @@
-/** SQLite cannot turn foreign keys off inside a transaction. So a transaction that turns out to be a table rebuild starts again, and replays its steps. */
+/**
+ * SQLite cannot turn foreign keys off inside a transaction. So a transaction that turns out to be a table rebuild starts again, and replays
+ * its steps.
+ */
 import type { SqlSuccess } from '../../../results.ts';
 import type { Counters, Step } from '../../../script.ts';
 import { bytesOf } from '../../sqlite/rows.ts';

@@ -83,7 +83,8 @@ export function mismatchIn([page, ...others]: readonly number[]): CorruptFile {
 }
 
 /**
- * Removes the suspects whose mismatch the WAL explains: the stored checksum is already that of a frame, or a checkpoint has already copied one.
+ * Removes the suspects whose mismatch the WAL explains: the stored checksum is already that of a frame, or a checkpoint has already copied
+ * one.
  * @param suspects the checksums of pages in the main file that differ from the expected ones, by page.
  */
 export function unexplained(

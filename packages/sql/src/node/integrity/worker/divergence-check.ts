@@ -1,9 +1,9 @@
 /**
  * Detects replicas that have diverged, at a cost that does not depend on the size of the database.
  *
- * The Raft log is divided into blocks of 1,024 entries. Each replica computes a checksum of a block's results and, at its end, of the next few rows in
- * a scan of all tables. The node that accepts a write attaches its latest checksum, and every replica compares that with its own. So different results
- * are detected immediately, and any other difference when the scan reaches it.
+ * The Raft log is divided into blocks of 1,024 entries. Each replica computes a checksum of a block's results and, at its end, of the next
+ * few rows in a scan of all tables. The node that accepts a write attaches its latest checksum, and every replica compares that with its
+ * own. So different results are detected immediately, and any other difference when the scan reaches it.
  */
 import { crc32 } from 'node:zlib';
 import { supports } from '../../../command-version.ts';
@@ -14,9 +14,14 @@ import { firstTable, type Scan, scanRows } from './row-scan.ts';
 
 const method = 1;
 const blockEntries = 1024;
-/** Before command version 3, the scan restarts after so many blocks. A replica that was upgraded in the middle of a scan joins at that point. */
+/**
+ * Before command version 3, the scan restarts after so many blocks. A replica that was upgraded in the middle of a scan joins at that
+ * point.
+ */
 const scanBlocks = 4096;
-/** The value of `walking` since command version 3. All replicas began the scan at that entry, so it need not restart, and reaches every row. */
+/**
+ * The value of `walking` since command version 3. All replicas began the scan at that entry, so it need not restart, and reaches every row.
+ */
 const continuous = 2;
 const sumsKept = 64;
 

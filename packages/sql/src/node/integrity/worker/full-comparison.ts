@@ -1,9 +1,10 @@
 /**
- * A replica's part in the full comparison after a change of the SQLite version. The manager's `comparison.machine.ts` describes the protocol.
+ * A replica's part in the full comparison after a change of the SQLite version. The manager's `comparison.machine.ts` describes the
+ * protocol.
  *
- * The progress is stored with the data, so it survives restarts and travels with snapshots and backups. Every batch stamps it with the SQLite version
- * and the applied index. If another version has applied an entry since, even that of a release without this module, the stamp no longer matches,
- * and a comparison is due.
+ * The progress is stored with the data, so it survives restarts and travels with snapshots and backups. Every batch stamps it with the
+ * SQLite version and the applied index. If another version has applied an entry since, even that of a release without this module, the
+ * stamp no longer matches, and a comparison is due.
  */
 import { crc32 } from 'node:zlib';
 import { packPlain, unpackPlain } from '@cluster/core/thread';

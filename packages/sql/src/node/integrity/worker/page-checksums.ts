@@ -1,10 +1,12 @@
 /**
  * A checksum of every page of the database, on the writer thread. SQLite has none, and our binding offers no VFS that could add them.
  *
- * Only checkpoints change the main file, and only `wal-file.ts` starts them. Before each, {@link PageChecksums.update} takes the new checksums from the
- * WAL, and makes first the WAL and then them durable. So after a crash, every page either matches its stored checksum or is in the WAL.
+ * Only checkpoints change the main file, and only `wal-file.ts` starts them. Before each, {@link PageChecksums.update} takes the new
+ * checksums from the WAL, and makes first the WAL and then them durable. So after a crash, every page either matches its stored checksum or
+ * is in the WAL.
  *
- * A write to a corrupt page would give it a valid checksum. So `update` first verifies the old version of each page, which is still in the main file.
+ * A write to a corrupt page would give it a valid checksum. So `update` first verifies the old version of each page, which is still in the
+ * main file.
  */
 import { closeSync, fstatSync, openSync, statSync, writeSync } from 'node:fs';
 import { ChecksumFile, type Checksums, readChecksums } from '../checksum-file.ts';
@@ -90,7 +92,11 @@ export class PageChecksums {
     this.#inWal.clear();
   }
 
-  /** Verifies pages of the main file, and with page 1 also the WAL. @returns their number, which is less than `count` at the end. @throws CorruptFile */
+  /**
+   * Verifies pages of the main file, and with page 1 also the WAL.
+   * @returns their number, which is less than `count` at the end.
+   * @throws CorruptFile
+   */
   verify(first: number, count: number): number {
     this.#checkIdentity();
     if (first === 1) this.#recovering(() => this.#readCommits());

@@ -1,8 +1,8 @@
 /**
  * Runs all checkpoints, so that the page checksums are updated first, and keeps SQLite's WAL file small.
  *
- * SQLite resets the WAL only when no reader uses it. While queries overlap, one always does, and the file grows without bound. So when it is large, the
- * writer runs a blocking checkpoint with a short timeout. SQLite also does not free the space of a rolled-back transaction.
+ * SQLite resets the WAL only when no reader uses it. While queries overlap, one always does, and the file grows without bound. So when it
+ * is large, the writer runs a blocking checkpoint with a short timeout. SQLite also does not free the space of a rolled-back transaction.
  */
 import { statSync, truncateSync } from 'node:fs';
 import type { DatabaseFile, PreparedStatement } from '../../sqlite/driver.ts';

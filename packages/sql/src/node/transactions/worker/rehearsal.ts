@@ -1,6 +1,6 @@
 /**
- * Runs the statements of a two-phase commit transaction provisionally on the writer connection. The SQLite transaction is never committed. It stays
- * open until the connection is needed for something else, so that further statements need not replay the earlier ones.
+ * Runs the statements of a two-phase commit transaction provisionally on the writer connection. The SQLite transaction is never committed.
+ * It stays open until the connection is needed for something else, so that further statements need not replay the earlier ones.
  */
 import type { Write } from '../../../commands.ts';
 import { mayBeLong, type SqlResult } from '../../../results.ts';

@@ -1,4 +1,7 @@
-/** The thread of read transactions. Each sees the data of its first read until it ends. Transactions that begin on the same data share a connection. */
+/**
+ * The thread of read transactions. Each sees the data of its first read until it ends. Transactions that begin on the same data share a
+ * connection.
+ */
 import type { SqlFailure, SqlResult } from '../../../results.ts';
 import type { Counters, SqlStep } from '../../../script.ts';
 import type { SnapshotCalls } from '../../threads/messages.ts';

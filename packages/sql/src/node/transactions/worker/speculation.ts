@@ -1,12 +1,13 @@
 /**
  * Executes interactive transactions speculatively on the writer connection. Only applying the Raft log ever commits to the file.
  *
- * A transaction runs on top of the *pending* scripts: those that this node has proposed and not yet applied. So the next transaction does not wait for
- * the previous one's Raft round trip. Before entries are applied, all of this is rolled back, and it is replayed when the next statement arrives.
+ * A transaction runs on top of the *pending* scripts: those that this node has proposed and not yet applied. So the next transaction does
+ * not wait for the previous one's Raft round trip. Before entries are applied, all of this is rolled back, and it is replayed when the next
+ * statement arrives.
  *
- * The *data version* identifies the last write that was applied. Each script states the version that it ran on, and every replica rejects it if the
- * data has another. Safety therefore depends on neither the lock nor a clock. If the data changes under an open transaction, its statements run again,
- * and it continues only if their results are the ones that the client has seen.
+ * The *data version* identifies the last write that was applied. Each script states the version that it ran on, and every replica rejects
+ * it if the data has another. Safety therefore depends on neither the lock nor a clock. If the data changes under an open transaction, its
+ * statements run again, and it continues only if their results are the ones that the client has seen.
  */
 import { introducedIn } from '../../../command-version.ts';
 import { mayBeLong, type SqlFailure, type SqlResult } from '../../../results.ts';
