@@ -270,7 +270,7 @@ export type LifecycleState =
 /** Message priority, highest first. `Critical` is rate-limited. */
 export type Priority = 'Critical' | 'High' | 'Normal' | 'Low';
 
-/** The load balancing strategy for reads. */
+/** The load balancing strategy for reads: a value of the setting `strategy`. */
 export type RoutingStrategy = (typeof routingStrategies)[number];
 
 /** The load of a node, reported with every response. */
