@@ -122,6 +122,7 @@ class Load {
   readonly acknowledged: string[] = [];
   readonly #nodes: readonly Node[];
   readonly #clients: readonly Promise<void>[];
+  readonly #lastErrors: Record<string, string> = {};
   #isOver = false;
 
   constructor(nodes: readonly Node[]) {
@@ -132,11 +133,11 @@ class Load {
   async #write(client: number): Promise<void> {
     for (let i = 0; !this.#isOver; i++) {
       const command = `${client}.${i}`;
-      const { write } = this.#nodes[(client + i) % this.#nodes.length] as Node;
+      const { id, write } = this.#nodes[(client + i) % this.#nodes.length] as Node;
       // A failed write may or may not be in the log, as with every database.
       await write(command).then(
         () => void this.acknowledged.push(command),
-        () => undefined,
+        (error: unknown) => void (this.#lastErrors[id] = String(error)),
       );
       await pause();
     }
@@ -144,7 +145,10 @@ class Load {
 
   async goesOn(what: string): Promise<void> {
     const goal = this.acknowledged.length + 50;
-    await until(() => this.acknowledged.length >= goal, what);
+    await until(() => this.acknowledged.length >= goal, what).catch(async (cause: unknown) => {
+      const health = await Promise.all(this.#nodes.map(({ manager }) => manager.healthCheck()));
+      throw new Error(`Writes have stopped: ${JSON.stringify([this.#lastErrors, health])}`, { cause });
+    });
   }
 
   async end(): Promise<void> {
