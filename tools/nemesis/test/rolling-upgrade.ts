@@ -1,4 +1,5 @@
 /** Real sockets and directories: three nodes of a release are upgraded to the current version one by one, while clients write. */
+import { cpSync, rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +9,7 @@ import { createAuthority, issueNodeCertificate } from '@cluster/manager/certific
 import type { ClusterNetworkManager, CreateOptions } from '@cluster/manager/node';
 import { freePorts, historyHas } from '@cluster/programs';
 import { decode, encode, until } from '@cluster/sim/testing';
-import { expect, onTestFinished, type TestContext } from 'vitest';
+import { expect, onTestFinished, type TestContext, vi } from 'vitest';
 import { currentPackages, type Packages, type Release, releasedPackages, releases } from './released.ts';
 
 export interface Upgrade extends Release {
@@ -58,9 +59,9 @@ async function stateMachineNode(packages: Packages, options: NodeOptions): Promi
   };
 }
 
-async function sqlNode(packages: Packages, options: NodeOptions): Promise<Node> {
+async function sqlNode(packages: Packages, options: NodeOptions, dir: string): Promise<Node> {
   if (packages.sqlite === undefined) throw new Error('This release has no SQL database.');
-  const database = packages.sqlite({ dir: `${options.dataDir}-sql` });
+  const database = packages.sqlite({ dir });
   const manager = await packages.ClusterNetworkManager.create({ ...options, database });
   return {
     id: options.nodeId,
@@ -166,9 +167,11 @@ export async function expectRollingUpgrade(upgrade: Upgrade, { skip }: TestConte
   const authority = await createAuthority();
   // Each node keeps its port, as the upgrade guide requires for 0.1.
   const ports = await freePorts(voters.length);
+  const sqlDirOf = (packages: Packages, id: string): string =>
+    join(directory, `${id}-sql-${packages === old ? 'old' : 'current'}`);
   const start = async (packages: Packages, at: number): Promise<Node> => {
     const nodeId = voters[at] as string;
-    const node = await (hasSqlAndSessions ? sqlNode : stateMachineNode)(packages, {
+    const options = {
       nodeId,
       clusterName,
       voters,
@@ -179,7 +182,10 @@ export async function expectRollingUpgrade(upgrade: Upgrade, { skip }: TestConte
       logger: silentLogger,
       // A shorter wait than by default, for each restart.
       ...(upgrade.hasQuorum && { quorum: { beatPeriodMs: 300, quorumTtlMs: 1500 } }),
-    });
+    };
+    const node = await (hasSqlAndSessions
+      ? sqlNode(packages, options, sqlDirOf(packages, nodeId))
+      : stateMachineNode(packages, options));
     onTestFinished(() => node.manager.stop());
     await node.manager.start();
     return node;
@@ -214,6 +220,13 @@ export async function expectRollingUpgrade(upgrade: Upgrade, { skip }: TestConte
     const { id, manager } = nodes[at] as Node;
     if (leaves) await manager.leave();
     await manager.stop();
+    // Two SQLite libraries in one process ignore each other's locks, and 0.2 and 0.3 close a connection some time after stop().
+    // That deletes the WAL, so the copy may need a retry.
+    if (hasSqlAndSessions && packages === current && manager instanceof old.ClusterNetworkManager)
+      await vi.waitFor(() => {
+        rmSync(sqlDirOf(current, id), { recursive: true, force: true });
+        cpSync(sqlDirOf(old, id), sqlDirOf(current, id), { recursive: true });
+      }, patiently.timeoutMs);
     const next = (nodes[at] = await start(packages, at));
     await next.manager.joinCluster(nodes.filter((node) => node !== next).map(addressOf));
     // Beside 0.1, it gets a node lease only when a majority is upgraded. Until then it must not disturb the other nodes.
