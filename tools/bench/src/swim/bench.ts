@@ -1,6 +1,6 @@
 /**
- * The cost and speed of membership on real sockets: our pool with the project's defaults against a pool of Serf agents on the lan
- * profile. Both have the same size, key and tags, each has its own network, and they run concurrently on the same cores.
+ * The cost and speed of membership on real sockets: our pool on the lan preset against a pool of Serf agents on the lan
+ * profile. Both have the same timings, size, key and tags, each has its own network, and they run concurrently on the same cores.
  *
  * First the pools idle for some minutes, and the kernel counts their traffic. Then members are killed, one at a time per pool; each
  * restarts before the next is killed. Finally three fifths of the members are partitioned from the rest for a while.
@@ -85,7 +85,7 @@ export function benchSwim(options: SwimBenchOptions, say: Say): Promise<BenchRes
         equalCpuShares: isShared,
         serf: 'profile lan',
         machine: machine(),
-        ours: { ...parseSwimConfig({ name: 'n0' }) },
+        ours: { ...parseSwimConfig({ preset: 'lan', name: 'n0' }) },
       },
       rows: swimRows(ours.figures, serf?.figures ?? null, options),
       expectations: expectationsOf(ours.figures, serf?.figures ?? null, options),

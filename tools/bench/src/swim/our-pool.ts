@@ -56,7 +56,13 @@ export class OurPool extends TestPool {
     const name = `ours ${members.map((seat) => seat.name).join(' ')}`;
     const remote = this.site.place.start(name, this.#program, { core: 0, prefix: this.prefixOf(side) });
     const orders = members.map((seat): MemberOrder => ({
-      config: { name: seat.name, bind: { host: seat.host, port: gossipPort }, gossipKeys: [gossipKey], tags },
+      config: {
+        preset: 'lan',
+        name: seat.name,
+        bind: { host: seat.host, port: gossipPort },
+        gossipKeys: [gossipKey],
+        tags,
+      },
       seeds: this.seedsOf(seat),
     }));
     await remote.call('start', orders);
