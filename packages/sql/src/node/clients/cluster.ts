@@ -216,7 +216,7 @@ export class ClusterAccess {
   }
 }
 
-const outcomeOf = (result: QueryResult): Served => ({ ...readOutcome(result), nodeId: result.nodeId });
+const outcomeOf = (result: QueryResult): Served => ({ nodeId: result.nodeId, ...readOutcome(result) });
 
 const isNotVoter = (error: unknown): boolean => ClusterError.is(error) && error.code === 'MANAGER_NOT_VOTER';
 

@@ -393,7 +393,7 @@ export class Connection {
     const isRebuild = isRetriedRename || (mayRebuild(step) && (await this.#needsKeysOff([step])));
     const isSingle = (): boolean => step.kind === 'sql' && parseStatements(step.sql).length === 1;
     const { results } = await this.#runScript(
-      [step.kind === 'sql' ? { ...step, mayFail: true } : step],
+      [step.kind === 'sql' ? { kind: 'sql', sql: step.sql, params: step.params, mayFail: true } : step],
       // Foreign keys cannot be checked halfway through a rebuild.
       isRebuild && isSingle() ? 'off' : this.#foreignKeys(isRebuild),
     );

@@ -246,10 +246,11 @@ export class HranaStream {
     return holds(given);
   }
 
-  #bound({ args, named_args: named = [], ...rest }: HranaStatement): BoundStatement {
-    return numbered(this.store.sqlOf(rest), {
+  #bound(statement: HranaStatement): BoundStatement {
+    const { args, named_args: named } = statement;
+    return numbered(this.store.sqlOf(statement), {
       args: args?.map(this.#valueOf),
-      named: Object.fromEntries(named.map((one) => [one.name, this.#valueOf(one.value)])),
+      named: named && Object.fromEntries(named.map((one) => [one.name, this.#valueOf(one.value)])),
     });
   }
 }

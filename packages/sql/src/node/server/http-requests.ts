@@ -1,6 +1,7 @@
 /** Reads the HTTP requests of a SQL server and writes their responses, within its memory budget. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { HttpError, invalidRequest } from './http-error.ts';
 import { checkRoute, failure, type Response, type Routes } from './http-routes.ts';
 import { parseJson } from './json-input.ts';
@@ -30,10 +31,14 @@ interface Activity {
 /** Clients write the baton first, so it is in the first bytes of a body. */
 const batonPattern = /"baton"\s*:\s*"([^"]+)"/;
 const batonSearchBytes = 512;
+/** It fits into the allowance of a connection, so the budget need not know whether the request belongs to a transaction. */
+const smallBodyBytesMax = 8 * 1024;
 
 export class HttpRequests {
   readonly #options: HttpRequestsOptions;
   readonly #active = new Map<Socket, Activity>();
+  /** See {@link #afterPoll}; null if no request waits for it. */
+  #polled: Promise<void> | null = null;
   /** False: each response ends its connection. */
   keepsAlive = true;
   /** How many requests have arrived. */
@@ -54,9 +59,13 @@ export class HttpRequests {
     this.#active.set(socket, activity);
     activity.requests++;
     this.count++;
-    this.#answer(request, response, activity)
-      .catch(() => socket.destroy())
-      .finally(() => --activity.requests === 0 && this.#active.delete(socket));
+    const end = (): void => {
+      if (--activity.requests === 0) this.#active.delete(socket);
+    };
+    this.#answer(request, response, activity).then(end, () => {
+      socket.destroy();
+      end();
+    });
   }
 
   /** The connection has transferred nothing for a while. It is closed if it is idle, or holds memory that others wait for. */
@@ -112,14 +121,18 @@ export class HttpRequests {
   /** @throws HttpError */
   async #execute(
     request: IncomingMessage,
-    caller: { readonly route: string; readonly client: string | null },
+    { route, client }: { readonly route: string; readonly client: string | null },
     limit: ResponseLimit,
     activity: Activity,
   ): Promise<Response> {
     const { limits, routes } = this.#options;
-    const lease = limits.requests.lease(request.socket, caller.client);
+    const lease = limits.requests.lease(request.socket, client);
     try {
-      const given = { ...caller, body: await this.#read(request, lease, activity).then(parseJson) };
+      await this.#afterPoll();
+      const small = bufferedBody(request, lease);
+      const body =
+        small === null ? await this.#read(request, lease, activity).then(parseJson) : parseJson(small);
+      const given = { route, client, body };
       const response = await routes.answer(given, limit);
       // A client that timed out while it waited for the write lock would otherwise hold that lock now.
       if (!request.socket.writable) await routes.abandon(given, response, limit);
@@ -127,6 +140,14 @@ export class HttpRequests {
     } finally {
       lease.release();
     }
+  }
+
+  /**
+   * Resolves when the event loop has read every socket that is ready. The requests of one iteration then execute together, so they share a
+   * SQLite snapshot, a Raft round trip or a log entry. No timer is involved, so a lone request does not wait for others.
+   */
+  #afterPoll(): Promise<void> {
+    return (this.#polled ??= setImmediate().then(() => void (this.#polled = null)));
   }
 
   /** The body, in one buffer: many tiny chunks would each cost far more than their bytes. @throws HttpError */
@@ -166,6 +187,13 @@ export class HttpRequests {
   }
 }
 
+/** The body, if it has arrived with its headers and fits into the budget. Otherwise it has to be streamed. */
+function bufferedBody(request: IncomingMessage, lease: Lease): Buffer | null {
+  const { complete, destroyed, readableLength } = request;
+  if (!complete || destroyed || readableLength > smallBodyBytesMax) return null;
+  return lease.tryResize(readableLength + requestOverheadBytes) ? (request.read() as Buffer | null) : null;
+}
+
 const tooLarge = (): HttpError =>
   new HttpError(
     413,
@@ -192,9 +220,13 @@ async function write(
       response.on(event, done);
       socket.setMaxListeners(0).on('close', done);
     });
-  response.writeHead(status, { 'content-type': 'application/json' });
-  if (isSmall && Array.isArray(lines) && lines.length === 1) response.end(JSON.stringify(lines[0]));
-  else {
+  if (isSmall && Array.isArray(lines) && lines.length === 1) {
+    const text = JSON.stringify(lines[0]);
+    response
+      .writeHead(status, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) })
+      .end(text);
+  } else {
+    response.writeHead(status, { 'content-type': 'application/json' });
     for await (const chunk of chunksOf(lines)) {
       // Leaving the loop also ends the query of a cursor.
       if (socket.destroyed) return;
@@ -202,5 +234,5 @@ async function write(
     }
     response.end();
   }
-  await until('finish');
+  if (!response.writableFinished) await until('finish');
 }

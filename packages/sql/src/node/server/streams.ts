@@ -42,7 +42,8 @@ const initialBaton = batonOf(newConnectionState());
 
 /** Null for the baton of a stream that a node keeps. */
 function stateOf(baton: string): ConnectionState | null {
-  const [, rowId, changes, bits] = stateless.exec(baton === fresh ? initialBaton : baton) ?? [];
+  if (baton === fresh) return newConnectionState();
+  const [, rowId, changes, bits] = stateless.exec(baton) ?? [];
   if (rowId === undefined || changes === undefined || bits === undefined) return null;
   const { flags } = newConnectionState();
   for (const [at, name] of flagOrder.entries()) flags[name] = bits[at] === '1';

@@ -1,10 +1,10 @@
 /** Authenticates the clients of a SQL server. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { argumentError } from '@cluster/core';
 import { HttpError } from './http-error.ts';
 
-const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
+const hashOf = (text: string): string => hash('sha256', text);
 
 export class Tokens {
   /** Client names by the hash of their Authorization header, so that the lookup time reveals nothing. Null: all permissions. */
