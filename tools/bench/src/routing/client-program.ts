@@ -1,10 +1,9 @@
 /** A contender of `bench routing`: it reads at a fixed rate, through `ClusterClient` or over HTTP. */
-import { Agent, request } from 'node:http';
-import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '@cluster/core';
 import { ClusterClient, type ConnectOptions } from '@cluster/manager/node';
 import { serveParent } from '../process/remote.ts';
+import { lightClient } from '../sql/light-client.ts';
 import { ascending, quantile } from '../statistics.ts';
 
 export interface LoadOrder {
@@ -19,13 +18,7 @@ export interface LoadRun {
   readonly failed: number;
 }
 
-/** The part of a Hrana response that holds the first value. */
-interface Pipeline {
-  readonly results: readonly [{ response: { result: { rows: readonly [readonly [{ value: string }]] } } }];
-}
-
 const sql = 'SELECT square FROM squares WHERE id = ?';
-const agent = new Agent({ keepAlive: true });
 let read: (id: number) => Promise<unknown>;
 
 async function connect(options: ConnectOptions): Promise<void> {
@@ -34,17 +27,8 @@ async function connect(options: ConnectOptions): Promise<void> {
 }
 
 function useHttp(address: string): void {
-  read = async (id) => {
-    const stmt = { sql, args: [{ type: 'integer', value: String(id) }] };
-    const body = await new Promise((resolve, reject) => {
-      request(`http://${address}/v2/pipeline`, { method: 'POST', agent }, (response) =>
-        resolve(json(response)),
-      )
-        .on('error', reject)
-        .end(JSON.stringify({ requests: [{ type: 'execute', stmt }, { type: 'close' }] }));
-    });
-    return (body as Pipeline).results[0].response.result.rows[0][0].value;
-  };
+  const execute = lightClient(`http://${address}`);
+  read = async (id) => (await execute({ sql, args: [id] }))[0]?.[0]?.value;
 }
 
 /** An open loop: a slow response does not delay later reads, and latency counts from the time a read was due. */

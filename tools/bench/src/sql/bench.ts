@@ -44,8 +44,11 @@ interface Case {
   readonly title: string;
   readonly work: SqlWork;
   readonly clients: readonly number[];
-  /** Where our clients run. Default: in the leader's process. `http`: in another process. `spread`: in all three nodes. */
-  readonly at?: 'http' | 'spread';
+  /**
+   * Where our clients run. Default: in the leader's process. `spread`: in all three nodes. `http` and `light`: in another process, with
+   * `@libsql/client` and with the light client.
+   */
+  readonly at?: 'http' | 'light' | 'spread';
 }
 
 const valueBytes = 256;
@@ -55,6 +58,10 @@ const allCases: Readonly<Record<string, Case>> = {
   query: { title: 'query() of a row by its key', work: 'query', clients: [1, 64] },
   execute: { title: 'libSQL execute() of a row by its key', work: 'execute', clients: [1, 64] },
   'execute-insert': { title: 'libSQL execute() of an INSERT', work: 'executeInsert', clients: [1] },
+  'read-light': { title: 'read by key, light client', work: 'balance', clients: [32], at: 'light' },
+  'read-http': { title: 'read by key, @libsql/client', work: 'balance', clients: [32], at: 'http' },
+  'insert-light': { title: 'INSERT, light client', work: 'executeInsert', clients: [1, 32], at: 'light' },
+  'insert-http': { title: 'INSERT, @libsql/client', work: 'executeInsert', clients: [32], at: 'http' },
   join: { title: 'libSQL execute() of a join of three tables', work: 'join', clients: [1, 8] },
   batch: { title: 'TPC-B as batch()', work: 'batch', clients: [1, 32] },
   'batch-http': { title: 'TPC-B as batch() over HTTP', work: 'batch', clients: [32], at: 'http' },
@@ -85,7 +92,7 @@ const warmUpRuns = 10;
 /** The work of the peers that cannot run every case. */
 const worksOf: Readonly<Record<string, readonly SqlWork[]>> = {
   dqlite: ['insert'],
-  PostgreSQL: ['executeInsert', 'join', 'batch', 'transaction'],
+  PostgreSQL: ['executeInsert', 'balance', 'join', 'batch', 'transaction'],
 };
 
 interface Sample extends Pick<SqlRun, 'perSecond'>, Partial<Pick<SqlRun, 'lateMs' | 'p50Ms' | 'p99Ms'>> {
@@ -97,7 +104,7 @@ interface Sample extends Pick<SqlRun, 'perSecond'>, Partial<Pick<SqlRun, 'lateMs
 
 type Order = SqlRunOrder & Pick<Case, 'at'>;
 type Run = (order: Order) => Promise<Sample>;
-type StartHttpClients = (url: string) => Promise<Remote>;
+type StartHttpClients = (url: string) => Promise<Record<'http' | 'light', Remote[]>>;
 
 export async function benchSql(options: SqlBenchOptions, say: Say): Promise<BenchResult> {
   const { runMs, folder, beside, profile } = options;
@@ -120,7 +127,10 @@ export async function benchSql(options: SqlBenchOptions, say: Say): Promise<Benc
       await clients.call(method, url);
       return clients;
     };
-    const startHttpClients: StartHttpClients = (url) => startClients('connectHttp', url);
+    const startHttpClients: StartHttpClients = async (url) => ({
+      http: [await startClients('connectHttp', url)],
+      light: [await startClients('connectLight', url)],
+    });
     const ours = await startCluster(place, 'ours', own.node, profile, startHttpClients);
     const postgres = postgresBin === null ? null : await startPostgres(place, postgresBin);
     try {
@@ -141,10 +151,14 @@ export async function benchSql(options: SqlBenchOptions, say: Say): Promise<Benc
         }),
       };
       // What runs once for each entry of the log is compiled only after thousands of them, which one client would write in half a minute.
-      const works = new Set(cases.map(({ work }) => work));
       for (const name of ['ours', 'before'])
-        for (const work of works)
-          await contenders[name]?.({ work, clients: 8, runMs: (warmUpRuns * runMs) / works.size });
+        for (const { work, at } of cases)
+          await contenders[name]?.({
+            work,
+            clients: 8,
+            runMs: (warmUpRuns * runMs) / cases.length,
+            ...(at && { at }),
+          });
       const rows: BenchRow[] = [];
       for (const one of cases)
         for (const clients of options.clients ?? one.clients)
@@ -242,7 +256,7 @@ async function startCluster(
   const hosts = {
     leader: [leader],
     spread: nodes,
-    http: [await startHttpClients(await leader.call('serve'))],
+    ...(await startHttpClients(await leader.call('serve'))),
   };
   return {
     run: (order) => {
@@ -264,11 +278,11 @@ async function startPlain(
   startHttpClients: StartHttpClients,
 ): Promise<Run> {
   const plain = place.start('SQLite', program);
-  const http = await startHttpClients(await plain.call('startPlain', join(place.folder, 'plain.db')));
+  const remote = await startHttpClients(await plain.call('startPlain', join(place.folder, 'plain.db')));
   return async (order) => {
     const { perSecond, cpuUs, p50Ms, p99Ms } = await measured(
       [plain],
-      [order.at === 'http' ? http : plain],
+      order.at === 'http' || order.at === 'light' ? remote[order.at] : [plain],
       order,
     );
     return { perSecond, cpuUs, p50Ms, p99Ms };

@@ -2,9 +2,10 @@
 import { createClient } from '@libsql/client/http';
 import pg from 'pg';
 import { serveParent } from '../process/remote.ts';
+import { lightClient, type LightStatement } from './light-client.ts';
 import { runLoad, type SqlRunOrder, type Works } from './load.ts';
-import { anyUser, ordersJoin, ordersSchema } from './orders.ts';
-import { tpcbOn, tpcbSchema, tpcbTransaction } from './tpcb.ts';
+import { anyUser, line, ordersJoin, ordersSchema } from './orders.ts';
+import { anyBalance, tpcbOn, tpcbSchema, tpcbTransaction } from './tpcb.ts';
 
 const connectionsMax = 64;
 let works: Works = {};
@@ -25,7 +26,8 @@ async function connectPostgres(url: string): Promise<void> {
     return sql.replaceAll('?', () => value(at++));
   };
   works = {
-    executeInsert: () => pool.query('INSERT INTO lines VALUES ($1, $2)', [1, 'a line of an invoice']),
+    executeInsert: () => pool.query('INSERT INTO lines VALUES ($1, $2)', line.args),
+    balance: () => pool.query('SELECT balance FROM accounts WHERE id = $1', anyBalance().args),
     join: () => pool.query(ordersJoin.replace('?', '$$1'), [anyUser()]),
     // One round trip. PostgreSQL runs a multi-statement string as one transaction, but takes no parameters for it.
     batch: () =>
@@ -48,9 +50,17 @@ async function connectPostgres(url: string): Promise<void> {
   };
 }
 
+const singleStatements = (execute: (statement: LightStatement) => Promise<unknown>): Works => ({
+  balance: () => execute(anyBalance()),
+  executeInsert: () => execute(line),
+});
+
 serveParent({
   connectPostgres,
-  connectHttp: (url: string) =>
-    void (works = { ...tpcbOn(createClient({ url, concurrency: connectionsMax })) }),
+  connectHttp: (url: string) => {
+    const client = createClient({ url, concurrency: connectionsMax });
+    works = { ...tpcbOn(client), ...singleStatements((statement) => client.execute(statement)) };
+  },
+  connectLight: (url: string) => void (works = singleStatements(lightClient(url))),
   run: (order: SqlRunOrder) => runLoad(works, order),
 });

@@ -7,6 +7,7 @@ export type SqlWork =
   | 'query'
   | 'execute'
   | 'executeInsert'
+  | 'balance'
   | 'join'
   | 'batch'
   | 'transaction';

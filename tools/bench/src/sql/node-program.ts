@@ -11,7 +11,7 @@ import type { ManagerOrder } from '../manager/session-program.ts';
 import { serveParent } from '../process/remote.ts';
 import { serveBare } from './bare-server.ts';
 import { runLoad, type SqlRunOrder, type Works } from './load.ts';
-import { anyUser, ordersJoin, ordersSchema } from './orders.ts';
+import { anyUser, line, ordersJoin, ordersSchema } from './orders.ts';
 import { tpcbOn, tpcbSchema, tpcbTotals, tpcbTransaction } from './tpcb.ts';
 
 const rows = 10_000;
@@ -19,7 +19,6 @@ const value = randomBytes(256);
 const table = 'CREATE TABLE notes (id INTEGER PRIMARY KEY, text BLOB)';
 const insert = 'INSERT INTO notes (text) VALUES (?)';
 const select = 'SELECT text FROM notes WHERE id = ?';
-const line = { sql: 'INSERT INTO lines VALUES (?, ?)', args: [1, 'a line of an invoice'] };
 const schema = [table, 'CREATE TABLE lines (n INTEGER, body TEXT)', ...tpcbSchema, ...ordersSchema];
 const fill = 'INSERT INTO notes (text) SELECT zeroblob(256) FROM json_each(?)';
 const manyValues = JSON.stringify(Array(rows).fill(0));

@@ -21,3 +21,5 @@ export const ordersJoin = `SELECT u.name, o.id, o.total, i.title FROM users u JO
   WHERE u.id = ? ORDER BY o.created DESC LIMIT 10`;
 
 export const anyUser = (): number => Math.floor(Math.random() * users);
+
+export const line = { sql: 'INSERT INTO lines VALUES (?, ?)', args: [1, 'a line of an invoice'] };

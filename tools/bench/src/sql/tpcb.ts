@@ -22,6 +22,12 @@ export interface TpcbStatement {
   readonly args: number[];
 }
 
+/** A read by primary key. */
+export const anyBalance = (): TpcbStatement => ({
+  sql: 'SELECT balance FROM accounts WHERE id = ?',
+  args: [Math.floor(Math.random() * accounts)],
+});
+
 /** The statements of one transaction, with random values. */
 export function tpcbTransaction(): TpcbStatement[] {
   const below = (limit: number): number => Math.floor(Math.random() * limit);
