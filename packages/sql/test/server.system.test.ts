@@ -1,7 +1,9 @@
 // The SQL server, as seen by a program that speaks the protocol directly. Third-party clients are in `clients.node.test.ts`.
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
 import { request } from 'node:https';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -87,6 +89,39 @@ it('describes a statement, and distinguishes integers from floats by their colum
     { type: 'float', value: 2 },
   ];
   expect(results[2]).toMatchObject({ response: { result: { rows: [row] } } });
+});
+
+it('commits writes that arrive together on separate connections in one log entry, each with its own result', async () => {
+  await manager.query('CREATE TABLE arrivals (id INTEGER PRIMARY KEY)');
+  const sockets = Array.from({ length: 16 }, () =>
+    connect(Number(new URL(server.url).port), '127.0.0.1').setNoDelay(),
+  );
+  onTestFinished(() => sockets.forEach((socket) => socket.destroy()));
+  const insertFrom = (firstId: number) =>
+    Promise.all(
+      sockets.map(async (socket, at) => {
+        const body = JSON.stringify({ stmt: { sql: `INSERT INTO arrivals VALUES (${firstId + at})` } });
+        socket.write(
+          `POST /v1/execute HTTP/1.1\r\nhost: db\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
+        );
+        expect(String(await once(socket, 'data'))).toContain(`"last_insert_rowid":"${firstId + at}"`);
+      }),
+    );
+  await insertFrom(100);
+  const query = vi.spyOn(manager, 'query');
+  onTestFinished(() => query.mockRestore());
+  await insertFrom(200);
+  const indexes = query.mock.settledResults.map(
+    (result) => result.type === 'fulfilled' && result.value.index,
+  );
+  expect(indexes[0]).toBeGreaterThan(0);
+  expect(indexes).toEqual(sockets.map(() => indexes[0]));
+});
+
+it.each([1, 1300, 1400, 100_000])('returns %i pairs of multi-byte characters unchanged', async (count) => {
+  const value = { type: 'text', value: 'ü🙂'.repeat(count) };
+  const { results } = await pipeline([execute('SELECT ?', { args: [value] })]);
+  expect(results[0]).toMatchObject({ response: { result: { rows: [[value]] } } });
 });
 
 it('runs the steps of a batch whose conditions hold, and streams their rows', async () => {
