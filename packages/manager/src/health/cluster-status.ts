@@ -62,7 +62,7 @@ export interface StatusSurvey {
   readonly voters: Promise<readonly string[]>;
   readonly members: readonly NodeInfo[];
   readonly messenger: Pick<MessengerComponent, 'request'>;
-  /** Asks a node for its engine. `hasReplica` tells whether a node of an older release, which cannot say, has one at all. */
+  /** Asks a node for its engine. `hasReplica` tells whether a node before 0.5, which cannot say, has one at all. */
   readonly engineOf: (nodeId: string, hasReplica: boolean) => Promise<string | null>;
   /** Whether a node without a replica can be promoted automatically. */
   readonly isSpare: (nodeId: string, responds: boolean) => Promise<boolean>;

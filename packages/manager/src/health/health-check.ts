@@ -490,7 +490,7 @@ function quorumChecks(input: HealthInput): HealthCheck[] {
   if (input.hasHeardVoter === false) return check(false, `${detail}, but none of them has reported yet`);
   const hasLeader = reachable.some((id) => {
     const report = reports.get(id);
-    // A voter of an older release sends no report, and that of a new connection has not arrived yet.
+    // A voter before 0.4 sends no report, and that of a new connection has not arrived yet.
     return typeof report === 'object' ? report.hasLeader : reachable.length >= majority;
   });
   return check(hasLeader, hasLeader ? detail : `${detail}, but none of them has a leader`);

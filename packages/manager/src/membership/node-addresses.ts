@@ -112,7 +112,7 @@ export class AddressFollower {
     this.#waitMs = reconnectMinMs;
     this.#timer?.cancel();
     this.#timer = null;
-    // A node of an earlier release cannot answer. Then the client only has the addresses that it was given.
+    // A node before 0.2 cannot answer. Then the client only has the addresses that it was given.
     this.#ports
       .ask(nodeId)
       .then((bytes) => this.received(bytes))

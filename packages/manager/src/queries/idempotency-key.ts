@@ -1,6 +1,6 @@
 /**
  * Carries the idempotency key of a write between processes. The released `Query` message has no field for it, so it precedes the
- * statement as a PRAGMA. A node of an older release rejects that PRAGMA, and so never applies the write without its key.
+ * statement as a PRAGMA. A node before 0.4 rejects that PRAGMA, and so never applies the write without its key.
  */
 const prefix = "PRAGMA idempotency_key = '";
 const suffix = "';\n";

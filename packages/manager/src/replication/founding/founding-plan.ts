@@ -8,7 +8,7 @@ export interface Electorate {
   readonly isLeader: boolean;
   readonly voters: readonly string[];
   readonly learners: readonly string[];
-  /** The voters that bootstrapped the main log. They may have bootstrapped other groups with it, or under an older release. */
+  /** The voters that bootstrapped the main log. They may have bootstrapped other groups with it, or under a release before 0.5. */
   readonly initialVoters: readonly string[];
 }
 
@@ -62,7 +62,7 @@ export const isAbsent = ({ voters }: Pick<Electorate, 'voters'>, reports: GroupS
   [...reports].every(([id, { isLeader, isEmpty }]) => !isLeader && (isEmpty || !voters.includes(id)));
 
 /**
- * Records the log of a working group. Only a majority of the voters replaces a recorded log: an older release has reset the group
+ * Records the log of a working group. Only a majority of the voters replaces a recorded log: a release before 0.5 has reset the group
  * then. If such a release has founded a group twice, the log that more members have wins.
  */
 function adoption({ voters }: Electorate, { founding, reports }: GroupSurvey): Founding | null {

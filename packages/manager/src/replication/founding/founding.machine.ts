@@ -8,7 +8,7 @@
  * 2. Each founder confirms with a read barrier that the founding is still open, and bootstraps its empty replica.
  * 3. The leader records the group's log ID, which closes the founding. A founder that is wiped later waits to be added again.
  *
- * A group that exists without a record, from an older release or from a backup, is adopted by step 3 alone. So is one that was
+ * A group that exists without a record, from a release before 0.5 or from a backup, is adopted by step 3 alone. So is one that was
  * bootstrapped together with the main log, by the same voters.
  */
 import { effect } from '@cluster/core';
