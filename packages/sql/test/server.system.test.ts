@@ -118,6 +118,26 @@ it('commits writes that arrive together on separate connections in one log entry
   expect(indexes).toEqual(sockets.map(() => indexes[0]));
 });
 
+const select = JSON.stringify({ stmt: { sql: 'SELECT 42' } });
+const sized = `content-length: ${select.length}\r\n\r\n`;
+it.each([
+  [
+    'is chunked',
+    '1.1',
+    [`transfer-encoding: chunked\r\n\r\n${select.replaceAll(/./g, '1\r\n$&\r\n')}0\r\n\r\n`],
+    '"value":"42"',
+  ],
+  ['arrives in parts', '1.1', [sized + select.slice(0, 9), select.slice(9)], '"value":"42"'],
+  ['follows 100 Continue', '1.1', [`expect: 100-continue\r\n${sized}`, select], '"value":"42"'],
+  ['comes over HTTP/1.0', '1.0', [sized + select], '"value":"42"'],
+  ['is missing', '1.1', ['\r\n'], 'The request is not valid JSON.'],
+])('responds to a request whose body %s', async (_, version, [first, rest], expected) => {
+  const socket = connect(Number(new URL(server.url).port), '127.0.0.1');
+  socket.write(`POST /v1/execute HTTP/${version}\r\nhost: db\r\nconnection: close\r\n${first}`);
+  if (rest !== undefined) socket.write(await sleep(20, rest));
+  expect((await socket.toArray()).join('')).toContain(expected);
+});
+
 it.each([1, 1300, 1400, 100_000])('returns %i pairs of multi-byte characters unchanged', async (count) => {
   const value = { type: 'text', value: 'ü🙂'.repeat(count) };
   const { results } = await pipeline([execute('SELECT ?', { args: [value] })]);
