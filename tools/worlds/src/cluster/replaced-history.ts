@@ -151,13 +151,20 @@ const bootstrapAgain: Procedure = async (operator) => {
   if (deployment.hasAutopilot || voters.length === 1)
     for (const voter of voters) await reconfigure(operator, 'remove', voter);
   // The spares would also wait for the voters of any other cluster that they have met.
-  for (const machine of deployment.machines.values())
-    if (machine.isStranger)
-      await operator.anyMember().call((manager) => manager.removeNode(machine.name, { timeoutMs: 1000 }));
+  const removeStrangers = async (at: () => Machine): Promise<void> => {
+    for (const { isStranger, name } of deployment.machines.values())
+      if (isStranger) await at().call((manager) => manager.removeNode(name, { timeoutMs: 1000 }));
+  };
+  await removeStrangers(() => operator.anyMember());
   const join = [...voters, ...deployment.members].map(({ address }) => address);
   const list = deployment.hasAutopilot || deployment.form === 'unset' ? {} : { voters: namesOf(voters) };
   for (const voter of voters) voter.settings = { ...voter.settings, ...list, bootstrap: 'auto', join };
   await startAll(operator, replicas);
+  if ([...deployment.machines.values()].some(({ isStranger }) => isStranger)) {
+    // If a spare could not remove them without a leader, the status of the new voters asks for it.
+    await operator.wait(leaseTtlMs);
+    await removeStrangers(() => pick(prng, voters));
+  }
   await operator.settle();
   for (const { group, name } of deployment.databases)
     await operator.expectCall(invariants.serves, pick(prng, voters), `CREATE TABLE in ${name}`, (manager) =>
