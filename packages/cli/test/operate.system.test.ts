@@ -55,12 +55,16 @@ it('`add` makes a node a voter, and `remove` takes its vote away', async () => {
     out: 'b has caught up and is a voter\n',
     err: 'waiting for b to join: check that it is running with --join\n',
   });
-  const { out } = await cluster('status', '--json', '--data', dataOf('b'));
-  const status = JSON.parse(out) as ClusterStatus;
-  expect(status.nodes).toMatchObject([
+  const statusOfNodes = async () =>
+    (JSON.parse((await cluster('status', '--json', '--data', dataOf('b'))).out) as ClusterStatus).nodes;
+  expect(await statusOfNodes()).toMatchObject([
     { id: 'a', votes: true, health: { ready: true, role: 'leader' } },
-    { id: 'b', votes: true, health: { ready: true, role: 'follower' } },
+    { id: 'b', votes: true, health: { role: 'follower' } },
   ]);
+  // A node is promoted once it has stored the log, and is ready once it has applied it.
+  await expect
+    .poll(async () => (await statusOfNodes())[1]?.health, { timeout: 60_000 })
+    .toMatchObject({ ready: true });
   expect(await cluster('remove', 'b', '--data', dataOf('a'))).toMatchObject({ code: 0 });
   const refused = await cluster('remove', 'a', '--data', dataOf('a'));
   expect(refused).toMatchObject({ code: 2, out: '' });
