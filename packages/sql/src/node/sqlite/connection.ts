@@ -292,7 +292,7 @@ export class Connection {
   }
 
   /**
-   * Makes SQLite drop its plans, after a change of the schema or its statistics, and after such a change was rolled back. An old plan could
+   * Makes SQLite drop its plans, after a schema migration or new statistics, and after such a change was rolled back. An old plan could
    * return rows in another order than on a replica that has just started.
    */
   refreshPlans(): void {
