@@ -563,6 +563,9 @@ importers:
       '@cluster/balancer':
         specifier: workspace:^
         version: link:../../packages/balancer
+      '@cluster/cli':
+        specifier: workspace:^
+        version: link:../../packages/cli
       '@cluster/core':
         specifier: workspace:^
         version: link:../../packages/core

@@ -41,6 +41,8 @@ export interface BenchResult {
   readonly rows: readonly BenchRow[];
   /** The heading of the baseline columns when the baseline is something else, such as another checkout. */
   readonly limitName?: string;
+  /** The rows in Markdown, for a benchmark that has columns of its own. */
+  readonly table?: string;
   /** What a reader has to know besides, e.g. which peers are not installed here. */
   readonly notes?: readonly string[];
   /** What the run was expected to show; one that did not hold fails the command. */
@@ -198,7 +200,8 @@ export const ratioToLimit = (ours: number, limit: number, higherIsBetter: boolea
   higherIsBetter ? ours / limit : limit / ours;
 
 /** A table with one line per case, in Markdown, as the page of the benchmark takes it. Peers that a case lacks are left empty. */
-export function benchTable({ rows, limitName = 'baseline' }: BenchResult): string {
+export function benchTable({ rows, limitName = 'baseline', table }: BenchResult): string {
+  if (table !== undefined) return table;
   const peers = [...new Set(rows.flatMap((row) => Object.keys(row.peers)))];
   const head = ['case', 'unit', 'ours', '±', limitName, `of ${limitName}`, ...peers];
   const lines = rows.map((row) => [
@@ -218,6 +221,10 @@ export function benchTable({ rows, limitName = 'baseline' }: BenchResult): strin
       return Number.isFinite(times) ? `${figure(value)} (ours ${times.toFixed(1)}x)` : figure(value);
     }),
   ]);
+  return markdownTable(head, lines);
+}
+
+export function markdownTable(head: readonly string[], lines: readonly (readonly string[])[]): string {
   const widths = head.map((_, i) => Math.max(3, ...[head, ...lines].map((cells) => (cells[i] ?? '').length)));
   return [head, widths.map((width) => '-'.repeat(width)), ...lines]
     .map((cells) => `| ${cells.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join(' | ')} |`)

@@ -1,149 +1,245 @@
-/** A process of managers, as an application has them: each joins as soon as it runs. */
+/** A process of managers, configured as in the README. Their state machine counts how often each write was applied. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { Address } from '@cluster/core';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describeError, type Logger, MetricsRegistry } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
-import type { NodeIdentity } from '@cluster/programs/cluster';
-import { openCounter } from '../manager/counter-session.ts';
-import { countersDatabase } from '../manager/counters-database.ts';
 import { settledBytes } from '../process/memory.ts';
 import { serveParent } from '../process/remote.ts';
 
-/** The options of a manager, and where it joins. */
-export interface ManagerOrder extends NodeIdentity {
-  readonly bind: Address;
-  readonly seeds: readonly string[];
+/** What differs between the managers. */
+export interface ManagerOrder {
+  readonly nodeId: string;
+  readonly address: string;
+  readonly secrets: string;
+  readonly dataDir: string;
+  readonly join: string[];
+  readonly voters: { readonly expect: number };
 }
 
-export interface ManagersView {
-  /** By manager, how many members it sees as alive, including itself. */
-  readonly alive: Readonly<Record<string, number>>;
-  readonly joinsFailed: readonly string[];
-  /** Suspicions and deaths reported for any member. */
+export interface NodeView {
+  readonly nodeId: string;
+  /** The members that it sees as alive, including itself. */
+  readonly alive: number;
+  /** The members that it sees as dead. */
+  readonly dead: readonly string[];
+  /** Why it is not ready. Empty if it is. */
+  readonly reasons: readonly string[];
+  readonly isVoter: boolean;
+  readonly isLeader: boolean;
+}
+
+/** Totals since a manager started. */
+export interface NodeCounts {
+  readonly gossipBytes: number;
+  readonly gossipPackets: number;
+  readonly transportBytes: number;
   readonly suspicions: number;
-  readonly deaths: number;
+  /** Open now. */
+  readonly connections: number;
+}
+
+export interface ProcessLog {
+  readonly failedJoins: readonly string[];
+  /** Warnings and errors. */
+  readonly warnings: readonly string[];
 }
 
 export interface BroadcastFigures {
   readonly tookMs: number;
   readonly delivered: number;
-  readonly failed: number;
   /** The longest stall of the sender's event loop. */
-  readonly stoodMs: number;
+  readonly stalledMs: number;
 }
 
-const managers = new Map<string, ClusterNetworkManager>();
-const joinsFailed: string[] = [];
-/**
- * The members that each manager sees as alive, tracked from its events: polling the member lists would cost more than the managers
- * do.
- */
-const alive = new Map<string, Set<string>>();
-let [suspicions, deaths] = [0, 0];
-
-const one = (nodeId: string): ClusterNetworkManager => {
-  const manager = managers.get(nodeId);
-  if (manager === undefined) throw new Error(`There is no manager ${nodeId} here.`);
-  return manager;
-};
-
-async function watch(nodeId: string, manager: ClusterNetworkManager): Promise<void> {
-  const seen = new Set([nodeId]);
-  alive.set(nodeId, seen);
-  for await (const event of manager.events()) {
-    if ('node' in event && event.node.state === 'Alive') seen.add(event.node.id);
-    else if ('node' in event) seen.delete(event.node.id);
-    if (event.type === 'Suspect') suspicions++;
-    else if (event.type === 'Dead') deaths++;
-  }
+/** A lock that was held. The times are of the machine's monotonic clock, which all processes share. */
+export interface LockHold {
+  readonly token: number;
+  readonly fromNs: bigint;
+  readonly toNs: bigint;
 }
 
-async function start([voters, orders]: readonly [readonly string[], readonly ManagerOrder[]]): Promise<void> {
-  await Promise.all(
-    orders.map(async ({ seeds, ...options }) => {
-      const { nodeId } = options;
-      const manager = await ClusterNetworkManager.create({ ...options, voters });
-      managers.set(nodeId, manager);
-      manager.onMessage('Custom', () => undefined);
-      void watch(nodeId, manager);
-      await manager.start();
-      if (seeds.length === 0) return;
-      await manager
-        .joinCluster([...seeds])
-        .catch((error: unknown) => joinsFailed.push(`${nodeId}: ${String(error)}`));
-    }),
-  );
+export interface Writes {
+  readonly acknowledged: string[];
+  readonly errors: string[];
+  longestMs: number;
 }
 
-/** Starts managers with automatic voters. Each immediately makes one call of each kind. @returns the errors. */
-async function firstCalls(orders: readonly ManagerOrder[]): Promise<readonly string[]> {
-  const call = { timeoutMs: 180_000 };
-  const outcomes = await Promise.allSettled(
-    orders.map(async ({ seeds, ...options }) => {
-      const { nodeId } = options;
-      const manager = await ClusterNetworkManager.create({
-        ...options,
-        voters: { expect: 3 },
-        // Twenty managers share an event loop, which stalls for seconds while they start.
-        stallToleranceMs: 5000,
-        join: [...seeds],
-        database: countersDatabase(),
-        shards: [{ group: 3, name: 'stock', database: countersDatabase() }],
-      });
-      managers.set(nodeId, manager);
-      await manager.start();
-      manager.sessions.serve(openCounter);
-      await manager.query(`ADD ${nodeId} 1`, call);
-      await (await manager.leases.acquire(`job of ${nodeId}`, call)).release();
-      await manager.sessions.call(`cart of ${nodeId}`, new Uint8Array(1), call);
-      await manager.transactions.run(
-        (transaction) => transaction.query(`ADD ${nodeId} 1`, { participant: 'stock' }),
-        call,
-      );
-    }),
-  );
-  return outcomes.flatMap((outcome, at) =>
-    outcome.status === 'rejected' ? `${orders[at]?.nodeId}: ${String(outcome.reason)}` : [],
-  );
+interface Node {
+  readonly manager: ClusterNetworkManager;
+  readonly metrics: MetricsRegistry;
+  readonly applied: Map<string, number>;
+  receivedBytes: number;
 }
 
-async function broadcast({
-  from,
-  bytes,
-}: {
-  readonly from: string;
-  readonly bytes: number;
-}): Promise<BroadcastFigures> {
+/** The managers that are running, and not about to stop. */
+const nodes = new Map<string, Node>();
+const [failedJoins, warnings]: [string[], string[]] = [[], []];
+/** Long enough that a call fails only if it is stuck. */
+const patient = { timeoutMs: 120_000 };
+
+function nodeOf(nodeId: string): Node {
+  const node = nodes.get(nodeId);
+  if (node === undefined) throw new Error(`There is no manager ${nodeId} here.`);
+  return node;
+}
+
+/** Observes a manager through its log output, because a listener for its events would disable quiescence. */
+function loggerOf(nodeId: string): Logger {
+  let [state, warning]: [unknown, string] = [null, ''];
+  return {
+    log: (level, message, fields = {}) => {
+      if (level === 'warn' || level === 'error') {
+        warning = `${nodeId}: ${message} ${JSON.stringify(fields)}`;
+        warnings.push(`${new Date().toISOString()} ${warning}`);
+      }
+      if (fields['event'] !== 'LifecycleChanged') return;
+      if (state === 'running.joining' && fields['state'] === 'running.alone')
+        failedJoins.push(warning || nodeId);
+      state = fields['state'];
+    },
+  };
+}
+
+async function start({ address, ...options }: ManagerOrder): Promise<void> {
+  const [metrics, applied] = [new MetricsRegistry(), new Map<string, number>()];
+  const manager = await ClusterNetworkManager.create(address, {
+    ...options,
+    metrics,
+    logger: loggerOf(options.nodeId),
+    stateMachine: {
+      apply: (command) => {
+        const key = Buffer.from(command).toString();
+        applied.set(key, (applied.get(key) ?? 0) + 1);
+      },
+      snapshot: () => Buffer.from(JSON.stringify([...applied])),
+      restore: (bytes) => {
+        applied.clear();
+        for (const [key, count] of JSON.parse(Buffer.from(bytes).toString()) as [string, number][])
+          applied.set(key, count);
+      },
+    },
+  });
+  const node: Node = { manager, metrics, applied, receivedBytes: 0 };
+  manager.onMessage('Custom', ({ body }) => void (node.receivedBytes += body.length));
+  await manager.start();
+  nodes.set(options.nodeId, node);
+}
+
+async function stop(nodeId: string): Promise<void> {
+  const { manager } = nodeOf(nodeId);
+  nodes.delete(nodeId);
+  await manager.leave();
+  await manager.stop();
+}
+
+const ofEach = <T>(read: (node: Node) => T | Promise<T>): Promise<T[]> =>
+  Promise.all(Array.from(nodes.values(), async (node) => read(node)));
+
+async function view({ manager }: Node): Promise<NodeView> {
+  const members = manager.getClusterMembers();
+  const { checks, metrics, reasons } = await manager.healthCheck();
+  return {
+    nodeId: manager.nodeId,
+    alive: members.filter(({ state }) => state === 'Alive').length,
+    dead: members.filter(({ state }) => state === 'Dead').map(({ id }) => id),
+    reasons,
+    isVoter: checks.some(({ name, detail }) => name === 'log' && detail === 'voter'),
+    isLeader: metrics.failover['is_leader'] === 1,
+  };
+}
+
+function counts({ manager, metrics }: Node): NodeCounts {
+  const series = Object.entries(metrics.snapshot());
+  const total = (name: string): number =>
+    series.reduce((sum, [key, value]) => sum + (key.split('{')[0] === name ? value : 0), 0);
+  return {
+    gossipBytes: total('gossip_bytes_sent'),
+    gossipPackets: total('messages_sent'),
+    transportBytes: total('bytes_sent'),
+    suspicions: total('suspicion_count'),
+    connections: manager.getAllMetrics().communication['peers_connected'] ?? 0,
+  };
+}
+
+async function broadcast([from, bytes]: readonly [string, number]): Promise<BroadcastFigures> {
   const delay = monitorEventLoopDelay({ resolution: 1 });
   delay.enable();
   const startedMs = performance.now();
-  const outcome = await one(from).broadcastMessage(
+  const { delivered } = await nodeOf(from).manager.broadcastMessage(
     { kind: 'Custom', topic: 'bench', body: new Uint8Array(bytes) },
-    { timeoutMs: 60_000 },
+    patient,
   );
   const tookMs = performance.now() - startedMs;
   delay.disable();
-  const { delivered, failed } = outcome;
-  return { tookMs, delivered: delivered.length, failed: failed.length, stoodMs: delay.max / 1e6 };
+  return { tookMs, delivered: delivered.length, stalledMs: delay.max / 1e6 };
+}
+
+/** @returns the node that each query was routed to. */
+async function route({ manager }: Node, queries: number): Promise<string[]> {
+  const chosen: string[] = [];
+  for (let i = 0; i < queries; i++) {
+    const one = await manager.routeQuery('SELECT 1');
+    chosen.push(one.nodeId);
+    await sleep(5);
+    one.done({ ok: true, latencyMs: 5 });
+  }
+  return chosen;
+}
+
+/** @param name default: a lock of its own. @returns the error if it fails. */
+async function lock({ manager }: Node, name: string | null): Promise<LockHold | string> {
+  try {
+    const held = await manager.locks.acquire(name ?? `job of ${manager.nodeId}`, patient);
+    const fromNs = process.hrtime.bigint();
+    await sleep(1);
+    const toNs = process.hrtime.bigint();
+    await held.release();
+    return { token: held.fencingToken, fromNs, toNs };
+  } catch (error) {
+    return `${manager.nodeId}: ${describeError(error)}`;
+  }
+}
+
+let writer: { readonly stop: AbortController; readonly writes: Promise<Writes> } | null = null;
+let writeCount = 0;
+
+/** One write after another, through each manager in turn. */
+async function write(signal: AbortSignal): Promise<Writes> {
+  const writes: Writes = { acknowledged: [], errors: [], longestMs: 0 };
+  for (; !signal.aborted; await sleep(100)) {
+    const manager = [...nodes.values()][writeCount % nodes.size]?.manager;
+    if (manager === undefined) continue;
+    const [key, startedMs] = [`${process.pid}-${writeCount++}`, performance.now()];
+    try {
+      await manager.propose(Buffer.from(key), patient);
+      writes.acknowledged.push(key);
+    } catch (error) {
+      writes.errors.push(`${manager.nodeId}: ${describeError(error)}`);
+    }
+    writes.longestMs = Math.max(writes.longestMs, performance.now() - startedMs);
+  }
+  return writes;
 }
 
 serveParent({
-  start,
-  firstCalls,
-  view: (): ManagersView => ({
-    alive: Object.fromEntries([...alive].map(([nodeId, seen]) => [nodeId, seen.size])),
-    joinsFailed,
-    suspicions,
-    deaths,
-  }),
-  /**
-   * Of all managers in this process, counting each end. Not part of the view, which is polled constantly: collecting a manager's
-   * metrics costs more than running it.
-   */
-  connections: (): number =>
-    [...managers.values()].reduce(
-      (sum, manager) => sum + (manager.getAllMetrics().communication['peers_connected'] ?? 0),
-      0,
-    ),
+  start: (orders: readonly ManagerOrder[]) => Promise.all(orders.map(start)),
+  stop,
+  views: () => ofEach(view),
+  counts: () => ofEach(counts),
+  log: (): ProcessLog => ({ failedJoins: failedJoins.splice(0), warnings: warnings.splice(0) }),
   broadcast,
+  receivedBytes: () => ofEach(({ receivedBytes }) => receivedBytes),
+  route: (queries: number) => ofEach((node) => route(node, queries)),
+  lock: (name: string | null) => ofEach((node) => lock(node, name)),
+  startWrites: () => {
+    const stopping = new AbortController();
+    writer = { stop: stopping, writes: write(stopping.signal) };
+  },
+  stopWrites: () => (writer?.stop.abort(), writer?.writes),
+  applied: async (nodeId: string) => {
+    const { manager, applied } = nodeOf(nodeId);
+    await manager.barrier(patient);
+    return applied;
+  },
   settledBytes,
 });

@@ -14,6 +14,8 @@ interface Options {
   readonly clients?: readonly number[];
   readonly seeds?: readonly number[];
   readonly nodes?: number;
+  readonly sizes?: readonly number[];
+  readonly processes?: number;
   readonly formed?: number;
   readonly seconds?: number;
   readonly standing?: number;
@@ -78,12 +80,18 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       'size of the largest pool: balancer (50), swim (100), sim (1000), cluster (100)',
       integer(5, 1000),
     )
+    .option('--sizes <list>', 'cluster: numbers of managers (10,30,100)', integers(6, 1000))
+    .option('--processes <n>', 'cluster: number of processes that the managers share (5)', integer(1, 100))
     .option(
       '--formed <n>',
       'sim-cost: size of the pool whose members know each other from the start (2000)',
       integer(5, 20_000),
     )
-    .option('--seconds <n>', 'sim-cost: how long that pool runs (60)', integer(1, 3600))
+    .option(
+      '--seconds <n>',
+      'sim-cost: how long that pool runs (60); cluster: how long readiness and idle cost are watched (30)',
+      integer(1, 3600),
+    )
     .option(
       '--standing <n>',
       'sim-cost: size of the pool whose members do not know each other at the start (500)',
@@ -102,6 +110,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
         'raft: only these of memory, leveldb; ' +
         'manager: only these of calls, failover, idle, memory, proposals, replacement, transactions, watched; ' +
         'sql: only these of insert, read, query, execute, execute-insert, read-light, read-http, insert-light, insert-http, join, batch, batch-http, transaction, transaction-spread, transaction-http; ' +
+        'cluster: only these of start (which always runs), steady, idle, broadcast, routing, locks, commands, kill, restart, first-calls; ' +
         'sim: only these of pools, slow, deaths, deaf, mute, half-deaf, half-mute',
       words,
     )
@@ -117,7 +126,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--dir <directory>',
-      'raft, manager, sql: directory for the Raft logs; balancer: directory for the plot',
+      'raft, manager, sql, cluster: directory for the Raft logs; balancer: directory for the plot',
       tmpdir(),
     )
     .option(
@@ -242,7 +251,16 @@ function benchmarks(
     },
     cluster: () => {
       const own = base(bench.clusterDefaults, bench.clusterQuick);
-      return bench.benchCluster(override(own, { sizes: upToNodes(own.sizes), profile }), say);
+      const { sizes = upToNodes(own.sizes), processes, seconds } = flags;
+      const given = {
+        sizes,
+        processes,
+        seconds,
+        profile,
+        folder,
+        cases: cases(['start', ...bench.clusterDefaults.cases]),
+      };
+      return bench.benchCluster(override(own, given), say);
     },
     swim: () => {
       const given = { nodes, kills, cutSeconds: flags.cut, idleSeconds: minutes && minutes * 60 };
