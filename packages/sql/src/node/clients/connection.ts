@@ -8,7 +8,7 @@ import { ClusterError, refusalFor } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import { connectionDefaults } from '../../defaults.ts';
-import { noRows, type SqlColumn, type SqlSuccess } from '../../results.ts';
+import { noRows, type SqlColumn, type SqlResult, type SqlSuccess } from '../../results.ts';
 import {
   type Counters,
   flagPragmas,
@@ -40,9 +40,8 @@ import { typedValue } from '../sqlite/rows.ts';
 import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
 import { isRead, isWrite, type OpenTransaction } from './open-transaction.ts';
-import { defaultFlags, type Flags, meaningOf } from './pragmas.ts';
-import { oneConnectionAdvice, RebuildGuard } from './rebuilds/rebuild-guard.ts';
-import type { SharedPragma } from './rebuilds/shared-pragmas.ts';
+import { defaultFlags, meaningOf } from './pragmas.ts';
+import { ForeignKeyPolicy, oneConnectionAdvice, type PolicyState } from './rebuilds/foreign-key-policy.ts';
 import { TransactionHistory } from './rebuilds/transaction-history.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
 import { checkCommands } from './syntax-errors.ts';
@@ -63,9 +62,8 @@ export interface ConnectionOptions {
 }
 
 /** What a connection remembers between transactions. */
-export interface ConnectionState {
+export interface ConnectionState extends PolicyState {
   counters: Counters;
-  readonly flags: Flags;
 }
 
 /** The results of a batch. After an error they are those before it, and everything is rolled back. */
@@ -109,8 +107,7 @@ export class Connection {
   readonly #access: ClusterAccess;
   readonly #transactionMaxMs: number;
   readonly #consistency: ReadConsistency;
-  /** Only for the streams of a server, whose clients spread a migration over many connections. */
-  readonly #rebuilds: RebuildGuard | null;
+  readonly #policy: ForeignKeyPolicy;
   #open: Open | null = null;
   /** Why the cluster has rolled the transaction back. Until the client ends it, its statements fail with this error. */
   #loss: SqliteError | null = null;
@@ -135,12 +132,9 @@ export class Connection {
     this.state = state;
     this.#transactionMaxMs = transactionMaxMs;
     this.#consistency = consistency;
-    this.#rebuilds = isStream
-      ? new RebuildGuard(
-          (name) => this.#access.pragmas.status(client, name),
-          (sql, ...params) => this.#inspect({ kind: 'sql', sql, params }),
-        )
-      : null;
+    const query = (sql: string, ...params: string[]): Promise<SqlSuccess['rows']> =>
+      this.#inspect({ kind: 'sql', sql, params });
+    this.#policy = new ForeignKeyPolicy({ access: this.#access, client, isStream, state, query });
   }
 
   get isAutocommit(): boolean {
@@ -323,17 +317,12 @@ export class Connection {
     const writes = isWrite(step);
     this.#checkPermission(writes ? 'write' : 'read');
     const open = this.#open;
-    if (open === null) return this.#runAlone(step);
+    if (open === null) return this.#runAlone(step, writes);
     if (writes && open.isReadOnly)
       throw new SqliteError('SQLITE_READONLY', 'attempt to write in a read-only transaction');
     try {
-      if (open.history !== null && mayRebuild(step) && (await this.#needsKeysOff([step]))) {
-        await this.#restartAsRebuild(open, open.history);
-        return await this.#run(step);
-      }
-      const result = await open.transaction.run(step);
-      open.history?.add(step, result);
-      return result;
+      if (writes) await this.#policy.beforeWrite();
+      return await this.#runInTransaction(open, step);
     } catch (error) {
       // A failed write may have kept some of its changes.
       if (writes) open.history?.discard();
@@ -348,20 +337,28 @@ export class Connection {
     }
   }
 
-  /** @throws SqliteError see {@link RebuildGuard.needsKeysOff} */
-  async #needsKeysOff(statements: readonly { readonly sql: string }[]): Promise<boolean> {
-    if (this.#rebuilds === null || !this.state.flags.foreign_keys) return false;
-    return (
-      (await this.#access.supportsScripts()) &&
-      this.#rebuilds.needsKeysOff(
-        statements.map(({ sql }) => sql),
-        this.#open !== null,
-      )
-    );
+  async #runInTransaction(open: Open, step: Step): Promise<SqlSuccess> {
+    const { transaction, history } = open;
+    if (history === null) return transaction.run(step);
+    let foreignKeys: ForeignKeys | null = await this.#policy.forStatement(step, true);
+    if (foreignKeys === 'on')
+      try {
+        const result = await transaction.run(step);
+        history.add(step, result);
+        return result;
+      } catch (error) {
+        foreignKeys = transaction.isOpen
+          ? await this.#policy.forRetry(step, SqliteError.from(error).reason)
+          : null;
+        if (foreignKeys === null) throw error;
+      }
+    await this.#restart(open, history, foreignKeys);
+    return this.#run(step);
   }
 
   /** Runs an internal query on the latest data, whatever the consistency of the client's reads. */
   async #inspect(step: SqlStep): Promise<SqlSuccess['rows']> {
+    this.#checkPermission('write');
     if (this.#open !== null) return (await this.#open.transaction.run(step)).rows;
     const script: Script = { steps: [step], counters: initialCounters, foreignKeys: 'on' };
     const { results } = await this.#access.read(script, 'linearizable');
@@ -369,13 +366,17 @@ export class Connection {
   }
 
   /** Replaces the transaction with one that has the same steps, and foreign keys off. */
-  async #restartAsRebuild({ savepoints, isSavepoint }: Open, history: TransactionHistory): Promise<void> {
+  async #restart(
+    { savepoints, isSavepoint }: Open,
+    history: TransactionHistory,
+    foreignKeys: ForeignKeys,
+  ): Promise<void> {
     const problem = `The transaction rebuilds a table, and could not be replayed with foreign keys off: ${oneConnectionAdvice}.`;
     if (!history.isComplete) throw new SqliteError('SQLITE_ERROR', problem);
     try {
       await this.#rollback();
       this.state.counters = history.counters;
-      await this.#begin('immediate', { isRebuild: true, isSavepoint });
+      await this.#begin('immediate', { foreignKeys, isSavepoint });
       if (this.#open === null) throw closed();
       this.#open.savepoints.push(...savepoints);
       if (!(await history.replay(this.#open.transaction))) throw new SqliteError('SQLITE_BUSY', problem);
@@ -386,33 +387,23 @@ export class Connection {
     }
   }
 
-  async #runAlone(step: Step, isRetriedRename = false): Promise<SqlSuccess> {
-    const { flags } = this.state;
+  async #runAlone(step: Step, writes: boolean): Promise<SqlSuccess> {
     if (!(await this.#access.supportsScripts()))
-      return runAlone(this.#access, step, flags.foreign_keys, this.#consistency);
-    const isRebuild = isRetriedRename || (mayRebuild(step) && (await this.#needsKeysOff([step])));
-    const isSingle = (): boolean => step.kind === 'sql' && parseStatements(step.sql).length === 1;
-    const { results } = await this.#runScript(
-      [step.kind === 'sql' ? { kind: 'sql', sql: step.sql, params: step.params, mayFail: true } : step],
-      // Foreign keys cannot be checked halfway through a rebuild.
-      isRebuild && isSingle() ? 'off' : this.#foreignKeys(isRebuild),
-    );
-    const result = results.at(-1) ?? noRows;
-    if (
-      !result.ok &&
-      !isRebuild &&
-      flags.foreign_keys &&
-      mayRebuild(step) &&
-      isSingle() &&
-      (await this.#rebuilds?.isBlockedRename(step.sql, result)) === true
-    )
-      return this.#runAlone(step, true);
+      return runAlone(this.#access, step, this.state.flags.foreign_keys, this.#consistency);
+    const steps: Step[] = [
+      step.kind === 'sql' ? { kind: 'sql', sql: step.sql, params: step.params, mayFail: true } : step,
+    ];
+    const run = async (foreignKeys: ForeignKeys): Promise<SqlResult> =>
+      (await this.#runScript(steps, foreignKeys)).results.at(-1) ?? noRows;
+    const foreignKeys = writes ? await this.#policy.forStatement(step, false) : 'on';
+    let result = await run(foreignKeys);
+    if (!result.ok && (await this.#policy.forRetry(step, result.error)) !== null) result = await run('off');
     if (result.ok || result.tooLarge !== true || isRead(step)) return succeeded(result);
     // Replicas store the results of a script. Those of an interactive transaction stay on this node, and may be larger.
     const {
       results: [large = noRows],
       failure,
-    } = await this.#stepByStep([() => this.#run(step)], 'immediate', false);
+    } = await this.#stepByStep([() => this.#run(step)], 'immediate', foreignKeys);
     if (failure !== undefined) throw failure.error;
     return large;
   }
@@ -428,6 +419,7 @@ export class Connection {
       this.#servedBy?.(read.nodeId);
       return read;
     }
+    await this.#policy.beforeWrite();
     const flags = this.#flagSteps();
     const script: Script = { steps: [...flags, ...steps], counters: state.counters, foreignKeys };
     const outcome = await this.#access.write(script);
@@ -442,22 +434,28 @@ export class Connection {
     mode: BeginMode,
     limit?: ResultLimit,
   ): Promise<BatchOutcome> {
-    const isRebuild = !this.state.flags.foreign_keys && statements.some(({ sql }) => dropsTable(sql));
+    let foreignKeys = this.#policy.own;
+    try {
+      if (mode !== 'readonly' && this.isAutocommit && !this.#isClosed)
+        foreignKeys = await this.#policy.forBatch(statements.map(({ sql }) => sql));
+    } catch (error) {
+      return { results: [], failure: { at: 0, error: SqliteError.from(error) } };
+    }
     const asScript =
-      limit?.isReached === true ? null : await this.#batchAsScript(statements, mode, isRebuild);
+      limit?.isReached === true ? null : await this.#batchAsScript(statements, mode, foreignKeys);
     for (const result of asScript?.results ?? []) limit?.count(result);
     const calls = statements.map((statement) => () => {
       const execute = (): Promise<SqlSuccess> => this.#execute(statement);
       return limit?.run(statement.sql, execute) ?? execute();
     });
-    return asScript ?? this.#stepByStep(calls, mode, isRebuild);
+    return asScript ?? this.#stepByStep(calls, mode, foreignKeys);
   }
 
   /** Null: nothing has happened, and the batch has to run as an interactive transaction. */
   async #batchAsScript(
     statements: readonly BoundStatement[],
     mode: BeginMode,
-    isRebuild: boolean,
+    foreignKeys: ForeignKeys,
   ): Promise<BatchOutcome | null> {
     let steps: Step[];
     try {
@@ -471,8 +469,7 @@ export class Connection {
     if ((mode === 'readonly' && !steps.every(isRead)) || !(await this.#access.supportsScripts())) return null;
     let outcome: ScriptOutcome;
     try {
-      const keysOff = isRebuild || (steps.some(mayRebuild) && (await this.#needsKeysOff(statements)));
-      outcome = await this.#runScript(steps, this.#foreignKeys(keysOff));
+      outcome = await this.#runScript(steps, foreignKeys);
     } catch (error) {
       if (ClusterError.is(error) && error.code === 'SQL_WRITE_TOO_LONG' && steps.length > 1) return null;
       return { results: [], failure: { at: 0, error: SqliteError.from(error) } };
@@ -488,12 +485,12 @@ export class Connection {
   async #stepByStep(
     calls: readonly (() => Promise<SqlSuccess>)[],
     mode: BeginMode,
-    isRebuild: boolean,
+    foreignKeys: ForeignKeys,
   ): Promise<BatchOutcome> {
     const results: SqlSuccess[] = [];
     let hasBegun = false;
     try {
-      await this.#begin(mode, { isRebuild });
+      await this.#begin(mode, { foreignKeys });
       hasBegun = true;
       for (const call of calls) {
         if (this.isAutocommit) throw closed();
@@ -508,7 +505,7 @@ export class Connection {
     }
   }
 
-  async #begin(mode: BeginMode, { isRebuild = false, isSavepoint = false } = {}): Promise<void> {
+  async #begin(mode: BeginMode, { foreignKeys = this.#policy.own, isSavepoint = false } = {}): Promise<void> {
     if (!this.isAutocommit)
       throw new SqliteError('SQLITE_ERROR', 'cannot start a transaction within a transaction');
     const isImmediate = mode === 'immediate';
@@ -518,7 +515,7 @@ export class Connection {
     const options = {
       client,
       state,
-      foreignKeys: this.#foreignKeys(isRebuild),
+      foreignKeys,
       timeoutMs: this.#transactionMaxMs,
       statementsMax: this.statementsMax,
     };
@@ -527,14 +524,14 @@ export class Connection {
     let transaction: OpenTransaction;
     if (gateway !== null) transaction = await gateway.begin(isImmediate, options);
     else if (replica === null) {
-      const foreignKeys = state.flags.defer_foreign_keys ? 'rebuild' : options.foreignKeys;
-      transaction = await beginEmulated(this.#access, isImmediate, { ...options, foreignKeys });
+      const emulated = state.flags.defer_foreign_keys ? 'rebuild' : foreignKeys;
+      transaction = await beginEmulated(this.#access, isImmediate, { ...options, foreignKeys: emulated });
     } else {
       const local = (transaction = new LocalTransaction(this.#access, replica, options));
       await local.begin(isImmediate);
     }
     const isReadOnly = mode === 'readonly';
-    const mayRestart = this.#rebuilds !== null && options.foreignKeys === 'on' && !isReadOnly;
+    const mayRestart = this.#policy.followsClient && foreignKeys === 'on' && !isReadOnly;
     const history = mayRestart ? new TransactionHistory(state.counters) : null;
     this.#open = { transaction, isReadOnly, savepoints: [], isSavepoint, history };
     if (this.#isClosed) {
@@ -601,26 +598,15 @@ export class Connection {
       await this.#run({ kind: 'pragma', name, value: Number(isOn) });
     flags[name] = isOn;
     // In SQLite, too, `defer_foreign_keys` ends with the next commit.
-    if (name !== 'defer_foreign_keys') await this.#share(name, isOn);
+    if (name !== 'defer_foreign_keys' && this.#refusal('write') === null)
+      await this.#policy.pragmaSent(name, isOn);
     return noRows;
-  }
-
-  /** Tells the client's later streams about a PRAGMA. */
-  async #share(name: SharedPragma, isOn: boolean): Promise<void> {
-    if (this.#rebuilds === null || this.#refusal('write') !== null) return;
-    if (isOn === defaultFlags[name]) this.#access.pragmas.reset(this.client, name);
-    else await this.#access.pragmas.change(this.client, name);
   }
 
   #flagSteps(): readonly Step[] {
     return flagPragmas
       .filter((name) => this.state.flags[name])
       .map((name) => ({ kind: 'pragma', name, value: 1 }));
-  }
-
-  #foreignKeys(isRebuild: boolean): ForeignKeys {
-    if (isRebuild) return 'rebuild';
-    return this.state.flags.foreign_keys ? 'on' : 'off';
   }
 
   /** @throws ClusterError `MANAGER_RIGHT_MISSING` */
@@ -634,9 +620,6 @@ export class Connection {
     return refusalFor(this.#access.cluster.clients, this.client, { to, database: mainParticipant });
   }
 }
-
-const mayRebuild = (step: Step): step is SqlStep =>
-  step.kind === 'sql' && parseStatements(step.sql).some(({ verb }) => verb === 'drop' || verb === 'alter');
 
 const closed = (): SqliteError => new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
 

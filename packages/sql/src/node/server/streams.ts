@@ -5,6 +5,9 @@
  * A stream without a transaction and without stored SQL is stateless: the baton itself holds the connection's settings. Any other stays at
  * its node, which the baton names beside a secret, and other nodes forward its requests. That baton ends with the settings too, so they
  * survive the loss of the stream.
+ *
+ * A stateless stream with foreign keys off also carries its ID for `ForeignKeyPolicy`. Nodes of 0.6 would reject a longer stateless baton,
+ * so this one has the form that they forward to the node that issued it.
  */
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -32,6 +35,7 @@ const storedMax = 64 * 1024 * 1024;
 const fresh = 'fresh';
 const flagOrder: readonly Flag[] = ['foreign_keys', 'defer_foreign_keys', 'legacy_alter_table'];
 const stateless = /^state:(-?\d{1,19}):(\d{1,18}):([01]{3})$/;
+const withKeysOff = /^node:[^:]+:off\.([\w-]{1,32})\.([01]):(state:.*)$/;
 
 function batonOf({ counters, flags }: ConnectionState): string {
   const bits = flagOrder.map((name) => Number(flags[name])).join('');
@@ -43,16 +47,18 @@ const initialBaton = batonOf(newConnectionState());
 /** Null for the baton of a stream that a node keeps. */
 function stateOf(baton: string): ConnectionState | null {
   if (baton === fresh) return newConnectionState();
-  const [, rowId, changes, bits] = stateless.exec(baton) ?? [];
+  const [, id, hasWritten, settings = baton] = withKeysOff.exec(baton) ?? [];
+  const [, rowId, changes, bits] = stateless.exec(settings) ?? [];
   if (rowId === undefined || changes === undefined || bits === undefined) return null;
   const { flags } = newConnectionState();
   for (const [at, name] of flagOrder.entries()) flags[name] = bits[at] === '1';
-  return { counters: { lastInsertRowid: BigInt.asIntN(64, BigInt(rowId)), changes: BigInt(changes) }, flags };
+  const counters = { lastInsertRowid: BigInt.asIntN(64, BigInt(rowId)), changes: BigInt(changes) };
+  return { counters, flags, keysOff: id === undefined ? undefined : { id, hasWritten: hasWritten === '1' } };
 }
 
 /** The node that keeps the stream; null if the baton names none. */
-export const ownerOf = (baton: string | undefined): string | null =>
-  /^node:([^:]+):/.exec(baton ?? '')?.[1] ?? null;
+export const ownerOf = (baton = ''): string | null =>
+  withKeysOff.test(baton) ? null : (/^node:([^:]+):/.exec(baton)?.[1] ?? null);
 
 export const expired = (): HttpError =>
   new HttpError(
@@ -129,8 +135,9 @@ export class Streams {
     return (ownerOf(baton) ?? this.#cluster.nodeId) !== this.#cluster.nodeId;
   }
 
+  /** Whether this server can continue the stream of a forwarded request. */
   has(baton: string): boolean {
-    return this.#idle.has(baton);
+    return this.#idle.has(baton) || withKeysOff.test(baton);
   }
 
   /** The SQL strings of a new stream, or of a WebSocket whose streams share them. */
@@ -207,8 +214,10 @@ export class Streams {
 
   #batonFor({ connection, store }: HranaStream): string {
     const baton = batonOf(connection.state);
-    if (!connection.isAutocommit || store.size > 0)
-      return `node:${this.#cluster.nodeId ?? '-'}:${randomBytes(24).toString('base64url')}:${baton}`;
+    const { keysOff } = connection.state;
+    const atNode = (middle: string): string => `node:${this.#cluster.nodeId ?? '-'}:${middle}:${baton}`;
+    if (!connection.isAutocommit || store.size > 0) return atNode(randomBytes(24).toString('base64url'));
+    if (keysOff !== undefined) return atNode(`off.${keysOff.id}.${Number(keysOff.hasWritten)}`);
     return baton === initialBaton ? fresh : baton;
   }
 

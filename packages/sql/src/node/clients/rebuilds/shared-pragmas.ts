@@ -1,29 +1,34 @@
 /**
  * Records in the control store that a client has turned `foreign_keys` off or `legacy_alter_table` on, so that all nodes know it after the
- * stream has closed. A record is only evidence for `rebuild-guard.ts`: it never becomes the setting of another connection.
+ * stream has closed. A record is only evidence for `foreign-key-policy.ts`: it never becomes the setting of another connection.
  */
 import { type Clock, toPromise, type WallClock } from '@cluster/core';
 import type { DatabaseHost } from '@cluster/transactions/database';
-import * as z from 'zod';
 import { sleep, type SqlPorts } from '../../ports.ts';
+import {
+  parseRecord,
+  type PragmaEvent,
+  type PragmaRecord,
+  type PragmaStatus,
+  recentMs,
+  statusOf,
+  withEvent,
+} from './pragma-record.ts';
 
 export type SharedPragma = 'foreign_keys' | 'legacy_alter_table';
 
-/** `doubtful`: it was changed a while ago, some stream has reset it since, or the control store is unavailable. */
-export type PragmaStatus = 'changed' | 'doubtful' | 'default';
-
 type Store = NonNullable<ReturnType<NonNullable<DatabaseHost['controlStore']>>>;
+type Entry = { readonly key: string; readonly value: string; readonly revision: number };
+type Queued = PragmaEvent & { readonly atMs: number; readonly done: () => void };
 
-const changedForMs = 10 * 60_000;
-const doubtfulForMs = 24 * 3_600_000;
 /** A PRAGMA succeeds without a quorum, so it waits no longer than this for its record. */
 const waitMaxMs = 2000;
+/** Many clients send `foreign_keys = ON` whenever they connect. */
+const resetWaitMaxMs = 250;
 /** The control store is briefly unavailable at startup and during a leader election. */
 const readMaxMs = 5000;
 const retryMs = 250;
-
-const stored = z.object({ atMs: z.number(), isReset: z.boolean() });
-type Change = z.infer<typeof stored>;
+const queuedMax = 1000;
 
 const keyOf = (client: string | null, name: SharedPragma): string =>
   `sql-pragmas/${name}${client === null ? '' : `/${client}`}`;
@@ -33,9 +38,8 @@ export class SharedPragmas {
   readonly #store: () => Store | null;
   readonly #clock: Clock;
   readonly #wallClock: WallClock;
-  /** The writes in flight, by key. */
-  readonly #changes = new Map<string, Promise<void>>();
-  readonly #resets = new Set<string>();
+  /** The events that are not stored yet, by key. */
+  readonly #queues = new Map<string, Queued[]>();
 
   constructor(store: () => Store | null, { clock, wallClock }: Pick<SqlPorts, 'clock' | 'wallClock'>) {
     this.#store = store;
@@ -44,81 +48,69 @@ export class SharedPragmas {
   }
 
   /** Never fails. While the control store is unavailable, the write is retried in the background. */
-  change(client: string | null, name: SharedPragma): Promise<void> {
+  record(client: string | null, name: SharedPragma, event: PragmaEvent): Promise<void> {
     const key = keyOf(client, name);
-    const written = this.#changes.get(key) ?? this.#change(key).finally(() => this.#changes.delete(key));
-    this.#changes.set(key, written);
+    const queue = this.#queues.get(key) ?? [];
     return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(waitMaxMs, resolve);
-      void written.finally(() => {
+      const timer = this.#clock.setTimer(event.stream === undefined ? resetWaitMaxMs : waitMaxMs, resolve);
+      const done = (): void => {
         timer.cancel();
         resolve();
-      });
+      };
+      if (queue.length < queuedMax) queue.push({ ...event, atMs: this.#wallClock.nowMs(), done });
+      if (!this.#queues.has(key)) void this.#flush(key, queue);
     });
-  }
-
-  /** Runs in the background, because many clients send `foreign_keys = ON` whenever they connect. If it fails, the change still expires. */
-  reset(client: string | null, name: SharedPragma): void {
-    const key = keyOf(client, name);
-    if (this.#resets.has(key)) return;
-    this.#resets.add(key);
-    void this.#reset(key, this.#wallClock.nowMs())
-      .catch(() => undefined)
-      .finally(() => this.#resets.delete(key));
   }
 
   async status(client: string | null, name: SharedPragma): Promise<PragmaStatus> {
     const key = keyOf(client, name);
-    if (this.#changes.has(key)) return 'changed';
     const untilMs = this.#clock.nowMs() + readMaxMs;
     while (this.#clock.nowMs() < untilMs) {
+      const queued = [...(this.#queues.get(key) ?? [])];
       try {
-        const change = await this.#read(key);
-        const ageMs = this.#wallClock.nowMs() - (change?.atMs ?? -Infinity);
-        if (change?.isReset === false && ageMs < changedForMs) return 'changed';
-        return ageMs < doubtfulForMs ? 'doubtful' : 'default';
+        return statusOf(recordAfter(await this.#read(key), queued), this.#wallClock.nowMs());
       } catch {
         await sleep(this.#clock, retryMs);
       }
     }
-    return 'doubtful';
+    return { state: 'doubtful', isLatest: false, wasSent: true };
   }
 
-  async #change(key: string): Promise<void> {
-    const untilMs = this.#clock.nowMs() + changedForMs;
-    while (this.#clock.nowMs() < untilMs) {
+  async #flush(key: string, queue: Queued[]): Promise<void> {
+    this.#queues.set(key, queue);
+    while (queue.length > 0) {
+      const events = [...queue];
       try {
-        return await this.#write(key, { atMs: this.#wallClock.nowMs(), isReset: false });
+        if (await this.#write(key, events)) for (const { done } of queue.splice(0, events.length)) done();
       } catch {
         await sleep(this.#clock, retryMs);
+        while ((queue[0]?.atMs ?? Infinity) < this.#wallClock.nowMs() - recentMs) queue.shift();
       }
     }
+    this.#queues.delete(key);
   }
 
-  async #reset(key: string, atMs: number): Promise<void> {
-    const change = await this.#read(key);
-    // The client's next change may have overtaken this read.
-    if (change?.isReset === false && change.atMs < atMs)
-      await this.#write(key, { atMs: change.atMs, isReset: true }, change.revision);
-  }
-
-  async #read(key: string): Promise<(Change & { readonly revision: number }) | null> {
+  async #read(key: string): Promise<Entry | undefined> {
     const store = this.#store();
-    if (store === null) return null;
-    const { entries } = await toPromise<{ entries: readonly { value: string; revision: number }[] }>((done) =>
-      store.read([key], done),
-    );
-    const [entry] = entries;
-    return entry === undefined
-      ? null
-      : { ...stored.parse(JSON.parse(entry.value)), revision: entry.revision };
+    if (store === null) return undefined;
+    // The store reads by prefix, and one client's name may begin with another's.
+    const { entries } = await toPromise<{ entries: readonly Entry[] }>((done) => store.read([key], done));
+    return entries.find((entry) => entry.key === key);
   }
 
-  /** @param revision makes it a compare-and-swap. */
-  async #write(key: string, change: Change, revision?: number): Promise<void> {
-    const store = this.#store();
-    const put = [{ key, value: JSON.stringify(change) }];
-    const commit = { if: revision === undefined ? [] : [{ key, revision }], put, remove: [] };
-    if (store !== null) await toPromise<unknown>((done) => store.commit(commit, done));
+  /** A compare-and-swap. @returns false if another node has written first. */
+  async #write(key: string, events: readonly Queued[]): Promise<boolean> {
+    const [store, entry] = [this.#store(), await this.#read(key)];
+    const record = recordAfter(entry, events);
+    const value = JSON.stringify(record);
+    if (store === null || record === null || value === entry?.value) return true;
+    const commit = { if: [{ key, revision: entry?.revision ?? 0 }], put: [{ key, value }], remove: [] };
+    return (await toPromise<{ committed: boolean }>((done) => store.commit(commit, done))).committed;
   }
 }
+
+const recordAfter = (entry: Entry | undefined, events: readonly Queued[]): PragmaRecord | null =>
+  events.reduce(
+    (record, event) => withEvent(record, event, event.atMs),
+    entry === undefined ? null : parseRecord(entry.value),
+  );

@@ -2,30 +2,37 @@
 import { sqlTokens } from '@cluster/transactions/thread';
 import { splitStatements } from '../../../split.ts';
 
-export type TableStatement =
-  | { readonly kind: 'drop' | 'create' | 'copy'; readonly table: string }
-  | { readonly kind: 'rename'; readonly table: string; readonly to: string };
+export interface TableStatement {
+  readonly kind: 'create' | 'insert' | 'drop' | 'rename' | 'other';
+  readonly table: string;
+  /** The new name of a renamed table. */
+  readonly to?: string;
+  /** The tables that it copies rows from. */
+  readonly sources: readonly string[];
+  /** The tables to which it declares foreign keys. */
+  readonly parents: readonly string[];
+}
 
 /** SQLite compares names without the case of ASCII letters. */
-export const folded = (name: string): string => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+const folded = (name: string): string => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
 
-export const tableStatements = (sql: string): TableStatement[] => splitStatements(sql).flatMap(classify);
+export const tableStatements = (sql: string): TableStatement[] => splitStatements(sql).map(classify);
 
-function classify(sql: string): TableStatement[] {
+function classify(sql: string): TableStatement {
   const words = Array.from(sqlTokens(sql), ({ start, end }) => folded(sql.slice(start, end)));
   const nameAt = (at: number): string => unquoted(words[at] ?? '');
   const afterSchema = (at: number): number => (words[at + 1] === '.' && nameAt(at) === 'main' ? at + 2 : at);
+  const namesAfter = (keyword: string): string[] =>
+    words.flatMap((word, at) => (word === keyword ? nameAt(afterSchema(at + 1)) : []));
   const [verb, object, third] = words;
+  const sources = verb === 'insert' || verb === 'create' ? namesAfter('from') : [];
+  const other = { kind: 'other', table: '', sources, parents: namesAfter('references') } as const;
+  if (verb === 'insert') return { ...other, kind: verb, table: namesAfter('into')[0] ?? '' };
+  if (object !== 'table') return other;
   const at = afterSchema(third === 'if' ? words.indexOf('exists') + 1 : 2);
-  const found: TableStatement[] = [];
-  if (verb === 'insert' || verb === 'create')
-    for (const [from, word] of words.entries())
-      if (word === 'from') found.push({ kind: 'copy', table: nameAt(afterSchema(from + 1)) });
-  if (object !== 'table') return found;
-  if (verb === 'drop' || verb === 'create') found.push({ kind: verb, table: nameAt(at) });
-  if (verb === 'alter' && words[at + 1] === 'rename' && words[at + 2] === 'to')
-    found.push({ kind: 'rename', table: nameAt(at), to: nameAt(at + 3) });
-  return found;
+  if (verb === 'drop' || verb === 'create') return { ...other, kind: verb, table: nameAt(at) };
+  if (verb !== 'alter' || words[at + 1] !== 'rename' || words[at + 2] !== 'to') return other;
+  return { ...other, kind: 'rename', table: nameAt(at), to: nameAt(at + 3) };
 }
 
 function unquoted(word: string): string {
@@ -36,11 +43,15 @@ function unquoted(word: string): string {
 
 /** Whether the statements themselves replace the table that the one at this index drops. */
 export function replacesTable(statements: readonly TableStatement[], drop: number): boolean {
-  const table = statements[drop]?.table;
-  const isCopied = statements.slice(0, drop).some((one) => one.kind === 'copy' && one.table === table);
+  const table = statements[drop]?.table ?? '';
+  const isCopied = statements.slice(0, drop).some(({ sources }) => sources.includes(table));
   return statements
     .slice(drop + 1)
-    .some((one) =>
-      one.kind === 'rename' ? one.to === table : isCopied && one.kind === 'create' && one.table === table,
-    );
+    .some((one) => one.to === table || (isCopied && one.kind === 'create' && one.table === table));
 }
+
+/** The name that the table of the statement at this index had before the first statement. */
+export const formerName = (statements: readonly TableStatement[], at: number): string =>
+  statements
+    .slice(0, at)
+    .reduceRight((name, { table, to }) => (to === name ? table : name), statements[at]?.table ?? '');
