@@ -80,6 +80,11 @@ export const formatVersion = 1;
 /** The control store is read once per this many heartbeats, even if nothing else needs it. */
 const heartbeatsPerRead = 8;
 
+/** A node with more peers than this is connected only to the replicas, so a request to any other node costs a handshake. */
+const meshPeersMax = 11;
+/** How many replicas are asked to wake the cluster, before this node does so itself. */
+const delegatesMax = 3;
+
 /** Combines the control store, this node's lease and the lease controller. */
 export class Coordination {
   readonly controlStore: RestoreGuard;
@@ -99,6 +104,7 @@ export class Coordination {
   #inUse = false;
   /** Another node has told this one that coordination is in use. */
   #woken = false;
+  #hasWokenAll = false;
 
   constructor(given: CoordinationOptions) {
     const onBug = (error: unknown): void => {
@@ -137,8 +143,10 @@ export class Coordination {
           ? this.controller.heartbeat(lease, done)
           : this.#request(to, { type: 'beat', life: lease }, options.timings.ttlMs, done),
       passHeartbeat: (to, lease, done) => {
-        const others = options.others().filter((node) => node !== to);
-        const next = others[++this.#relayedHeartbeats % others.length];
+        // Heartbeats are late when the cluster is overloaded, and a handshake for each would make that worse.
+        const hubs = this.#hubs().filter((node) => node !== to);
+        const relays = hubs.length > 0 ? hubs : options.others().filter((node) => node !== to);
+        const next = relays[++this.#relayedHeartbeats % relays.length];
         if (next !== undefined && to !== nodeId)
           this.#request(next, { type: 'pass', life: lease, to }, options.timings.ttlMs, done);
       },
@@ -209,6 +217,11 @@ export class Coordination {
           this.#woken = true;
           this.records.start();
           return answer(true);
+        case 'wakeAll':
+          this.#woken = true;
+          this.records.start();
+          this.#wakeAll();
+          return answer(true);
         case 'version':
           return answer(formatVersion);
         case 'fenceEra':
@@ -261,11 +274,11 @@ export class Coordination {
 
   /** Coordination is in use from now on, in the whole cluster. Runs once. */
   #begin(): void {
-    const { clock, others, timings } = this.#options;
+    const { clock, timings } = this.#options;
     this.#inUse = true;
     let heartbeats = 0;
     // A node that was woken by another does not notify its peers, because that node notifies all of them.
-    if (!this.#woken) for (const node of others()) this.#wake(node);
+    if (!this.#woken) this.#wakeThrough(this.#hubs().slice(0, delegatesMax));
     const tick = (): void => {
       if (this.#stopping.signal.aborted) return;
       this.#timer = clock.setTimer(timings.heartbeatMs, tick);
@@ -274,6 +287,28 @@ export class Coordination {
       if (++heartbeats % heartbeatsPerRead === 0) this.controlStore.read([], () => undefined);
     };
     tick();
+  }
+
+  /** In a large cluster, the live nodes to which all others are connected. None in a small one, which is a full mesh. */
+  #hubs(): readonly string[] {
+    const others = new Set(this.#options.others());
+    return others.size <= meshPeersMax ? [] : this.#options.members().filter((node) => others.has(node));
+  }
+
+  /** If many nodes began at the same time and each woke all others, every pair of nodes would connect. */
+  #wakeThrough([hub, ...rest]: readonly string[]): void {
+    if (this.#stopping.signal.aborted) return;
+    if (hub === undefined) return this.#wakeAll();
+    this.#request(hub, { type: 'wakeAll' }, this.#options.timings.ttlMs, ({ ok }) => {
+      if (!ok) this.#wakeThrough(rest);
+    });
+  }
+
+  /** Once is enough: a node that joins later is woken when it connects. */
+  #wakeAll(): void {
+    if (this.#hasWokenAll) return;
+    this.#hasWokenAll = true;
+    for (const node of this.#options.others()) this.#wake(node);
   }
 
   #wake(node: string): void {
@@ -296,7 +331,7 @@ export class Coordination {
     });
   }
 
-  #request<T extends 'beat' | 'pass' | 'version' | 'fenceEra'>(
+  #request<T extends 'beat' | 'pass' | 'version' | 'fenceEra' | 'wakeAll'>(
     to: string,
     question: Question & { readonly type: T },
     timeoutMs: number,

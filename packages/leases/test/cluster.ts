@@ -6,6 +6,7 @@ import { type FailoverNews, watchFailovers } from '../src/controller/failover-ev
 import { Coordination } from '../src/coordination.ts';
 import type { ControlStore } from '../src/store/control-store.ts';
 import { MemoryStore } from '../src/store/memory-store.ts';
+import { decodeQuestion } from '../src/store/wire.ts';
 import { leaseTimings } from '../src/timings.ts';
 
 export class TestCluster {
@@ -20,9 +21,17 @@ export class TestCluster {
   readonly broken = new Set<string>();
   /** Nodes that do not reach the control store. */
   readonly away = new Set<string>();
+  /** The nodes that are named as replicas of the control store. */
+  replicas: readonly string[] = [];
+  /** Nodes that reject the request `wakeAll`, as releases before 0.7 do. */
+  readonly older = new Set<string>();
+  /** The pairs of nodes that have needed a connection, as `a b` in order. */
+  readonly connections = new Set<string>();
   /** Offset of the wall clocks. */
   wallAheadMs = 0;
   leader = 'a';
+  /** The latency of requests between nodes. */
+  requestMs = 0;
   #ids = 0;
 
   add(
@@ -59,13 +68,19 @@ export class TestCluster {
       controlStore: this.#controlStore(name, readMs, commitMs),
       ask: (to, question, _timeoutMs, done) => {
         const target = nodes.get(to);
+        this.connections.add([name, to].sort().join(' '));
+        if (this.older.has(to) && decodeQuestion(question).type === 'wakeAll')
+          return void clock.setTimer(1, () => done({ ok: false, error: failure('REFUSED', 'useless') }));
         if (target === undefined || !reaches(to))
           return void clock.setTimer(10, () => done({ ok: false, error: failure('CUT', 'unsafe') }));
-        target.answer(question, (outcome) => void clock.setTimer(1, () => done(outcome)));
+        const deliver = (): void =>
+          target.answer(question, (outcome) => void clock.setTimer(1, () => done(outcome)));
+        if (this.requestMs === 0) deliver();
+        else clock.setTimer(this.requestMs, deliver);
       },
       followsRollback,
       replica: () => null,
-      members: () => [],
+      members: () => this.replicas.filter((other) => other !== name),
       others: () => [...nodes.keys()].filter((other) => other !== name),
       dataMembers: () => [...nodes.keys()],
       mayServe: () => this.leader === name,

@@ -24,6 +24,8 @@ const requestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('pass'), life: z.string().min(1).max(160), to: z.string().min(1).max(128) }),
   /** Coordination is in use from now on, so the receiver should watch the control store. */
   z.object({ type: z.literal('wake') }),
+  /** The same, and the receiver wakes all other nodes. Releases before 0.7 reject this request. */
+  z.object({ type: z.literal('wakeAll') }),
   /** The newest control store format that the node understands. */
   z.object({ type: z.literal('version') }),
   /** Whether the node supports `fenceEra`. Older releases reject this request. */
@@ -39,6 +41,7 @@ export const answerSchemas = {
   beat: z.boolean(),
   pass: z.boolean(),
   wake: z.boolean(),
+  wakeAll: z.boolean(),
   fenceEra: z.boolean(),
   version: z.number().int().min(0),
   read: z.object({ revision, entries: z.array(entrySchema) }),
