@@ -129,6 +129,10 @@ export function returnObstacle(node: string, lease: string | null, situation: Si
   return null;
 }
 
+/** The nodes that any report names as a voter. */
+export const votersIn = (reports: Situation['reports']): ReadonlySet<string> =>
+  new Set([...reports.values()].flatMap((report) => report?.groups.flatMap(({ voters }) => voters) ?? []));
+
 /** The highest commit index of each group, for the next check. */
 export function highestCommits(reports: Situation['reports']): ReadonlyMap<string, number> {
   const highest = new Map<string, number>();

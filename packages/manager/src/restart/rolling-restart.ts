@@ -45,6 +45,7 @@ import {
   returnObstacle,
   type Situation,
   stopObstacle,
+  votersIn,
 } from './preflight.ts';
 import { progressOf } from './progress.ts';
 import { RollingRestartCore, type RollingRestartEffect } from './rolling-restart-core.ts';
@@ -111,6 +112,8 @@ export class RollingRestart {
   readonly #hook = new AbortController();
   #record: Held<RestartRecord> | null = null;
   #committed: ReadonlyMap<string, number> = new Map();
+  /** The voters of all groups, according to the last reports. */
+  #voters: ReadonlySet<string> = new Set();
   #step: RestartStep | null = null;
   #timer: TimerHandle | null = null;
   /** What the current step waits for, or why the rolling restart was halted. */
@@ -314,12 +317,15 @@ export class RollingRestart {
   #askReadiness({ reports }: Situation, then: (unready: string | null) => void): void {
     const { readiness } = this.#parts;
     const { node } = (this.#record as Held<RestartRecord>).value;
-    const isRestarted = this.#step === 'returning' || this.#step === 'soaking';
-    if (readiness === undefined || node === null || !isRestarted || !reports.get(node)) return then(null);
+    if (readiness === undefined || node === null || !this.#isRestarted || !reports.get(node)) return then(null);
     readiness(node, (outcome) => {
       if (!outcome.ok) return then(`${node} does not respond to the readiness check`);
       then(outcome.value === null ? null : `${node} is not ready (${outcome.value})`);
     });
+  }
+
+  get #isRestarted(): boolean {
+    return this.#step === 'returning' || this.#step === 'soaking';
   }
 
   /** For how much longer a healthy node has to stay so. */
@@ -395,17 +401,25 @@ export class RollingRestart {
       this.#fail(`during the soak time, ${obstacle}`);
   }
 
-  /** Asks every node for its report, and continues when all have answered or failed. */
+  /**
+   * Asks every node for its report, and continues when all have answered or failed. The many polls of a restarted node ask only that node
+   * and the voters, with whose commit index it has to catch up.
+   */
   #askNodes(then: (situation: Situation) => void): void {
     const { members, report, records } = this.#parts;
     const reports = new Map<string, NodeReport | null>();
     const known = members();
-    for (const id of known.keys())
+    const voters = [...known.keys()].filter((id) => this.#voters.has(id));
+    const isNeeded = (id: string): boolean =>
+      !this.#isRestarted || voters.length === 0 || voters.includes(id) || id === this.#record?.value.node;
+    const asked = [...known.keys()].filter(isNeeded);
+    for (const id of asked)
       report(id, (outcome) => {
         reports.set(id, outcome.ok ? outcome.value : null);
-        if (reports.size < known.size || this.#isOver) return;
+        if (reports.size < asked.length || this.#isOver) return;
         const committed = this.#committed;
         this.#committed = highestCommits(reports);
+        this.#voters = votersIn(reports);
         then({ members: known, reports, committed, records });
       });
   }

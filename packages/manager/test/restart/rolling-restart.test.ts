@@ -59,6 +59,8 @@ class Fleet {
   readonly epochs: number[] = [];
   readonly progress: RestartProgress[] = [];
   readonly #boots = new Map<string, number>();
+  /** The nodes that were asked for a report, in order. */
+  readonly asked: string[] = [];
   readonly unready = new Set<string>();
   leader = 'b';
   departing: string | null = null;
@@ -150,6 +152,7 @@ class Fleet {
       report: (name: string, done: Done<NodeReport>) =>
         void this.clock.setTimer(5, () => {
           const { isUp, agent } = this.node(name);
+          this.asked.push(name);
           if (isUp) done({ ok: true, value: agent.report() });
           else done({ ok: false, error: new Error('down') as never });
         }),
@@ -187,6 +190,17 @@ describe('a rolling restart', () => {
 
   afterEach(() => {
     if (fleet.wrong.length > 0) throw new Error(fleet.wrong.join('; '));
+  });
+
+  test('asks only the restarted node and the voters while it waits for that node', async () => {
+    fleet = new Fleet(['a', 'b', 'c', 'd', 'e', 'f']);
+    fleet.voters = ['a', 'b', 'c'];
+    fleet.begin('a', { soakMs: 10_000 });
+    await fleet.clock.advance(3000);
+    expect(fleet.record).toMatchObject({ step: 'soaking', node: 'd' });
+    fleet.asked.length = 0;
+    await fleet.clock.advance(3000);
+    expect(new Set(fleet.asked)).toEqual(new Set(['a', 'b', 'c', 'd']));
   });
 
   test('restarts followers, then leaders, then its own node; another node finishes the run', async () => {
