@@ -4,7 +4,7 @@ import { createWriteStream } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
-export const nightParts = ['sim', 'tests', 'nemesis', 'kills', 'mutation'] as const;
+export const nightParts = ['sim', 'tests', 'nemesis', 'kills', 'scale', 'mutation'] as const;
 export type NightPart = (typeof nightParts)[number];
 
 export interface NightOptions {
@@ -109,6 +109,7 @@ export function nightCommands({ seeds, seconds, kills }: NightOptions, out: stri
       args: nemesis('kill-random', '--kills', String(Math.ceil(kills / 2))),
       alone: true,
     },
+    { name: 'scale', part: 'scale', args: ['bench', 'cluster', '--sizes', '100', '--json'], alone: true },
     // It starts one worker per core.
     { name: 'mutation', part: 'mutation', args: ['mutate', '--json'], alone: true },
   ];

@@ -37,6 +37,7 @@ describe('the nightly run', () => {
       'nemesis --seconds 60 --out o --json',
       'nemesis --greedy --seconds 60 --out o --json',
       'nemesis kill-random --kills 251 --out o --json',
+      'bench cluster --sizes 100 --json',
       'mutate --json',
     ]);
   });

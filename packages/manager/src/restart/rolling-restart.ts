@@ -317,7 +317,8 @@ export class RollingRestart {
   #askReadiness({ reports }: Situation, then: (unready: string | null) => void): void {
     const { readiness } = this.#parts;
     const { node } = (this.#record as Held<RestartRecord>).value;
-    if (readiness === undefined || node === null || !this.#isRestarted || !reports.get(node)) return then(null);
+    if (readiness === undefined || node === null || !this.#isRestarted || !reports.get(node))
+      return then(null);
     readiness(node, (outcome) => {
       if (!outcome.ok) return then(`${node} does not respond to the readiness check`);
       then(outcome.value === null ? null : `${node} is not ready (${outcome.value})`);

@@ -13,7 +13,7 @@ interface Options extends NightOptions {
 export const nightCommand: MakeCommand = ({ out: write, err }, done) =>
   new Command('night')
     .description(
-      'run the nightly tests, for hours: simulation seed sweeps, slow test files, fault injection in real processes, and mutation testing',
+      'run the nightly tests, for hours: simulation seed sweeps, slow test files, fault injection in real processes, a cluster of 100 managers, and mutation testing',
     )
     .argument('[parts...]', `${nightParts.join(', ')}; default: all`)
     .option('--seeds <n>', 'number of seeds for each world', integer(1, 1_000_000), 20_000)
