@@ -171,8 +171,9 @@ const layouts: [name: string, csv: string, table: string, options?: CsvImportOpt
   ['quotes around rows', 'a\tb\n1\t"x\n2\ty"\n', 'a|b / 1|x\n2\ty', { quote: 'double' }],
   ['a line break in quoted TSV', 'a\tb\n1\t"x\ny"\n', 'a|b / 1|x\ny'],
   ['an apostrophe in each row', "a\tb\n1\t'x\n2\ty'\n", "a|b / 1|'x / 2|y'"],
-  ['a title with a date', 'Report,,2024-01-31\na,b,c\nx,y,z\n', 'a|b|c / x|y|z'],
-  ['a title with a gap', 'Report,,draft\na,b,c\n1,y,z\n', 'a|b|c / 1|y|z'],
+  ['a title with a date', 'Report,2024-01-31\na,b,c\nx,y,z\n', 'a|b|c / x|y|z'],
+  ['a header with a gap and a date', 'a,,2024-01-31\nx,y,z\nu,v,w\n', 'a|column2|2024-01-31 / x|y|z / u|v|w'],
+  ['a header with a gap above a number', 'a,,c\nx,y,N1\nu,v,3000\n', 'a|column2|c / x|y|N1 / u|v|3000'],
   ['a header with a gap', 'a,,c\nx,y,z\nu,v,w\n', 'a|column2|c / x|y|z / u|v|w'],
   ['a header with a gap and a year', 'a,,2024\nx,y,z\nu,v,w\n', 'a|column2|2024 / x|y|z / u|v|w'],
   ['a header with a gap above a missing number', 'a,,c\nx,y,n/a\nu,v,1\n', 'a|column2|c / x|y|n/a / u|v|1'],
@@ -186,6 +187,18 @@ it.each(layouts)('finds the columns and rows of %s', async (...[, csv, table, op
   await importCsv(manager, 'fresh', csv, options);
   const result = await manager.query('SELECT * FROM fresh');
   expect([result.columns, ...result.rows].map((row) => row.map(String).join('|')).join(' / ')).toBe(table);
+});
+
+it('refuses values under an unnamed last column, and does not take the first row for the header', async () => {
+  await expect(importCsv(manager, 'fresh', 'a,b,\nx,y,N1\nu,v,3000\n')).rejects.toThrow(
+    /^Line 2 .*3 fields, and the header has 2/,
+  );
+});
+
+it('skips a title as wide as the header if the table has the columns', async () => {
+  await manager.query('CREATE TABLE fresh (a, b, c)');
+  await importCsv(manager, 'fresh', 'Report,,2024-01-31\na,b,c\nx,y,z\n');
+  expect((await manager.query('SELECT * FROM fresh')).rows).toEqual([['x', 'y', 'z']]);
 });
 
 it('picks the columns of a table from a very wide file, and creates no table from it', async () => {

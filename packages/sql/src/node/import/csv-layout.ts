@@ -78,25 +78,9 @@ export function headerIndex(records: readonly Fields[], hints: LayoutHints): num
   const isTitle = first.some(isValue) || (below.some(isValue) && !titles.flat().some(isValue));
   if (!areNames || !isTitle || isIndexed || titles.length > titlesMax) return at;
   if (hints.columns.size > 0) return known(names, hints) > known(first, hints) ? full : at;
-  const couldBeHeader = records
-    .slice(at)
-    .every((row) => widthOf(row) <= widthOf(first) && row.length >= widthOf(first));
-  return !couldBeHeader || isClearlyTitle(first, names.filter(isFilled), records.slice(full + 1)) ? full : at;
+  // A header with an unnamed column looks like such a title, and skipping it would lose a row. So a line that fits the rows is the header.
+  const fits = (row: Fields): boolean => widthOf(row) <= first.length && row.length >= widthOf(first);
+  return records.slice(at).every(fits) ? at : full;
 }
 
 const titlesMax = 5;
-const timestamp = /^\d{4}-\d\d-\d\d[ T]\d\d:/;
-const missingValue = /^(?:[-?.]*|#?n\/?a|nan|null|none|unknown|tbd|\\N)$/i;
-
-/** A header with an unnamed column looks like a title. In doubt it counts as the header, because skipping it loses rows. */
-function isClearlyTitle(first: Fields, names: readonly string[], rows: readonly Fields[]): boolean {
-  const columns = names.map((_, at) =>
-    rows.map((row) => row[at] ?? '').filter((one) => !missingValue.test(one)),
-  );
-  const isData = names.some(
-    (name, at) => missingValue.test(name) || timestamp.test(name) || columns[at]?.includes(name),
-  );
-  if (isData || new Set(names.map(columnKey)).size < names.length) return false;
-  const dates = first.filter((field) => isValue(field) && /\d[-./]\d+[-./]\d/.test(field ?? ''));
-  return dates.length === 1 || columns.some((fields) => fields.length > 0 && fields.every(isValue));
-}
