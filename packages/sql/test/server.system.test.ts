@@ -6,6 +6,7 @@ import { request } from 'node:https';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '@cluster/core';
 import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
@@ -116,6 +117,80 @@ it('commits writes that arrive together on separate connections in one log entry
   );
   expect(indexes[0]).toBeGreaterThan(0);
   expect(indexes).toEqual(sockets.map(() => indexes[0]));
+});
+
+/** Sends the statements as pipelined requests in one write. @returns the status of each response until the server closes the connection. */
+async function pipelined({ url }: SqlServer, statements: readonly string[], token = ''): Promise<string[]> {
+  const socket = connect(Number(new URL(url).port), '127.0.0.1');
+  const requests = statements.map((sql, at) => {
+    const body = JSON.stringify({ stmt: { sql } });
+    const connection = at === statements.length - 1 ? 'close' : 'keep-alive';
+    return `POST /v1/execute HTTP/1.1\r\nhost: db\r\nauthorization: Bearer ${token}\r\nconnection: ${connection}\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
+  });
+  socket.write(requests.join(''));
+  return (await textOf(socket)).match(/(?<=HTTP\/1.1 )\d+/g) ?? [];
+}
+
+it('executes the pipelined requests of a connection in order, also after an error', async () => {
+  const statuses = await pipelined(server, [
+    'CREATE TABLE queue (a)',
+    `INSERT INTO queue VALUES ('${'x'.repeat(200_000)}')`,
+    'SELECT missing FROM queue',
+    'DELETE FROM queue',
+    ...Array.from({ length: 40 }, (_, at) => `INSERT INTO queue VALUES (${at})`),
+    'SELECT * FROM queue',
+  ]);
+  expect(statuses).toEqual(['200', '200', '400', ...Array<string>(42).fill('200')]);
+  expect((await manager.query('SELECT a FROM queue')).rows.flat()).toEqual([...Array(40).keys()]);
+});
+
+it('executes no pipelined request after a response that closes the connection', async () => {
+  await manager.query('CREATE TABLE answered (a)');
+  // With so few connections, a named client only borrows one for a single request.
+  const small = await serveSql(manager, { bind: '127.0.0.1:0', tokens: { shop: 's' }, connectionsMax: 4 });
+  const held = [1, 2].map(() => connect(Number(new URL(small.url).port), '127.0.0.1'));
+  for (const socket of held) {
+    socket.write(
+      'POST /v1/batch HTTP/1.1\r\nhost: db\r\nauthorization: Bearer s\r\ncontent-length: 22\r\n\r\n{"batch":{"steps":[]}}',
+    );
+    await once(socket, 'data');
+  }
+  const inserts = [1, 2].map((a) => `INSERT INTO answered VALUES (${a})`);
+  expect(await pipelined(small, inserts, 's')).toEqual(['200']);
+  await small.drain();
+  expect((await manager.query('SELECT a FROM answered')).rows).toEqual([[1]]);
+});
+
+it.each([
+  ['Latin-1', Buffer.from('café', 'latin1'), 400],
+  ['an encoded surrogate', Buffer.of(0xed, 0xa0, 0xbd), 400],
+  ['UTF-8 with U+FFFD', Buffer.from('é\ufffd'), 200],
+])('responds to a body in %s by its validity as UTF-8', async (_, bytes, status) => {
+  await manager.query('DROP TABLE IF EXISTS texts; CREATE TABLE texts (a)');
+  const body = Buffer.concat([
+    Buffer.from(`{"stmt":{"sql":"INSERT INTO texts VALUES ('`),
+    bytes,
+    Buffer.from(`')"}}`),
+  ]);
+  expect((await fetch(`${server.url}/v1/execute`, { method: 'POST', body })).status).toBe(status);
+  expect((await manager.query('SELECT a FROM texts')).rows).toEqual(status === 200 ? [[String(bytes)]] : []);
+});
+
+it.each([
+  ['POST', 'v2/pipeline', 'bearer Secret', 200],
+  ['POST', 'v2/pipeline', 'BEARER Secret', 200],
+  ['POST', 'v2/pipeline', 'bearer secret', 401],
+  ['POST', 'v2/pipeline/?tls=0&next=/v3', 'Bearer Secret', 200],
+  ['POST', 'other?/v2/pipeline', 'Bearer Secret', 404],
+  ['GET', 'v3?probe=1', '', 200],
+  ['HEAD', 'v2', '', 200],
+  ['HEAD', 'v2/pipeline', '', 401],
+])('responds to %s /%s and the authorization "%s" with %i', async (method, path, authorization, status) => {
+  const guarded = await serveSql(manager, { bind: '127.0.0.1:0', token: 'Secret' });
+  onTestFinished(() => guarded.close());
+  const body = method === 'POST' ? '{"requests":[]}' : null;
+  const response = await fetch(`${guarded.url}/${path}`, { method, headers: { authorization }, body });
+  expect(response.status).toBe(status);
 });
 
 const select = JSON.stringify({ stmt: { sql: 'SELECT 42' } });

@@ -22,6 +22,8 @@ export interface HttpRequestsOptions {
 /** A connection with requests in flight. */
 interface Activity {
   requests: number;
+  /** Resolves when the latest of them has sent its response, with whether the connection stays open. */
+  answered?: Promise<boolean>;
   /** Requests that wait for the client to send their body. */
   reading: number;
   /** How long it has transferred nothing, and how much before. */
@@ -62,7 +64,8 @@ export class HttpRequests {
     const end = (): void => {
       if (--activity.requests === 0) this.#active.delete(socket);
     };
-    this.#answer(request, response, activity).then(end, () => {
+    activity.answered = this.#answer(request, response, activity);
+    activity.answered.then(end, () => {
       socket.destroy();
       end();
     });
@@ -84,22 +87,26 @@ export class HttpRequests {
     else socket.setTimeout(stallMs);
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse, activity: Activity): Promise<void> {
+  /** @returns whether the connection stays open. */
+  async #answer(request: IncomingMessage, response: ServerResponse, activity: Activity): Promise<boolean> {
     const { limits, streams, tokens } = this.#options;
     const { socket } = request;
-    const route = `${request.method} ${request.url?.replace(/(?<![/?])[/?]*$/, '')}`;
+    const route = routeOf(request);
     let limit: ResponseLimit | undefined;
     let answer: Response;
     let mayStayOpen = true;
     try {
       // A client asks whether the server supports a version, and so may a load balancer.
-      if (/^GET \/v[123]$/.test(route)) {
+      if (/^(?:GET|HEAD) \/v[123]$/.test(route)) {
         if (streams.isDraining) throw shuttingDown();
         answer = { status: 200, lines: [{}] };
       } else {
         const client = tokens.clientOf(request, request.headers.authorization ?? '');
         checkRoute(route);
         mayStayOpen = limits.authenticate(socket, client, true);
+        // Node emits pipelined requests concurrently, but a POST must not overtake an earlier one (RFC 9112, 9.3.2). If an earlier
+        // response closes the connection, the client may retry this request, so it must not run (9.6).
+        if (activity.answered !== undefined && !((await activity.answered) && socket.writable)) return false;
         const own = (limit = new ResponseLimit(limits.responses.lease(socket, client), limits.querySlots));
         answer = await streams.traced(request, route, () =>
           this.#execute(request, { route, client }, own, activity),
@@ -111,8 +118,10 @@ export class HttpRequests {
     try {
       // The rest of a rejected body is not read.
       const isRejected = answer.status === 503 || (answer.status !== 200 && !request.complete);
-      if (isRejected || !mayStayOpen || !this.keepsAlive) response.setHeader('connection', 'close');
+      const staysOpen = !isRejected && mayStayOpen && this.keepsAlive;
+      if (!staysOpen) response.setHeader('connection', 'close');
       await write(answer, (limit?.bytes ?? 0) < chunkLength, response, socket);
+      return staysOpen;
     } finally {
       limit?.lease.release();
     }
@@ -185,6 +194,12 @@ export class HttpRequests {
     const baton = batonPattern.exec(start.toString('latin1', 0, batonSearchBytes))?.[1];
     return baton !== undefined && this.#options.streams.mayBeInTransaction(baton);
   }
+}
+
+/** The method and the path, without the query string and trailing slashes. */
+function routeOf({ method, url = '' }: IncomingMessage): string {
+  const [path = ''] = url.split('?', 1);
+  return `${method} ${path.replace(/(?<!\/)\/*$/, '')}`;
 }
 
 /** The body, if it has arrived with its headers and fits into the budget. Otherwise it has to be streamed. */

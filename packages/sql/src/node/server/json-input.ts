@@ -1,4 +1,5 @@
 /** Parses and validates the JSON of clients, at a cost that is proportional to its size. */
+import { isUtf8 } from 'node:buffer';
 import * as z from 'zod';
 import { invalidRequest } from './http-error.ts';
 
@@ -12,6 +13,8 @@ const [opening, closing, braceBit] = [0x7b, 0x7d, 0x20];
 
 /** @throws HttpError */
 export function parseJson(bytes: Buffer): unknown {
+  // Decoding would replace the invalid bytes with U+FFFD.
+  if (!isUtf8(bytes)) throw invalidRequest('The request is not valid UTF-8.');
   if (bytes.length > depthMax) checkShape(bytes);
   try {
     return JSON.parse(bytes.toString());

@@ -36,7 +36,8 @@ export class Tokens {
       if (headers.origin === undefined) return null;
       throw new HttpError(403, 'TOKEN_REQUIRED', 'Requests from a browser need a server with a token.');
     }
-    const client = this.#clients.get(hashOf(authorization));
+    // The scheme is case-insensitive (RFC 9110, 11.1).
+    const client = this.#clients.get(hashOf(authorization.replace(/^bearer /i, 'Bearer ')));
     if (client !== undefined) return client;
     throw new HttpError(401, 'TOKEN_WRONG', 'The token is missing or invalid: pass it as `authToken`.');
   }
