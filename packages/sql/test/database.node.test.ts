@@ -112,7 +112,7 @@ it('queries run concurrently with a long one, and may call query-only functions'
   );
   expect((await answers).map(({ rows }) => rows)).toEqual([[[1]], [[0.841]], [['b']]]);
   await expect(database.read('INSERT INTO t VALUES (1)')).rejects.toMatchObject({ code: 'SQL_REJECTED' });
-  await expect(database.read('SELECT 1 FROM pragma_database_list')).rejects.toThrow(/one replica/);
+  await expect(database.read('SELECT file FROM temp.pragma_database_list')).rejects.toThrow(/one replica/);
   expect((await database.read("SELECT name FROM pragma_table_info('sqlite_schema')")).rows).toHaveLength(5);
 });
 

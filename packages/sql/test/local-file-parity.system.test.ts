@@ -79,3 +79,29 @@ it.each(['http', 'ws'])(
     expect(extended.map(brokenConstraint)).toEqual(usual.map(brokenConstraint));
   },
 );
+
+it.each([
+  "SELECT seq, name FROM pragma_database_list() WHERE name <> 'temp'",
+  'SELECT count(*) > 0 FROM main.pragma_database_list AS d',
+  "SELECT m.name, wr, strict FROM sqlite_master AS m JOIN pragma_table_list(m.name) WHERE m.name LIKE 'listed%' ORDER BY 1",
+  "SELECT pragma_table_list.ncol FROM main.pragma_table_list(lower('LISTED') || ')')",
+  "SELECT l.name FROM pragma_table_list() l, pragma_table_list(l.name) r WHERE r.wr AND l.schema = 'main'",
+  "SELECT name FROM pragma_table_list((SELECT min(name) FROM sqlite_schema WHERE name LIKE 'listed%'))",
+  "SELECT name FROM pragma_table_list('_CLUSTER_meta')",
+])('answers as a file does, also in a transaction: %s', async (sql) => {
+  const answers = async (client: Client): Promise<unknown> => {
+    await client.executeMultiple(
+      'CREATE TABLE IF NOT EXISTS listed (a INT) STRICT; CREATE TABLE IF NOT EXISTS "listed)" (a PRIMARY KEY, b) WITHOUT ROWID',
+    );
+    const alone = await client.execute(sql);
+    const transaction = await client.transaction('write');
+    const within = await transaction.execute(sql);
+    await transaction.commit();
+    return [alone, within].map(({ columns, rows }) => ({ columns, rows }));
+  };
+  expect(await answers(await connect('http'))).toEqual(await answers(file));
+});
+
+it('reveals no path in `pragma_database_list`', async () => {
+  expect((await manager.query('SELECT * FROM pragma_database_list')).rows).toEqual([[0, 'main', '']]);
+});

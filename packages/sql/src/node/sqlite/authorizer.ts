@@ -75,6 +75,8 @@ export const queryPragmas = new Set([
   'table_xinfo',
   'user_version',
 ]);
+/** Queries read a constant in place of this table: see `internal-tables.ts`. */
+export const databaseList = 'pragma_database_list';
 /** Functions that SQLite itself calls for ALTER TABLE and ANALYZE. Statements cannot call them. */
 const internal = /^(sqlite_(rename_(column|table|test|quotefix)|drop_column)|stat_(init|push|get))$/;
 const internalSinceScripts = /^sqlite_(fail|(add|drop|find)_constraint)$/;
@@ -174,6 +176,8 @@ function denialOfTable(purpose: Purpose, rules: number, access: Access): string 
   const table = isCurrent ? access.first.toLowerCase() : access.first;
   if (table.startsWith(reserved)) return reservedName;
   if (ofThisFile.has(table)) return replicaSpecific(table);
+  // SQLite also reports a common table expression, if the query uses none of its columns.
+  if (table === databaseList && access.second === '' && isLocal(purpose)) return null;
   if (table.startsWith('pragma_') && !mayReadPragma(purpose, rules, table.slice('pragma_'.length)))
     return replicaSpecific(table);
   if (isWrite(access)) {

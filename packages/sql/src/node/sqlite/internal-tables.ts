@@ -3,7 +3,7 @@
  * know.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
-import { reserved } from './authorizer.ts';
+import { databaseList, reserved } from './authorizer.ts';
 
 /** The lists of tables that a query can read, and their column with the name of the table. */
 const lists = new Map([
@@ -14,32 +14,82 @@ const lists = new Map([
   ['pragma_table_list', 'name'],
 ]);
 
+/** SQLite's own list has the path of this replica's file. */
+const databases = `${databaseList} (seq, name, file) AS (VALUES (0, 'main', ''))`;
+/** They enclose the argument of `pragma_table_list()`, and replace the name of an internal table, or NULL, by one that matches nothing. */
+const visibleName = {
+  before: `(SELECT iif(lower(substr(name, 1, ${reserved.length})) <> '${reserved}', name, '') FROM (SELECT `,
+  after: ' AS name))',
+};
+
+interface Token {
+  readonly start: number;
+  readonly end: number;
+  /** In lower case. A name has no quotes. */
+  readonly word: string;
+}
+
+/** Replaces a range of the query. */
+type Edit = readonly [start: number, end: number, text: string];
+
 /** The query, with table lists that omit the internal tables. They shadow those of SQLite, whatever the query does with them. */
 export function withoutInternalTables(sql: string): string {
-  if (!/sqlite_(?:temp_)?(?:master|schema)|pragma_table_list/i.test(sql)) return sql;
-  const tokens = Array.from(sqlTokens(sql), ({ start, end }) => {
+  if (!/sqlite_(?:temp_)?(?:master|schema)|pragma_(?:table|database)_list/i.test(sql)) return sql;
+  const tokens = Array.from(sqlTokens(sql), ({ start, end }): Token => {
     const word = sql.slice(start, end).toLowerCase();
-    return { start, word: word.replace(/^["'`[](.*)["'`\]]$/, '$1') };
+    return { start, end, word: word.replace(/^["'`[](\w+)["'`\]]$/, '$1') };
   });
+  const closing = closingParentheses(tokens);
   const used = new Set<string>();
-  let [text, copied] = ['', 0];
+  const edits: Edit[] = [];
   for (const [at, { start, word }] of tokens.entries()) {
-    if (!lists.has(word)) continue;
+    if (!lists.has(word) && word !== databaseList) continue;
+    const schema = tokens[at - 1]?.word === '.' ? tokens[at - 2] : undefined;
+    const [open, close] = [tokens[at + 1], closing.get(at + 1)];
+    const isCall = open !== undefined && close !== undefined && word.startsWith('pragma_');
+    if (isCall && close !== tokens[at + 2]) {
+      if (word === databaseList) continue;
+      // A shadow cannot take an argument, which may be a column of another table. A qualified name avoids the shadow.
+      if (schema === undefined || schema.word === 'main')
+        edits.push([schema?.start ?? start, start, ' temp.']);
+      edits.push([open.end, open.end, visibleName.before], [close.start, close.start, visibleName.after]);
+      continue;
+    }
     used.add(word);
-    const [schema, dot] = tokens.slice(Math.max(0, at - 2), at);
-    if (schema?.word !== 'main' || dot?.word !== '.') continue;
+    if (isCall) edits.push([open.start, close.end, ' ']);
     // `main.sqlite_schema` could not be shadowed.
-    text += sql.slice(copied, schema.start);
-    copied = start;
+    if (schema?.word === 'main') edits.push([schema.start, start, '']);
   }
   // Tools sort the schema by rowid. A shadow can only have it as a column, which `*` would return.
   const hasStar = tokens.some(({ word }, at) => word === '*' && tokens[at - 1]?.word !== '(');
   const columns = !hasStar && tokens.some(({ word }) => word === 'rowid') ? 'rowid AS rowid, *' : '*';
   const shadows = Array.from(used, (name) => {
+    if (name === databaseList) return databases;
     const list = `${name.includes('_temp_') ? 'temp' : 'main'}.${name}`;
     return `${name} AS (SELECT ${columns} FROM ${list} WHERE substr(${lists.get(name)}, 1, ${reserved.length}) <> '${reserved}')`;
   });
-  return withCommonTables(text + sql.slice(copied), shadows);
+  return withCommonTables(edited(sql, edits), shadows);
+}
+
+/** The closing parenthesis for the index of each opening one. */
+function closingParentheses(tokens: readonly Token[]): ReadonlyMap<number, Token> {
+  const closing = new Map<number, Token>();
+  const open: number[] = [];
+  for (const [at, token] of tokens.entries()) {
+    if (token.word === '(') open.push(at);
+    const opening = token.word === ')' ? open.pop() : undefined;
+    if (opening !== undefined) closing.set(opening, token);
+  }
+  return closing;
+}
+
+function edited(sql: string, edits: readonly Edit[]): string {
+  let [text, copied] = ['', 0];
+  for (const [start, end, replacement] of edits.toSorted(([a], [b]) => a - b)) {
+    text += sql.slice(copied, start) + replacement;
+    copied = end;
+  }
+  return text + sql.slice(copied);
 }
 
 /** The query with further common table expressions, which shadow the tables of the same names. */
