@@ -31,5 +31,8 @@ export interface SqlColumn {
   readonly type: string | null;
 }
 
+export const columnsOf = ({ columns, types }: SqlSuccess): readonly SqlColumn[] =>
+  columns.map((name, at) => ({ name, type: types?.[at] || null }));
+
 export const noRows: SqlSuccess = { ok: true, columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null };
 export const mayBeLong: SqlFailure = { ok: false, error: 'the statement may run long', mayBeLong: true };

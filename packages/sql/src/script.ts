@@ -63,6 +63,12 @@ export interface PragmaStep {
 
 export type Step = SqlStep | SavepointStep | PragmaStep;
 
+/** Asks for the result columns of SQL inside a transaction, without executing it. It is never part of a script. */
+export interface DescribeStep {
+  readonly kind: 'describe';
+  readonly sql: string;
+}
+
 /**
  * - `on`, `off`: as `PRAGMA foreign_keys`.
  * - `rebuild`: off, but the script fails if it leaves new violations.

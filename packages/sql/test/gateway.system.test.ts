@@ -8,6 +8,7 @@ import type { DatabaseChannel, DatabaseHost } from '@cluster/transactions/databa
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { type LibsqlClient, libsqlClient, sqlite } from '../src/node.ts';
 import { Connection } from '../src/node/clients/connection.ts';
+import { pack } from '../src/packed.ts';
 import { localReplicas } from '../src/node/transactions/local-replica.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'sql-gateway-'));
@@ -73,6 +74,43 @@ it('has the types, counters, savepoints and errors of a local transaction, with 
   expect(connection.isAutocommit).toBe(true);
   expect(await connection.describe('SELECT id FROM t')).toEqual([{ name: 'id', type: 'INTEGER' }]);
   await expect(connection.describe('SELECT nothing_here FROM t')).rejects.toThrow('no such column');
+});
+
+const namesOf = async (connection: Connection, sql: string): Promise<string> =>
+  (await connection.describe(sql)).map(({ name, type }) => `${name} ${type}`).join();
+
+it.each([0, 3])('describes statements with the schema of their transaction, at node %i', async (at) => {
+  const connection = new Connection(nodes[at] as ClusterNetworkManager, patient);
+  await connection.executeAll('BEGIN; SELECT * FROM t');
+  await client.execute('ALTER TABLE t ADD COLUMN later TEXT');
+  expect(await namesOf(connection, 'SELECT * FROM t')).toBe('id INTEGER,a null');
+
+  await connection.executeAll(
+    'ROLLBACK; BEGIN; ALTER TABLE t DROP COLUMN later; CREATE TEMP TABLE u (b REAL)',
+  );
+  await connection.executeAll('SAVEPOINT s; ALTER TABLE t ADD COLUMN c BLOB');
+  expect(await namesOf(connection, 'SELECT * FROM t, u')).toBe('id INTEGER,a null,c BLOB,b REAL');
+  expect(await namesOf(connection, 'INSERT INTO t (a) VALUES (1) RETURNING c')).toMatch(/^c /);
+  await connection.executeAll('ROLLBACK TO s');
+  await expect(connection.describe('SELECT c FROM t')).rejects.toThrow('no such column: c');
+  expect(
+    await namesOf(connection, '/* libSQL */ ALTER TABLE t ALTER COLUMN id TO id INTEGER PRIMARY KEY'),
+  ).toBe('');
+  expect(await namesOf(connection, 'CREATE TABLE v (a); INSERT INTO v VALUES (1)')).toBe('');
+  await connection.executeAll('INSERT INTO t (a) VALUES (2); DROP TABLE u; COMMIT');
+  expect(await values()).toEqual([2]);
+});
+
+it('keeps a transaction open when a replica of 0.6 cannot describe within it', async () => {
+  const connection = new Connection(gateway, patient);
+  await connection.executeAll('BEGIN; INSERT INTO t (a) VALUES (1)');
+  const forward = channel.forward.bind(channel);
+  vi.spyOn(channel, 'forward').mockImplementationOnce((nodeId, _, timeoutMs) =>
+    forward(nodeId, pack({ type: 'of a later release' }), timeoutMs),
+  );
+  await connection.describe('SELECT a FROM t');
+  await connection.executeAll('COMMIT');
+  expect(await values()).toEqual([1]);
 });
 
 it('a read transaction keeps its snapshot while others write', async () => {

@@ -175,8 +175,7 @@ export class Connection {
       if (meaning?.kind === 'answer') return meaning.result.columns.map((name) => ({ name, type: null }));
       const query = meaning?.kind === 'step' && meaning.step.kind === 'sql' ? meaning.step.sql : null;
       if (control !== null && query === null) return [];
-      // The replica does not know the tables that an open transaction has created.
-      if (!this.isAutocommit) return this.#access.columnsOf(query ?? sql);
+      if (!this.isAutocommit) return this.#describeInTransaction(query ?? sql);
       return this.#access.describe(query ?? sql).catch((error: unknown) => {
         checkCommands(sql);
         throw error;
@@ -281,6 +280,17 @@ export class Connection {
       at += rebuild.length;
     }
     return result;
+  }
+
+  async #describeInTransaction(sql: string): Promise<readonly SqlColumn[]> {
+    if (this.#loss !== null) throw this.#loss;
+    try {
+      return (await this.#open?.transaction.describe?.(sql)) ?? (await this.#access.columnsOf(sql));
+    } catch (error) {
+      // These may run although they do not compile now: libSQL's `ALTER COLUMN`, and a statement that needs an earlier one of its string.
+      if (splitStatements(sql).length > 1 || parseStatements(sql)[0]?.verb === 'alter') return [];
+      throw error;
+    }
   }
 
   async #control(control: ControlStatement): Promise<SqlSuccess> {

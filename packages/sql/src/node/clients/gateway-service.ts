@@ -57,6 +57,8 @@ class GatewayService {
       );
     const { client, state, transaction } = served;
     const work = async (): Promise<GatewayResponse> => {
+      if (request.type === 'describeInTransaction')
+        return { columns: await transaction.describe(request.sql) };
       if (request.type !== 'run') return transaction[request.type]().then(() => ({}));
       const [step] = readScript([request.script]).steps;
       return { result: step === undefined ? noRows : await transaction.run(step) };

@@ -23,6 +23,8 @@ const request = z.discriminatedUnion('type', [
   z.object({ type: z.literal('run'), id, script }),
   z.object({ type: z.enum(['commit', 'rollback']), id }),
   z.object({ type: z.literal('describe'), sql: z.string() }),
+  /** Since 0.7. */
+  z.object({ type: z.literal('describeInTransaction'), id, sql: z.string() }),
   /** From any node, before a `VACUUM`. */
   z.object({ type: z.literal('space') }),
 ]);

@@ -102,6 +102,11 @@ class ForwardedTransaction implements OpenTransaction {
     return (await this.#call({ type: 'run', id: this.#id, script })).result ?? noRows;
   }
 
+  async describe(sql: string): Promise<readonly SqlColumn[] | null> {
+    this.#isProvisional ||= this.#isImmediate;
+    return (await this.#call({ type: 'describeInTransaction', id: this.#id, sql })).columns ?? null;
+  }
+
   async commit(): Promise<void> {
     try {
       await this.#call({ type: 'commit', id: this.#id });
@@ -128,6 +133,9 @@ class ForwardedTransaction implements OpenTransaction {
     try {
       response = await call(this.#host, this.#nodeId, request);
     } catch (cause) {
+      // The handler of 0.6 or older throws for this request, and the transaction stays open.
+      const hasThrown = ClusterError.is(cause) && cause.code === 'TRANSPORT_REMOTE_ERROR';
+      if (hasThrown && request.type === 'describeInTransaction') return {};
       this.abandon();
       throw this.#lost(request, cause);
     }

@@ -1,5 +1,5 @@
 /** An interactive transaction as a connection sees it, wherever it runs. */
-import type { SqlSuccess } from '../../results.ts';
+import type { SqlColumn, SqlSuccess } from '../../results.ts';
 import type { Counters, ForeignKeys, Step } from '../../script.ts';
 import { parseStatements } from '../../statements.ts';
 
@@ -8,6 +8,8 @@ export interface OpenTransaction {
   /** False once it is committed or rolled back. */
   readonly isOpen: boolean;
   run(step: Step): Promise<SqlSuccess>;
+  /** The result columns of SQL under the transaction's schema. Null, or no such method: a node of 0.6 or older cannot tell. */
+  describe?(sql: string): Promise<readonly SqlColumn[] | null>;
   commit(): Promise<void>;
   /** Resolves once the writes that it saw are committed. Fails if one of them was discarded. Either way it is rolled back. */
   rollback(): Promise<void>;

@@ -9,8 +9,8 @@ import { ClusterError, complete, type TimerHandle, toPromise } from '@cluster/co
 import { transactionsError } from '@cluster/transactions';
 import type { InteractiveTransaction } from '@cluster/transactions/database';
 import { accepted } from '../../errors.ts';
-import { noRows, type SqlFailure, type SqlSuccess } from '../../results.ts';
-import type { Counters, Script, SqlStep, Step } from '../../script.ts';
+import { columnsOf, noRows, type SqlColumn, type SqlFailure, type SqlSuccess } from '../../results.ts';
+import type { Counters, DescribeStep, Script, SqlStep, Step } from '../../script.ts';
 import type { LocalReplica } from '../transactions/local-replica.ts';
 import { timeAndSeed } from '../transactions/new-seed.ts';
 import { toSeen } from '../transactions/seen-results.ts';
@@ -104,12 +104,19 @@ export class LocalTransaction implements OpenTransaction {
       // As in SQLite, a write reads the clock once it has the lock.
       return await this.#execute(step.kind === 'sql' ? this.#stamped(step) : step);
     } catch (error) {
-      if (this.#isAbandoned) throw closed();
-      if (this.#control.failure !== null) throw this.#control.failure;
-      // After a failure of the writer thread, it is unknown how much of the statement has run.
-      if (ClusterError.is(error) && (error.code === 'SQL_DATABASE_FAILED' || error.code === 'SQL_CORRUPT'))
-        this.#control.abort('the database of its node has failed');
-      throw error;
+      throw this.#failureOf(error);
+    }
+  }
+
+  async describe(sql: string): Promise<readonly SqlColumn[]> {
+    this.#checkOpen();
+    const step = { kind: 'describe', sql } as const;
+    try {
+      if (this.#control.hasLock) return columnsOf(await this.#execute(step));
+      // As in SQLite, preparing a statement does not begin the snapshot.
+      return this.#hasSnapshot ? columnsOf(await this.#read(step)) : await this.#access.describe(sql);
+    } catch (error) {
+      throw this.#failureOf(error);
     }
   }
 
@@ -134,6 +141,16 @@ export class LocalTransaction implements OpenTransaction {
   abandon(): void {
     this.#isAbandoned = true;
     if (!this.#isCommitting) this.#control.abort('its connection was closed');
+  }
+
+  /** What a call reports for its error. */
+  #failureOf(error: unknown): unknown {
+    if (this.#isAbandoned) return closed();
+    if (this.#control.failure !== null) return this.#control.failure;
+    // After a failure of the writer thread, it is unknown how much of the statement has run.
+    if (ClusterError.is(error) && (error.code === 'SQL_DATABASE_FAILED' || error.code === 'SQL_CORRUPT'))
+      this.#control.abort('the database of its node has failed');
+    return error;
   }
 
   #stamped(step: SqlStep): SqlStep {
@@ -165,7 +182,7 @@ export class LocalTransaction implements OpenTransaction {
     }
   }
 
-  async #read(step: SqlStep): Promise<SqlSuccess> {
+  async #read(step: SqlStep | DescribeStep): Promise<SqlSuccess> {
     const { client, state } = this.#options;
     if (!this.#hasSnapshot) await toPromise<void>((done) => this.#access.transactions.barrier(done));
     this.#checkOpen();
@@ -174,11 +191,11 @@ export class LocalTransaction implements OpenTransaction {
     const { result, version } = await this.#replica.read(this.#id, step, state.counters, call);
     this.#checkOpen();
     this.#version = version;
-    if (result.ok) this.#unsent.push({ step, result: toSeen(result) });
+    if (result.ok && step.kind === 'sql') this.#unsent.push({ step, result: toSeen(result) });
     return succeeded(result);
   }
 
-  async #execute(step: Step): Promise<SqlSuccess> {
+  async #execute(step: Step | DescribeStep): Promise<SqlSuccess> {
     const { client, foreignKeys, state } = this.#options;
     const control = this.#control;
     for (let isAdmitted = false; ; isAdmitted = true) {
@@ -200,7 +217,7 @@ export class LocalTransaction implements OpenTransaction {
       // The child process sees only what is applied.
       await toPromise<void>((done) => control.afterPendingCommits(done));
       this.#checkOpen();
-      const script = { steps: [...answer.writes, step], counters: this.#counters, foreignKeys };
+      const script = { steps: answer.steps, counters: this.#counters, foreignKeys };
       await this.#busy(this.#replica.dryRun(this.#id, script, callerOf(client), this.#signal));
     }
   }

@@ -7,8 +7,8 @@
  */
 import { type Clock, type Done, onAbort, StatementTimes, toPromise } from '@cluster/core';
 import type { SqlValue, Statement } from '@cluster/transactions';
-import { accepted } from '../../errors.ts';
-import type { SqlColumn, SqlResult } from '../../results.ts';
+import { accepted, errorOf } from '../../errors.ts';
+import { columnsOf, type SqlColumn, type SqlResult } from '../../results.ts';
 import { readScript, scriptKind } from '../../script.ts';
 import type { ReaderCalls, SnapshotCalls } from '../threads/messages.ts';
 import { type PooledWorker, WorkerPool } from '../threads/worker-pool.ts';
@@ -95,10 +95,8 @@ export class ReadDispatch {
     const short = this.#short.columnsOf(sql);
     if (short !== null) return short;
     const result = await this.run<SqlResult>((thread, done) => thread.call('describe', [sql], done));
-    return accepted(result).columns.map((name, at) => ({
-      name,
-      type: (result.ok && result.types?.[at]) || null,
-    }));
+    if (!result.ok) throw errorOf(result);
+    return columnsOf(result);
   }
 
   /** Runs a query of a read transaction. */

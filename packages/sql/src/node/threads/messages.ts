@@ -2,7 +2,7 @@
 import type { DataSample, Statement as StatementWithValues } from '@cluster/transactions';
 import type { Write } from '../../commands.ts';
 import type { SqlResult } from '../../results.ts';
-import type { Counters, Precondition, Script, SqlStep, Step } from '../../script.ts';
+import type { Counters, DescribeStep, Precondition, Script, SqlStep, Step } from '../../script.ts';
 import type { Batch } from '../apply/batch-parts.ts';
 import type { Applied, ApplyOptions, SessionRow } from '../apply/worker/engine.ts';
 import type { ComparisonStatus } from '../integrity/comparison-commands.ts';
@@ -34,7 +34,7 @@ export interface WriterCalls extends Starting {
   /** Null: nothing has happened, because that would roll back a long transaction. */
   applyOrDefer(batch: Batch): Applied | null;
   rehearse(statements: readonly Write[], rules: number, isNext: boolean, isAdmitted: boolean): Rehearsed;
-  speculate(call: SpeculationCall, step: Step, isAdmitted: boolean): Speculated;
+  speculate(call: SpeculationCall, step: Step | DescribeStep, isAdmitted: boolean): Speculated;
   seal(call: SpeculationCall, precondition: Omit<Precondition, 'after'>): Sealed;
   /** Later transactions no longer run on its rejected script. */
   withdraw(transaction: number): void;
@@ -78,7 +78,7 @@ export interface SnapshotCalls {
   /** @returns also the data version of the snapshot. */
   read(
     transaction: number,
-    step: SqlStep,
+    step: SqlStep | DescribeStep,
     counters: Counters,
     resultBytesMax: number,
     isAdmitted: boolean,

@@ -2,7 +2,15 @@
 import { toPromise } from '@cluster/core';
 import type { DatabaseHost, LockOutcome } from '@cluster/transactions/database';
 import type { SqlColumn, SqlResult } from '../../results.ts';
-import { type Counters, packScript, type Script, scriptSql, type SqlStep, type Step } from '../../script.ts';
+import {
+  type Counters,
+  type DescribeStep,
+  packScript,
+  type Script,
+  scriptSql,
+  type SqlStep,
+  type Step,
+} from '../../script.ts';
 import type { SqlPorts } from '../ports.ts';
 import type { DryRuns } from '../admission/dry-runs.ts';
 import type { LongWork } from '../apply/long-work.ts';
@@ -85,7 +93,7 @@ export class LocalReplica {
   /** Reads from the transaction's snapshot, which its first read creates. */
   async read(
     transaction: number,
-    step: SqlStep,
+    step: SqlStep | DescribeStep,
     counters: Counters,
     { caller, signal }: { readonly caller: string | undefined; readonly signal: AbortSignal },
   ): Promise<{ readonly result: SqlResult; readonly version: number }> {
@@ -93,7 +101,7 @@ export class LocalReplica {
     const reads = await this.#parts.reads();
     signal.throwIfAborted();
     const first = await reads.inSnapshot(transaction, step, counters, resultBytesMax, dryRuns === null);
-    if (first.result.ok || first.result.mayBeLong !== true) return first;
+    if (step.kind === 'describe' || first.result.ok || first.result.mayBeLong !== true) return first;
     // The snapshot's thread cannot be stopped. So the query first has to end in a process, which can.
     const script = packScript({ steps: [step], counters, foreignKeys: 'on' });
     await reads.query({ sql: scriptSql('read', step.sql), params: [script] }, resultBytesMax, caller, signal);
@@ -108,7 +116,7 @@ export class LocalReplica {
     );
   }
 
-  execute(call: SpeculationCall, step: Step, isAdmitted: boolean): Promise<Speculated> {
+  execute(call: SpeculationCall, step: Step | DescribeStep, isAdmitted: boolean): Promise<Speculated> {
     const { callWriter, dryRuns, longWork } = this.#parts;
     const end = longWork.executing(call.transaction);
     const sent = this.#committed.length === 0 ? call : { ...call, committed: this.#committed.splice(0) };

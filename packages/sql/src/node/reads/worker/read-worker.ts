@@ -2,13 +2,14 @@
 import { statSync } from 'node:fs';
 import { ClusterError } from '@cluster/core/thread';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
-import { mayBeLong, noRows, type SqlResult } from '../../../results.ts';
+import { mayBeLong, type SqlResult } from '../../../results.ts';
 import { type Counters, packOutcome, readScript, scriptKind, type SqlStep } from '../../../script.ts';
 import { checkCount, followsSchemaChange, parseStatements, type Statement } from '../../../statements.ts';
 import { Connection } from '../../sqlite/connection.ts';
 import { checkStructure } from '../../files/file-inspection.ts';
 import { metaValue } from '../../sqlite/internal-schema.ts';
 import type { ReaderCalls } from '../../threads/messages.ts';
+import { describeOn } from '../../sqlite/describe.ts';
 import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
 import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf, plainValue } from '../../sqlite/rows.ts';
@@ -111,18 +112,7 @@ export class Reader implements ReaderCalls {
   }
 
   describe(sql: string): SqlResult {
-    this.#connection.output = 'typed';
-    return this.#inSnapshot(() =>
-      this.#connection.asUser('describe', () => {
-        const last = parseStatements(sql).at(-1);
-        const columns = last === undefined ? [] : this.#connection.describe(withoutInternalTables(last.sql));
-        return {
-          ...noRows,
-          columns: columns.map(({ name }) => name),
-          types: columns.map(({ type }) => type),
-        };
-      }),
-    );
+    return this.#inSnapshot(() => describeOn(this.#connection, sql));
   }
 
   judge(...texts: string[]): boolean | null {

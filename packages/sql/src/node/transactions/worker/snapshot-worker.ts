@@ -3,7 +3,7 @@
  * connection.
  */
 import type { SqlFailure, SqlResult } from '../../../results.ts';
-import type { Counters, SqlStep } from '../../../script.ts';
+import type { Counters, DescribeStep, SqlStep } from '../../../script.ts';
 import type { SnapshotCalls } from '../../threads/messages.ts';
 import { Reader } from '../../reads/worker/read-worker.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
@@ -40,7 +40,7 @@ export class SnapshotWorker implements SnapshotCalls {
 
   read(
     transaction: number,
-    step: SqlStep,
+    step: SqlStep | DescribeStep,
     counters: Counters,
     resultBytesMax: number,
     isAdmitted: boolean,
@@ -48,6 +48,7 @@ export class SnapshotWorker implements SnapshotCalls {
     const snapshot = this.#byTransaction.get(transaction) ?? this.#begin(transaction);
     const { reader, version } = snapshot;
     if (!this.#open.includes(snapshot)) return { result: tooOld, version };
+    if (step.kind === 'describe') return { result: reader.describe(step.sql), version };
     return {
       result: reader[isAdmitted ? 'readTyped' : 'readBounded'](step, counters, resultBytesMax),
       version,

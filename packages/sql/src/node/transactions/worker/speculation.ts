@@ -13,6 +13,7 @@ import { introducedIn } from '../../../command-version.ts';
 import { mayBeLong, type SqlFailure, type SqlResult } from '../../../results.ts';
 import {
   type Counters,
+  type DescribeStep,
   type ForeignKeys,
   type Precondition,
   type Script,
@@ -21,6 +22,7 @@ import {
 } from '../../../script.ts';
 import { usualSettings } from '../../../settings.ts';
 import { type Executor, replayOptions, type StepOptions } from '../../apply/worker/executor.ts';
+import { describeOn } from '../../sqlite/describe.ts';
 import { isUnchanged, type SeenResult, toSeen } from '../seen-results.ts';
 
 /** A step that has run, with the result that the client has seen. */
@@ -51,8 +53,8 @@ export interface SpeculationCall {
 export type Speculated =
   /** `rolledBack`: the statement has ended the transaction, as `INSERT OR ROLLBACK` does. */
   | { readonly status: 'ran' | 'rolledBack'; readonly result: SqlResult; readonly counters: Counters }
-  /** The plan does not bound the statement's run time. It has not run: dry-run it after these writes. */
-  | { readonly status: 'mayBeLong'; readonly writes: readonly Step[] }
+  /** The plan does not bound the statement's run time. It has not run: dry-run `steps`, which are the writes so far and this one. */
+  | { readonly status: 'mayBeLong'; readonly steps: readonly Step[] }
   | Conflict;
 
 export type Sealed =
@@ -94,15 +96,18 @@ export class Speculation {
   }
 
   /** @param isAdmitted whether the step may run even if its plan does not bound its run time. */
-  execute(call: SpeculationCall, step: Step, isAdmitted: boolean): Speculated {
+  execute(call: SpeculationCall, step: Step | DescribeStep, isAdmitted: boolean): Speculated {
     const executor = this.#executor;
     const transaction = this.#resume(call);
     if (transaction === null) return conflict;
+    const countersNow = (): Counters => ({ ...transaction.counters, ...executor.connection.counters });
+    if (step.kind === 'describe')
+      return { status: 'ran', result: describeOn(executor.connection, step.sql), counters: countersNow() };
     const result = isAdmitted
       ? executor.step(step, optionsOf(transaction))
       : this.#runIfShort(transaction, step);
-    if (result === mayBeLong) return { status: 'mayBeLong', writes: this.#writesOf(transaction) };
-    const counters = { ...transaction.counters, ...executor.connection.counters };
+    if (result === mayBeLong) return { status: 'mayBeLong', steps: [...this.#writesOf(transaction), step] };
+    const counters = countersNow();
     if (!executor.isOpen) {
       this.forget(call.transaction);
       return { status: 'rolledBack', result, counters };
