@@ -397,7 +397,7 @@ export class PortableManager implements AsyncDisposable {
   /**
    * Sends a message to all other members that may be alive, and resolves when every call has completed or failed.
    * `results` has each node's response, its error, or the fact that it is considered dead. An unresponsive node delays
-   * the result by two seconds.
+   * the result by two seconds, or longer if many connections have to be opened.
    * @throws ClusterError `MANAGER_MESSAGE_INVALID`; nothing was sent.
    */
   async broadcastMessage(
@@ -546,7 +546,7 @@ export class PortableManager implements AsyncDisposable {
 
   /**
    * Returns the readiness, Raft role and log position of every live node. A node that does not respond in time has no
-   * `health`. Default timeout: 2 s.
+   * `health`. Default timeout: 2 s for each node; a large cluster is asked a few nodes at a time.
    */
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
     calls.check('status', {}, options);
@@ -562,7 +562,7 @@ export class PortableManager implements AsyncDisposable {
 
   /**
    * Returns the latency, packet loss, bandwidth and request failures between each pair of live nodes, and lists
-   * unreachable pairs and one-way paths. Default timeout: 2 s.
+   * unreachable pairs and one-way paths. Default timeout: 2 s for each node.
    */
   async paths(options: CallOptions = {}): Promise<PathMatrix> {
     calls.check('paths', {}, options);

@@ -1,4 +1,5 @@
 /** A node's behaviour in a large cluster, where a small per-peer cost adds up. */
+import { onAbort } from '@cluster/core';
 import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import type { MessengerComponent } from '../src/messaging/ports.ts';
@@ -6,6 +7,7 @@ import { BurstLimiter } from '../src/base/burst-limiter.ts';
 import { completeMembership } from '../src/complete-components.ts';
 import { Growth } from '../src/health/growth.ts';
 import { connectDelayMs, nodesToMeasure } from '../src/health/measured-peers.ts';
+import { surveyPace } from '../src/health/survey-pace.ts';
 import { join } from '../src/membership/join.ts';
 import { MessageCodec } from '../src/messaging/codec.ts';
 import { Dispatcher } from '../src/messaging/dispatcher.ts';
@@ -241,6 +243,20 @@ describe('a broadcast', () => {
     expect([encoded(), bodies.size]).toEqual([1, 1]);
   });
 
+  it('waits for nodes that are silent only because a hundred handshakes delay each other', async () => {
+    const { clock, messenger, dispatcher } = broadcasting();
+    const request: MessengerComponent['request'] = (_to, _typeId, _bytes, { signal }) =>
+      new Promise((resolve, reject) => {
+        clock.setTimer(5000, () => resolve(new Uint8Array(0)));
+        onAbort(signal, () => reject(failure('TRANSPORT_ABORTED', 'unsafe')));
+      });
+    messenger.pingPlan = () => Promise.reject(failure('TRANSPORT_TIMEOUT', 'unsafe'));
+    dispatcher.bind(Object.assign(messenger, { request, isConnected: () => false }));
+    const sent = dispatcher.broadcast(names(100), [], { kind: 'Custom', topic: 'x' }, { timeoutMs: 30_000 });
+    await clock.advance(5000);
+    expect((await sent).delivered).toHaveLength(100);
+  });
+
   it('of megabytes goes to a few nodes at a time, and an unresponsive node does not block it until the deadline', async () => {
     const { clock, messenger, dispatcher } = broadcasting();
     const [begun, times]: [string[], number[]] = [[], []];
@@ -278,4 +294,20 @@ describe('a broadcast', () => {
     });
     expect(read.count).toBe(0);
   });
+});
+
+it('a survey asks twelve nodes at a time, and unresponsive ones delay the next only briefly', async () => {
+  const clock = new ManualClock();
+  const pace = surveyPace(clock);
+  const askedMs: number[] = [];
+  // The first twelve never respond.
+  const ask = (): Promise<void> =>
+    new Promise((resolve) => void (askedMs.push(clock.nowMs()) > 12 && clock.setTimer(100, resolve)));
+  for (let node = 0; node < 30; node++) void pace(ask);
+  for (let step = 0; step < 10; step++) {
+    await clock.advance(100);
+    await settle();
+  }
+  const count = (atMs: number): number => askedMs.filter((one) => one === atMs).length;
+  expect([count(0), count(500), count(600)]).toEqual([12, 12, 6]);
 });

@@ -9,6 +9,7 @@ import type { NodeActivity, NodeHealth } from '../messaging/health-schemas.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 import type { HealthReport } from './health-check.ts';
+import type { Pace } from './survey-pace.ts';
 
 /** A node of the cluster. */
 export interface NodeStatus {
@@ -62,6 +63,7 @@ export interface StatusSurvey {
   readonly voters: Promise<readonly string[]>;
   readonly members: readonly NodeInfo[];
   readonly messenger: Pick<MessengerComponent, 'request'>;
+  readonly pace: Pace;
   /** Asks a node for its engine. `hasReplica` tells whether a node before 0.5, which cannot say, has one at all. */
   readonly engineOf: (nodeId: string, hasReplica: boolean) => Promise<string | null>;
   /** Whether a node without a replica can be promoted automatically. */
@@ -72,7 +74,17 @@ export interface StatusSurvey {
 const timeoutMsDefault = 2000;
 
 export async function surveyStatus(
-  { nodeId, leaderId, voters: reportedVoters, members, messenger, engineOf, isSpare, own }: StatusSurvey,
+  {
+    nodeId,
+    leaderId,
+    voters: reportedVoters,
+    members,
+    messenger,
+    pace,
+    engineOf,
+    isSpare,
+    own,
+  }: StatusSurvey,
   { timeoutMs = timeoutMsDefault, signal }: CallOptions,
 ): Promise<ClusterStatus> {
   const ask = async <T>(member: NodeInfo, message: ControlMessage<void, T>): Promise<T | null> => {
@@ -87,10 +99,12 @@ export async function surveyStatus(
       const [health, activities] =
         id === nodeId
           ? [own.health, own.activities]
-          : await Promise.all([
-              ask(member, controlMessages.nodeHealth),
-              ask(member, controlMessages.nodeActivity),
-            ]);
+          : await pace(() =>
+              Promise.all([
+                ask(member, controlMessages.nodeHealth),
+                ask(member, controlMessages.nodeActivity),
+              ]),
+            );
       const engine = health && (await engineOf(id, health.role !== 'none'));
       const votes = (await reportedVoters).includes(id);
       const hasReplica = votes || (health?.role ?? 'none') !== 'none';

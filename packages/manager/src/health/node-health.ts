@@ -36,6 +36,7 @@ import { surveyPaths } from './path-survey.ts';
 import type { PathsPort } from './ports.ts';
 import { ReadinessAnnouncer } from './readiness-announcer.ts';
 import { contactOf, type Contacts } from './link-diagnosis.ts';
+import { surveyPace } from './survey-pace.ts';
 import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 
 /** What health reporting reads of a running node. */
@@ -206,6 +207,7 @@ export class HealthReporter {
       voters: reports.exchanged().then(voters),
       members: node.members.nodes(),
       messenger: node.components.messenger,
+      pace: surveyPace(this.#options.context.clock),
       engineOf: (id: string, hasReplica: boolean) => this.#engineOf(node, id, hasReplica, options),
       isSpare: (id: string, responds: boolean) => this.#isSpare(node, id, responds, options),
       own: {
@@ -216,7 +218,10 @@ export class HealthReporter {
     const linkEnds = new Set(reports.voterSets().flatMap(({ brokenLinks = [] }) => brokenLinks.flat()));
     const [status, { paths }] = await Promise.all([
       surveyStatus(survey, options),
-      surveyPaths({ nodeId: survey.nodeId, nodes: [...linkEnds], paths: node.components.paths }, options),
+      surveyPaths(
+        { nodeId: survey.nodeId, nodes: [...linkEnds], paths: node.components.paths, pace: survey.pace },
+        options,
+      ),
     ]);
     const expired = status.nodes
       .filter(({ health }) => (health?.certificateExpiresSeconds ?? 0) < 0)
@@ -261,7 +266,8 @@ export class HealthReporter {
       .nodes()
       .filter(({ state, transportAddr }) => state === 'Alive' && transportAddr !== null)
       .map(({ id }) => id);
-    return surveyPaths({ nodeId: this.#options.context.nodeId, nodes, paths: components.paths }, options);
+    const { clock, nodeId } = this.#options.context;
+    return surveyPaths({ nodeId, nodes, paths: components.paths, pace: surveyPace(clock) }, options);
   }
 
   /** Gossip shows which nodes have automatic voters, but only a node itself knows that an operator has removed it. */

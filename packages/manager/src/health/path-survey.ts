@@ -3,6 +3,7 @@ import type { CallOptions } from '@cluster/core';
 import type { PathsPort } from './ports.ts';
 import type { MeasuredPath, PathMatrix } from '../types.ts';
 import { pathMatrix } from './path-matrix.ts';
+import type { Pace } from './survey-pace.ts';
 
 const timeoutMsDefault = 2000;
 
@@ -11,16 +12,17 @@ export interface PathSurvey {
   /** All live nodes, including this one. */
   readonly nodes: readonly string[];
   readonly paths: PathsPort;
+  readonly pace: Pace;
 }
 
 /** A node that does not answer in time is listed as silent. */
 export async function surveyPaths(
-  { nodeId, nodes, paths }: PathSurvey,
+  { nodeId, nodes, paths, pace }: PathSurvey,
   { timeoutMs = timeoutMsDefault, signal }: CallOptions,
 ): Promise<PathMatrix> {
   const ask = async (node: string): Promise<readonly MeasuredPath[] | null> => {
     try {
-      return node === nodeId ? paths.measured() : await paths.ask(node, { timeoutMs, signal });
+      return node === nodeId ? paths.measured() : await pace(() => paths.ask(node, { timeoutMs, signal }));
     } catch {
       return null;
     }

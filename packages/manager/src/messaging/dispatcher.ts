@@ -15,7 +15,7 @@ import type { Priority } from '../types.ts';
 import type { MessageCodec } from './codec.ts';
 import { InFlightCalls } from './in-flight-calls.ts';
 import { withoutId } from './query-envelope.ts';
-import { fanOut } from './fan-out.ts';
+import { fanOut, handshakesMs } from './fan-out.ts';
 import { Silence } from './silence.ts';
 import {
   clientKinds,
@@ -259,11 +259,18 @@ export class Dispatcher {
     if (messenger === null || silence === null)
       throw managerError('MANAGER_NOT_RUNNING', 'The transport is not open.');
     const bytes = this.#codec.encode(message);
+    // The messages cannot wait for their turn to connect, because later ones would overtake them.
+    const toDial = nodes.filter((id) => !messenger.isConnected(id) || messenger.isIdle?.(id) === true);
+    const graceMs = handshakesMs(toDial.length);
     const send = async (nodeId: string, timeoutMs: number): Promise<BroadcastResult> => {
       try {
         const typeId = messageTypeIds[message.kind];
-        const answer = await silence.unlessSilent(nodeId, options.signal, (signal) =>
-          sendBytes(messenger, nodeId, typeId, bytes, Object.assign({}, options, { signal, timeoutMs })),
+        const answer = await silence.unlessSilent(
+          nodeId,
+          options.signal,
+          (signal) =>
+            sendBytes(messenger, nodeId, typeId, bytes, Object.assign({}, options, { signal, timeoutMs })),
+          graceMs,
         );
         return { nodeId, status: 'delivered', answer: this.decodeAnswer(answer) };
       } catch (error) {

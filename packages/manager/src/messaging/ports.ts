@@ -62,6 +62,8 @@ export interface MessengerComponent {
   ping(to: string, options: SendOptions): Promise<number>;
   /** Also true after the connection was closed because it was idle: the next message opens another. */
   isConnected(peer: string): boolean;
+  /** Whether the connection was closed because it was idle. */
+  isIdle?(peer: string): boolean;
   onPeer(
     listener: (change: { readonly up: boolean; readonly peer: string; readonly reason: string }) => void,
   ): void;

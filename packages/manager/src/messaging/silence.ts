@@ -30,14 +30,16 @@ export class Silence {
 
   /**
    * @param signal the caller's signal.
+   * @param graceMs delays the first ping.
    * @throws ClusterError `MANAGER_PEER_LOST` when the node answers no ping, or what the work throws.
    */
   async unlessSilent<T>(
     nodeId: string,
     signal: AbortSignal | undefined,
     work: (signal: AbortSignal) => Promise<T>,
+    graceMs = 0,
   ): Promise<T> {
-    const waits = this.#waitsFor(nodeId);
+    const waits = this.#waitsFor(nodeId, graceMs);
     waits.count++;
     try {
       return await withFirstAbort([signal, waits.silent.signal], work, this.#controllers);
@@ -55,17 +57,17 @@ export class Silence {
     }
   }
 
-  #waitsFor(nodeId: string): Waits {
+  #waitsFor(nodeId: string, graceMs: number): Waits {
     const nowMs = this.#clock.nowMs();
     const latest = this.#latest.get(nodeId);
     if (latest !== undefined && nowMs - latest.beganMs < sharedMs) return latest;
     const waits = { beganMs: nowMs, silent: this.#controllers.take(), count: 0 };
     this.#latest.set(nodeId, waits);
-    this.#pingLater(nodeId, waits);
+    this.#pingLater(nodeId, waits, graceMs);
     return waits;
   }
 
-  #pingLater(nodeId: string, waits: Waits): void {
+  #pingLater(nodeId: string, waits: Waits, graceMs = 0): void {
     const ping = async (): Promise<void> => {
       try {
         await this.#messenger.ping(nodeId, { timeoutMs: Math.ceil(this.#halfMs) });
@@ -74,6 +76,6 @@ export class Silence {
         if (waits.count > 0) waits.silent.abort(error);
       }
     };
-    waits.timer = this.#clock.setTimer(this.#halfMs, () => void ping());
+    waits.timer = this.#clock.setTimer(this.#halfMs + graceMs, () => void ping());
   }
 }

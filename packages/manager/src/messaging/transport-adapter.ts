@@ -162,6 +162,7 @@ export function messengerComponent(
     ping: (to, { signal, timeoutMs }) =>
       loopback?.isFor(to) === true ? Promise.resolve(0) : transport.ping(to, { signal, timeoutMs }),
     isConnected: (peer) => connected.has(peer) || closedIdle.has(peer),
+    isIdle: (peer) => closedIdle.has(peer),
     onPeer: (listener) =>
       void transport.onEvent(({ type, peer, reason }) => listener({ up: type === 'up', peer, reason })),
     close: () => transport.stop(),
