@@ -83,7 +83,7 @@ async function measure(
   say: Say,
 ): Promise<Outcome> {
   const { cases, processes, profile } = options;
-  const fleet = await Fleet.prepare(place, programs, size, processes);
+  const fleet = await Fleet.prepare(place, programs, size, processes, say);
   const outcomes: Outcome[] = [];
   const failedJoins: string[] = [];
   const chosen = Object.entries(phases).filter(([name]) => cases.includes(name));

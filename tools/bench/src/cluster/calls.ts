@@ -70,7 +70,7 @@ export const routing: Phase = async (fleet) => {
         higherIsBetter: true,
       }),
     ],
-    expectations: [{ what: 'queries are spread over the nodes', held: routed.size >= voterCount }],
+    expectations: [{ what: 'every node gets queries', held: routed.size === fleet.size }],
   };
 };
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { freePorts } from '@cluster/programs';
+import type { Say } from '../measure.ts';
 import { callAll, killAll, type Remote } from '../process/remote.ts';
 import type { Workplace } from '../process/workplace.ts';
 import type { ManagerOrder, NodeView } from './manager-program.ts';
@@ -14,6 +15,7 @@ export const seedCount = 3;
 export const voterCount = 5;
 /** After this time, what has not happened is taken to be stuck. */
 const stuckMs = 180_000;
+const progressEveryMs = 20_000;
 
 /** The bundles of the managers' program and of the `cluster` command. */
 export type Programs = Readonly<Record<'managers' | 'command', string>>;
@@ -27,15 +29,28 @@ export const dealt = <T>(items: readonly T[], hands: number): T[][] =>
     items.filter((_item, i) => i % hands === hand),
   );
 
+export const unready = (views: readonly NodeView[]): string[] =>
+  views.flatMap(({ nodeId, reasons }) => (reasons.length === 0 ? [] : `${nodeId}: ${reasons.join(', ')}`));
+
+export function summaryOf(views: readonly NodeView[]): string {
+  const voters = views.filter(({ isVoter }) => isVoter).length;
+  const alive = Math.min(...views.map((view) => view.alive));
+  const reasons = unready(views);
+  const counts = `${voters} voters, each node sees at least ${alive}, ${reasons.length} are not ready`;
+  return [counts, ...reasons.slice(0, 2)].join('; ');
+}
+
 export class Fleet {
   readonly place: Workplace;
   readonly #programs: Programs;
   readonly #orders = new Map<string, ManagerOrder>();
   /** The managers of each process. */
   readonly #processes = new Map<Remote, Set<string>>();
+  readonly #say: Say;
   #spawned = 0;
 
-  private constructor(place: Workplace, programs: Programs) {
+  private constructor(place: Workplace, programs: Programs, say: Say) {
+    this.#say = say;
     this.place = place;
     this.#programs = programs;
   }
@@ -46,8 +61,9 @@ export class Fleet {
     programs: Programs,
     size: number,
     processes: number,
+    say: Say,
   ): Promise<Fleet> {
-    const fleet = new Fleet(place, programs);
+    const fleet = new Fleet(place, programs, say);
     const ids = nodeIdsOf(size);
     const issued = await place.directory('secrets');
     await fleet.command('certs', issued, '--nodes', ids.join());
@@ -124,8 +140,14 @@ export class Fleet {
 
   /** Polls all managers, as readiness probes would. @returns whether the condition came to hold in time. */
   async until(holds: (views: readonly NodeView[]) => boolean, timeoutMs = stuckMs): Promise<boolean> {
-    for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await sleep(500))
-      if (holds(await this.ofEach<NodeView>('views'))) return true;
+    let saidMs = performance.now();
+    for (const endMs = saidMs + timeoutMs; performance.now() < endMs; await sleep(500)) {
+      const views = await this.ofEach<NodeView>('views');
+      if (holds(views)) return true;
+      if (performance.now() - saidMs < progressEveryMs) continue;
+      saidMs = performance.now();
+      this.#say(`  ${summaryOf(views)}`);
+    }
     return false;
   }
 

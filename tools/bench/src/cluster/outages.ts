@@ -2,21 +2,16 @@
 import { restartRunning } from '@cluster/manager/node';
 import { callAll } from '../process/remote.ts';
 import { combined, plainRow } from '../result.ts';
-import { type Fleet, voterCount } from './fleet.ts';
+import { type Fleet, summaryOf, unready, voterCount } from './fleet.ts';
 import type { NodeView, Writes } from './manager-program.ts';
 import { none, type Outcome, type Phase } from './phase.ts';
-import { unready } from './start.ts';
 
 const secondsSince = (startedMs: number): number => (performance.now() - startedMs) / 1000;
 
 async function untilWhole(fleet: Fleet): Promise<readonly NodeView[]> {
   let last: readonly NodeView[] = [];
   if (await fleet.until((views) => fleet.isWhole((last = views)))) return last;
-  const voters = last.filter(({ isVoter }) => isVoter).length;
-  const alive = Math.min(...last.map((view) => view.alive));
-  throw new Error(
-    `The cluster did not recover: ${voters} voters, ${alive} seen alive. ${unready(last).slice(0, 3).join('; ')}`,
-  );
+  throw new Error(`The cluster did not recover: ${summaryOf(last)}`);
 }
 
 /** Runs `outage` under writes, and then reads every acknowledged write from every voter. */

@@ -2,12 +2,9 @@
 import { totalOf } from '../process/remote.ts';
 import { plainRow } from '../result.ts';
 import { sum } from '../statistics.ts';
-import { voterCount } from './fleet.ts';
+import { unready, voterCount } from './fleet.ts';
 import type { NodeCounts, NodeView } from './manager-program.ts';
 import { none, type Phase } from './phase.ts';
-
-export const unready = (views: readonly NodeView[]): string[] =>
-  views.flatMap(({ nodeId, reasons }) => (reasons.length === 0 ? [] : `${nodeId}: ${reasons.join(', ')}`));
 
 export const start: Phase = async (fleet) => {
   const { size, remotes } = fleet;
