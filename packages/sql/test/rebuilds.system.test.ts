@@ -39,7 +39,7 @@ async function store(value: object, key = 'sql-pragmas/foreign_keys'): Promise<v
 
 /** As if a stream had sent nothing but `OFF` so long ago. */
 function turnedOff(hoursAgo: number): Promise<void> {
-  return store(withEvent(null, { kind: 'set', stream: 'a' }, Date.now() - hoursAgo * 3_600_000) ?? {});
+  return store(withEvent(null, { kind: 'set', stream: 'a', atMs: Date.now() - hoursAgo * 3_600_000 }) ?? {});
 }
 
 /** One request of a stream that stays open. @returns its baton. */
@@ -138,7 +138,7 @@ it.each<[string, () => Promise<unknown>]>([
 
 it("ignores another token's OFF", async () => {
   await store(
-    withEvent(null, { kind: 'set', stream: 'a' }, Date.now()) ?? {},
+    withEvent(null, { kind: 'set', stream: 'a', atMs: Date.now() }) ?? {},
     'sql-pragmas/foreign_keys/app2',
   );
   expect((await ClusterAccess.of(manager).pragmas.status('app', 'foreign_keys')).state).toBe('default');
@@ -190,14 +190,14 @@ it('keeps child rows in doubt, for a conventional name and for a batch that repl
 });
 
 it('ends the doubt ten minutes after a write or an ON, and keeps it for streams beyond the limit', () => {
-  const set = withEvent(null, { kind: 'set', stream: 'a' }, 0);
+  const set = withEvent(null, { kind: 'set', stream: 'a', atMs: 0 });
   const states = (record: PragmaRecord | null): string =>
     [9, 11, 1439, 1441].map((minutes) => statusOf(record, minutes * 60_000).state).join();
   expect(states(set)).toBe('unused,doubtful,doubtful,default');
   for (const event of [{ kind: 'write', stream: 'a' }, { kind: 'reset' }] as const)
-    expect(states(withEvent(set, event, 1))).toBe('doubtful,default,default,default');
+    expect(states(withEvent(set, { ...event, atMs: 1 }))).toBe('doubtful,default,default,default');
   let crowded = set;
-  for (let at = 0; at < 100; at++) crowded = withEvent(crowded, { kind: 'write', stream: `s${at}` }, 1);
+  for (let at = 0; at < 100; at++) crowded = withEvent(crowded, { kind: 'write', stream: `s${at}`, atMs: 1 });
   expect([crowded?.streams.length, states(crowded)]).toEqual([16, 'doubtful,doubtful,doubtful,default']);
 });
 

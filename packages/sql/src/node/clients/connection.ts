@@ -132,8 +132,7 @@ export class Connection {
     this.state = state;
     this.#transactionMaxMs = transactionMaxMs;
     this.#consistency = consistency;
-    const query = (sql: string, ...params: string[]): Promise<SqlSuccess['rows']> =>
-      this.#inspect({ kind: 'sql', sql, params });
+    const query = this.#inspect.bind(this);
     this.#policy = new ForeignKeyPolicy({ access: this.#access, client, isStream, state, query });
   }
 
@@ -350,25 +349,23 @@ export class Connection {
   async #runInTransaction(open: Open, step: Step): Promise<SqlSuccess> {
     const { transaction, history } = open;
     if (history === null) return transaction.run(step);
-    let foreignKeys: ForeignKeys | null = await this.#policy.forStatement(step, true);
-    if (foreignKeys === 'on')
-      try {
-        const result = await transaction.run(step);
-        history.add(step, result);
-        return result;
-      } catch (error) {
-        foreignKeys = transaction.isOpen
-          ? await this.#policy.forRetry(step, SqliteError.from(error).reason)
-          : null;
-        if (foreignKeys === null) throw error;
-      }
-    await this.#restart(open, history, foreignKeys);
+    let mode: ForeignKeys | null = await this.#policy.forStatement(step, true);
+    try {
+      if (mode === 'on') return history.add(step, await transaction.run(step));
+    } catch (error) {
+      mode = transaction.isOpen ? await this.#policy.forRetry(step, SqliteError.from(error).reason) : null;
+      if (mode === null) throw error;
+    }
+    await this.#restart(open, history, mode);
     return this.#run(step);
   }
 
   /** Runs an internal query on the latest data, whatever the consistency of the client's reads. */
-  async #inspect(step: SqlStep): Promise<SqlSuccess['rows']> {
+  async #inspect(sql: string, ...params: string[]): Promise<SqlSuccess['rows']> {
+    const step: SqlStep = { kind: 'sql', sql, params };
     this.#checkPermission('write');
+    // Before command version 3, the policy sees no tables, and so follows the connection's own setting.
+    if (!(await this.#access.supportsScripts())) return [];
     if (this.#open !== null) return (await this.#open.transaction.run(step)).rows;
     const script: Script = { steps: [step], counters: initialCounters, foreignKeys: 'on' };
     const { results } = await this.#access.read(script, 'linearizable');
@@ -376,19 +373,15 @@ export class Connection {
   }
 
   /** Replaces the transaction with one that has the same steps, and foreign keys off. */
-  async #restart(
-    { savepoints, isSavepoint }: Open,
-    history: TransactionHistory,
-    foreignKeys: ForeignKeys,
-  ): Promise<void> {
+  async #restart(open: Open, history: TransactionHistory, foreignKeys: ForeignKeys): Promise<void> {
     const problem = `The transaction rebuilds a table, and could not be replayed with foreign keys off: ${oneConnectionAdvice}.`;
     if (!history.isComplete) throw new SqliteError('SQLITE_ERROR', problem);
     try {
       await this.#rollback();
       this.state.counters = history.counters;
-      await this.#begin('immediate', { foreignKeys, isSavepoint });
+      await this.#begin('immediate', { foreignKeys, isSavepoint: open.isSavepoint });
       if (this.#open === null) throw closed();
-      this.#open.savepoints.push(...savepoints);
+      this.#open.savepoints.push(...open.savepoints);
       if (!(await history.replay(this.#open.transaction))) throw new SqliteError('SQLITE_BUSY', problem);
     } catch (error) {
       this.#abandon();
@@ -400,11 +393,9 @@ export class Connection {
   async #runAlone(step: Step, writes: boolean): Promise<SqlSuccess> {
     if (!(await this.#access.supportsScripts()))
       return runAlone(this.#access, step, this.state.flags.foreign_keys, this.#consistency);
-    const steps: Step[] = [
-      step.kind === 'sql' ? { kind: 'sql', sql: step.sql, params: step.params, mayFail: true } : step,
-    ];
+    const alone = step.kind === 'sql' ? { ...step, mayFail: true } : step;
     const run = async (foreignKeys: ForeignKeys): Promise<SqlResult> =>
-      (await this.#runScript(steps, foreignKeys)).results.at(-1) ?? noRows;
+      (await this.#runScript([alone], foreignKeys)).results.at(-1) ?? noRows;
     const foreignKeys = writes ? await this.#policy.forStatement(step, false) : 'on';
     let result = await run(foreignKeys);
     if (!result.ok && (await this.#policy.forRetry(step, result.error)) !== null) result = await run('off');
@@ -607,9 +598,7 @@ export class Connection {
     if (!this.isAutocommit && name !== 'foreign_keys')
       await this.#run({ kind: 'pragma', name, value: Number(isOn) });
     flags[name] = isOn;
-    // In SQLite, too, `defer_foreign_keys` ends with the next commit.
-    if (name !== 'defer_foreign_keys' && this.#refusal('write') === null)
-      await this.#policy.pragmaSent(name, isOn);
+    if (this.#refusal('write') === null) await this.#policy.pragmaSent(name, isOn);
     return noRows;
   }
 

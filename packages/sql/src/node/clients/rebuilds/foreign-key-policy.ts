@@ -14,17 +14,9 @@ import type { ClusterAccess } from '../cluster.ts';
 import { defaultFlags, type Flags } from '../pragmas.ts';
 import { SqliteError } from '../sqlite-error.ts';
 import type { PragmaStatus } from './pragma-record.ts';
-import {
-  hasKeys,
-  hasRows,
-  missingParents,
-  namedCopy,
-  type Query,
-  referencesTo,
-  usedBy,
-} from './schema-queries.ts';
+import { childrenOf, hasRows, missingParents, namedCopy, type Query, rolesOf } from './schema-queries.ts';
 import type { SharedPragma } from './shared-pragmas.ts';
-import { formerName, replacesTable, type TableStatement, tableStatements } from './table-statements.ts';
+import { replacesTable, type TableStatement, tableStatements } from './table-statements.ts';
 
 export const oneConnectionAdvice =
   'run the PRAGMAs and the rebuild on one connection: as one SQL string, or with `cluster sql`';
@@ -64,10 +56,10 @@ export class ForeignKeyPolicy {
     return this.#options.isStream && this.own === 'on';
   }
 
-  /** Tells the client's other streams about a PRAGMA. */
-  async pragmaSent(name: SharedPragma, isOn: boolean): Promise<void> {
+  /** Tells the client's other streams about a PRAGMA. In SQLite, too, `defer_foreign_keys` ends with the next commit. */
+  async pragmaSent(name: keyof Flags, isOn: boolean): Promise<void> {
     const { access, client, isStream, state } = this.#options;
-    if (!isStream) return;
+    if (!isStream || name === 'defer_foreign_keys') return;
     const former = name === 'foreign_keys' ? state.keysOff?.id : undefined;
     const id = isOn === defaultFlags[name] ? null : randomId(access.ports.random);
     if (name === 'foreign_keys') state.keysOff = id === null ? undefined : { id, hasWritten: false };
@@ -86,47 +78,48 @@ export class ForeignKeyPolicy {
   /** In a transaction, a mode other than its own means that it has to start again. */
   async forStatement(step: Step, isInTransaction: boolean): Promise<ForeignKeys> {
     if (!this.followsClient || step.kind !== 'sql' || !mayDropOrRename(step.sql)) return this.own;
-    const { query, access } = this.#options;
-    const statements = tableStatements(step.sql);
-    if (!(await access.supportsScripts()) || !(await this.#needsKeysOff(statements))) return 'on';
-    const [{ table }] = statements as [TableStatement];
-    if (statements.length > 1) return this.#checkedIfPossible(statements, step.sql);
+    const [{ query }, statements] = [this.#options, tableStatements(step.sql)];
+    if (statements.length > 1) return this.forBatch([step.sql]);
+    if (!(await this.#needsKeysOff(statements))) return 'on';
     // Foreign keys cannot be checked halfway through a rebuild.
     if (!isInTransaction) return 'off';
+    const [{ table }] = statements as [TableStatement];
     // A replay can fail, so a transaction avoids it if no row is at stake, as in the migrations of a new database.
-    const isUsed = (await usedBy(query, table, await referencesTo(query, table))) !== null;
-    if (!isUsed && (await missingParents(query, table)).length === 0) return 'on';
+    const related = [...(await childrenOf(query, table)), ...(await missingParents(query, table))];
+    if (related.length === 0) return 'on';
     return (await namedCopy(query, table)) === null ? 'off' : 'rebuild';
   }
 
-  /** For SQL strings that run atomically. */
+  /**
+   * SQL strings that run atomically, and drop a table with foreign keys off, must leave no new violation. Replicas count violations by the
+   * names of child and parent. So that check is skipped if a parent stays dropped, or old orphan rows end up under other names.
+   */
   async forBatch(strings: readonly string[]): Promise<ForeignKeys> {
-    if (!strings.some(mayDropOrRename) || !(await this.#options.access.supportsScripts())) return this.own;
-    const statements = strings.flatMap(tableStatements);
-    const isRebuild = this.followsClient
-      ? await this.#needsKeysOff(statements)
-      : this.own === 'off' && statements.some(({ kind }) => kind === 'drop');
-    return isRebuild ? this.#checkedIfPossible(statements, strings.join(';')) : this.own;
+    const { query } = this.#options;
+    const statements = strings.some(mayDropOrRename) ? strings.flatMap(tableStatements) : [];
+    if (this.own === 'on' && !(this.followsClient && (await this.#needsKeysOff(statements)))) return 'on';
+    for (const [at, { kind, table }] of statements.entries()) {
+      if (kind !== 'drop') continue;
+      const isKept = statements.slice(at).some(({ creates }) => creates === table);
+      const moves = (parent: string): boolean => !isKept || !strings.some((sql) => sql.includes(parent));
+      if (!isKept && (await childrenOf(query, table)).length > 0) return 'off';
+      if ((await missingParents(query, table)).some(moves)) return 'off';
+    }
+    return statements.some(({ kind }) => kind === 'drop') ? 'rebuild' : 'off';
   }
 
   /** The mode in which to retry a statement of a rebuild that failed only because foreign keys were on. Null: its error stands. */
   async forRetry(step: Step, error: string): Promise<ForeignKeys | null> {
-    const isRename = /^error in (?:view|trigger) .*no such table/.test(error);
-    if (!this.followsClient || step.kind !== 'sql' || !(isRename || error.startsWith('FOREIGN KEY')))
-      return null;
     const { query } = this.#options;
-    const [only, ...others] = tableStatements(step.sql);
-    if (only === undefined || others.length > 0) return null;
+    const isBlocked = /^error in (?:view|trigger) .*no such table/.test(error);
+    if (!this.followsClient || !(isBlocked || error.startsWith('FOREIGN KEY'))) return null;
+    const [only, second] = step.kind === 'sql' ? tableStatements(step.sql) : [];
+    if (only?.kind !== (isBlocked ? 'rename' : 'copy') || second !== undefined) return null;
+    const { state, wasSent } = await this.#status('foreign_keys');
     // A view or trigger refers to the dropped table.
-    if (isRename && only.kind === 'rename')
-      return (await this.#status('foreign_keys')).wasSent ||
-        (await this.#status('legacy_alter_table')).wasSent
-        ? 'rebuild'
-        : null;
-    // It fills an empty table from one that has orphan rows already.
-    if (isRename || only.kind !== 'insert' || only.sources.length === 0) return null;
-    if ((await this.#status('foreign_keys')).state !== 'unused' || (await hasRows(query, only.table)))
-      return null;
+    if (isBlocked) return wasSent || (await this.#status('legacy_alter_table')).wasSent ? 'rebuild' : null;
+    // It may fill an empty table from one that has orphan rows already.
+    if (state !== 'unused' || (await hasRows(query, only.table))) return null;
     for (const source of only.sources) if ((await missingParents(query, source)).length > 0) return 'off';
     return null;
   }
@@ -135,71 +128,33 @@ export class ForeignKeyPolicy {
     const { query } = this.#options;
     let status: PragmaStatus | undefined;
     let refusal: SqliteError | undefined;
-    let isOff = false;
     for (const [at, { kind, table }] of statements.entries()) {
       if (kind !== 'drop' && kind !== 'rename') continue;
-      const parent = formerName(statements, at);
       const earlier = statements.slice(0, at);
-      const keys = await referencesTo(query, parent);
-      const isReplaced = kind === 'drop' && replacesTable(statements, at);
-      const isParent = keys.length > 0 || earlier.some((one) => one.parents.includes(table));
-      // Only tables in a foreign key depend on the control store.
-      if (!isParent && (kind === 'rename' || !(await hasKeys(query, parent)))) continue;
-      status ??= await this.#status('foreign_keys');
+      const name = earlier.reduceRight((now, one) => (one.creates === now ? one.table : now), table);
+      const roles = await rolesOf(query, name);
+      const isParent = roles.isParent || earlier.some(({ parents }) => parents.includes(table));
+      // Other tables do not depend on the control store.
+      if (!isParent && !(roles.isChild && kind === 'drop')) continue;
+      const { state, isLatest, wasSent } = (status ??= await this.#status('foreign_keys'));
       if (kind === 'rename') {
-        if (
-          keys.length > 0 &&
-          status.wasSent &&
-          !isOff &&
-          (await this.#status('legacy_alter_table')).isLatest
-        )
-          throw renameRefused(table);
+        if (wasSent && (await this.#status('legacy_alter_table')).isLatest) throw renameRefused(table);
         continue;
       }
-      if (status.state === 'unused') isOff ||= isParent || (await missingParents(query, parent)).length > 0;
-      else if (isReplaced && status.wasSent) isOff ||= isParent;
+      if (state === 'unused' && (isParent || (await missingParents(query, name)).length > 0)) return true;
+      if (isParent && wasSent && replacesTable(statements, at)) return true;
       // The author of a script without the PRAGMA may rely on the cascade.
-      if (
-        isOff ||
-        keys.length === 0 ||
-        (!status.wasSent && status.state === 'default' && statements.length > 1)
-      )
-        continue;
+      if (!isParent || (!wasSent && state === 'default' && statements.length > 1)) continue;
       // A record can be lost, for example if a node without a quorum has acknowledged the PRAGMA. So four names count, too.
-      const copy = await namedCopy(query, parent);
-      if (copy === null && status.state === 'default') continue;
-      const isLeft = (child: string): boolean =>
-        !earlier.some((one) => one.kind === 'drop' && one.table === child);
-      const changed = await usedBy(
-        query,
-        parent,
-        keys.filter((key) => key.changesRows && isLeft(key.child)),
-      );
-      if (copy === 'generated' ? status.wasSent : copy !== null && status.isLatest && changed !== null)
-        isOff = true;
-      else if (changed !== null) refusal ??= dropRefused(table, changed, status);
+      const copy = await namedCopy(query, name);
+      if (copy === null && state === 'default') continue;
+      const dropped = earlier.flatMap((one) => (one.kind === 'drop' ? one.table : []));
+      const child = (await childrenOf(query, name, /CASCADE|SET/)).find((one) => !dropped.includes(one));
+      if (copy === 'generated' ? wasSent : copy !== null && isLatest && child !== undefined) return true;
+      if (child !== undefined) refusal ??= dropRefused(table, child);
     }
-    if (!isOff && refusal !== undefined) throw refusal;
-    return isOff;
-  }
-
-  /**
-   * Statements that drop a table with foreign keys off must leave no new violation. Replicas count violations by the names of child and
-   * parent, so that check is left out where it would refuse what the client has asked for: a parent stays dropped, or old orphan rows
-   * end up under other names.
-   */
-  async #checkedIfPossible(statements: readonly TableStatement[], sql: string): Promise<ForeignKeys> {
-    const { query } = this.#options;
-    for (const [at, { kind, table }] of statements.entries()) {
-      if (kind !== 'drop') continue;
-      const isKept = statements
-        .slice(at)
-        .some((one) => (one.kind === 'create' ? one.table : one.to) === table);
-      if (!isKept && (await usedBy(query, table, await referencesTo(query, table))) !== null) return 'off';
-      if ((await missingParents(query, table)).some((parent) => !isKept || !sql.includes(parent)))
-        return 'off';
-    }
-    return 'rebuild';
+    if (refusal !== undefined) throw refusal;
+    return false;
   }
 
   #status(name: SharedPragma): Promise<PragmaStatus> {
@@ -207,18 +162,13 @@ export class ForeignKeyPolicy {
   }
 }
 
-function dropRefused(table: string, child: string, { state }: PragmaStatus): SqliteError {
-  const reason =
-    state === 'doubtful'
-      ? 'PRAGMA foreign_keys = OFF of another connection may have been meant for it'
-      : 'a newer table is named like its replacement in a table rebuild';
-  return new SqliteError(
+const dropRefused = (table: string, child: string): SqliteError =>
+  new SqliteError(
     'SQLITE_ERROR',
-    `DROP TABLE ${table} was refused: foreign keys are on, so rows of ${child} would be deleted or changed, but ${reason}. ` +
-      `To keep the rows, send PRAGMA foreign_keys = OFF directly before this statement or its transaction, and continue from there. ` +
+    `DROP TABLE ${table} was refused: it may be part of a table rebuild, but foreign keys are on, so rows of ${child} would be deleted or changed. ` +
+      `To keep them, send PRAGMA foreign_keys = OFF directly before this statement or its transaction, and continue from there. ` +
       `To cascade, first run DELETE FROM ${table} as a separate statement.`,
   );
-}
 
 const renameRefused = (table: string): SqliteError =>
   new SqliteError(

@@ -16,6 +16,7 @@ export type PragmaEvent =
   | { readonly kind: 'write'; readonly stream: string }
   /** Without `stream`, it comes from one that has not set the PRAGMA. */
   | { readonly kind: 'reset'; readonly stream?: string | undefined };
+export type TimedEvent = PragmaEvent & { readonly atMs: number };
 
 export interface PragmaStatus {
   /** `unused`: a stream has set it within ten minutes and written nothing since, so it is meant for the statements of other streams. */
@@ -26,7 +27,8 @@ export interface PragmaStatus {
   readonly wasSent: boolean;
 }
 
-export function parseRecord(value: string): PragmaRecord {
+export function parseRecord(value: string | undefined): PragmaRecord | null {
+  if (value === undefined) return null;
   const { atMs, isReset, streams } = stored.parse(JSON.parse(value));
   const unknown = { id: '', atMs, isUnused: false, untilMs: atMs + rememberedMs };
   return { atMs, isReset, streams: streams ?? [unknown] };
@@ -44,11 +46,8 @@ export function statusOf(record: PragmaRecord | null, nowMs: number): PragmaStat
 }
 
 /** Idempotent, because a write whose response was lost is retried. */
-export function withEvent(
-  record: PragmaRecord | null,
-  event: PragmaEvent,
-  atMs: number,
-): PragmaRecord | null {
+export function withEvent(record: PragmaRecord | null, event: TimedEvent): PragmaRecord | null {
+  const { atMs } = event;
   const streams = record?.streams.filter(({ untilMs }) => atMs < untilMs) ?? [];
   const others = streams.filter(({ id }) => id !== event.stream);
   if (event.kind === 'reset') {

@@ -5,45 +5,30 @@ import { quotedName } from '../../sqlite/row-ids.ts';
 /** A query that sees what the connection's next write would. */
 export type Query = (sql: string, ...params: string[]) => Promise<readonly (readonly SqlValue[])[]>;
 
-/** A foreign key. */
-export interface Reference {
-  readonly child: string;
-  readonly columns: readonly string[];
-  /** Whether deleting a parent row deletes or updates its children, instead of failing. */
-  readonly changesRows: boolean;
-}
+const keysOf = (table: string): string => `SELECT 1 FROM pragma_foreign_key_list(${table})`;
+const keysTo = `FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k
+  WHERE s.type = 'table' AND s.sql LIKE '%references%' AND lower(s.name) <> ?1 AND lower(k."table") = ?1`;
 
-/** The foreign keys of other tables that refer to this one. */
-export async function referencesTo(query: Query, table: string): Promise<readonly Reference[]> {
-  const rows = await query(
-    `SELECT lower(s.name), json_group_array(k."from"), k.on_delete FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k
-     WHERE s.type = 'table' AND s.sql LIKE '%references%' AND lower(s.name) <> ?1 AND lower(k."table") = ?1 GROUP BY s.name, k.id`,
-    table,
-  );
-  return rows.map(([child, columns, onDelete]) => ({
-    child: String(child),
-    columns: JSON.parse(String(columns)) as string[],
-    changesRows: onDelete !== 'NO ACTION' && onDelete !== 'RESTRICT',
-  }));
+/** Whether other tables refer to this one, and whether it has foreign keys itself. */
+export async function rolesOf(query: Query, table: string): Promise<Record<'isParent' | 'isChild', boolean>> {
+  const [row] = await query(`SELECT EXISTS (SELECT 1 ${keysTo}), EXISTS (${keysOf('?1')})`, table);
+  return { isParent: Number(row?.[0]) === 1, isChild: Number(row?.[1]) === 1 };
 }
-
-export const hasKeys = async (query: Query, table: string): Promise<boolean> =>
-  (await query('SELECT 1 FROM pragma_foreign_key_list(?) LIMIT 1', table)).length > 0;
 
 export const hasRows = async (query: Query, table: string, condition = '1'): Promise<boolean> =>
   (await query('SELECT 1 FROM pragma_table_info(?) LIMIT 1', table)).length > 0 &&
   (await query(`SELECT 1 FROM ${quotedName(table)} WHERE ${condition} LIMIT 1`)).length > 0;
 
-/** The first child table in which one of these keys is set. Null if there is none, or the parent is empty. */
-export async function usedBy(
-  query: Query,
-  parent: string,
-  keys: readonly Reference[],
-): Promise<string | null> {
-  for (const { child, columns } of keys)
-    if (await hasRows(query, child, columns.map((name) => `${quotedName(name)} NOT NULL`).join(' AND ')))
-      return (await hasRows(query, parent)) ? child : null;
-  return null;
+/** The other tables with rows that refer to this one. @param actions counts only keys whose `ON DELETE` action matches. */
+export async function childrenOf(query: Query, table: string, actions = /./): Promise<readonly string[]> {
+  const sql = `SELECT lower(s.name), k.on_delete, json_group_array(k."from") ${keysTo} GROUP BY s.name, k.id`;
+  const children: string[] = [];
+  for (const row of (await hasRows(query, table)) ? await query(sql, table) : []) {
+    const [child = '', action = '', columns = ''] = row.map(String);
+    const isSet = (JSON.parse(columns) as string[]).map((name) => `${quotedName(name)} NOT NULL`);
+    if (actions.test(action) && (await hasRows(query, child, isSet.join(' AND ')))) children.push(child);
+  }
+  return children;
 }
 
 /** The tables in which rows of this one lack their parent, as its keys spell them. None if SQLite cannot check its keys. */
@@ -57,8 +42,7 @@ export async function missingParents(query: Query, table: string): Promise<reado
  * the `generated` ones. The other two count if they share a column with the table, and are not merely its children.
  */
 export async function namedCopy(query: Query, table: string): Promise<'generated' | 'conventional' | null> {
-  const refers = (from: string): string =>
-    `EXISTS (SELECT 1 FROM pragma_foreign_key_list(${from}) WHERE lower("table") = ?1)`;
+  const refers = (from: string): string => `EXISTS (${keysOf(from)} WHERE lower("table") = ?1)`;
   const [row] = await query(
     `SELECT max(isGenerated) FROM (
        SELECT name, lower(name) IN ('__new_' || ?1, ?1 || '__temp_alter') AS isGenerated,

@@ -2,24 +2,17 @@
  * Records in the control store that a client has turned `foreign_keys` off or `legacy_alter_table` on, so that all nodes know it after the
  * stream has closed. A record is only evidence for `foreign-key-policy.ts`: it never becomes the setting of another connection.
  */
-import { type Clock, toPromise, type WallClock } from '@cluster/core';
+import { toPromise } from '@cluster/core';
 import type { DatabaseHost } from '@cluster/transactions/database';
 import { sleep, type SqlPorts } from '../../ports.ts';
-import {
-  parseRecord,
-  type PragmaEvent,
-  type PragmaRecord,
-  type PragmaStatus,
-  recentMs,
-  statusOf,
-  withEvent,
-} from './pragma-record.ts';
+import type { PragmaEvent, PragmaStatus, TimedEvent } from './pragma-record.ts';
+import { parseRecord, recentMs, statusOf, withEvent } from './pragma-record.ts';
 
 export type SharedPragma = 'foreign_keys' | 'legacy_alter_table';
 
 type Store = NonNullable<ReturnType<NonNullable<DatabaseHost['controlStore']>>>;
 type Entry = { readonly key: string; readonly value: string; readonly revision: number };
-type Queued = PragmaEvent & { readonly atMs: number; readonly done: () => void };
+type Queued = TimedEvent & { readonly done: () => void };
 
 /** A PRAGMA succeeds without a quorum, so it waits no longer than this for its record. */
 const waitMaxMs = 2000;
@@ -36,15 +29,13 @@ const keyOf = (client: string | null, name: SharedPragma): string =>
 /** The records of all clients, as one node uses them. */
 export class SharedPragmas {
   readonly #store: () => Store | null;
-  readonly #clock: Clock;
-  readonly #wallClock: WallClock;
+  readonly #ports: Pick<SqlPorts, 'clock' | 'wallClock'>;
   /** The events that are not stored yet, by key. */
   readonly #queues = new Map<string, Queued[]>();
 
-  constructor(store: () => Store | null, { clock, wallClock }: Pick<SqlPorts, 'clock' | 'wallClock'>) {
+  constructor(store: () => Store | null, ports: Pick<SqlPorts, 'clock' | 'wallClock'>) {
     this.#store = store;
-    this.#clock = clock;
-    this.#wallClock = wallClock;
+    this.#ports = ports;
   }
 
   /** Never fails. While the control store is unavailable, the write is retried in the background. */
@@ -52,25 +43,23 @@ export class SharedPragmas {
     const key = keyOf(client, name);
     const queue = this.#queues.get(key) ?? [];
     return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(event.stream === undefined ? resetWaitMaxMs : waitMaxMs, resolve);
-      const done = (): void => {
-        timer.cancel();
-        resolve();
-      };
-      if (queue.length < queuedMax) queue.push({ ...event, atMs: this.#wallClock.nowMs(), done });
+      const timer = this.#ports.clock.setTimer(event.stream ? waitMaxMs : resetWaitMaxMs, resolve);
+      const done = (): void => resolve(timer.cancel());
+      if (queue.length < queuedMax) queue.push({ ...event, atMs: this.#ports.wallClock.nowMs(), done });
       if (!this.#queues.has(key)) void this.#flush(key, queue);
     });
   }
 
   async status(client: string | null, name: SharedPragma): Promise<PragmaStatus> {
     const key = keyOf(client, name);
-    const untilMs = this.#clock.nowMs() + readMaxMs;
-    while (this.#clock.nowMs() < untilMs) {
+    const untilMs = this.#ports.clock.nowMs() + readMaxMs;
+    while (this.#ports.clock.nowMs() < untilMs) {
       const queued = [...(this.#queues.get(key) ?? [])];
       try {
-        return statusOf(recordAfter(await this.#read(key), queued), this.#wallClock.nowMs());
+        const stored = parseRecord((await this.#read(key))?.value);
+        return statusOf(queued.reduce(withEvent, stored), this.#ports.wallClock.nowMs());
       } catch {
-        await sleep(this.#clock, retryMs);
+        await sleep(this.#ports.clock, retryMs);
       }
     }
     return { state: 'doubtful', isLatest: false, wasSent: true };
@@ -83,8 +72,8 @@ export class SharedPragmas {
       try {
         if (await this.#write(key, events)) for (const { done } of queue.splice(0, events.length)) done();
       } catch {
-        await sleep(this.#clock, retryMs);
-        while ((queue[0]?.atMs ?? Infinity) < this.#wallClock.nowMs() - recentMs) queue.shift();
+        await sleep(this.#ports.clock, retryMs);
+        while ((queue[0]?.atMs ?? Infinity) < this.#ports.wallClock.nowMs() - recentMs) queue.shift();
       }
     }
     this.#queues.delete(key);
@@ -101,16 +90,10 @@ export class SharedPragmas {
   /** A compare-and-swap. @returns false if another node has written first. */
   async #write(key: string, events: readonly Queued[]): Promise<boolean> {
     const [store, entry] = [this.#store(), await this.#read(key)];
-    const record = recordAfter(entry, events);
+    const record = events.reduce(withEvent, parseRecord(entry?.value));
     const value = JSON.stringify(record);
     if (store === null || record === null || value === entry?.value) return true;
     const commit = { if: [{ key, revision: entry?.revision ?? 0 }], put: [{ key, value }], remove: [] };
     return (await toPromise<{ committed: boolean }>((done) => store.commit(commit, done))).committed;
   }
 }
-
-const recordAfter = (entry: Entry | undefined, events: readonly Queued[]): PragmaRecord | null =>
-  events.reduce(
-    (record, event) => withEvent(record, event, event.atMs),
-    entry === undefined ? null : parseRecord(entry.value),
-  );

@@ -3,10 +3,10 @@ import { sqlTokens } from '@cluster/transactions/thread';
 import { splitStatements } from '../../../split.ts';
 
 export interface TableStatement {
-  readonly kind: 'create' | 'insert' | 'drop' | 'rename' | 'other';
+  readonly kind: 'create' | 'copy' | 'drop' | 'rename' | 'other';
   readonly table: string;
-  /** The new name of a renamed table. */
-  readonly to?: string;
+  /** The name of a new table, or the new name of a renamed one. */
+  readonly creates?: string;
   /** The tables that it copies rows from. */
   readonly sources: readonly string[];
   /** The tables to which it declares foreign keys. */
@@ -27,12 +27,14 @@ function classify(sql: string): TableStatement {
   const [verb, object, third] = words;
   const sources = verb === 'insert' || verb === 'create' ? namesAfter('from') : [];
   const other = { kind: 'other', table: '', sources, parents: namesAfter('references') } as const;
-  if (verb === 'insert') return { ...other, kind: verb, table: namesAfter('into')[0] ?? '' };
+  if (verb === 'insert' && sources.length > 0)
+    return { ...other, kind: 'copy', table: namesAfter('into')[0] ?? '' };
   if (object !== 'table') return other;
   const at = afterSchema(third === 'if' ? words.indexOf('exists') + 1 : 2);
-  if (verb === 'drop' || verb === 'create') return { ...other, kind: verb, table: nameAt(at) };
+  if (verb === 'drop') return { ...other, kind: verb, table: nameAt(at) };
+  if (verb === 'create') return { ...other, kind: verb, table: nameAt(at), creates: nameAt(at) };
   if (verb !== 'alter' || words[at + 1] !== 'rename' || words[at + 2] !== 'to') return other;
-  return { ...other, kind: 'rename', table: nameAt(at), to: nameAt(at + 3) };
+  return { ...other, kind: 'rename', table: nameAt(at), creates: nameAt(at + 3) };
 }
 
 function unquoted(word: string): string {
@@ -45,13 +47,5 @@ function unquoted(word: string): string {
 export function replacesTable(statements: readonly TableStatement[], drop: number): boolean {
   const table = statements[drop]?.table ?? '';
   const isCopied = statements.slice(0, drop).some(({ sources }) => sources.includes(table));
-  return statements
-    .slice(drop + 1)
-    .some((one) => one.to === table || (isCopied && one.kind === 'create' && one.table === table));
+  return statements.slice(drop).some((one) => one.creates === table && (isCopied || one.kind === 'rename'));
 }
-
-/** The name that the table of the statement at this index had before the first statement. */
-export const formerName = (statements: readonly TableStatement[], at: number): string =>
-  statements
-    .slice(0, at)
-    .reduceRight((name, { table, to }) => (to === name ? table : name), statements[at]?.table ?? '');

@@ -25,9 +25,10 @@ export class TransactionHistory {
     return this.#steps !== null;
   }
 
-  add(step: Step, result: SqlSuccess): void {
+  add(step: Step, result: SqlSuccess): SqlSuccess {
     if (result.rows.some((row) => (this.#bytes += bytesOf(row)) > resultBytesMax)) this.discard();
     this.#steps?.push({ step, result });
+    return result;
   }
 
   discard(): void {
