@@ -26,6 +26,8 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
   /** Executes an effect. Completions come back through `dispatch`, synchronously or later. */
   readonly execute: (effect: E) => void;
   /** Called if the core throws, which is a bug. The driver has stopped; the owner must release its resources and report the error. */
+  /** How much later than the core has asked a timer fires. It lets an overloaded process postpone periodic work. Default: 0. */
+  readonly postponeMs?: (timer: string) => number;
   readonly onBug: (error: unknown) => void;
   readonly tracer?: Tracer | undefined;
   /** Receives the warnings of failure transitions, also without a tracer. */
@@ -260,7 +262,7 @@ export class Driver<I extends Typed, E extends Typed> {
     switch (effect.type) {
       case 'setTimer': {
         const { timer, delayMs } = effect as Extract<TimerEffect, { type: 'setTimer' }>;
-        return this.#setTimer(timer, delayMs);
+        return this.#setTimer(timer, delayMs + (this.#options.postponeMs?.(timer) ?? 0));
       }
       case 'cancelTimer': {
         const { timer } = effect as Extract<TimerEffect, { type: 'cancelTimer' }>;

@@ -17,6 +17,7 @@ import {
 import { advertised, type SwimConfig } from './config.ts';
 import type { SwimEffect, SwimInput } from './core/effects.ts';
 import { type PeerRecord, type PeerState, sameAddress } from './core/messages.ts';
+import { overloadPauseMs } from './core/scaling.ts';
 import { SwimCore } from './core/swim-core.ts';
 import { bindBoth, type Bound } from './engine/bind.ts';
 import { Executor } from './engine/executor.ts';
@@ -149,6 +150,7 @@ export class SwimEngine {
       clock: ports.clock,
       execute: (effect) => this.#executor.execute(effect),
       onBug: (error) => this.#failOnBug(error),
+      postponeMs: (timer) => overloadPauseMs(timer, this.#core.queues.claim, ports.lagMs?.() ?? 0),
       tracer: ports.tracer,
       completions: {
         EXCHANGE_ANSWERED: ['startExchange', 'exchange'],
@@ -280,6 +282,12 @@ export class SwimEngine {
   /** All members on record, this one first. */
   members(): readonly Member[] {
     return this.#core.members(this.#ports.clock.nowMs()).map(memberOf);
+  }
+
+  /** The member with this name; undefined if it is not on record. */
+  member(name: string): Member | undefined {
+    const record = this.#core.member(name, this.#ports.clock.nowMs());
+    return record && memberOf(record);
   }
 
   /** All members on record as a push/pull carries them, this one first. {@link introduce} takes them. */

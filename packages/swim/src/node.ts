@@ -26,6 +26,7 @@ import type { SwimConfigInput } from './generated/options.ts';
 import { type DatacenterConfigInput, parseDatacenterConfig } from './datacenter/config.ts';
 import { Datacenter } from './datacenter/datacenter.ts';
 import { keyring } from './node/keyring.ts';
+import { TimerLag } from './node/timer-lag.ts';
 import type { Admission, IncarnationStore, KeyStore, PeerStore, SwimDelegate, SwimPorts } from './ports.ts';
 import { diskIncarnations, diskKeys, diskPeers } from './stores.ts';
 import { type Cancellable, joinInBackground, parseSeeds, type Seeds, Swim } from './swim.ts';
@@ -66,6 +67,9 @@ export interface SwimExtras {
   readonly onFailure?: SwimPorts['onFailure'];
 }
 
+/** One for all members of a process, because they share its event loop. */
+const timerLag = new TimerLag(systemClock);
+
 /** Creates the Node ports for a configuration. @throws ClusterError `SWIM_KEY_INVALID`. */
 export function swimPorts(config: SwimConfigInput, extras: SwimExtras = {}): SwimPorts {
   const { gossipKeys = [], dataDir } = config ?? {};
@@ -76,7 +80,8 @@ export function swimPorts(config: SwimConfigInput, extras: SwimExtras = {}): Swi
     keys: diskKeys(disk, 'swim'),
   };
   return {
-    clock: systemClock,
+    clock: timerLag.clock,
+    lagMs: () => timerLag.ms,
     datagrams: udpDatagrams(),
     streams: tcpStreams(),
     seed: systemRandom.u32(),

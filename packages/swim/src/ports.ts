@@ -115,6 +115,8 @@ export interface SwimPorts {
   readonly streams: DuplexPort;
   /** Seeds every random choice; a different one for each start. */
   readonly seed: number;
+  /** How late this process has recently handled its timers. While it is late during a burst of updates, it gossips and probes more slowly. Default: 0. */
+  readonly lagMs?: (() => number) | undefined;
   readonly cipher?: PacketCipher | undefined;
   /** Without it, seeds must be IP addresses or names that `streams` resolves itself. */
   readonly resolver?: NameResolver | undefined;

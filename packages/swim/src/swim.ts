@@ -212,6 +212,11 @@ export class Swim {
     return this.#engine.members();
   }
 
+  /** The member with this name, in constant time; undefined if it is not on record. */
+  member(name: string): Member | undefined {
+    return this.#engine.member(name);
+  }
+
   /** The members that are alive in the local view, this one first. Suspects are not among them. */
   alive(): readonly Member[] {
     return this.members().filter(({ state }) => state === 'Alive');

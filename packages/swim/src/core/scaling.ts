@@ -20,6 +20,26 @@ export function pushPullPeriodMs(baseMs: number, members: number): number {
   return baseMs * (Math.ceil(Math.log2(members) - Math.log2(pushPullThreshold)) + 1);
 }
 
+// More claims than fit into one packet: every gossip round then sends full packets.
+const burstClaims = 10;
+const lagMsIgnored = 20;
+const pauseMsPerLagMs = { gossip: 2, detection: 12 };
+const pauseMsMax = 4000;
+
+/**
+ * How much a member postpones its timers during a burst of changes, while its process is short of CPU time.
+ *
+ * Deviation: memberlist gossips at a fixed rate, and Lifeguard slows the probes only after they have failed. When a hundred members start
+ * on a few cores, each late ack causes a dozen packets of indirect probes, and each false suspicion is more to gossip.
+ */
+export const overloadPauseMs = (timer: string, queuedClaims: number, lagMs: number): number =>
+  queuedClaims <= burstClaims
+    ? 0
+    : Math.min(
+        pauseMsMax,
+        pauseMsPerLagMs[timer === 'gossip' ? 'gossip' : 'detection'] * Math.max(0, lagMs - lagMsIgnored),
+      );
+
 /** The local health score within [0, max). At 0, this member has no sign that it is slow itself (Lifeguard, LHM). */
 export const healthScore = (score: number, delta: number, max: number): number =>
   Math.min(max - 1, Math.max(0, score + delta));

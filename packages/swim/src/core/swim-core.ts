@@ -155,6 +155,13 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     return [this.self(nowMs), ...Array.from(this.#members.rows(), recordOf)];
   }
 
+  member(name: string, nowMs: number): MemberRecord | undefined {
+    const row = this.#members.find(name);
+    if (row !== undefined) return recordOf(row);
+    const self = this.self(nowMs);
+    return self.name === name ? self : undefined;
+  }
+
   /** All members on record as a push/pull carries them, this one first. */
   records(): readonly PeerRecord[] {
     return [this.#agent.peerRecord(), ...this.#members.records()];

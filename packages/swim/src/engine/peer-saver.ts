@@ -7,6 +7,9 @@ import { LatestWriter } from './latest-writer.ts';
 
 // Changes come in bursts, so they are written together: joining a pool of a thousand is one write. A crash loses changes newer than this.
 const writeDelayMs = 500;
+// A write costs in proportion to the list, so a long one is written less often. Any one of its members is enough to rejoin.
+const writeDelayMsPerPeer = 100;
+const writeDelayMsMax = 10_000;
 const savedEvents: ReadonlySet<MemberEventType> = new Set(['Joined', 'Updated', 'Dead', 'Left', 'Reaped']);
 
 export class PeerSaver {
@@ -15,6 +18,8 @@ export class PeerSaver {
   readonly #writer: LatestWriter<readonly SavedPeer[]>;
   #timer: TimerHandle | null = null;
   #closed = false;
+  /** The length of the last list. */
+  #saved = 0;
 
   /** @param peers the members to save. */
   constructor(context: EngineContext, store: PeerStore, peers: () => readonly SavedPeer[]) {
@@ -25,7 +30,8 @@ export class PeerSaver {
 
   handleEvent(notice: MemberEventType): void {
     if (this.#closed || this.#timer !== null || !savedEvents.has(notice)) return;
-    this.#timer = this.#context.ports.clock.setTimer(writeDelayMs, () => {
+    const delayMs = Math.min(writeDelayMsMax, Math.max(writeDelayMs, writeDelayMsPerPeer * this.#saved));
+    this.#timer = this.#context.ports.clock.setTimer(delayMs, () => {
       this.#timer = null;
       this.#write(this.#peers());
     });
@@ -53,6 +59,7 @@ export class PeerSaver {
   }
 
   #write(peers: readonly SavedPeer[]): void {
+    this.#saved = peers.length;
     this.#writer.write(peers, (outcome) => {
       if (!outcome.ok)
         this.#context.logger.log('warn', 'failed to persist the member list', { error: outcome.error.line });
