@@ -185,7 +185,9 @@ const defineSchema = () =>
         'The maximum number of concurrently handled requests per peer; further requests fail with TRANSPORT_OVERLOADED.',
       ),
       requestTimeoutMs: ms(5000, 1, 3_600_000).describe('The default timeout of a call.'),
-      dialTimeoutMs: ms(3000, 10, 120_000).describe('The timeout for the TCP and TLS handshakes together.'),
+      dialTimeoutMs: ms(3000, 10, 120_000).describe(
+        'The timeout for the TCP and TLS handshakes together. Time in which this process is starved of CPU does not count, up to four times the timeout.',
+      ),
       handshakeTimeoutMs: ms(3000, 10, 120_000)
         .describe('The timeout for the TLS handshake on the listening side, and for HELLO on both sides.')
         .meta({

@@ -17,6 +17,7 @@ import {
   type Done,
   type DuplexHandlers,
   type DuplexListener,
+  type TimerHandle,
 } from '@cluster/core';
 import { listenOptions, markShared, systemClock, withoutAsyncContext } from '@cluster/core/node';
 import { type Attempt, dialPlace, type Stop } from '../staggered-dial.ts';
@@ -28,6 +29,8 @@ import { Handshakes } from '../handshakes.ts';
 import { connectFirst } from './happy-eyeballs.ts';
 import { reuseReadBuffer } from './read-buffer.ts';
 import { isCertified, readAuthorities, readChain, sansOf, type TlsCredentials } from './credentials.ts';
+import { DialQueue } from './dial-queue.ts';
+import { setHandshakeTimer } from './handshake-timer.ts';
 import { withTimeSlices } from './fair-reads.ts';
 import { connectSecurely, type SecureSetup, secureServer, secureSetupWithServer } from './secure-context.ts';
 
@@ -55,6 +58,7 @@ export class TlsStreams implements SecureStreamPort {
   readonly #servers = new Set<Server>();
   readonly #open = new Set<TlsStream>();
   readonly #options: TlsStreamOptions;
+  readonly #dials = new DialQueue();
   #revoked: ReadonlySet<string> = new Set();
   /** Opens a stream to a node through a relay; null: relays are off. */
   openRelayed: ((relay: Relay) => Duplex) | null = null;
@@ -111,11 +115,15 @@ export class TlsStreams implements SecureStreamPort {
     const handshakes = new Handshakes<Socket>(handshakesMax);
     // A TLS socket does not reveal the TCP socket below it, but has the same remote address and port.
     const sockets = new Map<string, Socket>();
+    const timers = new WeakMap<Socket, TimerHandle>();
     server.on('connection', (socket: Socket) => {
       const { remoteAddress = '' } = socket;
       const key = remoteOf(socket);
       sockets.set(key, socket);
+      const timer = setHandshakeTimer(systemClock, handshakeTimeoutMs, () => socket.destroy(timedOut()));
+      timers.set(socket, timer);
       socket.once('close', () => {
+        timer.cancel();
         if (sockets.get(key) === socket) sockets.delete(key);
         handshakes.delete(remoteAddress, socket);
       });
@@ -133,7 +141,10 @@ export class TlsStreams implements SecureStreamPort {
       const key = remoteOf(socket);
       const plain = sockets.get(key);
       sockets.delete(key);
-      if (plain !== undefined) handshakes.delete(socket.remoteAddress ?? '', plain);
+      if (plain !== undefined) {
+        handshakes.delete(socket.remoteAddress ?? '', plain);
+        timers.get(plain)?.cancel();
+      }
       accept(this.#opened(socket, noHandlers));
     });
     server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
@@ -161,7 +172,7 @@ export class TlsStreams implements SecureStreamPort {
 
   dial(remote: Place, handlers: DuplexHandlers, timeoutMs: number, done: Done<SecureStream>): void {
     // A socket keeps the async context of the call that opened it, and every handler on the connection would see that context.
-    withoutAsyncContext(() => this.#dial(remote, handlers, timeoutMs, done));
+    withoutAsyncContext(() => this.#dials.add(() => this.#dial(remote, handlers, timeoutMs, done)));
   }
 
   #dial(remote: Place, handlers: DuplexHandlers, timeoutMs: number, done: Done<SecureStream>): void {
@@ -234,7 +245,7 @@ export class TlsStreams implements SecureStreamPort {
     };
     const closed = (): void =>
       fail('TRANSPORT_CONNECT_FAILED', 'closed the connection during the TLS handshake');
-    const timer = systemClock.setTimer(timeoutMs, () =>
+    const timer = setHandshakeTimer(systemClock, timeoutMs, () =>
       fail('TRANSPORT_CONNECT_FAILED', `did not answer within ${timeoutMs} ms`),
     );
     try {
@@ -271,6 +282,10 @@ interface DialPlan {
   readonly handlers: DuplexHandlers;
   readonly relay: string | undefined;
 }
+
+/** The error of Node's own handshake timeout, which would also count the stalls of this process. */
+const timedOut = (): Error =>
+  Object.assign(new Error('TLS handshake timeout'), { code: 'ERR_TLS_HANDSHAKE_TIMEOUT' });
 
 const remoteOf = (socket: Socket): string => `${socket.remoteAddress ?? ''} ${socket.remotePort ?? 0}`;
 
