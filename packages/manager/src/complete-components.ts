@@ -68,6 +68,7 @@ export const completeLog = (log: LogComponent): LogPort =>
 
 export const completeMembership = (membership: MembershipComponent): MembershipPort =>
   withFallbacks(membership, {
+    member: (nodeId) => membership.members().find(({ id }) => id === nodeId),
     vouch: ignore,
     probeNext: ignore,
     forget: ignore,

@@ -296,7 +296,10 @@ export const managerConfigSchema = z
         }),
       ),
       joinRetryMs: milliseconds(10, 60_000, 250).meta(
-        meta('Delay between attempts to contact the seed nodes.', { unit: 'ms' }),
+        meta(
+          'Delay between attempts to contact the seed nodes. After a slow attempt it is longer, with jitter.',
+          { unit: 'ms' },
+        ),
       ),
       leaveTimeoutMs: milliseconds(0, 3_600_000, 60_000).meta(
         meta('Timeout of leave(), which migrates the sessions of this node and announces that it leaves.', {

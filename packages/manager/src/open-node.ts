@@ -192,6 +192,7 @@ async function openNode(
     );
     closers.push(() => swim.stop());
     const membership = membershipComponent(swim, clock, metrics, scopes.gossip, onError);
+    directory.member = (id) => membership.member(id);
     directory.learnAll(membership.members());
     membership.onEvent((change) => {
       if (change.type === 'Overflow') directory.learnAll(membership.members());

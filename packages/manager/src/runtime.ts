@@ -500,6 +500,7 @@ export class Runtime {
 
     const peers = this.#own(new PeerWatch({ context, membership, messenger, balancer, paths, knownVoters }));
     replicas.onChange(() => peers.refresh());
+    knownVoters.onAdvertised(() => peers.refresh());
     membership.onEvent((change) => {
       bootstrap.memberChanged(change.member);
       peers.refresh();

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { MessengerComponent } from '../src/messaging/ports.ts';
 import { BurstLimiter } from '../src/base/burst-limiter.ts';
 import { completeMembership } from '../src/complete-components.ts';
+import { ConnectPacer } from '../src/health/connect-pacer.ts';
 import { Growth } from '../src/health/growth.ts';
 import { connectDelayMs, nodesToMeasure } from '../src/health/measured-peers.ts';
 import { surveyPace } from '../src/health/survey-pace.ts';
@@ -155,6 +156,24 @@ describe('the nodes of a large cluster that has stopped growing', () => {
     await clock.advance(100);
     expect([growth.isUnderWay(100, 2970), pauses]).toEqual([false, 1]);
   });
+});
+
+it.each([
+  ['a fast handshake', 30, 1000],
+  ['a slow one', 150, 5000],
+  ['one that never ends', Infinity, 10_000],
+])('after %s, the next connection ahead of need waits in proportion', async (_what, tookMs, nextMs) => {
+  const clock = new ManualClock();
+  let turns = 0;
+  const pacer = new ConnectPacer(clock, () => void turns++);
+  pacer.pause(
+    new Promise((resolve) => tookMs < Infinity && clock.setTimer(tookMs, () => resolve(null))),
+    100,
+  );
+  await clock.advance(nextMs - 1);
+  expect([pacer.isPaused, turns]).toEqual([true, 0]);
+  await clock.advance(1);
+  expect([pacer.isPaused, turns]).toEqual([false, 1]);
 });
 
 describe('work that is triggered by every change', () => {

@@ -1,8 +1,9 @@
 /** Runs `BootstrapCore` on callback ports: tells it what has changed around the node, and executes its effects. */
 import { type Clock, type Done, Driver, type TimerHandle, type Tracer } from '@cluster/core';
+import { BurstLimiter } from '../base/burst-limiter.ts';
 import type { MemberUsage } from '../messaging/control-schemas.ts';
 import { BootstrapCore, type BootstrapOptions } from './bootstrap-core.ts';
-import type { BootstrapEvent } from './bootstrap.machine.ts';
+import { type BootstrapEvent, smallClusterPeersMax } from './bootstrap.machine.ts';
 import type {
   BootstrapEffect,
   BootstrapInput,
@@ -61,12 +62,20 @@ export class BootstrapEngine {
   /** A port that calls `refresh` during an effect would see the core in the middle of a step. */
   #isExecuting = false;
   #isRunning = false;
+  /** The members have changed since the last observation. The core gets no other input before the next one. */
+  #isStale = false;
+  readonly #surveys: BurstLimiter;
   /** Not a timer of the core, so that an idle node adds no steps to its trace. */
   #timer: { readonly handle: TimerHandle; readonly intervalMs: number } | null = null;
 
   constructor(ports: BootstrapPorts) {
     this.#ports = ports;
     this.#core = new BootstrapCore(ports, this.#observe());
+    this.#surveys = new BurstLimiter(
+      ports.clock,
+      () => this.refreshIfStale(),
+      () => this.situation.peers.length,
+    );
     this.#driver = new Driver({
       node: ports.nodeId,
       name: 'bootstrap',
@@ -78,7 +87,7 @@ export class BootstrapEngine {
         LOG_REPLACED: ['replaceLog'],
       },
       core: this.#core,
-      clock: ports.clock,
+      clock: { nowMs: () => ports.clock.nowMs(), setTimer: (delayMs, fire) => this.#setTimer(delayMs, fire) },
       tracer: ports.tracer,
       view: () => ({ state: this.state, claim: this.#core.data.announced }),
       explain: (step) => {
@@ -107,6 +116,7 @@ export class BootstrapEngine {
   stop(): void {
     this.#isRunning = false;
     this.#timer?.handle.cancel();
+    this.#surveys.stop();
     this.#driver.stop();
     for (const respond of this.#responders.values()) respond(null);
   }
@@ -147,12 +157,29 @@ export class BootstrapEngine {
     const core = this.#core;
     do {
       if (!this.#isRunning || this.#isExecuting) return;
+      this.#isStale = false;
       const change = changeBetween(core.data.observation, this.#observe());
       if (Object.keys(change).length > 0 || !core.isSurveyCurrent)
         this.#dispatch({ type: 'OBSERVED', change });
     } while (core.data.isSurveying);
     this.scheduleSurvey();
     this.#ports.onSurveyed();
+  }
+
+  /**
+   * A survey visits every member, so a large cluster surveys at intervals during a burst of changes, and before each decision. A node
+   * that would accept its first write cannot wait.
+   */
+  membersChanged(): void {
+    this.#isStale = true;
+    const isUrgent =
+      this.situation.peers.length <= smallClusterPeersMax || this.state === 'provisional.uncontested';
+    if (isUrgent || this.#surveys.take()) this.refresh();
+  }
+
+  /** Call it before a decision that depends on `situation`. */
+  refreshIfStale(): void {
+    if (this.#isStale) this.refresh();
   }
 
   peerConnected(peer: string): void {
@@ -220,8 +247,24 @@ export class BootstrapEngine {
     this.#dispatch({ type: 'REPORT_RECEIVED', report });
   }
 
+  /** A timer of the machine. The survey that precedes it may cancel it. */
+  #setTimer(delayMs: number, fire: () => void): TimerHandle {
+    let isCancelled = false;
+    const handle = this.#ports.clock.setTimer(delayMs, () => {
+      this.refreshIfStale();
+      if (!isCancelled) fire();
+    });
+    return {
+      cancel: () => {
+        isCancelled = true;
+        handle.cancel();
+      },
+    };
+  }
+
   #dispatch(input: BootstrapInput): void {
     const { tracer } = this.#ports;
+    this.refreshIfStale();
     this.#driver.dispatch(input);
     if (this.#isExecuting) return;
     for (const { next, cause } of this.#observations.splice(0)) {

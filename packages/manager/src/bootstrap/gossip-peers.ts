@@ -23,16 +23,24 @@ interface Answer {
   readonly surveysLeft: number;
 }
 
-export const isUp = ({ state }: MemberView): boolean => state === 'Alive' || state === 'Suspect';
+const isUp = ({ state }: MemberView): boolean => state === 'Alive' || state === 'Suspect';
 
 export class GossipPeers {
   readonly #options: GossipPeersOptions;
   readonly #onAnswer: () => void;
   readonly #answers = new Map<string, Answer>();
+  /** The last list. A peer that has not changed stays the same object, so two observations compare quickly. `tags` is null for an inferred claim, which can change without them. */
+  #listed = new Map<string, { readonly peer: Peer; readonly tags: MemberView['tags'] | null }>();
 
   constructor(options: GossipPeersOptions, onAnswer: () => void) {
     this.#options = options;
     this.#onAnswer = onAnswer;
+  }
+
+  /** Whether the last list had this live member as it is now, or newer. */
+  hasListed(member: MemberView): boolean {
+    const listed = this.#listed.get(member.id)?.peer;
+    return listed?.state === 'alive' && isUp(member) && listed.incarnation >= member.incarnation;
   }
 
   list(): readonly Peer[] {
@@ -44,6 +52,8 @@ export class GossipPeers {
         (other) => isUp(other) && other.address.port === address.port && other.address.host === address.host,
       );
     let mustInfer: boolean | undefined;
+    const before = this.#listed;
+    this.#listed = new Map();
     return members
       .filter((member) => member.id !== context.nodeId && isManager(member))
       .map((member): Peer => {
@@ -53,17 +63,20 @@ export class GossipPeers {
           : member.state === 'Left' || isSuperseded(member)
             ? 'left'
             : 'dead';
-        const expect = Number(tags[tagNames.expectedVoters]) || 0;
-        const claim = decodeClaim(tags[tagNames.log]);
-        if (claim !== null || state !== 'alive') return { id, state, incarnation, expect, claim };
-        mustInfer ??= localLogs.inspect()?.content === 'none' && (context.config.voters?.length ?? 1) === 1;
-        return {
-          id,
-          state,
-          incarnation,
-          expect,
-          claim: mustInfer ? this.#inferClaim(member) : { type: 'none' },
-        };
+        let entry = before.get(id);
+        if (entry?.tags !== tags || entry.peer.state !== state || entry.peer.incarnation !== incarnation) {
+          const expect = Number(tags[tagNames.expectedVoters]) || 0;
+          let claim = decodeClaim(tags[tagNames.log]);
+          const isInferred = claim === null && state === 'alive';
+          if (isInferred) {
+            mustInfer ??=
+              localLogs.inspect()?.content === 'none' && (context.config.voters?.length ?? 1) === 1;
+            claim = mustInfer ? this.#inferClaim(member) : { type: 'none' };
+          }
+          entry = { peer: { id, state, incarnation, expect, claim }, tags: isInferred ? null : tags };
+        }
+        this.#listed.set(id, entry);
+        return entry.peer;
       });
   }
 

@@ -15,7 +15,7 @@ import { CallGate, type CallGateOptions } from './call-gate.ts';
 import { CensusPoll } from './census-poll.ts';
 import { ClusterUsage, type ClusterUsageOptions } from './cluster-usage.ts';
 import { logTransition, obstacleOf, riskySetting, stillRunning, twoClusters } from './diagnostics.ts';
-import { GossipPeers, type GossipPeersOptions, isUp } from './gossip-peers.ts';
+import { GossipPeers, type GossipPeersOptions } from './gossip-peers.ts';
 import type { BootstrapRequest, BootstrapResponse, NewLog } from './inputs-and-effects.ts';
 import { decodeClaim, encodeClaim } from './log-claim.ts';
 import { isForeign, logIdOf, type LogReport } from './precedence.ts';
@@ -29,6 +29,7 @@ import {
   knowsLogIds,
   removalOf,
   secondCluster,
+  type Situation,
   votersOf,
 } from './survey.ts';
 
@@ -55,6 +56,8 @@ export interface BootstrapHealth {
 }
 
 const requestTimeoutMs = 2000;
+/** A proposal needs a TLS handshake with every participant. */
+const proposalMsPerPeer = 100;
 /** Without `expect`, nothing says how many nodes to wait for, and nodes of 0.3 rely on this delay alone. */
 const settleMs = { unknownSize: 5000, expected: 250 };
 
@@ -98,6 +101,7 @@ export function openBootstrap(
 export class NodeBootstrap {
   readonly gate: CallGate;
   readonly #options: NodeBootstrapOptions;
+  readonly #peers: GossipPeers;
   readonly #engine: BootstrapEngine;
   readonly #rejoin: Rejoin;
   readonly #census: CensusPoll;
@@ -113,12 +117,17 @@ export class NodeBootstrap {
   #joins = 0;
   #hasWarned = false;
   #loggedState: StateName = 'opening';
+  /** The part of `health` that visits every member, computed once per survey. */
+  #findings:
+    | (Omit<BootstrapHealth, 'fencedBy' | 'rejoinProblem'> & { readonly situation: Situation })
+    | null = null;
 
   constructor(options: NodeBootstrapOptions) {
     this.#options = options;
     const { context, messenger, replicas } = options;
     this.#isAlone = this.#hasAskedSeeds = (context.config.join ?? []).length === 0;
     this.#usage = new ClusterUsage(options, () => this.reconsider());
+    this.#peers = new GossipPeers(options, () => this.reconsider());
     const engine = (this.#engine = this.#createEngine());
     const isUsed = (): boolean => this.#usage.isUsed(engine.situation.stored);
     this.gate = new CallGate(options, engine);
@@ -169,16 +178,13 @@ export class NodeBootstrap {
     this.#engine.refresh();
   }
 
-  /** One gossip message can bring a hundred events. The survey after the first has seen them all. */
   memberChanged(member: MemberView | null): void {
-    const seen = this.#engine.situation.peers.find(({ id }) => id === member?.id);
-    const isSeen =
-      seen?.state === 'alive' && member !== null && isUp(member) && seen.incarnation >= member.incarnation;
-    if (!isSeen) this.reconsider();
+    // One gossip message can bring a hundred events. The survey after the first has seen them all.
+    if (member === null || !this.#peers.hasListed(member)) this.#engine.membersChanged();
   }
 
   connectionsChanged(): void {
-    if (!this.gate.hasReachedLog) this.reconsider();
+    if (!this.gate.hasReachedLog) this.gate.wake();
   }
 
   /** The `join` addresses have been tried. `isAlone`: only this node answered. */
@@ -200,6 +206,7 @@ export class NodeBootstrap {
   /** Whether the node itself confirms that it is foreign. Gossip takes seconds to notice that it has stopped, or returned empty. */
   async isRunningForeign(nodeId: string): Promise<boolean> {
     const engine = this.#engine;
+    engine.refreshIfStale();
     if (!this.isForeign(nodeId)) return false;
     const report = await new Promise<LogReport | null>((resolve) => engine.probe(nodeId, resolve));
     return report !== null && isForeign(engine.situation.claim, report.claim);
@@ -210,6 +217,7 @@ export class NodeBootstrap {
    * @throws ClusterError `MANAGER_SPLIT_BRAIN` if the node keeps this one fenced, and is running.
    */
   async mayForget(nodeId: string): Promise<boolean> {
+    this.#engine.refreshIfStale();
     const removal = removalOf(this.#engine.situation, nodeId);
     if (removal !== 'forgetIfStopped') return removal === 'forget';
     if (!(await this.isRunningForeign(nodeId))) return true;
@@ -219,13 +227,15 @@ export class NodeBootstrap {
 
   get health(): BootstrapHealth {
     const { situation, survey } = this.#engine;
-    return {
-      foreignMembers: foreignPeers(situation.claim, situation.peers).map(({ id }) => id),
-      fencedBy: situation.stored.fencedBy,
-      hasForeignLog: hasForeignLog(situation),
-      obstacle: obstacleOf(situation, survey),
-      rejoinProblem: this.#rejoin.problem,
-    };
+    if (this.#findings?.situation !== situation)
+      this.#findings = {
+        situation,
+        foreignMembers: foreignPeers(situation.claim, situation.peers).map(({ id }) => id),
+        hasForeignLog: hasForeignLog(situation),
+        obstacle: obstacleOf(situation, survey),
+      };
+    const { situation: _, ...findings } = this.#findings;
+    return { ...findings, fencedBy: situation.stored.fencedBy, rejoinProblem: this.#rejoin.problem };
   }
 
   async join(request: JoinRequest): Promise<number> {
@@ -254,6 +264,7 @@ export class NodeBootstrap {
     await until(() => knowsLogIds(engine.situation, voters), joinTimeoutMs / 2);
     await until(() => engine.survey.rivals.length === 0 || !engine.isAsking, requestTimeoutMs);
     await until(() => this.gate.isDecided || isStuck(), requestTimeoutMs);
+    engine.refreshIfStale();
     const foreign = secondCluster(engine.situation, this.isFenced);
     if (foreign.length > 0) throw twoClusters(foreign);
     // Locks that are granted after the join must have higher fencing tokens than those that this node granted alone.
@@ -267,7 +278,6 @@ export class NodeBootstrap {
     const { autopilot, bootstrap = 'auto', voters } = config;
     // With `never`, the cluster may be a recovered one, which must accept writes before it has grown again.
     const expect = bootstrap === 'auto' ? (autopilot?.expect ?? 0) : 0;
-    const peers = new GossipPeers(this.#options, () => this.reconsider());
     return new BootstrapEngine({
       nodeId,
       clock,
@@ -288,7 +298,7 @@ export class NodeBootstrap {
       isNew: localLogs.isNew,
       knownPeers: Object.keys(config.peers).filter((id) => id !== nodeId),
       stored: localLogs.stored,
-      peers: () => peers.list(),
+      peers: () => this.#peers.list(),
       log: () => this.#usage.localLog(autopilot !== undefined),
       hasJoined: () => this.#hasJoined,
       isAlone: () => this.#isAlone && !localLogs.hasJoined,
@@ -316,7 +326,8 @@ export class NodeBootstrap {
 
   async #request(to: string, request: BootstrapRequest): Promise<BootstrapResponse | null> {
     const { messenger } = this.#options;
-    const options = { timeoutMs: requestTimeoutMs, failFast: true, priority: 'High' } as const;
+    const timeoutMs = Math.max(requestTimeoutMs, proposalMsPerPeer * (request.participants?.length ?? 0));
+    const options = { timeoutMs, failFast: true, priority: 'High' } as const;
     const body = { ...request, report: encodeReport(request.report) };
     const reply = await tryControl(messenger, to, controlMessages.bootstrap, body, options);
     if (reply.type === 'undetermined') return null;

@@ -27,6 +27,10 @@ export function changeBetween(before: Observation, after: Observation): Observat
 }
 
 export function withChange(before: Observation, change: ObservationChange): Observation {
-  const peers = change.peers?.flatMap((edit) => (Array.isArray(edit) ? before.peers.slice(...edit) : edit));
-  return { ...before, ...change, peers: peers ?? before.peers };
+  const parts = change.peers?.map((edit) => (Array.isArray(edit) ? before.peers.slice(...edit) : edit));
+  return {
+    ...before,
+    ...change,
+    peers: parts === undefined ? before.peers : ([] as Peer[]).concat(...parts),
+  };
 }

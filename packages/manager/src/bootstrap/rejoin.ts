@@ -99,8 +99,8 @@ export class Rejoin {
     const { context, knownVoters, membership } = this.#options;
     const addresses = new Map(Object.entries(this.#engine.situation.stored.addresses ?? {}));
     const voters = knownVoters.all().filter((id) => id !== context.nodeId);
-    for (const { id, address } of membership.members())
-      if (voters.includes(id)) addresses.set(id, formatAddress(address));
+    for (const { id, address } of voters.flatMap((voter) => membership.member(voter) ?? []))
+      addresses.set(id, formatAddress(address));
     return [...addresses].filter(([id]) => voters.includes(id));
   }
 

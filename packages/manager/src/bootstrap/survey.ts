@@ -164,11 +164,13 @@ export const hasSeenLogId = ({ stored, peers }: Pick<Situation, 'stored' | 'peer
 
 /** The voters to which a node without a log sends its requests. Of several working clusters, it stays with the one that it remembers. */
 export function votersOf({ peers, stored }: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
-  const holders = peers.flatMap((peer) =>
-    holdsLog(peer) && peer.claim !== null && peer.claim.type !== 'opening'
-      ? [{ nodeId: peer.id, claim: peer.claim, isAlive: peer.state === 'alive' }]
-      : [],
-  );
+  const holders = peers
+    .filter(holdsLog)
+    .flatMap((peer) =>
+      peer.claim !== null && peer.claim.type !== 'opening'
+        ? [{ nodeId: peer.id, claim: peer.claim, isAlive: peer.state === 'alive' }]
+        : [],
+    );
   type Holder = (typeof holders)[number];
   const ofLog = ({ nodeId, claim }: Holder): readonly Holder[] =>
     holders.filter((other) =>

@@ -72,8 +72,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
   if (settings === null) return null;
   const { etcd, lifeTtlMs } = settings;
   const timings = leaseTimings(lifeTtlMs);
-  const stateOf = (node: string): string | undefined =>
-    membership.members().find(({ id }) => id === node)?.state;
+  const stateOf = (node: string): string | undefined => membership.member(node)?.state;
   const alive = (isWanted: (member: MemberView) => boolean = () => true): string[] =>
     membership
       .members()

@@ -15,7 +15,7 @@ export interface StatelessVotersOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly lease: Coordination['lease'];
-  readonly membership: Pick<MembershipPort, 'members' | 'onEvent'>;
+  readonly membership: Pick<MembershipPort, 'member' | 'members' | 'onEvent'>;
   readonly messenger: Pick<MessengerComponent, 'isConnected' | 'onPeer' | 'ping'>;
   /** What a member announces about its Raft log; null if it is not a voter. */
   readonly voterOf: (member: MemberView) => { readonly isStored: boolean } | null;
@@ -55,7 +55,7 @@ export function watchStatelessVoters(options: StatelessVotersOptions): void {
   membership.onEvent(({ member }) => connect(member));
   messenger.onPeer(({ up, peer, reason }) => {
     if (up || lease.id === null) return;
-    const member = membership.members().find(({ id }) => id === peer);
+    const member = membership.member(peer);
     if (member === undefined || !isStateless(member)) return;
     if (reason === 'TRANSPORT_CONNECTION_IDLE') return connect(member);
     closedAtMs.set(peer, clock.nowMs());

@@ -25,7 +25,7 @@ import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeSessions } from '../sessions/node-sessions.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
-import type { PathMatrix } from '../types.ts';
+import type { NodeInfo, PathMatrix } from '../types.ts';
 import { isEligible, isManaged } from '../voters/autopilot.ts';
 import { type ClusterStatus, nodeHealth, surveyStatus } from './cluster-status.ts';
 import { EventLoopWatch } from './event-loop-watch.ts';
@@ -34,7 +34,7 @@ import { requestEngine } from '../replication/engine-versions.ts';
 import { activitiesOf } from './node-activity.ts';
 import { surveyPaths } from './path-survey.ts';
 import type { PathsPort } from './ports.ts';
-import { ReadinessAnnouncer } from './readiness-announcer.ts';
+import { type Readiness, ReadinessAnnouncer } from './readiness-announcer.ts';
 import { contactOf, type Contacts } from './link-diagnosis.ts';
 import { surveyPace } from './survey-pace.ts';
 import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
@@ -93,7 +93,9 @@ export class HealthReporter {
       clock: context.clock,
       logger: context.logger,
       membership,
-      isReady: () => this.check(node).ready,
+      nodeId: context.nodeId,
+      readiness: () => this.#readiness(node),
+      nodes: () => node.members.count,
       isHeld: () => (context.readinessHolds?.().length ?? 0) > 0,
       isMember: () => lifecycle.state === 'starting' || lifecycle.state.startsWith('running'),
     });
@@ -128,6 +130,19 @@ export class HealthReporter {
 
   /** @param started null before the start. */
   check(started: MonitoredNode | null): HealthReport {
+    return this.#assess(started, this.#options.lifecycle.isOpen ? (started?.members.nodes() ?? []) : []);
+  }
+
+  #readiness(node: MonitoredNode): Readiness {
+    // The members appear only in details, and in checks that readiness does not require.
+    const failing = this.#assess(node, []).checks.filter(({ isRequired, ok }) => isRequired && !ok);
+    if (failing.length === 0) return 'ready';
+    const isGateway = node.replicas.data === null && node.replicas.failure === null;
+    const lacksCluster = failing.every(({ name }) => name === 'log' || name === 'quorum');
+    return isGateway && lacksCluster ? 'awaitsVoters' : 'unready';
+  }
+
+  #assess(started: MonitoredNode | null, members: readonly NodeInfo[]): HealthReport {
     const { context, lifecycle } = this.#options;
     const { nodeId, config, database, hasStateMachine = false } = context;
     const hasEtcd = coordinationSettings(config.coordination)?.etcd !== undefined;
@@ -155,7 +170,7 @@ export class HealthReporter {
       writeObstacle: node && askUser(context.logger, 'database.obstacle()', () => database?.obstacle?.()),
       failure: lifecycle.failure,
       stopped: stopped.flatMap(({ name, error }) => (error === null ? [] : [{ name, error }])),
-      members: node?.members.nodes() ?? [],
+      members,
       paths: components?.paths.paths() ?? [],
       isConnected: (id) => components?.messenger.isConnected(id) ?? false,
       log:
@@ -278,7 +293,7 @@ export class HealthReporter {
     call: CallOptions,
   ): Promise<boolean> {
     if (id === this.#options.context.nodeId) return autopilot?.isWithdrawn === false;
-    if (!isManaged(components.membership.members().find((member) => member.id === id))) return false;
+    if (!isManaged(components.membership.member(id))) return false;
     return !responds || isEligible(components.messenger, id, call).catch(() => false);
   }
 

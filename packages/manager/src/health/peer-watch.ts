@@ -6,8 +6,9 @@ import { capacityOf, tagNames, unreadyAmong } from '../membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BalancerPort, Endpoint } from '../queries/ports.ts';
+import { ConnectPacer } from './connect-pacer.ts';
 import { Growth } from './growth.ts';
-import { connectDelayMs, nodesToMeasure } from './measured-peers.ts';
+import { connectDelayMs, nodesToMeasure, smallClusterNodesMax } from './measured-peers.ts';
 import type { PathsPort } from './ports.ts';
 
 export interface PeerWatchOptions {
@@ -23,6 +24,7 @@ export class PeerWatch {
   readonly #options: PeerWatchOptions;
   readonly #refreshes: BurstLimiter;
   readonly #growth: Growth;
+  readonly #pacer: ConnectPacer;
   /** The peers whose path is monitored. */
   #watched: ReadonlySet<string> = new Set();
   /** The number of live nodes at the last update. */
@@ -37,6 +39,7 @@ export class PeerWatch {
       () => this.#nodes,
     );
     this.#growth = new Growth(clock, () => this.#tryUpdate());
+    this.#pacer = new ConnectPacer(clock, () => this.#tryUpdate());
   }
 
   /** Updates immediately, or at intervals during a burst of changes. */
@@ -47,6 +50,7 @@ export class PeerWatch {
   stop(): void {
     this.#refreshes.stop();
     this.#growth.stop();
+    this.#pacer.stop();
   }
 
   /** A balancer or path monitor that has stopped after a bug rejects every call. `healthCheck()` reports that, and the node continues. */
@@ -78,6 +82,7 @@ export class PeerWatch {
       this.#growth.isUnderWay(names.length, connectDelayMs(nodeId, names)) ? this.#watched : null,
     );
     const isMeasuredToo = measured.delete(nodeId);
+    if (!isMeasuredToo && names.length > smallClusterNodesMax) this.#pace(measured, names);
     // A node whose path is not monitored may be unreachable; the first query to it will show.
     const isUsable = ({ id }: MemberView): boolean => !measured.has(id) || messenger.isConnected(id);
     // Sticky sessions leave a node that is no longer an endpoint. Strict ones stay until it is dead.
@@ -94,6 +99,16 @@ export class PeerWatch {
     }
     for (const peer of this.#watched) if (!measured.has(peer)) paths.unwatch(peer);
     this.#watched = measured;
+  }
+
+  /** Connects to one more of the replicas, and removes from `measured` those that must wait. Each node starts with a different one. */
+  #pace(measured: Set<string>, nodes: readonly string[]): void {
+    const { context, messenger } = this.#options;
+    const due = [...measured].filter((peer) => !this.#watched.has(peer) && !messenger.isConnected(peer));
+    const rank = nodes.filter((node) => node < context.nodeId).length;
+    const next = this.#pacer.isPaused ? undefined : due.toSorted()[rank % due.length];
+    for (const peer of due) if (peer !== next) measured.delete(peer);
+    if (next !== undefined) this.#pacer.pause(messenger.ping(next, {}), nodes.length);
   }
 }
 

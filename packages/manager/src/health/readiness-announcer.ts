@@ -3,8 +3,10 @@
  * The tag is only a hint: a rolling restart requests the readiness from the node itself.
  */
 import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
+import { jitterOf } from '../base/jitter.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { MembershipPort } from '../membership/ports.ts';
+import { smallClusterNodesMax } from './measured-peers.ts';
 
 /** A node that has recovered should get its share of the queries soon. An idle one should rarely wake up. */
 const pollMs = { announced: 250, changing: 1000, settled: 30_000 };
@@ -12,12 +14,23 @@ const pollMs = { announced: 250, changing: 1000, settled: 30_000 };
 const changingMs = 5000;
 /** Shorter failures, as during a start or a leader election, would be over before gossip has spread them. */
 const graceMs = 2000;
+/**
+ * While a large cluster starts or lacks a leader, all its gateways are unready together. Their tags would tell a router little, and each
+ * is one more member change for every node. So they wait in proportion to the cluster's size, and not all equally long.
+ */
+const sharedGraceMsPerNode = 300;
+
+/** `awaitsVoters`: a node without a replica is unready only because it has not reached a voter with a leader. */
+export type Readiness = 'ready' | 'awaitsVoters' | 'unready';
 
 export interface ReadinessAnnouncerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly membership: Pick<MembershipPort, 'setTag'>;
-  readonly isReady: () => boolean;
+  readonly nodeId: string;
+  readonly readiness: () => Readiness;
+  /** The number of known nodes. */
+  readonly nodes: () => number;
   /** Whether the application holds readiness back, which is announced without delay. */
   readonly isHeld: () => boolean;
   /** False once the node leaves or fails: gossip may then have stopped. */
@@ -26,23 +39,31 @@ export interface ReadinessAnnouncerOptions {
 
 export class ReadinessAnnouncer {
   readonly #options: ReadinessAnnouncerOptions;
+  readonly #sharedGraceMsPerNode: number;
   #timer: TimerHandle | null = null;
   #unreadySinceMs: number | null = null;
   #isAnnounced = false;
   #changedMs = -Infinity;
   #isSettled = false;
+  #nodesMax = 0;
 
   constructor(options: ReadinessAnnouncerOptions) {
     this.#options = options;
+    this.#sharedGraceMsPerNode = jitterOf(options.nodeId)(sharedGraceMsPerNode);
   }
 
   /** Checks the readiness now, and then at intervals until `stop`. */
   refresh(): void {
-    const { clock, isHeld, isReady } = this.#options;
-    const nowMs = clock.nowMs();
-    this.#unreadySinceMs = isReady() ? null : (this.#unreadySinceMs ?? nowMs);
+    const { clock, isHeld } = this.#options;
+    const [nowMs, readiness, nodes] = [clock.nowMs(), this.#options.readiness(), this.#options.nodes()];
+    this.#unreadySinceMs = readiness === 'ready' ? null : (this.#unreadySinceMs ?? nowMs);
+    // A node that is still meeting the others cannot know yet how large the cluster is.
+    if (readiness === 'awaitsVoters' && (nodes === 1 || nodes > this.#nodesMax)) this.#unreadySinceMs = nowMs;
+    this.#nodesMax = Math.max(this.#nodesMax, nodes);
+    const isShared = readiness === 'awaitsVoters' && nodes > smallClusterNodesMax;
+    const waitMs = isShared ? nodes * this.#sharedGraceMsPerNode : graceMs;
     const isFailing =
-      this.#unreadySinceMs !== null && (this.#isAnnounced || nowMs - this.#unreadySinceMs >= graceMs);
+      this.#unreadySinceMs !== null && (this.#isAnnounced || nowMs - this.#unreadySinceMs >= waitMs);
     this.#announce(isFailing || isHeld());
     const isSettled = this.#unreadySinceMs === null && nowMs - this.#changedMs >= changingMs;
     this.#schedule(this.#isAnnounced ? 'announced' : isSettled ? 'settled' : 'changing');

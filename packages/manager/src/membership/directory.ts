@@ -18,6 +18,8 @@ export class MemberDirectory {
   readonly #datacenters = new Map<string, string>();
   /** Nodes that were unreachable at their preferred address, and are dialled at the other one. */
   readonly #atOther = new Set<string>();
+  /** Finds a member whose event has not been delivered yet, as just after a join. */
+  member: (nodeId: string) => MemberView | undefined = () => undefined;
   /** Provides relays to nodes; null: relays are off. */
   relays: {
     to(nodeId: string): Relay | undefined;
@@ -45,6 +47,8 @@ export class MemberDirectory {
   readonly datacenterOf = (nodeId: string): string => this.#datacenters.get(nodeId) ?? '';
 
   lookup(nodeId: string): Place | undefined {
+    const member = this.#learned.has(nodeId) ? undefined : this.member(nodeId);
+    if (member !== undefined) this.learnAll([member]);
     const address = this.#addressOf(nodeId);
     const relay = address === undefined ? undefined : this.relays?.to(nodeId);
     return address === undefined || relay === undefined ? address : { ...address, relay };

@@ -29,6 +29,7 @@ export interface IntroductionsOptions {
   readonly membership: Pick<MembershipPort, 'address' | 'vouch' | 'onKnownElsewhere'>;
   /** The other nodes that are alive. */
   readonly others: () => readonly string[];
+  readonly isOther: (nodeId: string) => boolean;
   /** A peer has reported that a newer process with this node's certificate has started. */
   readonly onNameLost: (refusal: ClusterError) => void;
 }
@@ -37,6 +38,7 @@ export class Introductions {
   readonly #options: IntroductionsOptions;
   /** Introductions that are complete or in flight, by peer. */
   readonly #introductions = new Map<string, Promise<void>>();
+  readonly #failed = new Set<string>();
   #isKnownElsewhere = false;
 
   constructor(options: IntroductionsOptions) {
@@ -46,16 +48,20 @@ export class Introductions {
     );
     options.membership.onKnownElsewhere(() => {
       this.#isKnownElsewhere = true;
-      this.membersChanged();
+      this.memberChanged(null);
     });
   }
 
-  /** New members may know the old address, too. */
-  membersChanged(): void {
+  /** New members may know the old address, too. @param nodeId null if any member may have changed. */
+  memberChanged(nodeId: string | null): void {
     if (!this.#isKnownElsewhere) return;
-    const others = new Set(this.#options.others());
-    for (const peer of this.#introductions.keys()) if (!others.has(peer)) this.#introductions.delete(peer);
-    for (const peer of others) this.#introduceTo(peer).catch(() => undefined);
+    const { isOther, others } = this.#options;
+    const changed = nodeId === null ? [...this.#introductions.keys(), ...others()] : [nodeId];
+    const peers = new Set([...this.#failed, ...changed]);
+    this.#failed.clear();
+    for (const peer of peers)
+      if (isOther(peer)) this.#introduceTo(peer).catch(() => undefined);
+      else this.#introductions.delete(peer);
   }
 
   /**
@@ -69,8 +75,7 @@ export class Introductions {
 
   /** The peer may have accepted another process under this node's name. The response to an introduction reveals that. */
   connectionLost(peer: string, reason: string): void {
-    if (!orderlyEnds.has(reason) && this.#options.others().includes(peer))
-      this.#introduce(peer).catch(() => undefined);
+    if (!orderlyEnds.has(reason) && this.#options.isOther(peer)) this.#introduce(peer).catch(() => undefined);
   }
 
   /** Resolves when the peer knows where this node is. */
@@ -79,7 +84,10 @@ export class Introductions {
     if (introduction === undefined) {
       introduction = this.#introduce(peer);
       this.#introductions.set(peer, introduction);
-      introduction.catch(() => this.#introductions.delete(peer));
+      introduction.catch(() => {
+        this.#introductions.delete(peer);
+        this.#failed.add(peer);
+      });
     }
     return introduction;
   }

@@ -3,7 +3,8 @@
  * each other's certificates. Gossip needs only a shared key, so without the second step a node with a different CA
  * would appear to have joined but could not connect to any node.
  */
-import { backoffMs, type Clock, type ClusterError, StallMeter } from '@cluster/core';
+import { backoffMs, type Clock, type ClusterError, onAbort, StallMeter } from '@cluster/core';
+import { jitterOf } from '../base/jitter.ts';
 import type { MembershipPort } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Deadline } from '../deadline.ts';
@@ -51,6 +52,7 @@ interface Contact {
 async function contactSeeds(options: JoinOptions, deadline: Deadline): Promise<Contact> {
   const { clock, membership, seeds, retryMs } = options;
   const { signal } = deadline;
+  const jitter = jitterOf(membership.self().id);
   for (;;) {
     let failure: ClusterError;
     const startedMs = clock.nowMs();
@@ -64,7 +66,9 @@ async function contactSeeds(options: JoinOptions, deadline: Deadline): Promise<C
     }
     if (signal?.aborted !== true && failure.retry === 'useless') throw failure;
     if (deadline.leftMs <= retryMs) throw joinFailed(seeds, failure);
-    await deadline.sleep(retryMs);
+    // A seed that was slow to fail is overloaded, and the nodes that it failed must not return together.
+    const tookMs = clock.nowMs() - startedMs;
+    await deadline.sleep(Math.max(retryMs, Math.min(jitter(tookMs / 8), deadline.leftMs / 4)));
     deadline.check('MANAGER_JOIN_FAILED', failure);
   }
 }
@@ -83,12 +87,18 @@ async function connectToOne(options: JoinOptions, deadline: Deadline, patienceMs
     if (others.length === 0) return;
     // A connected member and this node have accepted each other's certificates.
     const isConnected = (): boolean => others.some((id) => messenger.isConnected(id));
+    // The transport would keep dialing the slower members after one has responded.
+    const round = new AbortController();
+    const stopForwarding =
+      deadline.signal && onAbort(deadline.signal, () => round.abort(deadline.signal?.reason));
     const failures = await contactStaggered(
       contactOrder(self, others, replicas),
       { ...options, patienceMs, isConnected },
       deadline,
-      (id) => messenger.ping(id, { timeoutMs: Math.max(1, deadline.leftMs), signal: deadline.signal }),
+      (id) => messenger.ping(id, { timeoutMs: Math.max(1, deadline.leftMs), signal: round.signal }),
     );
+    stopForwarding?.();
+    round.abort();
     if (failures === null) return;
     const failure = mostUseful(failures);
     if (isRefusal(failure)) throw failure;

@@ -2,6 +2,7 @@
  * The voters of the main group, as far as this node knows. A replica reads them from its Raft log. Any other node follows gossip, or else
  * the `voters` setting, so there they are only routing hints.
  */
+import { plainEqual } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
 
 /** The Raft log of the main group. */
@@ -20,6 +21,7 @@ export class KnownVoters {
   #followed: readonly string[] | null = null;
   /** The log ID that the listed or followed voters have announced. */
   #followedLogId: string | null = null;
+  readonly #listeners: (() => void)[] = [];
 
   /** @param log undefined on a node that is configured as a gateway. */
   constructor({ config, nodeId }: Pick<NodeContext, 'config' | 'nodeId'>, log: MainLog | undefined) {
@@ -51,11 +53,18 @@ export class KnownVoters {
    * Gossip can skip the configurations in which old and new voters overlap, so the log ID also identifies the cluster.
    */
   surveyed(advertised: readonly string[], logId: string | null): void {
+    const isNew = !plainEqual(advertised, this.#advertised);
     this.#advertised = advertised;
     const known = this.#followed ?? this.#listed;
     const kept = advertised.filter((id) => known.includes(id)).length;
     if (kept > 0) this.#followedLogId = logId;
     const isSameCluster = kept > 0 || (logId !== null && logId === this.#followedLogId);
     if (isSameCluster && (kept < advertised.length || this.#followed !== null)) this.#followed = advertised;
+    if (isNew) for (const listener of this.#listeners) listener();
+  }
+
+  /** Calls the listener when `advertised` has changed. In a large cluster, that may be some time after the membership event. */
+  onAdvertised(listener: () => void): void {
+    this.#listeners.push(listener);
   }
 }

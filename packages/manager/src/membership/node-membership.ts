@@ -9,7 +9,7 @@ import { Introductions, orderlyEnds } from './introductions.ts';
 import { join } from './join.ts';
 import { isManager, toNodeInfo } from './node-info.ts';
 import { PartitionWatch } from './partition-watch.ts';
-import type { MembershipPort } from './ports.ts';
+import type { MembershipPort, MemberView } from './ports.ts';
 import { RemovedMembers } from './removed-members.ts';
 
 export interface JoinRequest {
@@ -33,17 +33,20 @@ export class NodeMembership {
   readonly #options: NodeMembershipOptions;
   readonly #removed: RemovedMembers;
   readonly #introductions: Introductions;
+  readonly #partitions: PartitionWatch;
 
   constructor(options: NodeMembershipOptions) {
     this.#options = options;
     const { context, isOpen, membership, messenger, metrics, onNameLost } = options;
     const others = (): readonly string[] => this.othersAlive();
+    const isOther = (nodeId: string): boolean => this.isOtherAlive(nodeId);
     this.#removed = new RemovedMembers({ membership, messenger, others });
-    this.#introductions = new Introductions({ membership, messenger, others, onNameLost });
-    const partitions = context.config.quorum === undefined ? new PartitionWatch() : null;
+    this.#introductions = new Introductions({ membership, messenger, others, isOther, onNameLost });
+    this.#partitions = new PartitionWatch(() => membership.members());
     membership.onEvent((change) => {
-      this.#introductions.membersChanged();
-      if (partitions?.update(change, () => membership.members())) metrics.add('partition_detections');
+      this.#introductions.memberChanged(change.member?.id ?? null);
+      if (this.#partitions.update(change) && context.config.quorum === undefined)
+        metrics.add('partition_detections');
     });
     messenger.onPeer(({ up, peer, reason }) => {
       if (up) return;
@@ -59,6 +62,11 @@ export class NodeMembership {
     return this.#options.isOpen();
   }
 
+  /** The number of members that have not left, this node included. */
+  get count(): number {
+    return this.#partitions.size;
+  }
+
   /** All known members, this node included. */
   nodes(): readonly NodeInfo[] {
     const { context, isJoining, membership } = this.#options;
@@ -72,16 +80,24 @@ export class NodeMembership {
 
   /** The other managers that are alive. */
   othersAlive(): readonly string[] {
-    const { context, membership } = this.#options;
-    return membership
+    return this.#options.membership
       .members()
-      .filter((member) => member.id !== context.nodeId && member.state === 'Alive' && isManager(member))
+      .filter((member) => this.#isOtherAlive(member))
       .map(({ id }) => id);
+  }
+
+  /** Whether the node is one of `othersAlive()`. */
+  isOtherAlive(nodeId: string): boolean {
+    return this.#isOtherAlive(this.#options.membership.member(nodeId));
+  }
+
+  #isOtherAlive(member: MemberView | undefined): boolean {
+    return member?.state === 'Alive' && member.id !== this.#options.context.nodeId && isManager(member);
   }
 
   /** Whether the node is known to be dead or to have left. */
   isGone(nodeId: string): boolean {
-    const state = this.#options.membership.members().find(({ id }) => id === nodeId)?.state;
+    const state = this.#options.membership.member(nodeId)?.state;
     return state === 'Dead' || state === 'Left';
   }
 

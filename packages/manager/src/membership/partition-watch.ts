@@ -4,19 +4,42 @@
  */
 import type { MembershipChange, MemberView } from './ports.ts';
 
-/** Changes that cannot increase the number of missing members. A hundred nodes that start together see thousands of them. */
-const harmless: ReadonlySet<MembershipChange['type']> = new Set(['Joined', 'Updated']);
-
 export class PartitionWatch {
+  readonly #members: () => readonly MemberView[];
+  /** The members that have not left, and those of them that are not alive. */
+  readonly #expected = new Set<string>();
+  readonly #missing = new Set<string>();
   #isCutOff = false;
 
+  constructor(members: () => readonly MemberView[]) {
+    this.#members = members;
+    this.#recount();
+  }
+
+  /** The number of members that have not left. */
+  get size(): number {
+    return this.#expected.size;
+  }
+
   /** @returns whether a partition has begun with this change. */
-  update({ type }: Pick<MembershipChange, 'type'>, members: () => readonly MemberView[]): boolean {
-    if (!this.#isCutOff && harmless.has(type)) return false;
-    const expected = members().filter(({ state }) => state !== 'Left');
-    const missing = expected.filter(({ state }) => state !== 'Alive');
+  update({ type, member }: MembershipChange): boolean {
+    if (member === null) this.#recount();
+    else this.#count(member.id, type === 'Reaped' ? 'Left' : member.state);
     const wasCutOff = this.#isCutOff;
-    this.#isCutOff = missing.length > 0 && 2 * missing.length >= expected.length;
+    this.#isCutOff = this.#missing.size > 0 && 2 * this.#missing.size >= this.#expected.size;
     return this.#isCutOff && !wasCutOff;
+  }
+
+  #recount(): void {
+    this.#expected.clear();
+    this.#missing.clear();
+    for (const { id, state } of this.#members()) this.#count(id, state);
+  }
+
+  #count(id: string, state: MemberView['state']): void {
+    if (state === 'Left') this.#expected.delete(id);
+    else this.#expected.add(id);
+    if (state === 'Left' || state === 'Alive') this.#missing.delete(id);
+    else this.#missing.add(id);
   }
 }

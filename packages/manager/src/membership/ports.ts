@@ -49,6 +49,8 @@ export interface MembershipComponent {
   self(): MemberView;
   /** All known members, this node included. */
   members(): readonly MemberView[];
+  /** One member. Use it where `members()` would make the cost of an event grow with the cluster. */
+  member?(nodeId: string): MemberView | undefined;
   /** Resolves to the number of seeds that answered; rejects when none did. */
   join(seeds: readonly string[], signal: AbortSignal): Promise<number>;
   /** The member has proved by its certificate that it gossips at this address, which replaces the known one immediately. */

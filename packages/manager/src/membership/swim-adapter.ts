@@ -58,6 +58,10 @@ export function membershipComponent(
     address: swim.self.address,
     self: () => view(swim.self),
     members: () => swim.members().map(view),
+    member: (id) => {
+      const member = swim.member(id);
+      return member && view(member);
+    },
     join: (seeds, signal) => swim.join(seeds, { signal }),
     vouch: (id, address) => swim.vouch(id, address),
     probeNext: (id) => swim.probeNext(id),

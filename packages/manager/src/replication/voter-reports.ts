@@ -83,8 +83,10 @@ export class VoterReports {
   readonly #inFlight = new Map<string, Promise<void>>();
   readonly #listeners: (() => void)[] = [];
   #own: VoterReport;
-  /** Some peer may lack the current report. */
+  /** Any peer may lack the current report. */
   #isDue = true;
+  /** Single peers that may lack it. */
+  readonly #duePeers = new Set<string>();
   /** This node has been a member, so its peers may hold a report that says so. */
   #hasBeenMember = false;
   readonly #watched = new WeakSet<LogComponent>();
@@ -117,12 +119,14 @@ export class VoterReports {
       if (!up && this.#received.delete(peer)) this.#lostAtMs.set(peer, options.context.clock.nowMs());
       this.#older.delete(peer);
       this.#sent.delete(peer);
-      this.#soon();
+      this.#dueAfter(0, peer);
     });
-    membership.onEvent(({ type }) => {
+    membership.onEvent(({ type, member }) => {
       if (type === 'Reaped') this.#forgetDeparted();
-      this.#soon();
+      if (member === null) this.#soon();
+      else if (messenger.isConnected(member.id)) this.#dueAfter(0, member.id);
     });
+    options.knownVoters.onAdvertised(() => this.#soon());
     options.context.diskProblems?.onChange(() => this.#soon());
     this.#watchLogs();
     this.#soon();
@@ -155,9 +159,10 @@ export class VoterReports {
 
   #forgetDeparted(): void {
     const { knownVoters, membership } = this.#options;
-    const known = new Set([...knownVoters.all(), ...membership.members().map(({ id }) => id)]);
-    for (const id of this.#heard) if (!known.has(id)) this.#heard.delete(id);
-    for (const id of this.#lostAtMs.keys()) if (!known.has(id)) this.#lostAtMs.delete(id);
+    const voters = knownVoters.all();
+    const isKnown = (id: string): boolean => voters.includes(id) || membership.member(id) !== undefined;
+    for (const id of this.#heard) if (!isKnown(id)) this.#heard.delete(id);
+    for (const id of this.#lostAtMs.keys()) if (!isKnown(id)) this.#lostAtMs.delete(id);
   }
 
   /** The current report of this node. */
@@ -175,11 +180,8 @@ export class VoterReports {
 
   /** The reports of this node and of the reachable ones. */
   get all(): ReadonlyMap<string, PeerReport> {
-    const { context, membership, messenger } = this.#options;
-    const gone = new Set(
-      membership.members().flatMap(({ id, state }) => (state === 'Dead' || state === 'Left' ? id : [])),
-    );
-    const others = [...this.#received].filter(([id]) => messenger.isConnected(id) && !gone.has(id));
+    const { context, members, messenger } = this.#options;
+    const others = [...this.#received].filter(([id]) => messenger.isConnected(id) && !members.isGone(id));
     return new Map([...others, [context.nodeId, this.own]]);
   }
 
@@ -307,9 +309,9 @@ export class VoterReports {
     this.#pollAfter(0);
   }
 
-  #retry(): void {
-    this.#isDue = true;
-    this.#pollAfter(pollMs.unsettled);
+  #dueAfter(delayMs: number, peer: string): void {
+    this.#duePeers.add(peer);
+    this.#pollAfter(delayMs);
   }
 
   /** An earlier poll stays. */
@@ -326,18 +328,13 @@ export class VoterReports {
   }
 
   #poll(): void {
-    const { knownVoters, members, messenger, replicas } = this.#options;
+    const { messenger, replicas } = this.#options;
     if (this.#isStopped) return;
     const { own } = this;
     this.#watchLogs();
-    if (this.#isDue) {
-      this.#isDue = false;
-      const peers = new Set([...knownVoters.hosts(), ...(this.#hasBeenMember ? members.othersAlive() : [])]);
-      peers.delete(this.#options.context.nodeId);
-      for (const peer of peers)
-        if (messenger.isConnected(peer) && this.#sent.get(peer) !== own.sequence && !this.#inFlight.has(peer))
-          this.#inFlight.set(peer, this.#exchange(peer, own));
-    }
+    for (const peer of this.#takeDuePeers())
+      if (messenger.isConnected(peer) && this.#sent.get(peer) !== own.sequence && !this.#inFlight.has(peer))
+        this.#inFlight.set(peer, this.#exchange(peer, own));
     const [data] = own.replicas;
     const isChanging = own.replicas.some(
       ({ outgoing, state, voters }) =>
@@ -347,6 +344,23 @@ export class VoterReports {
     const isLeaderless = own.hasLeader && replicas.data?.log.status().leaderId === null;
     if (isChanging || isLeaderless || this.#peerLacksControlLeader())
       this.#pollAfter(isChanging && own.hasLeader ? pollMs.changing : pollMs.unsettled);
+  }
+
+  /** A member reports to every node, and any other node only to the voters. */
+  #takeDuePeers(): ReadonlySet<string> {
+    const { context, knownVoters, members } = this.#options;
+    const hosts = knownVoters.hosts();
+    const isRecipient = (id: string): boolean =>
+      hosts.includes(id) || (this.#hasBeenMember && members.isOtherAlive(id));
+    const peers = new Set(
+      this.#isDue
+        ? [...hosts, ...(this.#hasBeenMember ? members.othersAlive() : [])]
+        : [...this.#duePeers].filter(isRecipient),
+    );
+    peers.delete(context.nodeId);
+    this.#isDue = false;
+    this.#duePeers.clear();
+    return peers;
   }
 
   /** The control store opens on first use, and bootstrap may replace the quorum group. */
@@ -386,7 +400,7 @@ export class VoterReports {
       }
     }
     this.#inFlight.delete(peer);
-    if (this.#sent.get(peer) === own.sequence && own !== this.#own) this.#soon();
-    else if (this.#sent.get(peer) !== this.#own.sequence) this.#retry();
+    if (this.#sent.get(peer) === own.sequence && own !== this.#own) this.#dueAfter(0, peer);
+    else if (this.#sent.get(peer) !== this.#own.sequence) this.#dueAfter(pollMs.unsettled, peer);
   }
 }

@@ -75,7 +75,7 @@ export async function withdraw(
   membership: MembershipPort,
   nodeId: string,
 ): Promise<void> {
-  if (isManaged(membership.members().find(({ id }) => id === nodeId)))
+  if (isManaged(membership.member(nodeId)))
     await tryControl(messenger, nodeId, controlMessages.autopilot, true, call);
 }
 
@@ -211,9 +211,9 @@ export class Autopilot {
     const { membership, replicas, reports } = this.#options;
     const status = replicas.data?.log.status();
     if (status === undefined || status.leaderId === null) return null;
-    const [members, { all }] = [membership.members(), reports];
+    const { all } = reports;
     return [...status.voters, ...(status.staging ?? [])].map((id) => {
-      const { incarnation, state } = members.find((member) => member.id === id) ?? {};
+      const { incarnation, state } = membership.member(id) ?? {};
       const hasFailed = replicaIn(all.get(id), mainGroupName)?.state === 'failed';
       return { id, incarnation, isUp: (state === 'Alive' || state === 'Suspect') && !hasFailed };
     });

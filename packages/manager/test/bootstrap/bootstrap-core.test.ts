@@ -1,10 +1,11 @@
 import { type Done, ClusterError } from '@cluster/core';
+import { ManualClock } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import { BootstrapCore, type BootstrapOptions } from '../../src/bootstrap/bootstrap-core.ts';
 import { BootstrapEngine } from '../../src/bootstrap/bootstrap-engine.ts';
 import { changeBetween, type Observation, withChange } from '../../src/bootstrap/observation.ts';
 import { reportOf } from '../../src/bootstrap/reports.ts';
-import type { Peer } from '../../src/bootstrap/survey.ts';
+import type { LocalLog, Peer } from '../../src/bootstrap/survey.ts';
 
 const options: BootstrapOptions = {
   nodeId: 'b',
@@ -22,6 +23,18 @@ const peer = (id: string): Peer => ({
   expect: 0,
   incarnation: 0,
 });
+const blankLog: LocalLog = {
+  id: null,
+  standing: 'none',
+  voters: [],
+  learners: [],
+  term: 0,
+  hasLeader: false,
+  isBlank: true,
+  content: 'none',
+  isReplica: false,
+  fewestVoters: 0,
+};
 const seeing = (peers: readonly Peer[]): Observation => ({
   log: null,
   peers,
@@ -103,4 +116,54 @@ it('records only the changed peers of a large cluster, and keeps their order', (
   expect(change).toEqual({ peers: [[999, 1000], [1, 500], dead, [501, 999], peer('new')] });
   expect(withChange(seeing(peers), change)).toEqual(after);
   expect(changeBetween(after, structuredClone(after))).toEqual({});
+});
+
+/** The proposer of a large cluster, just before its settle time ends, with a survey that is postponed. */
+async function aboutToPropose() {
+  const clock = new ManualClock();
+  const ignore = (): void => undefined;
+  const world = { peers: Array.from({ length: 100 }, (_, at) => peer(`c${at}`)), surveys: 0, asked: 0 };
+  const engine = new BootstrapEngine({
+    ...options,
+    settings: { ...options.settings, mayPropose: true },
+    clock,
+    peers: () => (world.surveys++, world.peers),
+    log: () => blankLog,
+    hasJoined: () => true,
+    hasAskedSeeds: () => true,
+    isAlone: () => false,
+    isJoining: () => false,
+    isAwaited: () => false,
+    store: (_state, done) => done({ ok: true, value: undefined }),
+    announce: ignore,
+    request: (_to, { participants }) => void (world.asked += Number(participants !== undefined)),
+    replaceLog: ignore,
+    announceStartOver: ignore,
+    standAside: ignore,
+    onSurveyed: ignore,
+    onBug: (error) => expect.unreachable(String(error)),
+  });
+  engine.start();
+  await clock.advance(1900);
+  expect(engine.state).toBe('waiting.settling');
+  engine.membersChanged();
+  return { clock, engine, world };
+}
+
+it('surveys a large cluster once for a burst of changes', async () => {
+  const { clock, engine, world } = await aboutToPropose();
+  const before = world.surveys;
+  for (let change = 0; change < 200; change++) engine.membersChanged();
+  expect(world.surveys).toBe(before);
+  await clock.advance(200);
+  expect(world.asked).toBe(100);
+});
+
+it('does not propose on an observation that a postponed survey would have changed', async () => {
+  const { clock, engine, world } = await aboutToPropose();
+  world.peers = [...world.peers, { ...peer('holder'), claim: { type: 'kept', log: 'ab', isStored: true } }];
+  engine.membersChanged();
+  expect(engine.state).toBe('waiting.settling');
+  await clock.advance(200);
+  expect([engine.state, world.asked]).toEqual(['waiting.following', 0]);
 });

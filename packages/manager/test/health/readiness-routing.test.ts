@@ -15,7 +15,9 @@ it('a node announces a hold immediately, and a failed check only if it lasts', a
     clock,
     logger: silentLogger,
     membership: { setTag: (_name, value) => void tags.push(value) },
-    isReady: () => node.isReady,
+    nodeId: 'a',
+    readiness: () => (node.isReady ? 'ready' : 'unready'),
+    nodes: () => 100,
     isHeld: () => node.isHeld,
     isMember: () => true,
   });
@@ -34,6 +36,31 @@ it('a node announces a hold immediately, and a failed check only if it lasts', a
   announcer.refresh();
   expect(tags).toEqual(['1']);
 });
+
+it.each([
+  [5, 3000, 4500],
+  [100, 30_000, 62_000],
+])(
+  'a gateway among %i nodes announces that it lacks the voters after %i to %i ms',
+  async (size, minMs, maxMs) => {
+    const clock = new ManualClock();
+    const announcedMs: number[] = [];
+    const startMs = clock.nowMs();
+    new ReadinessAnnouncer({
+      clock,
+      logger: silentLogger,
+      membership: { setTag: () => void announcedMs.push(clock.nowMs() - startMs) },
+      nodeId: 'a',
+      readiness: () => 'awaitsVoters',
+      nodes: () => (clock.nowMs() === startMs ? 1 : size),
+      isHeld: () => false,
+      isMember: () => true,
+    }).refresh();
+    await clock.advance(maxMs);
+    expect(announcedMs).toHaveLength(1);
+    expect(announcedMs[0]).toBeGreaterThanOrEqual(minMs);
+  },
+);
 
 describe('routing', () => {
   function setUp(config: BalancerConfigInput = {}) {

@@ -16,7 +16,13 @@ function setUp(plan: (to: string) => Promise<void> = async () => undefined) {
   };
   const onNameLost = ({ code }: { readonly code: string }): void => void lost.push(code);
   const others = ['n2', 'n3'];
-  const introductions = new Introductions({ messenger, membership, others: () => others, onNameLost });
+  const introductions = new Introductions({
+    messenger,
+    membership,
+    others: () => others,
+    isOther: (id) => others.includes(id),
+    onNameLost,
+  });
   const context = { from: 'n2', role: 'node', signal: new AbortController().signal } as const;
   const receive = async (text: string): Promise<unknown> =>
     messenger.handlers.get(controlTypeIds.introduction)?.(encode(text), context);
@@ -26,16 +32,16 @@ function setUp(plan: (to: string) => Promise<void> = async () => undefined) {
 describe('a node that its peers know under another address', () => {
   it('announces its gossip address once to each peer, including peers that appear later', async () => {
     const { introductions, membership, others, sent } = setUp();
-    introductions.membersChanged();
+    introductions.memberChanged(null);
     await introductions.settled();
     expect(sent).toEqual([]);
     membership.knownElsewhere();
-    introductions.membersChanged();
+    introductions.memberChanged(null);
     await introductions.settled();
     const place = '{"host":"127.0.0.1","port":1}';
     expect(sent).toEqual([`n2 ${place}`, `n3 ${place}`]);
     others.push('n4');
-    introductions.membersChanged();
+    introductions.memberChanged('n4');
     expect(sent[2]).toBe(`n4 ${place}`);
   });
 
@@ -49,7 +55,7 @@ describe('a node that its peers know under another address', () => {
     );
     membership.knownElsewhere();
     await settle();
-    introductions.membersChanged();
+    introductions.memberChanged('n9');
     await settle();
     expect(sent.map((one) => one.slice(0, 2))).toEqual(['n2', 'n3', 'n2']);
     expect(lost).toEqual([]);
