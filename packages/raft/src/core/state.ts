@@ -264,6 +264,8 @@ export class Shared {
    */
   rebase(base: LogBase, covered: Covered | null, out: RaftOut): void {
     const keepsLater = this.log.has(base.index, base.term);
+    // The mismatch at `base` may be in a WAL segment that is removed before those with the later entries, so they are truncated explicitly.
+    const truncateAfter = !keepsLater && this.log.lastIndex > base.index ? base.index : null;
     this.log.rebase(base);
     if (covered !== null) {
       this.membership.rebase(base.index, covered.configuration, keepsLater);
@@ -275,7 +277,7 @@ export class Shared {
     }
     // If the log has no matching entry at `base`, all its entries are dropped, and earlier writes prove nothing about
     // the new log.
-    this.#write(out, base, keepsLater ? null : 0, null, []);
+    this.#write(out, base, keepsLater ? null : 0, truncateAfter, []);
   }
 
   persistHardState(out: RaftOut): void {
