@@ -42,6 +42,7 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
       expected: 'a path, or a stream of bytes',
     },
     nodeId: rules.name,
+    groupId: rules.whole(0, 0xffff_ffff),
     voters: names,
     channel: rules.supplied('send', 'onMessage'),
     transport: rules.supplied('post', 'handle'),

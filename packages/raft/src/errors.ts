@@ -157,7 +157,17 @@ export const groupInUse = (groupId: number): ClusterError =>
     code: 'RAFT_GROUP_IN_USE',
     fault: 'caller',
     message: `Raft group ${groupId} has already been opened on this log storage.`,
-    advice: 'Run one replica per group. To restart a replica, reopen the log storage.',
+    advice:
+      'Run one replica per group. To restart a replica, stop it first. Without a `GroupStore`, also reopen the log storage.',
+  });
+
+export const groupDeleted = (groupId: number): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_GROUP_DELETED',
+    fault: 'caller',
+    message: `Raft group ${groupId} was deleted on this node, so \`voters\` cannot bootstrap it again.`,
+    advice:
+      'To rejoin the group, start with `voters: []`, and add this node at the leader. A new group needs a new `groupId`.',
   });
 
 /** @param call what the state machine was asked to do. */

@@ -27,6 +27,7 @@ export { type Placed, type Rules, thesisRules } from './core/rules.ts';
 export type { CoreConfig } from './core/state.ts';
 export { drawStart, lastStart, type StorageRecord, type Storages, withStart } from './core/storages.ts';
 export { crc32c } from './crc32c.ts';
+export { GroupStorage, type GroupStorageOptions, type OpenGroup } from './group-storage.ts';
 export { RaftReplica } from './replica.ts';
 export { decodeStorages, encodeStorages } from './storages-codec.ts';
 export { raftView } from './view.ts';

@@ -488,6 +488,11 @@ export class RaftReplica {
     return () => void this.#progressListeners.delete(link);
   }
 
+  /** Whether the replica has started, and has neither stopped nor failed. */
+  get isRunning(): boolean {
+    return this.#phase === 'running';
+  }
+
   /** Stops immediately, like a crash. Pending calls fail with RAFT_STOPPED. The log stays open for its owner. */
   stop(): void {
     this.#end(null);

@@ -1,9 +1,9 @@
 /**
  * Validates the stored data against the settings when a replica starts.
  *
- * Stored data takes precedence: the configured voters only matter until the group is bootstrapped. Two cases are
- * refused, because they risk a split brain or a double vote: storage that belongs to another node, and a Raft log that
- * does not know a majority of the configured voters.
+ * Stored data takes precedence: the configured voters only matter until the group is bootstrapped. Three cases are
+ * refused, because they risk a split brain or a double vote: storage that belongs to another node, a Raft log that
+ * does not know a majority of the configured voters, and a second bootstrap of a deleted group.
  */
 import type { Prng } from '@cluster/core';
 import type { RaftConfig } from './config.ts';
@@ -19,7 +19,7 @@ import {
   withStart,
 } from './core/storages.ts';
 import type { SnapshotMeta } from './core/types.ts';
-import { storageForeign, votersDiffer } from './errors.ts';
+import { groupDeleted, storageForeign, votersDiffer } from './errors.ts';
 import type { RecoveredLog } from './ports.ts';
 import { decodeStorages } from './storages-codec.ts';
 
@@ -33,7 +33,7 @@ export interface OpenedStorage {
   readonly ignoredVoters: readonly string[] | null;
 }
 
-/** @throws ClusterError `RAFT_STORAGE_FOREIGN`, `RAFT_VOTERS_DIFFER` */
+/** @throws ClusterError `RAFT_GROUP_DELETED`, `RAFT_STORAGE_FOREIGN`, `RAFT_VOTERS_DIFFER` */
 export function openStorage(
   log: RecoveredLog,
   snapshot: SnapshotMeta | null,
@@ -44,6 +44,7 @@ export function openStorage(
   const stored = log.storage ?? null;
   if (stored !== null && stored.nodeId !== nodeId) throw storageForeign(groupId, stored.nodeId, nodeId);
   const isEmpty = log.entries.length === 0 && log.base.index === 0 && snapshot === null;
+  if (isEmpty && stored?.isSuccessor && voters.length > 0) throw groupDeleted(groupId);
   const mayCorrectVoters = isEmpty && !wouldBootstrapOwnLog(voters, stored?.voters ?? voters);
   const first = mayCorrectVoters ? voters : (stored?.voters ?? voters);
   const members = membersOf(configurationIn(log, snapshot) ?? votersOnly(first));

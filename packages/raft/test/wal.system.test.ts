@@ -454,7 +454,8 @@ describe('the high-water mark', () => {
     recovered(wal);
     put(wal, { hardState: { term: 1, vote: 'a' }, entries: [entry(1), entry(2, 1, 'x'.repeat(3000))] });
     put(wal, { truncateAfter: 1, entries: [entry(2, 1, 'y'.repeat(3000))] });
-    put(wal, { base: { index: 1, term: 1 } });
+    // The process ends before it writes the vote again.
+    wal.write(0, write({ base: { index: 1, term: 1 } }), () => disk.kill());
     disk.names.delete(first);
     expect(recoveryError(openWal(disk.port())).message).toContain('the previous segment is missing');
   });

@@ -616,8 +616,8 @@ export class StorageIdentity {
     const own = this.#own;
     if (own === null) return true;
     // The voters that relied on this storage may be gone permanently, together with their log. So the node waits for a limited time
-    // only.
-    if (this.#isFresh()) return own.missing === 0 || !this.#isRecent(this.#missedMs);
+    // only, unless its replica was deleted on purpose.
+    if (this.#isFresh()) return !own.isSuccessor && (own.missing === 0 || !this.#isRecent(this.#missedMs));
     const last = this.#completeness;
     const placed = this.#placed;
     const { version } = this.#membership;

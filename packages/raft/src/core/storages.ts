@@ -46,6 +46,8 @@ export interface StorageRecord {
   readonly loss?: LogLoss;
   /** For a restored or recovered log: see `origin.ts`. */
   readonly origin?: number;
+  /** The storage replaces a replica of the same group that was deleted on this node. */
+  readonly isSuccessor?: true;
 }
 
 /**

@@ -126,6 +126,17 @@ export class SnapshotFiles implements SnapshotStorage {
     this.#run(this.#removeAll(groupId), done);
   }
 
+  /** Lets a group be recovered again. None of its calls may be in flight. */
+  release(groupId: number, done: Done<void>): void {
+    this.#recovered.delete(groupId);
+    runTask(this.#forgetIncoming(groupId), done);
+  }
+
+  /** Durably removes all files of these groups, which must not be in use. */
+  delete(groupIds: readonly number[], done: Done<void>): void {
+    this.#run(this.#delete(groupIds), done);
+  }
+
   /**
    * Completes when nothing uses the directory any more, so that another process may use it. A snapshot that is being saved is
    * cancelled. Later calls fail.
@@ -227,6 +238,16 @@ export class SnapshotFiles implements SnapshotStorage {
   *#removeAll(groupId: number): Task<void> {
     yield* this.#forgetIncoming(groupId);
     for (const name of yield* this.#namesOf(groupId)) yield* this.#tryRemove(`${this.#directory}/${name}`);
+  }
+
+  *#delete(groupIds: readonly number[]): Task<void> {
+    const groups = new Set(groupIds.map((groupId) => hex(groupId, 8)));
+    yield* wait<void>((done) => this.#disk.makeDirectory(this.#directory, done));
+    for (const name of yield* wait<readonly string[]>((done) => this.#disk.list(this.#directory, done))) {
+      if (!groups.has(name.replace(/^meta-/, '').slice(0, 8))) continue;
+      yield* wait<void>((done) => this.#disk.remove(`${this.#directory}/${name}`, done));
+    }
+    yield* this.#syncNames();
   }
 
   /** A file that cannot be removed now is overwritten later, or removed after a restart. */

@@ -12,6 +12,7 @@ import type { RecoveredLog } from '../ports.ts';
 import { type LogLoss, type StorageRecord, withLoss } from '../core/storages.ts';
 import type { RecordVisitor } from './format.ts';
 import { PieceReader } from './storage-record.ts';
+import { isTombstone, noBase } from './tombstone.ts';
 
 interface Group {
   hardState: HardState;
@@ -47,7 +48,10 @@ export class Groups implements RecordVisitor {
     let reader = this.#pieces.get(groupId);
     if (reader === undefined) this.#pieces.set(groupId, (reader = new PieceReader()));
     const record = reader.take(piece);
-    if (record !== null) this.#group(groupId).storage = record;
+    if (record === null) return;
+    const group = this.#group(groupId);
+    if (isTombstone(group.storage) && !isTombstone(record)) group.base = noBase;
+    group.storage = record;
   }
 
   base(groupId: number, base: LogBase): void {
@@ -116,10 +120,10 @@ export class Groups implements RecordVisitor {
     );
   }
 
-  /** The groups that have entries, or had some before a compaction. */
+  /** The groups that have entries, or had some before a compaction, and are not deleted. */
   get written(): readonly number[] {
-    return [...this.#groups].flatMap(([groupId, { base, entries }]) =>
-      base.index + entries.length > 0 ? groupId : [],
+    return [...this.#groups].flatMap(([groupId, { base, entries, storage }]) =>
+      base.index + entries.length > 0 && !isTombstone(storage) ? groupId : [],
     );
   }
 

@@ -8,25 +8,13 @@
 import { type Disk, type DiskFile, type Task, wait } from '@cluster/core';
 import type { LogLoss } from '../core/storages.ts';
 import { logDamaged } from '../errors.ts';
-import type { HighestIndexes } from './obsolete-segments.ts';
 import { type Chain, readRecords, type RecordVisitor, segmentNumber } from './format.ts';
 import type { Flush } from './flushing.ts';
 import { Groups } from './groups.ts';
 import { beyondLog, emptyMark, type HighWaterMark, lossBelow } from './high-water-mark.ts';
+import { noteEntry, noteTruncation, type OpenSegment, type Segment, usageOf } from './segment.ts';
 import { type ScannedSegment, scanSegment } from './segment-scan.ts';
 import { spareNames } from './spare.ts';
-
-export interface Segment {
-  readonly number: number;
-  readonly path: string;
-  readonly highest: HighestIndexes;
-}
-
-export interface OpenSegment extends Segment {
-  readonly file: DiskFile;
-  end: number;
-  size: number;
-}
 
 export interface RecoveredWal {
   readonly groups: Groups;
@@ -78,7 +66,7 @@ function* readAll(
     const file = yield* wait<DiskFile>((done) => disk.open(path, { create: false }, done));
     open.add(file);
     let reading = 0;
-    const visitor = tracking(segment.highest, groups, () => (configuredAt = reading));
+    const visitor = tracking(segments, segment, groups, () => (configuredAt = reading));
     const onFrame = (records: Uint8Array, offset: number, sequence: number): void => {
       reading = sequence;
       if (!readRecords(records, visitor))
@@ -100,7 +88,7 @@ function* readAll(
     }
     chain = scanned.chain;
     if (current !== null) yield* close(current.file, open);
-    current = { ...segment, file, end: scanned.end, size: scanned.size };
+    current = Object.assign(segment, { file, end: scanned.end, size: scanned.size });
     last = scanned;
   }
   const missing = groups.missing(segments[0]?.number ?? 1);
@@ -132,14 +120,25 @@ function* readAll(
   return { groups, chain, segments: sound, current, loss };
 }
 
-/** Passes records on to `groups`, and notes the highest index of each group, and each configuration. */
-const tracking = (highest: HighestIndexes, groups: Groups, onConfiguration: () => void): RecordVisitor => ({
+/** Passes the records of one segment on to `groups`, and notes each group's usage, and each configuration. */
+const tracking = (
+  segments: readonly Segment[],
+  segment: Segment,
+  groups: Groups,
+  onConfiguration: () => void,
+): RecordVisitor => ({
   hardState: (groupId, hardState) => groups.hardState(groupId, hardState),
   storage: (groupId, piece) => groups.storage(groupId, piece),
-  base: (groupId, base) => groups.base(groupId, base),
-  truncate: (groupId, after) => groups.truncate(groupId, after),
+  base: (groupId, base) => {
+    usageOf(segment, groupId);
+    groups.base(groupId, base);
+  },
+  truncate: (groupId, after) => {
+    noteTruncation(segments, segment, groupId, after);
+    groups.truncate(groupId, after);
+  },
   entry: (groupId, entry) => {
-    highest.set(groupId, Math.max(entry.index, highest.get(groupId) ?? 0));
+    noteEntry(usageOf(segment, groupId), entry);
     if (entry.kind === 'configuration') onConfiguration();
     groups.entry(groupId, entry);
   },
@@ -157,7 +156,7 @@ function* listSegments(disk: Disk, directory: string): Task<readonly Segment[]> 
     if (before !== undefined && number !== before.number + 1) {
       throw logDamaged(path, 0, `the previous segment is missing; the last one found is ${before.path}`);
     }
-    segments.push({ number, path, highest: new Map() });
+    segments.push({ number, path, usage: new Map(), end: 0 });
   }
   return segments;
 }

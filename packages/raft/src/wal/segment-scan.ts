@@ -50,6 +50,8 @@ export interface ScanOptions {
   /** The chain that the segment has to continue; null for the oldest segment. */
   readonly chain: Chain | null;
   readonly isLast: boolean;
+  /** Only this many bytes are read. Default: the whole file. */
+  readonly size?: number;
   /** Gets the records of each frame, and the offset and the sequence of the frame. */
   readonly onFrame: (records: Uint8Array, offset: number, sequence: number) => void;
   /** Called if the last segment has a truncated tail. */
@@ -59,7 +61,7 @@ export interface ScanOptions {
 /** @throws ClusterError `RAFT_LOG_DAMAGED`. @returns null for a last segment that was never completed. */
 export function* scanSegment(options: ScanOptions): Task<ScannedSegment | null> {
   const { file, number, isLast, onFrame } = options;
-  const reader = new WindowReader(file, yield* wait<number>((done) => file.size(done)));
+  const reader = new WindowReader(file, options.size ?? (yield* wait<number>((done) => file.size(done))));
   const header = readSegmentHeader(yield* reader.read(0, segmentHeaderBytes));
   if (header === undefined) {
     const sound = yield* findValidFrame(reader, 0, options.chain?.sequence ?? 0);

@@ -7,7 +7,7 @@
  * after a failed sync is unknown. With `watch`, a step before the sync waits for disk space or a file descriptor instead.
  *
  * When a write has moved a group's base, segments whose entries are all covered by snapshots are removed, oldest first.
- * Some of them are kept to become the next segments.
+ * Some of them are kept to become the next segments. A group that pins old segments is copied forward (`copy-forward.ts`).
  */
 import {
   ClusterError,
@@ -30,7 +30,9 @@ import { type LogLoss, worstLoss } from '../core/storages.ts';
 import { DiskRetry, type DiskWatch } from '../disk-retry.ts';
 import { groupInUse, storageClosed, storageFailed } from '../errors.ts';
 import type { LogStorage, LogWrite, RecoveredLog } from '../ports.ts';
-import { ObsoleteSegments, type GroupWrite, type HighestIndexes } from './obsolete-segments.ts';
+import { ObsoleteSegments, type GroupWrite } from './obsolete-segments.ts';
+import { type Copy, CopyPlanner } from './copy-forward.ts';
+import { GroupReader } from './group-reader.ts';
 import {
   type Chain,
   segmentHeaderBytes,
@@ -43,9 +45,11 @@ import {
 import type { Groups } from './groups.ts';
 import { type Flush, writeDurably } from './flushing.ts';
 import { emptyMark, HighWaterMark, lossBelow, lossWithout, type Mark, markAfter } from './high-water-mark.ts';
-import { type OpenSegment, recoverWal, type Segment } from './recovery.ts';
+import { recoverWal } from './recovery.ts';
 import { discardCorrupt, intactPart } from './repair.ts';
+import type { OpenSegment, Segment } from './segment.ts';
 import { SpareSegments } from './spare.ts';
+import { deletionOf, isTombstone, noBase, withoutTombstone } from './tombstone.ts';
 
 /** Where the log is, and how it is written. */
 export interface WriteAheadLogOptions extends WalConfigInput {
@@ -63,6 +67,12 @@ export interface WriteAheadLogOptions extends WalConfigInput {
 }
 
 interface Queued extends GroupWrite {
+  readonly done: Done<void>;
+}
+
+/** Runs when the writes before it are durable. Later writes wait for it, and its error fails the log. */
+interface Step {
+  readonly run: () => Task<void>;
   readonly done: Done<void>;
 }
 
@@ -88,15 +98,24 @@ export class WriteAheadLog implements LogStorage {
   #corruption: { readonly error: ClusterError; readonly intact: Groups; readonly loss: LogLoss } | null =
     null;
   #obsolete = new ObsoleteSegments(new Map());
-  readonly #recovered = new Set<number>();
+  readonly #planner: CopyPlanner;
+  // The groups that `#groups` has handed out. A released one is read from the segments again.
+  readonly #taken = new Map<number, 'open' | 'released'>();
+  // The groups whose replicas have recorded `#loss`.
+  readonly #awareOfLoss = new Set<number>();
+  // Number of tasks that read segments. No segment is removed meanwhile.
+  #readers = 0;
+  // A group has been deleted, and its space is being returned to the file system.
+  #isShrinking = false;
   #opening: Done<void>[] | null = null;
   #chain: Chain = { crc: 0, sequence: 0 };
   #segments: Segment[] = [];
   #current: OpenSegment | null = null;
-  #queue: Queued[] = [];
+  #queue: (Queued | Step)[] = [];
   #writing = false;
   #failure: ClusterError | null = null;
   #isClosing = false;
+  #isClosingFiles = false;
   #isClosed = false;
   // The callers that wait until the log is closed.
   #closers: Done<void>[] = [];
@@ -120,6 +139,7 @@ export class WriteAheadLog implements LogStorage {
       onFlush?.(purpose, path);
     };
     const { directory, segmentBytes } = this.#config;
+    this.#planner = new CopyPlanner(segmentBytes);
     this.#spares = new SpareSegments(disk, directory, segmentBytes, this.#flush);
   }
 
@@ -149,7 +169,7 @@ export class WriteAheadLog implements LogStorage {
     this.#whenOpen((opened) => {
       const damage = this.#corruption;
       if (!opened.ok || damage === null) return this.recover(groupId, done);
-      if (!mayDiscard({ ...damage.intact.peek(groupId), loss: damage.loss }))
+      if (!mayDiscard({ ...withoutTombstone(damage.intact.peek(groupId)), loss: damage.loss }))
         return done({ ok: false, error: damage.error });
       if (this.#groups !== null) return this.#take(groupId, done);
       // Another group may have begun the repair meanwhile.
@@ -160,17 +180,107 @@ export class WriteAheadLog implements LogStorage {
     });
   }
 
+  /** Lists all groups, each with whether it is deleted. For a corrupt log, these are the groups of its intact part. */
+  listGroups(done: Done<ReadonlyMap<number, boolean>>): void {
+    this.#whenOpen((opened) => {
+      if (!opened.ok) return done(opened);
+      const states = (this.#groups === null && this.#corruption?.intact.states()) || this.#obsolete.states;
+      done({ ok: true, value: new Map([...states].map(([id, { storage }]) => [id, isTombstone(storage)])) });
+    });
+  }
+
+  /** Whether a group has a durable tombstone. False until the log has been opened, and repaired if it is corrupt. */
+  isDeleted(groupId: number): boolean {
+    return isTombstone(this.#obsolete.stateOf(groupId).storage);
+  }
+
+  /** Lets a group be recovered again, or deleted. Its replica must have stopped. */
+  release(groupId: number): void {
+    if (this.#taken.has(groupId)) this.#taken.set(groupId, 'released');
+  }
+
+  /**
+   * Atomically replaces a group's log with a tombstone. `recover` then returns the empty log of a successor, which may not vote as the
+   * deleted replica. Nothing is written for an unknown group.
+   */
+  delete(groupId: number, nodeId: string, done: Done<void>): void {
+    this.#whenOpen((opened) => {
+      if (!opened.ok) done(opened);
+      else if (this.#groups === null) done({ ok: false, error: this.#corruption?.error ?? storageClosed() });
+      else if (this.#taken.get(groupId) === 'open') done({ ok: false, error: groupInUse(groupId) });
+      else this.#enqueue({ run: () => this.#delete(groupId, nodeId), done });
+    });
+  }
+
+  *#delete(groupId: number, nodeId: string): Task<void> {
+    const state = this.#obsolete.states.get(groupId);
+    const hasEntries = this.#segments.some(({ usage }) => usage.has(groupId));
+    if ((state === undefined && !hasEntries) || this.isDeleted(groupId)) return;
+    this.#groups?.take(groupId);
+    this.#taken.set(groupId, 'released');
+    yield* this.#commitWrites([{ groupId, write: deletionOf(this.#obsolete.stateOf(groupId), nodeId) }]);
+    this.#isShrinking = true;
+  }
+
   #take(groupId: number, done: Done<RecoveredLog>): void {
-    if (this.#recovered.has(groupId)) return done({ ok: false, error: groupInUse(groupId) });
-    this.#recovered.add(groupId);
-    const log = (this.#groups as Groups).take(groupId);
-    done({ ok: true, value: this.#loss === null ? log : { ...log, loss: this.#loss } });
+    const taken = this.#taken.get(groupId);
+    if (taken === 'open') return done({ ok: false, error: groupInUse(groupId) });
+    this.#taken.set(groupId, 'open');
+    const finish = (stored: RecoveredLog): void => {
+      const log = withoutTombstone(stored);
+      const loss = this.#awareOfLoss.has(groupId) ? null : this.#loss;
+      done({ ok: true, value: loss === null ? log : { ...log, loss } });
+    };
+    if (taken === undefined) return finish((this.#groups as Groups).take(groupId));
+    this.#whileReading(this.#readAgain(groupId), (read) => (read.ok ? finish(read.value) : done(read)));
+  }
+
+  *#readAgain(groupId: number): Task<RecoveredLog> {
+    // This waits for the writes of the stopped replica, and for a removal of segments that has begun.
+    yield* wait<void>((done) => this.#enqueue({ run: nothing, done }));
+    const state = this.#obsolete.stateOf(groupId);
+    if (this.isDeleted(groupId)) return { ...state, entries: [] };
+    const reader = new GroupReader(this.#disk, this.#retry, [groupId]);
+    // A copy of the group may be appended meanwhile, but it has the same entries.
+    yield* this.#read(reader, [...this.#segments]);
+    return { ...state, entries: reader.entriesAfter(groupId, state.base) };
+  }
+
+  *#read(reader: GroupReader, segments: readonly Segment[]): Task<void> {
+    for (const segment of segments) {
+      if (this.#isClosing) throw storageClosed();
+      yield* reader.read(segment);
+    }
+  }
+
+  /** Runs a task that reads segments, while writes continue. */
+  #whileReading<T>(task: Task<T>, done: Done<T>): void {
+    this.#readers++;
+    runTask(task, (outcome) => {
+      this.#readers--;
+      done(
+        outcome.ok
+          ? outcome
+          : { ok: false, error: asStorageError('Cannot read the Raft log', outcome.error) },
+      );
+      if (this.#isClosing) this.#closeIfIdle();
+      // Segments may have become obsolete meanwhile.
+      else this.#enqueue({ run: nothing, done: () => undefined });
+    });
   }
 
   write(groupId: number, write: LogWrite, done: Done<void>): void {
+    if (write.storage === undefined) return this.#enqueue({ groupId, write, done });
+    if (this.#loss !== null) this.#awareOfLoss.add(groupId);
+    // An older release does not reset the base after a tombstone. It refuses a base that decreases, and leaves the log untouched.
+    const isSuccessor = this.isDeleted(groupId);
+    this.#enqueue({ groupId, write: isSuccessor ? { ...write, base: write.base ?? noBase } : write, done });
+  }
+
+  #enqueue(queued: Queued | Step): void {
     const error = this.#failure ?? (this.#groups === null || this.#isClosing ? storageClosed() : null);
-    if (error !== null) return done({ ok: false, error });
-    this.#queue.push({ groupId, write, done });
+    if (error !== null) return queued.done({ ok: false, error });
+    this.#queue.push(queued);
     if (this.#writing) return;
     this.#writing = true;
     this.#afterTurn(() => this.#writeQueue());
@@ -183,8 +293,8 @@ export class WriteAheadLog implements LogStorage {
     this.#closers.push(done);
     if (this.#isClosing) return;
     this.#isClosing = true;
-    if (this.#writing) this.#retry.stop();
-    else this.#finishClosing();
+    this.#retry.stop();
+    this.#closeIfIdle();
   }
 
   #whenOpen(done: Done<void>): void {
@@ -247,22 +357,73 @@ export class WriteAheadLog implements LogStorage {
     runTask(this.#drain(), (outcome) => {
       this.#writing = false;
       if (!outcome.ok) this.#fail(outcome.error);
-      if (this.#isClosing) this.#finishClosing();
+      if (this.#isClosing) this.#closeIfIdle();
     });
   }
 
   *#drain(): Task<void> {
     while (this.#queue.length > 0) {
-      const group = this.#takeGroup();
+      const first = this.#queue[0] as Queued | Step;
+      const taken = 'run' in first ? this.#queue.splice(0, 1) : this.#takeGroup();
       try {
-        yield* this.#commit(group);
+        yield* 'run' in first ? first.run() : this.#commitWrites(taken as Queued[]);
       } catch (error) {
-        this.#queue = [...group, ...this.#queue];
+        this.#queue = [...taken, ...this.#queue];
         throw error;
       }
-      for (const { done } of group) done({ ok: true, value: undefined });
-      yield* this.#dropCovered();
+      for (const { done } of taken) done({ ok: true, value: undefined });
+      if (this.#readers === 0 && (this.#obsolete.takeChange() || this.#planner.isDue)) yield* this.#reclaim();
     }
+  }
+
+  *#commitWrites(group: readonly GroupWrite[]): Task<void> {
+    const bytes = yield* this.#commit(group);
+    this.#planner.noteWrite(bytes, (this.#current as OpenSegment).number);
+  }
+
+  *#reclaim(): Task<void> {
+    yield* this.#dropCovered();
+    const copy = this.#planner.next(this.#segments, this.#obsolete, this.#isShrinking);
+    if (copy === null || !(yield* this.#hasSpaceFor(copy))) return void (this.#isShrinking = false);
+    this.#whileReading(this.#copyForward(copy), (copied) => {
+      // The error is that of a disk which cannot return entries that a group needs.
+      if (!copied.ok && !this.#isClosing)
+        this.#enqueue({ run: () => failWith(copied.error), done: () => undefined });
+    });
+  }
+
+  /** A copy that waited for disk space would block writes that still fit. */
+  *#hasSpaceFor({ bytes }: Copy): Task<boolean> {
+    const disk = this.#disk;
+    if (disk.freeBytes === undefined) return true;
+    const freeBytes = yield* wait<number>((done) =>
+      disk.freeBytes?.((free) => done(free.ok ? free : { ok: true, value: Infinity })),
+    );
+    return freeBytes >= bytes + this.#config.growthBytes;
+  }
+
+  /** Reads the closed segments while writes continue. Writes wait only for the rest, and for the copy's frame. */
+  *#copyForward({ groupIds }: Copy): Task<void> {
+    const reader = new GroupReader(this.#disk, this.#retry, groupIds);
+    let count = 0;
+    // Each round is shorter than the one before, unless the log is written faster than it is read.
+    for (let round = 0; round < 3; round++) {
+      const closed = this.#segments.slice(count, -1);
+      count += closed.length;
+      yield* this.#read(reader, closed);
+    }
+    yield* wait<void>((done) => this.#enqueue({ run: () => this.#writeCopy(reader, groupIds, count), done }));
+  }
+
+  *#writeCopy(reader: GroupReader, groupIds: readonly number[], segmentsRead: number): Task<void> {
+    for (const segment of this.#segments.slice(segmentsRead)) yield* reader.read(segment);
+    yield* this.#commit(
+      groupIds.map((groupId) => {
+        const { base } = this.#obsolete.stateOf(groupId);
+        const entries = reader.entriesAfter(groupId, base);
+        return { groupId, write: { hardState: null, base: null, truncateAfter: base.index, entries } };
+      }),
+    );
   }
 
   /**
@@ -270,11 +431,13 @@ export class WriteAheadLog implements LogStorage {
    * segments, which would look like corruption.
    */
   *#dropCovered(): Task<void> {
-    const count = Math.min(this.#obsolete.count(this.#segments), this.#segments.length - 1);
+    const count = this.#obsolete.count(this.#segments);
     if (count === 0) return;
     yield* this.#commit(this.#obsolete.groupStates());
     for (const { path } of this.#segments.splice(0, count)) {
-      yield* this.#retry.run(() => this.#spares.keep(path));
+      yield* this.#retry.run(() =>
+        this.#isShrinking ? wait<void>((done) => this.#disk.remove(path, done)) : this.#spares.keep(path),
+      );
       this.#flush('removedName', this.#config.directory);
       yield* this.#syncNames();
     }
@@ -291,16 +454,17 @@ export class WriteAheadLog implements LogStorage {
   #takeGroup(): Queued[] {
     let bytes = 0;
     let count = 0;
-    for (const { write } of this.#queue) {
-      bytes += write.entries.reduce((sum, { command }) => sum + command.length, 0);
+    for (const queued of this.#queue) {
+      if ('run' in queued) break;
+      bytes += queued.write.entries.reduce((sum, { command }) => sum + command.length, 0);
       if (count > 0 && bytes > this.#config.groupBytesMax) break;
       count++;
     }
-    return this.#queue.splice(0, count);
+    return this.#queue.splice(0, count) as Queued[];
   }
 
-  /** Writes one frame and makes it durable. */
-  *#commit(group: readonly GroupWrite[]): Task<void> {
+  /** Writes one frame and makes it durable. @returns its size. */
+  *#commit(group: readonly GroupWrite[]): Task<number> {
     const writer = this.#writer;
     writer.reset();
     const records = (to: ByteWriter): void => {
@@ -329,9 +493,10 @@ export class WriteAheadLog implements LogStorage {
     else markFile.write(mark);
     segment.end += bytes.length;
     this.#chain = chain;
-    for (const written of group) this.#obsolete.note(written, segment.highest);
+    for (const written of group) this.#obsolete.note(written, this.#segments);
     this.#bytesWritten?.add(bytes.length);
     if (writer.capacity > keptBufferBytes) this.#writer = new ByteWriter(64 * 1024);
+    return bytes.length;
   }
 
   *#writeFrame({ file, end, path }: OpenSegment, bytes: Uint8Array, next: NextWrite | undefined): Task<void> {
@@ -377,9 +542,9 @@ export class WriteAheadLog implements LogStorage {
     const file = yield* this.#retry.run(() =>
       wait<DiskFile>((done) => this.#disk.open(path, { create: true }, done)),
     );
-    const highest: HighestIndexes = new Map();
-    this.#segments.push({ number, path, highest });
-    return { number, path, highest, file, end: 0, size };
+    const segment: OpenSegment = { number, path, usage: new Map(), file, end: 0, size };
+    this.#segments.push(segment);
+    return segment;
   }
 
   /** Allocates space ahead of the frames: a sync that does not have to record a new file length takes a third less time. */
@@ -400,7 +565,9 @@ export class WriteAheadLog implements LogStorage {
     for (const { done } of queue) done({ ok: false, error: this.#failure });
   }
 
-  #finishClosing(): void {
+  #closeIfIdle(): void {
+    if (this.#writing || this.#readers > 0 || this.#isClosingFiles) return;
+    this.#isClosingFiles = true;
     const current = this.#current;
     this.#current = null;
     const closed: Done<void> = (outcome) => {
@@ -418,6 +585,9 @@ export class WriteAheadLog implements LogStorage {
     }
   }
 }
+
+const nothing = (): Task<void> => wait((done) => done({ ok: true, value: undefined }));
+const failWith = (error: ClusterError): Task<void> => wait((done) => done({ ok: false, error }));
 
 /** An error of this package, such as corruption, keeps its code. Any other error comes from the disk. */
 const asStorageError = (what: string, error: ClusterError): ClusterError =>

@@ -1,0 +1,66 @@
+/** Starts a replica on an open data directory, with Node's ports, a trace and an abort signal. */
+import {
+  type AnyLogger,
+  type Metrics,
+  recordedPorts,
+  type Recording,
+  startWithSignal,
+  type TraceOptions,
+  type Tracer,
+} from '@cluster/core';
+import { systemRandom, withRecording } from '@cluster/core/node';
+import type { RaftConfigInput } from '../generated/options.ts';
+import type { RaftChannel, RaftPorts, StateMachine, WithSimpleStateMachine } from '../ports.ts';
+import { Raft } from '../raft.ts';
+import { EngineStateMachine } from './engine/engine-state-machine.ts';
+import type { LogFolder } from './log-folder.ts';
+
+/** The settings of a replica on Node. */
+export interface ReplicaOptions extends RaftConfigInput, TraceOptions {
+  /** Aborts the start. If it fires later, it stops the replica. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The ports of a replica on Node. */
+export interface StartRaftPorts {
+  readonly channel: RaftChannel;
+  readonly stateMachine: StateMachine;
+  readonly logger?: AnyLogger | undefined;
+  readonly metrics?: Metrics | undefined;
+  readonly tracer?: Tracer | undefined;
+}
+
+export type AnyPorts = StartRaftPorts | WithSimpleStateMachine<StartRaftPorts>;
+
+/** @param open returns the storage, and the function that releases it when this replica stops. */
+export function startReplica(
+  options: ReplicaOptions,
+  ports: AnyPorts,
+  open: () => Promise<LogFolder>,
+): Promise<Raft> {
+  const { signal, trace, inspect, ...config } = options;
+  const { logger, tracer } = ports;
+  const source = { nodeId: config.nodeId, code: 'RAFT_CONFIG_INVALID', logger, tracer };
+  const start = async (recording: Recording): Promise<Raft> => {
+    const storage = await open();
+    const all = { ...ports, ...storage.ports, seed: systemRandom.u32(), ...recordedPorts(recording) };
+    const { stateMachine } = ports;
+    const close = async (): Promise<void> => {
+      try {
+        if (stateMachine instanceof EngineStateMachine) await stateMachine.close();
+      } finally {
+        await storage.close();
+      }
+    };
+    try {
+      return await Raft.start(config, all as RaftPorts, close);
+    } catch (error) {
+      await close();
+      throw error;
+    }
+  };
+  const codes = { abortedCode: 'RAFT_ABORTED', invalidCode: 'RAFT_ARGUMENT_INVALID' };
+  return startWithSignal({ signal, ...codes, logger }, () =>
+    withRecording({ trace, inspect }, source, start),
+  );
+}

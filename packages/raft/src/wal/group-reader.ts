@@ -1,0 +1,68 @@
+/** Reads the entries of some groups back from the segments of an open log, which does not keep them in memory. */
+import { type Disk, type DiskFile, type Task, wait } from '@cluster/core';
+import { plainCopyOf } from '../bytes.ts';
+import type { Entry, LogBase } from '../core/types.ts';
+import type { DiskRetry } from '../disk-retry.ts';
+import { logDamaged } from '../errors.ts';
+import { readRecords, type RecordVisitor } from './format.ts';
+import { Groups } from './groups.ts';
+import type { Segment } from './segment.ts';
+import { scanSegment } from './segment-scan.ts';
+
+export class GroupReader {
+  readonly #disk: Disk;
+  readonly #retry: DiskRetry;
+  readonly #groupIds: readonly number[];
+  readonly #groups = new Groups();
+  readonly #visitor: RecordVisitor;
+  #path = '';
+
+  constructor(disk: Disk, retry: DiskRetry, groupIds: readonly number[]) {
+    this.#disk = disk;
+    this.#retry = retry;
+    this.#groupIds = groupIds;
+    this.#visitor = only(new Set(groupIds), this.#groups);
+  }
+
+  /**
+   * Reads the next segment up to its present end. Frames may be appended meanwhile.
+   *
+   * @throws ClusterError `RAFT_LOG_DAMAGED`, or an error of the disk.
+   */
+  *read({ number, path, usage, end }: Segment): Task<void> {
+    if (!this.#groupIds.some((groupId) => usage.has(groupId))) return;
+    this.#path = path;
+    const onFrame = (records: Uint8Array, offset: number): void => {
+      const problem = readRecords(records, this.#visitor) ? this.#groups.problem : 'a record is invalid';
+      if (problem !== null) throw logDamaged(path, offset, problem);
+    };
+    const file = yield* this.#retry.run(() =>
+      wait<DiskFile>((done) => this.#disk.open(path, { create: false }, done)),
+    );
+    try {
+      const scanned = yield* scanSegment({ file, number, chain: null, isLast: false, size: end, onFrame });
+      if (scanned?.end !== end)
+        throw logDamaged(path, scanned?.end ?? 0, 'the segment lacks its last frames');
+    } finally {
+      yield* wait<void>((done) => file.close(done));
+    }
+  }
+
+  /** The entries of a group, once all segments are read. @throws ClusterError `RAFT_LOG_DAMAGED` */
+  entriesAfter(groupId: number, base: LogBase): readonly Entry[] {
+    const { entries } = this.#groups.take(groupId);
+    const first = entries[0]?.index ?? base.index + 1;
+    if (first === base.index + 1) return entries;
+    throw logDamaged(this.#path, 0, `group ${groupId} starts at entry ${first}, not ${base.index + 1}`);
+  }
+}
+
+/** Commands are copied, because a view would keep the records of all other groups in memory. */
+const only = (ids: ReadonlySet<number>, groups: Groups): RecordVisitor => ({
+  hardState: () => undefined,
+  storage: (id, piece) => void (ids.has(id) && groups.storage(id, piece)),
+  base: (id, base) => void (ids.has(id) && groups.base(id, base)),
+  truncate: (id, after) => void (ids.has(id) && groups.truncate(id, after)),
+  entry: (id, entry) =>
+    void (ids.has(id) && groups.entry(id, { ...entry, command: plainCopyOf(entry.command) })),
+});

@@ -1,0 +1,167 @@
+/** `GroupStore`: listing, restarting and deleting groups in real directories. */
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { systemClock } from '@cluster/core/node';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { type ByteSource, channelOver, groupChannels, type RaftChannel } from '../src/index.ts';
+import { EngineStateMachine, openGroupStore } from '../src/node.ts';
+import { Ledger, text, words } from './support/ledger.ts';
+import { MemoryStore } from './support/memory-engine.ts';
+import { directory, transports } from './support/node-fixtures.ts';
+
+const wait = { timeoutMs: 30_000 };
+const noPeers: RaftChannel = { send: () => undefined, onMessage: () => undefined };
+
+async function host(nodeId = 'a', channel = noPeers, dataDir = directory()) {
+  const store = await openGroupStore({ dataDir, nodeId });
+  onTestFinished(() => store.stop());
+  const channelOf = groupChannels(channel, { clock: systemClock });
+  const start = async (groupId: number, voters = [nodeId]) => {
+    const lines: string[] = [];
+    const stateMachine = {
+      apply: (command: Uint8Array) => {
+        if (words(command) === 'fail') throw new Error('bad command');
+        lines.push(words(command));
+      },
+      snapshot: () => text(JSON.stringify(lines)),
+      restore: (bytes: Uint8Array) => lines.splice(0, Infinity, ...(JSON.parse(words(bytes)) as string[])),
+    };
+    // The timeouts keep a busy machine from causing an election.
+    const timeouts = { electionTimeoutMinMs: 20_000, electionTimeoutMaxMs: 30_000, heartbeatMs: 50 };
+    const config = { nodeId, groupId, voters, logTailEntries: 0, ...timeouts };
+    return Object.assign(await store.start(config, { channel: channelOf(groupId), stateMachine }), { lines });
+  };
+  return { store, start, dataDir, files: () => readdirSync(join(dataDir, 'snapshots')) };
+}
+
+describe('a group store', () => {
+  it('lists its groups, also after it is reopened', async () => {
+    const { store, start, dataDir } = await host();
+    expect(await store.list()).toEqual([]);
+    const [running, stopped] = await Promise.all([start(10), start(2), start(3)]);
+    await stopped.stop();
+    await Promise.all([store.delete(3), store.delete(3), store.delete(99)]);
+    const others = [
+      { groupId: 2, state: 'stopped' },
+      { groupId: 3, state: 'deleted' },
+    ];
+    expect(await store.list()).toEqual([...others, { groupId: 10, state: 'running' }]);
+    expect([2, 3, 10].map((groupId) => store.get(groupId))).toEqual([undefined, undefined, running]);
+    await store.stop();
+    await expect(store.list()).rejects.toMatchObject({ code: 'RAFT_STORAGE_CLOSED' });
+    await expect(store.delete(2)).rejects.toMatchObject({ code: 'RAFT_STORAGE_CLOSED' });
+    const again = await host('a', noPeers, dataDir);
+    expect(await again.store.list()).toEqual([...others, { groupId: 10, state: 'stopped' }]);
+  });
+
+  it('restarts a group from its snapshot and its log, but not while it runs', async () => {
+    const { start } = await host();
+    const first = await start(1);
+    await first.propose(text('one'), wait);
+    await first.snapshot();
+    await expect(start(1)).rejects.toMatchObject({ code: 'RAFT_GROUP_IN_USE' });
+    await first.propose(text('two'), wait);
+    void first.stop();
+    const second = await start(1);
+    await second.propose(text('three'), wait);
+    expect(second.lines).toEqual(['one', 'two', 'three']);
+  });
+
+  it('restarts a group whose start or replica has failed', async () => {
+    const { store, start } = await host();
+    await expect((await start(1)).propose(text('fail'), wait)).rejects.toMatchObject({
+      code: 'RAFT_STOPPED',
+    });
+    expect(await store.list()).toEqual([{ groupId: 1, state: 'stopped' }]);
+    await expect(start(1, ['x', 'y', 'a'])).rejects.toMatchObject({ code: 'RAFT_VOTERS_DIFFER' });
+    const stateMachine = new Ledger();
+    await (
+      await store.start({ nodeId: 'a', groupId: 1, voters: [] }, { channel: noPeers, stateMachine })
+    ).barrier(wait);
+    expect(stateMachine.lines).toEqual(['fail']);
+  });
+
+  it('deletes the files of one group, and refuses to bootstrap it again', async () => {
+    const { store, start, files } = await host();
+    const stateMachine = new EngineStateMachine({ dir: store.directoryOf(1), open: new MemoryStore().open });
+    const config = { nodeId: 'a', groupId: 1, voters: ['a'], snapshotEntries: 2, logTailEntries: 0 };
+    const deleted = await store.start(config, { channel: noPeers, stateMachine });
+    for (const raft of [deleted, await start(16)]) {
+      for (let count = 0; count < 5; count++) await raft.propose(text('x'), wait);
+      await raft.snapshot();
+    }
+    await expect.poll(files).toContain('meta-00000001-a');
+    await store.delete(1);
+    expect(files()).toEqual([expect.stringMatching(/^00000010-/)]);
+    expect(existsSync(store.directoryOf(1))).toBe(false);
+    await expect(deleted.propose(text('x'))).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
+    await expect(start(1)).rejects.toMatchObject({ code: 'RAFT_GROUP_DELETED' });
+    expect(await store.list()).toContainEqual({ groupId: 1, state: 'deleted' });
+    await (await start(1, [])).stop();
+    await expect(start(1, ['a', 'b', 'c'])).rejects.toMatchObject({ code: 'RAFT_GROUP_DELETED' });
+  });
+
+  it('finishes a deletion that a crash has interrupted', async () => {
+    const { store, start, dataDir, files } = await host();
+    await start(1);
+    await store.delete(1);
+    await store.stop();
+    for (const groupId of [1, 2]) mkdirSync(store.directoryOf(groupId), { recursive: true });
+    writeFileSync(join(dataDir, 'snapshots', 'meta-00000001-b'), '');
+    await host('a', noPeers, dataDir);
+    expect([files(), readdirSync(join(dataDir, 'groups'))]).toEqual([[], ['2']]);
+  });
+
+  it('deletes a group whose snapshot hangs, and ignores that snapshot when it continues', async () => {
+    const { store, files } = await host();
+    const stateMachine = new Ledger();
+    const next = vi.fn<ByteSource['next']>();
+    const close = vi.fn<() => void>();
+    stateMachine.images.take = (done) => done({ ok: true, value: { next, close } });
+    const raft = await store.start(
+      { nodeId: 'a', groupId: 1, voters: ['a'] },
+      { channel: noPeers, stateMachine },
+    );
+    await raft.propose(text('x'), wait);
+    raft.snapshot().catch(() => undefined);
+    await expect.poll(() => next.mock.calls).toHaveLength(1);
+    await store.delete(1);
+    expect(close).not.toHaveBeenCalled();
+    next.mock.calls[0]?.[0]({ ok: true, value: null });
+    await store.stop();
+    expect(close).toHaveBeenCalledOnce();
+    expect(files()).toEqual([]);
+  });
+
+  it('lets a replica return to its former host, and lead', async () => {
+    const transportOf = transports();
+    const [a, b] = await Promise.all(['a', 'b'].map((name) => host(name, channelOver(transportOf(name)))));
+    if (a === undefined || b === undefined) throw new Error('no hosts');
+    const leader = await a.start(1);
+    const add = async () => {
+      const raft = await b.start(1, []);
+      await leader.changeMembers([{ nodeId: 'b', becomes: 'staged' }], wait);
+      await expect.poll(() => raft.status()).toMatchObject({ role: 'follower', voters: ['a', 'b'] });
+      return raft;
+    };
+    await leader.propose(text('one'), wait);
+    await (await add()).snapshot();
+    await expect
+      .poll(() => leader.changeMembers([{ nodeId: 'b', becomes: 'removed' }], wait))
+      .toBeUndefined();
+    await b.store.delete(1);
+    await leader.propose(text('two'), wait);
+    const returned = await add();
+    await expect
+      .poll(() => (returned.status().role === 'leader' ? undefined : leader.transferLeadership('b')))
+      .toBeUndefined();
+    await returned.proposeExactlyOnce(text('three'), wait);
+    expect(returned.lines).toEqual(['one', 'two', 'three']);
+  }, 60_000);
+
+  it.each([undefined, -1, 1.5, '1', 2 ** 32])('refuses the group ID %s', async (groupId) => {
+    const { store } = await host();
+    await expect(store.delete(groupId as number)).rejects.toMatchObject({ code: 'RAFT_ARGUMENT_INVALID' });
+    expect(() => store.directoryOf(groupId as number)).toThrow(/groupId/);
+  });
+});
