@@ -20,6 +20,8 @@ import * as writeQueue from './manager/write-queue-mutants.ts';
 import { writeQueueWorldWith } from './manager/write-queue-world.ts';
 import { collectionUntold } from './metadata/mutants.ts';
 import { metadataWorldWith } from './metadata/metadata-world.ts';
+import { movesWorldWith } from './moves/moves-world.ts';
+import * as moves from './moves/mutants.ts';
 import * as quorum from './quorum/mutants.ts';
 import { quorumWorldWith } from './quorum/quorum-world.ts';
 import {
@@ -68,6 +70,7 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
     raftWorldWith,
   ),
   'raft-groups': worldsOf({ ...groups }, groupsWorldWith),
+  'raft-moves': worldsOf({ ...moves }, movesWorldWith),
   'raft-repair': worldsOf({ ...repair }, repairWorldWith),
   'raft-restore': worldsOf({ ...restore }, restoreWorldWith),
   swim: worldsOf<swim.SwimMutant>({ ...swim }, swimWorldWith),

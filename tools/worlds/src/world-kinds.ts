@@ -8,6 +8,7 @@ import { divergenceWorld } from './manager/divergence-world.ts';
 import { managerWorld } from './manager/manager-world.ts';
 import { writeQueueWorld } from './manager/write-queue-world.ts';
 import { metadataWorld } from './metadata/metadata-world.ts';
+import { movesWorld } from './moves/moves-world.ts';
 import { quorumWorld } from './quorum/quorum-world.ts';
 import { raftWorld } from './raft/raft-world.ts';
 import { repairWorld } from './repair/repair-world.ts';
@@ -19,6 +20,7 @@ import type { WorldKind } from './world-kind.ts';
 export const worldKinds: readonly WorldKind[] = [
   raftWorld,
   groupsWorld,
+  movesWorld,
   repairWorld,
   restoreWorld,
   swimWorld,
