@@ -331,6 +331,11 @@ export class Balancer {
     return this.#explanation;
   }
 
+  /** The nodes that the replica map names for the key, without spare ones. Undefined: the key is unknown, or there is no map. */
+  replicasOf(key: string): readonly string[] | undefined {
+    return this.#hotKeys.replicasOf(key, false);
+  }
+
   /** Counts a request that this process has served, whichever balancer sent it. */
   countServed(key?: string): void {
     this.#served.count(key, this.#nowMs());
@@ -496,7 +501,8 @@ export class Balancer {
     const nowMs = this.#nowMs();
     const changes = this.#hotspots.advance(nowMs);
     if (changes.length > 0) this.#hotspotsChanged(changes);
-    const holders = key === undefined ? undefined : this.#hotKeys.replicasFor(key);
+    const holders =
+      key === undefined ? undefined : this.#hotKeys.replicasFor(key, request.readOnly === false);
     this.#holders = holders;
     const replicas = request.prefersReplicas === true ? undefined : holders;
     const pinned = sessionId === undefined ? undefined : this.#affinity.nodeOf(sessionId, nowMs);

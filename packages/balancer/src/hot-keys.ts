@@ -31,13 +31,13 @@ export class HotKeys {
   }
 
   /**
-   * The nodes that hold the key, with the spare ones while it is hot. Counts a query for it.
+   * The nodes that hold the key, with the spare ones for a read while it is hot. Counts a query for it.
    * @throws ClusterError `BALANCER_KEY_OVERLOADED`
    */
-  replicasFor(key: string): readonly string[] | undefined {
+  replicasFor(key: string, isWrite: boolean): readonly string[] | undefined {
     const { hotspots } = this.#ports;
     hotspots.countKey(key);
-    const replicas = this.#replicasOf(key, false);
+    const replicas = this.replicasOf(key, false);
     const state = hotspots.hotKey(key);
     if (state === undefined) return replicas;
     const { spread, keyQueriesMax } = this.#config;
@@ -46,7 +46,7 @@ export class HotKeys {
       throw keyOverloaded(key, keyQueriesMax);
     }
     state.granted++;
-    const spare = spread && replicas !== undefined ? this.#replicasOf(key, true) : undefined;
+    const spare = spread && !isWrite && replicas !== undefined ? this.replicasOf(key, true) : undefined;
     if (spare === undefined || replicas === undefined || spare.length === 0) return replicas;
     this.#relieved(key, state, 'spread');
     return [...replicas, ...spare];
@@ -77,7 +77,8 @@ export class HotKeys {
     this.#ports.onRelief(key, by);
   }
 
-  #replicasOf(key: string, areSpare: boolean): readonly string[] | undefined {
+  /** Calls the replica map. Undefined: it does not know the key, or has failed. */
+  replicasOf(key: string, areSpare: boolean): readonly string[] | undefined {
     const { replicas: map, logger, onBadReplicas } = this.#ports;
     if (map === undefined) return undefined;
     let replicas: unknown = threw;

@@ -64,6 +64,14 @@ describe('a hot spot', () => {
 });
 
 describe('a hot key', () => {
+  it('is never written at a spare replica', () => {
+    const { run, balancer } = load();
+    run(5, 2000);
+    const pick = (readOnly: boolean) => balancer.pick({ key: 'hot', readOnly, exclude: ['a'] })?.nodeId;
+    expect([pick(true), pick(false)]).toEqual(['d', undefined]);
+    expect(balancer.replicasOf('hot')).toEqual(['a']);
+  });
+
   it('is also read from the spare replicas while it is hot, unless that is disabled', () => {
     const shares = [true, false].map((spread) => {
       const { run, seen, events } = load({ spread });

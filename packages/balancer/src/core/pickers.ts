@@ -16,6 +16,7 @@ export interface PickRequest {
    * Default false: only the replicas may be picked.
    */
   readonly prefersReplicas?: boolean | undefined;
+  /** If false, the request never goes to a spare replica of a hot key. */
   readonly readOnly?: boolean | undefined;
   /** Only these nodes. */
   readonly candidates?: readonly string[] | undefined;
