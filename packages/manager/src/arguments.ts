@@ -40,14 +40,18 @@ const shortText: ValueRule = {
   accepts: (value) => typeof value === 'string' && value !== '' && value.length <= 256,
   expected: 'a string of 1 to 256 characters',
 };
+const group = rules.whole(0);
 const sending = {
   ...waitRules,
+  group,
   priority,
   ack: rules.oneOf(['handled', 'received']),
   failFast: rules.flag,
 };
+const streaming = { ...waitRules, group, params: rules.any };
 const querying = {
   ...waitRules,
+  group,
   /** See sql-values.ts. */
   params: rules.any,
   rows: rules.oneOf(['arrays', 'objects']),
@@ -63,7 +67,6 @@ const certificate: ValueRule = {
   accepts: (value) => typeof value === 'string' && (identity.test(value) || fingerprint.test(value)),
   expected: '`client/<name>`, `node/<name>`, or the SHA-256 fingerprint of a certificate',
 };
-const group = rules.whole(0);
 const routing = {
   signal: rules.signal,
   priority,
@@ -113,7 +116,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     routeQuery: routing,
     explainRoute: routing,
     query: querying,
-    rows: { signal: rules.signal, params: rules.any },
+    rows: streaming,
     onMessage: { topic: shortText },
     sendMessage: sending,
     broadcastMessage: sending,
@@ -130,6 +133,8 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       group,
       consistency: rules.oneOf(['linearizable', 'lease', 'stale']),
       params: rules.any,
+      minIndex: rules.whole(0),
+      priority,
       local: rules.flag,
     },
     addNode: { ...waitRules, voter: rules.flag },
@@ -152,9 +157,9 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       logger: rules.any,
     },
     'client.query': { ...querying, local: rules.flag },
-    'client.rows': { signal: rules.signal, params: rules.any },
-    'client.explainRoute': { key: rules.text, sessionId: rules.text },
-    'client.openSession': waitRules,
+    'client.rows': streaming,
+    'client.explainRoute': { group, key: rules.text, sessionId: rules.text },
+    'client.openSession': { ...waitRules, group },
     'client.paths': waitRules,
   },
 });

@@ -86,6 +86,7 @@ export const completeBalancer = (balancer: BalancerComponent): BalancerPort =>
     strategy: 'round-robin',
     report: ignore,
     explain: () => null,
+    replicasOf: () => undefined,
     isHotKey: () => false,
     countServed: ignore,
     demand: () => ({ queriesPerSecond: 0, keys: [] }),

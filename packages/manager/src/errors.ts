@@ -181,6 +181,12 @@ export const managerErrors = {
     fault: 'environment',
     advice: 'Check that a node with a replica is alive and connected.',
   },
+  MANAGER_GROUP_UNAVAILABLE: {
+    fault: 'peer',
+    advice:
+      'Check `group`. To serve it, a node needs release 0.7 or later and the group in `shards`, and for a client it must have no `Query` handler.',
+    retry: 'useless',
+  },
   MANAGER_NO_HANDLER: {
     fault: 'caller',
     advice:

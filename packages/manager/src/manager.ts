@@ -40,6 +40,7 @@ import { openEnvelope } from './messaging/query-envelope.ts';
 import type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from './queries/options.ts';
 import type { Route } from './queries/ports.ts';
 import type { QueryOptions } from './queries/query-service.ts';
+import { SiblingOptions } from './queries/sibling-options.ts';
 import type { SqlStreams } from './queries/sql-streams.ts';
 import { endingPromptly } from './queries/row-iterator.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
@@ -92,6 +93,7 @@ export class PortableManager implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #spans: CallSpans | undefined;
   readonly #rejected: RejectedCalls | undefined;
+  readonly #siblingOptions: SiblingOptions;
   readonly #sendRejected = (error: unknown): void => this.#rejected?.record('sendMessage', error);
   readonly #proposeRejected = (error: unknown): void => this.#rejected?.record('propose', error);
 
@@ -100,13 +102,14 @@ export class PortableManager implements AsyncDisposable {
     const runtime = new Runtime(environment);
     this.#environment = environment;
     this.#runtime = runtime;
+    this.#siblingOptions = new SiblingOptions(environment.logger);
     this.#spans = environment.tracing && new CallSpans(environment.tracing);
     this.#lifecycle = runtime.lifecycle;
     this.database = environment.database;
     this.leadership = runtime.leadership;
     this.transactions = new Transactions(
       (call) => (runtime.running(call).transactions ?? controlStoreMissing(call)).parts,
-      () => runtime.own.data.transactionEnded(),
+      () => runtime.own.transactionEnded(),
       (work, sql) =>
         this.#traced(
           ({ queryText }) => (sql === undefined ? callSpan('transaction') : statementSpan(sql, queryText)),
@@ -239,9 +242,12 @@ export class PortableManager implements AsyncDisposable {
   async routeQuery(sql: string, options: RouteOptions | (Priority & RouteOptions) = {}): Promise<Route> {
     if (typeof options === 'string') return this.routeQuery(sql, { priority: options });
     calls.check('routeQuery', { sql }, options);
+    this.#siblingOptions.check('routeQuery', options);
     const { queries } = this.#runtime.running('routeQuery');
     throwIfAborted(options.signal);
-    return queries.routing.main.pick(queries.routeRequest(sql, options)) ?? noEndpoint();
+    return (
+      queries.routing.of(options.group ?? mainGroup).pick(queries.routeRequest(sql, options)) ?? noEndpoint()
+    );
   }
 
   /**
@@ -254,9 +260,11 @@ export class PortableManager implements AsyncDisposable {
     calls.check('explainRoute', { sql }, options);
     const { queries } = this.#runtime.running('explainRoute');
     throwIfAborted(options.signal);
+    const { group = mainGroup } = options;
     return (
-      (await queries.routing.main.explain(queries.routeRequest(sql, options), this.#runtime.own.data)) ??
-      noEndpoint()
+      (await queries.routing
+        .of(group)
+        .explain(queries.routeRequest(sql, options), this.#runtime.own.of(group))) ?? noEndpoint()
     );
   }
 
@@ -266,7 +274,8 @@ export class PortableManager implements AsyncDisposable {
    * of others; `consistency: 'linearizable'` sees all acknowledged writes, and `'stale'` is the fastest. Default
    * timeout: `queryTimeoutMs`.
    * @throws ClusterError `MANAGER_DATABASE_REQUIRED`, `MANAGER_QUERY_TIMEOUT`, `MANAGER_NO_ENDPOINT`,
-   * `MANAGER_OVERLOADED`, `MANAGER_SESSION_EXPIRED`, or the database's own.
+   * `MANAGER_OVERLOADED`, `MANAGER_SESSION_EXPIRED`, `MANAGER_GROUP_UNAVAILABLE`, `MANAGER_NOT_VOTER` for a group that is
+   * not in `shards`, or the database's own.
    */
   query<Row = Record<string, SqlValue>>(
     sql: string,
@@ -278,6 +287,7 @@ export class PortableManager implements AsyncDisposable {
   async query(sql: string, options: QueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     try {
       calls.check('query', { sql }, options);
+      this.#siblingOptions.check('query', options);
       const { queries } = this.#runtime.running('query');
       const result = await this.#traced(
         ({ queryText }) => statementSpan(sql, queryText),
@@ -405,6 +415,7 @@ export class PortableManager implements AsyncDisposable {
     options: SendMessageOptions = {},
   ): Promise<BroadcastOutcome> {
     calls.check('broadcastMessage', { message }, options);
+    if (message.kind === 'Query') this.#siblingOptions.check('broadcastMessage', options);
     const { membership, messenger } = this.#runtime.running('broadcastMessage').components;
     throwIfAborted(options.signal);
     const others = membership.members().filter(({ id, state }) => id !== this.nodeId && state !== 'Left');
@@ -432,8 +443,10 @@ export class PortableManager implements AsyncDisposable {
    */
   propose(command: Uint8Array, options: ProposeOptions = noOptions): Promise<ProposeResult> {
     return rejecting(this.#proposeRejected, () => {
-      if (options !== noOptions || !(command instanceof Uint8Array))
+      if (options !== noOptions || !(command instanceof Uint8Array)) {
         calls.check('propose', { command }, options);
+        this.#siblingOptions.check('propose', options);
+      }
       const { writes } = this.#runtime.running('propose').queries;
       if (this.#environment.tracing === undefined)
         return writes.propose(command, options, this.#proposeRejected);
@@ -453,6 +466,7 @@ export class PortableManager implements AsyncDisposable {
    */
   async barrier(options: CallOptions & { readonly group?: number } = {}): Promise<number> {
     calls.check('barrier', {}, options);
+    this.#siblingOptions.check('barrier', options);
     const { queries } = this.#runtime.running('barrier');
     const deadline = queryDeadline(this.#environment, options).ofRead();
     return this.#runtime.inFlight.during(() => queries.barrier(options.group ?? mainGroup, deadline));
@@ -466,6 +480,7 @@ export class PortableManager implements AsyncDisposable {
    */
   changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
     calls.check('changes', {}, options);
+    this.#siblingOptions.check('changes', options);
     return this.#runtime.running('changes').changes.follow(options);
   }
 
@@ -475,6 +490,7 @@ export class PortableManager implements AsyncDisposable {
    */
   async openSession(options: CallOptions & { readonly group?: number } = {}): Promise<number> {
     calls.check('openSession', {}, options);
+    this.#siblingOptions.check('openSession', options);
     return this.#runtime
       .running('openSession')
       .queries.openSession(options.group ?? mainGroup, queryDeadline(this.#environment, options));
@@ -491,6 +507,7 @@ export class PortableManager implements AsyncDisposable {
   async read(text: string, options: ReadOptions = {}): Promise<QueryRows> {
     try {
       calls.check('read', { sql: text }, options);
+      this.#siblingOptions.check('read', options);
       const { sql, params } = withNumbers(text, options.params, 'read(options.params)');
       const { reads } = this.#runtime.running('read').queries;
       return await this.#traced(
@@ -516,6 +533,7 @@ export class PortableManager implements AsyncDisposable {
   async *#rows(text: string, options: RowsOptions): AsyncGenerator<readonly SqlValue[]> {
     try {
       calls.check('rows', { sql: text }, options);
+      this.#siblingOptions.check('rows', options);
       const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
       const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, options);
       const { tracing } = this.#environment;

@@ -294,6 +294,13 @@ class OpenTransaction implements Transaction {
       throw argumentError(invalid, 'query(sql) must be a non-empty string', text);
     const options = { ...where, ...(isOptions(text, given) ? given : { params: given }) };
     check(statementSchema, options, 'query(options)');
+    // Outside a transaction, `group` selects a shard. Ignoring it here would write to the main database.
+    if (options.participant === undefined && 'group' in options && (options.group ?? 0) !== 0)
+      throw argumentError(
+        invalid,
+        'query(options.group) must be omitted: a transaction selects a shard with `participant`',
+        options.group,
+      );
     const { participant = mainParticipant } = options;
     const { sql, params } = withNumbers(text, options.params, 'query(params)');
     this.databases.add(participant);

@@ -29,7 +29,12 @@ export interface ClientRouting {
 
 export interface ClientReadsOptions extends Omit<ClusterViewOptions, 'balancer'>, ClientRouting {
   readonly clock: Clock;
-  readonly send: RemotePort['query'];
+}
+
+/** The routing state of one database. A replica may lag in one Raft group only. */
+export interface ReadPath {
+  readonly choice: ReplicaChoice;
+  readonly router: ReadRouter;
 }
 
 export class ClientReads {
@@ -37,30 +42,32 @@ export class ClientReads {
   readonly view: ClusterView;
   readonly registry: MetricsRegistry;
   readonly #metrics: ManagerMetrics;
-  readonly #choice: ReplicaChoice;
-  readonly #router: ReadRouter;
+  readonly #options: ClientReadsOptions;
+  readonly #budget: RetryBudget;
   readonly #inFlight: Semaphore;
   /** Statements that a node has classified as writes. */
   readonly #knownWrites = new Set<string>();
 
   constructor(options: ClientReadsOptions) {
-    const {
-      attemptTimeoutMs,
-      clock,
-      logger,
-      messenger,
-      metrics = new MetricsRegistry(),
-      seed,
-      send,
-      settings,
-    } = options;
+    this.#options = options;
+    const { clock, logger, metrics = new MetricsRegistry(), seed, settings } = options;
     const balancer = clientBalancer(settings, { clock, seed, logger, metrics });
     this.balancer = balancer;
     this.registry = metrics;
     this.#metrics = new ManagerMetrics(metrics);
     this.view = new ClusterView({ ...options, balancer });
     this.#inFlight = new Semaphore(clock, readsMax);
-    this.#choice = new ReplicaChoice({
+    this.#budget = new RetryBudget(retryBudget, clock.nowMs());
+  }
+
+  /**
+   * @param send sends a query to one database.
+   * @param triesAll some nodes may never serve it, so a read also tries replicas that are not yet known to be reachable.
+   */
+  pathFor(send: RemotePort['query'], triesAll = false): ReadPath {
+    const { attemptTimeoutMs, clock, messenger } = this.#options;
+    const { balancer } = this;
+    const choice = new ReplicaChoice({
       nodeId: '',
       clock,
       balancer,
@@ -69,14 +76,14 @@ export class ClientReads {
       replicas: () => this.view.candidates(),
       isFresh: () => false,
     });
-    this.#router = new ReadRouter({
+    const router = new ReadRouter({
       clock,
       attemptTimeoutMs,
       balancer,
       send,
-      budget: new RetryBudget(retryBudget, clock.nowMs()),
+      budget: this.#budget,
       metrics: this.#metrics,
-      choice: this.#choice,
+      choice,
       pick: ({ only, ...request }) => {
         if (only !== undefined)
           return balancer.pick({
@@ -84,11 +91,14 @@ export class ClientReads {
           });
         this.view.refresh();
         // A client gets no heartbeats with log positions. A lagging replica waits instead, which its latency then shows.
-        return this.#choice.pick({ ...request, minIndex: 0 });
+        const route = choice.pick({ ...request, minIndex: 0 });
+        if (route !== null || !triesAll) return route;
+        return balancer.pick({ candidates: this.view.untried(), exclude: request.exclude ?? [] });
       },
       ping: (to, call) => messenger.ping(to, call),
       onUnreachable: (nodeId) => this.view.unreachable(nodeId),
     });
+    return { choice, router };
   }
 
   /**
@@ -96,6 +106,7 @@ export class ClientReads {
    * @returns null if the statement is a write or may be one; it has not been executed.
    */
   async read(
+    { router }: ReadPath,
     request: Omit<ReadRequest, 'caller' | 'isFinalHop' | 'only'>,
     isLocal: boolean,
     deadline: Deadline,
@@ -110,7 +121,7 @@ export class ClientReads {
     const isFinalHop = (nodeId: string): boolean =>
       isLocal || (key === undefined && this.view.isReplica(nodeId));
     try {
-      return await this.#router.read(
+      return await router.read(
         { ...request, caller: undefined, isFinalHop, only: isLocal ? this.view.inOrder() : undefined },
         ofRead,
       );
@@ -136,9 +147,9 @@ export class ClientReads {
       : /^\s*(select|values|explain)\b/i.test(sql);
   }
 
-  explain(request: RouteRequest): string | null {
+  explain({ choice }: ReadPath, request: RouteRequest): string | null {
     this.view.refresh();
-    return this.#choice.explain(request);
+    return choice.explain(request);
   }
 
   metrics(): MetricValues {

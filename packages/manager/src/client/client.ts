@@ -16,17 +16,15 @@ import { MessageCodec } from '../messaging/codec.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { messageTypeIds } from '../messaging/messages.ts';
 import { joinIdempotencyKey } from '../queries/idempotency-key.ts';
-import { ClientTargets } from './client-targets.ts';
-import { Failover } from '../replication/failover.ts';
 import { OwnWritesByGroup } from '../queries/own-writes.ts';
 import type { QueryOptions } from '../queries/query-service.ts';
-import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
 import { endingPromptly } from '../queries/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../queries/row-streams.ts';
+import { SiblingOptions } from '../queries/sibling-options.ts';
 import type { PathMatrix, RoutingStrategy } from '../types.ts';
 import type { MetricValues } from '../base/metrics.ts';
-import { requestControl } from '../messaging/control.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
+import { ClientDatabase } from './client-database.ts';
 import { ClientReads, type ClientRouting } from './client-reads.ts';
 import { ClientSender } from './client-sender.ts';
 
@@ -57,9 +55,11 @@ export class PortableClient implements AsyncDisposable {
   readonly #parts: ClusterClientParts;
   /** Calls sessions that the nodes serve. */
   readonly sessions: Pick<Sessions, 'call' | 'end' | 'listen'>;
-  readonly #remote: RemoteQueries;
+  /** By Raft group; undefined is the default database. */
+  readonly #databases = new Map<number | undefined, ClientDatabase>();
   readonly #reads: ClientReads;
   readonly #own = new OwnWritesByGroup();
+  readonly #siblingOptions: SiblingOptions;
   #closed = false;
 
   /** @internal Applications call `connect()` of `@cluster/manager/node`. */
@@ -72,17 +72,13 @@ export class PortableClient implements AsyncDisposable {
       queryTimeoutMs: timeoutMs,
       routing = { settings: {}, seed: 0 },
     } = parts;
-    const port = remotePort(parts);
-    const targets = new ClientTargets(clock, messenger, () => parts.nodes);
-    const failover = new Failover({ clock, attemptTimeoutMs, targets });
-    this.#remote = new RemoteQueries({ clock, port, failover, staysAtNode: true });
+    this.#siblingOptions = new SiblingOptions(routing.logger);
     this.#reads = new ClientReads({
       ...routing,
       clock,
       messenger,
       attemptTimeoutMs,
       nodes: () => parts.nodes,
-      send: (...query) => port.query(...query),
     });
     const sender = new ClientSender({ clock, messenger, attemptTimeoutMs, targets: () => parts.nodes });
     const shared = { clock, caller: randomCaller(), send: sender.send };
@@ -112,7 +108,7 @@ export class PortableClient implements AsyncDisposable {
    * writes; `consistency` selects a stronger or weaker level.
    * @param options the default timeout is `queryTimeoutMs` of `connect` (10 s).
    * @throws ClusterError `MANAGER_ARGUMENT_INVALID`, `MANAGER_QUERY_TIMEOUT` (a write may have been applied),
-   * `MANAGER_SESSION_EXPIRED`, or the database's.
+   * `MANAGER_SESSION_EXPIRED`, `MANAGER_GROUP_UNAVAILABLE`, or the database's.
    */
   query<Row = Record<string, SqlValue>>(
     sql: string,
@@ -126,6 +122,7 @@ export class PortableClient implements AsyncDisposable {
   /* oxlint-enable no-unused-vars */
   async query(sql: string, options: ClientQueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('client.query', { sql }, options);
+    this.#siblingOptions.check('client.query', options);
     return withRowsAs(options, await this.#query(sql, options));
   }
 
@@ -134,8 +131,8 @@ export class PortableClient implements AsyncDisposable {
     const { consistency = 'read-your-writes', key, minIndex = 0, local = false } = options;
     const { idempotencyKey, session, sessionId, priority } = options;
     const deadline = this.#deadline(options);
-    const needs =
-      consistency === 'read-your-writes' ? this.#own.data.needs(minIndex) : { consistency, minIndex };
+    const database = this.#database(options.group);
+    const needs = consistency === 'read-your-writes' ? database.needs(minIndex) : { consistency, minIndex };
     const read = {
       sql,
       params,
@@ -143,10 +140,10 @@ export class PortableClient implements AsyncDisposable {
       ...needs,
       priority,
       sessionId,
-      own: minIndex === 0 ? this.#own.data : undefined,
+      own: minIndex === 0 ? database.own : undefined,
     };
     const mayBeRead = session === undefined && idempotencyKey === undefined;
-    const result = mayBeRead ? await this.#reads.read(read, local, deadline) : null;
+    const result = mayBeRead ? await this.#reads.read(database.readPath, read, local, deadline) : null;
     if (result === null) {
       const write = {
         sql: joinIdempotencyKey(sql, idempotencyKey),
@@ -156,7 +153,11 @@ export class PortableClient implements AsyncDisposable {
         routed: local,
         actor: null,
       };
-      return this.#own.data.write(() => this.#remote.write(write, session, priority, deadline));
+      const before = database.own.index;
+      const written = await database.remote.write(write, session, priority, deadline);
+      // `own` is read again, because the response may have shown that the group is the default database.
+      database.own.written(written, before);
+      return written;
     }
     return consistency === 'read-your-writes' && minIndex === 0 ? { ...result, index: null } : result;
   }
@@ -165,10 +166,17 @@ export class PortableClient implements AsyncDisposable {
    * Explains in one line which node would get this read now, like `manager.explainRoute()`.
    * @throws ClusterError `MANAGER_NO_ENDPOINT`
    */
-  async explainRoute(sql: string, options: Pick<QueryOptions, 'key' | 'sessionId'> = {}): Promise<string> {
+  async explainRoute(
+    sql: string,
+    options: Pick<QueryOptions, 'group' | 'key' | 'sessionId'> = {},
+  ): Promise<string> {
     calls.check('client.explainRoute', { sql }, options);
     this.assertOpen();
-    const explanation = this.#reads.explain({ ...options, sql, readOnly: true });
+    const explanation = this.#reads.explain(this.#database(options.group).readPath, {
+      ...options,
+      sql,
+      readOnly: true,
+    });
     if (explanation === null) throw managerError('MANAGER_NO_ENDPOINT', 'The client knows no node address.');
     return explanation;
   }
@@ -200,9 +208,11 @@ export class PortableClient implements AsyncDisposable {
 
   async *#rows(text: string, options: RowsOptions): AsyncGenerator<readonly SqlValue[]> {
     calls.check('client.rows', { sql: text }, options);
+    this.#siblingOptions.check('rows', options);
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
     this.assertOpen();
-    const { messenger, nodes } = this.#parts;
+    const { nodes } = this.#parts;
+    const { messenger } = this.#database(options.group);
     this.#reads.view.refresh();
     const route = this.#reads.balancer.pick({ candidates: this.#reads.view.candidates() });
     route?.done({ ok: null });
@@ -210,16 +220,18 @@ export class PortableClient implements AsyncDisposable {
       sql,
       params,
       signal: options.signal,
+      timeoutMs: options.timeoutMs,
     });
   }
 
   /**
    * Opens a client session for writes that you number yourself, for example to retry one idempotently after your process
-   * restarts.
+   * restarts. A session belongs to one Raft group: `group` as for `query`.
    */
-  async openSession(options: CallOptions = {}): Promise<number> {
+  async openSession(options: CallOptions & { readonly group?: number } = {}): Promise<number> {
     calls.check('client.openSession', {}, options);
-    return this.#remote.openWriter(null, this.#deadline(options));
+    this.#siblingOptions.check('openSession', options);
+    return this.#database(options.group).remote.openWriter(null, this.#deadline(options));
   }
 
   /**
@@ -277,6 +289,7 @@ export class PortableClient implements AsyncDisposable {
    */
   changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
     calls.check('changes', {}, options);
+    this.#siblingOptions.check('changes', options);
     this.assertOpen();
     const { clock, messenger } = this.#parts;
     const { view } = this.#reads;
@@ -285,7 +298,7 @@ export class PortableClient implements AsyncDisposable {
       {
         clock,
         isOpen: () => !this.#closed,
-        own: this.#own,
+        own: { of: (group) => this.#databases.get(group)?.own ?? this.#own.of(group) },
         sources: () => {
           view.refresh();
           return [...new Set([...view.candidates(), ...view.inOrder()])];
@@ -334,32 +347,21 @@ export class PortableClient implements AsyncDisposable {
       throw managerError('MANAGER_STOPPED', 'The client is closed.', { advice: 'connect() another one.' });
   }
 
+  #database(group: number | undefined): ClientDatabase {
+    let database = this.#databases.get(group);
+    if (database === undefined) {
+      const { attemptTimeoutMs, clock, messenger } = this.#parts;
+      const shared = { attemptTimeoutMs, clock, messenger, reads: this.#reads, own: this.#own };
+      database = new ClientDatabase({ ...shared, nodes: () => this.#parts.nodes, group });
+      this.#databases.set(group, database);
+    }
+    return database;
+  }
+
   #deadline(options: CallOptions): Deadline {
     this.assertOpen();
     const deadline = renewableDeadline(this.#parts.clock, this.#parts.queryTimeoutMs, options);
     deadline.checkFirst('MANAGER_QUERY_TIMEOUT');
     return deadline;
   }
-}
-
-function remotePort(parts: ClusterClientParts): RemotePort {
-  const { messenger } = parts;
-  const codec = new MessageCodec();
-  return {
-    query: async (to, message, call) => {
-      const bytes = codec.pack(message);
-      const answer = await messenger.request(to, messageTypeIds.Query, bytes, { failFast: true, ...call });
-      if (answer[0] !== messageTypeIds.QueryResult) {
-        throw managerError(
-          'MANAGER_MESSAGE_REFUSED',
-          `${to} responded to a query with a message other than QueryResult.`,
-        );
-      }
-      return codec.decode('QueryResult', answer, 1);
-    },
-    openBound: (to, _owner, call) =>
-      tryControl(messenger, to, controlMessages.openBoundSession, null, { ...call, failFast: true }),
-    openWriter: (to, _owner, call) =>
-      requestControl(messenger, to, controlMessages.openSession, null, { ...call, failFast: true }),
-  };
 }

@@ -54,6 +54,13 @@ export class ClusterView {
     return reachable.length > 0 ? reachable : this.#nodes;
   }
 
+  /** The replicas that have neither responded nor failed yet, as just after `connect()`. */
+  untried(): readonly string[] {
+    return this.#nodes.filter(
+      (id) => this.#replicas.has(id) && !this.#reachable.has(id) && !this.#failed.has(id),
+    );
+  }
+
   /** All nodes in the order of the configuration, those that have failed last. */
   inOrder(): readonly string[] {
     return this.#nodes.toSorted((a, b) => Number(this.#failed.has(a)) - Number(this.#failed.has(b)));

@@ -35,7 +35,7 @@ const kibi = 1024;
 const index = z.int().min(0);
 const identity = z.string().min(1).max(160);
 const ofGroup = z.object({ group: index });
-const groupCall = ofGroup.extend({ timeoutMs: z.number().min(0) });
+const timedInGroup = ofGroup.extend({ timeoutMs: z.number().min(0) });
 /** For bodies that another package encodes. */
 const binary = { request: raw, response: raw };
 const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
@@ -190,7 +190,7 @@ export const controlMessages = {
   groupSession: since('0.4', {
     id: extended(1),
     from: nodes,
-    request: json('client session request', groupCall.extend({ owner: identity })),
+    request: json('client session request', timedInGroup.extend({ owner: identity })),
     response: result(json('client ID', index)),
   }),
   /** Proposes a command for such a node. The payloads are the command and its result. */
@@ -198,7 +198,7 @@ export const controlMessages = {
     id: extended(2),
     from: nodes,
     request: withPayload(
-      json('proposal', groupCall.extend({ session: sessionSchema, owner: identity.nullable() })),
+      json('proposal', timedInGroup.extend({ session: sessionSchema, owner: identity.nullable() })),
     ),
     response: result(
       withPayload(json('proposal result', z.object({ index, term: index, isHeld: z.boolean() }))),
@@ -336,6 +336,13 @@ export const controlMessages = {
         ),
       ),
     ),
+  }),
+  /** A request of transport type `type` for the database of a Raft group: `group-calls.ts`. `isDefault`: the sender uses it by default. */
+  groupCall: since('0.7', {
+    id: extended(20),
+    from: all,
+    request: withPayload(json('Raft group call', ofGroup.extend({ type: index }))),
+    response: result(withPayload(json('Raft group response', z.object({ isDefault: z.boolean() })))),
   }),
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 

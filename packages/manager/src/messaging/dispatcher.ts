@@ -42,6 +42,8 @@ export interface SendMessageOptions extends CallOptions {
   readonly ack?: 'handled' | 'received';
   /** Rejects as soon as the connection is lost, instead of waiting for it to come back. Default false. */
   readonly failFast?: boolean;
+  /** For `sendMessage` with a `Query`: the Raft group of its database, as for `query()`. A shard's query bypasses `Query` handlers. */
+  readonly group?: number;
 }
 
 /** The result of a broadcast at one node. */
@@ -183,7 +185,7 @@ export class Dispatcher {
       messenger.handle(
         messageTypeIds[kind],
         roles,
-        (bytes, context) => this.#receive(kind, bytes, context),
+        (bytes, context) => this.receive(kind, bytes, context),
         options,
       );
     }
@@ -302,14 +304,17 @@ export class Dispatcher {
     return this.#codec.decode(kind, bytes, 1);
   }
 
-  #handle(kind: MessageKind, bytes: Uint8Array, context: PeerContext): Answer {
-    let message: ClusterMessage;
+  #decode<K extends MessageKind>(kind: K, bytes: Uint8Array): MessageOf<K> {
     try {
-      message = this.#codec.decode(kind, bytes);
+      return this.#codec.decode(kind, bytes);
     } catch (error) {
       this.#onRefused();
       throw error;
     }
+  }
+
+  #handle(kind: MessageKind, bytes: Uint8Array, context: PeerContext): Answer {
+    const message = this.#decode(kind, bytes);
     const topic = message.kind === 'Custom' ? message.topic : undefined;
     const own = (topic === undefined ? undefined : this.#topics.get(topic)) ?? this.#handlers.get(kind);
     const handler = own ?? this.#builtIn.get(kind);
@@ -320,7 +325,7 @@ export class Dispatcher {
     return this.#serve(message, context, () => handler(message, context.from, context), own === undefined);
   }
 
-  /** As `#receive`, without a second promise. */
+  /** As `receive`, without a second promise. */
   #handleDirectly(direct: DirectMessenger, kind: MessageKind): void {
     const outcomeOf = (answer: ClusterMessageInput | void): Outcome<Uint8Array | undefined> => {
       try {
@@ -346,9 +351,18 @@ export class Dispatcher {
     });
   }
 
-  /** No promise is created for a handler that needs none. */
-  #receive(kind: MessageKind, bytes: Uint8Array, context: PeerContext): ReturnType<ByteResponder> {
-    const answer = this.#handle(kind, bytes, context);
+  /**
+   * Handles an encoded message. No promise is created for a handler that needs none.
+   * @param instead replaces the registered handlers, and checks permissions itself.
+   */
+  receive<K extends MessageKind>(
+    kind: K,
+    bytes: Uint8Array,
+    context: PeerContext,
+    instead?: (message: MessageOf<K>) => Answer,
+  ): ReturnType<ByteResponder> {
+    const answer =
+      instead === undefined ? this.#handle(kind, bytes, context) : instead(this.#decode(kind, bytes));
     if (!isPromise(answer)) return this.#respond(answer);
     // A change feed reader long-polls, and can resume on another node.
     const end = kind === 'ReplicationLog' ? undefined : this.#inFlight.begin();

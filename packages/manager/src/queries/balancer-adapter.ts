@@ -77,6 +77,7 @@ export function balancerComponent(
       const explanation = preferringReady(request, (among) => current().explain(among));
       return explanation && explanationLine(explanation);
     },
+    replicasOf: (key) => balancer.replicasOf(key),
     isHotKey: (key) => balancer.isHotKey(key),
     countServed: (key) => balancer.countServed(key),
     demand: () => balancer.demand(),

@@ -7,6 +7,8 @@ import type { ClusterMessage, MessageOf } from '../messaging/messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { splitIdempotencyKey } from './idempotency-key.ts';
 
+type Sender = Pick<PeerContext, 'role' | 'from'>;
+
 export class ClientGuard {
   readonly #clients: Clients | undefined;
   readonly #databaseNamed: (name: string) => Database | null;
@@ -18,7 +20,7 @@ export class ClientGuard {
   }
 
   /**
-   * The name of the database that a sender uses: `main`, or for a client the first one that `clients` allows.
+   * The name of a sender's default database: `main`, or for a client the first one that `clients` allows.
    * @param identity as in a certificate: `client/app` or `node/a`.
    */
   databaseOf(identity: string): string {
@@ -27,33 +29,34 @@ export class ClientGuard {
   }
 
   /** Null: the sender may do it. Nodes may do everything. */
-  refusal({ role, from }: Pick<PeerContext, 'role' | 'from'>, wish: ClientWish): ClusterError | null {
+  refusal({ role, from }: Sender, wish: ClientWish): ClusterError | null {
     if (role === 'node') return null;
     return refusalFor(this.#clients, from.replace(/^client\//, ''), wish);
   }
 
-  refusalOf(message: ClusterMessage, context: Pick<PeerContext, 'role' | 'from'>): ClusterError | null {
+  refusalOf(message: ClusterMessage, context: Sender): ClusterError | null {
     if (message.kind === 'ReplicationLog') return this.refusal(context, { to: 'changes' });
-    if (this.#clients === undefined || context.role === 'node' || message.kind !== 'Query') return null;
-    return this.refusalOfQuery(context, this.#isRead(context, message) ? 'read' : 'write');
+    return message.kind === 'Query' ? this.refusalOfStatement(context, message) : null;
   }
 
-  /** Checks a query to the database that the sender uses. */
-  refusalOfQuery(context: Pick<PeerContext, 'role' | 'from'>, to: 'read' | 'write'): ClusterError | null {
-    return this.refusal(context, {
-      to,
-      database: this.databaseOf(identityOf(context.role, context.from)),
-    });
+  /** Checks a read or a write, whichever the statement is. @param database default: that of the sender. */
+  refusalOfStatement(context: Sender, message: MessageOf<'Query'>, database?: string): ClusterError | null {
+    if (this.#clients === undefined || context.role === 'node') return null;
+    const name = database ?? this.databaseOf(identityOf(context.role, context.from));
+    return this.refusal(context, { to: this.#isRead(name, message) ? 'read' : 'write', database: name });
   }
 
-  #isRead({ role, from }: Pick<PeerContext, 'role' | 'from'>, { sql, params }: MessageOf<'Query'>): boolean {
+  /** @param database default: that of the sender. */
+  refusalOfRead(
+    context: Sender,
+    database = this.databaseOf(identityOf(context.role, context.from)),
+  ): ClusterError | null {
+    return this.refusal(context, { to: 'read', database });
+  }
+
+  #isRead(database: string, { sql, params }: MessageOf<'Query'>): boolean {
     try {
-      return (
-        this.#databaseNamed(this.databaseOf(identityOf(role, from)))?.classify(
-          splitIdempotencyKey(sql).sql,
-          params,
-        ).readOnly === true
-      );
+      return this.#databaseNamed(database)?.classify(splitIdempotencyKey(sql).sql, params).readOnly === true;
     } catch {
       // The statement cannot be parsed, and its error says why.
       return true;

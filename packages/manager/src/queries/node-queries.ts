@@ -1,5 +1,5 @@
 /** Queries at a running node: those of the application, and those that clients and other nodes send. */
-import { type CallOptions, failureOf, TokenBuckets } from '@cluster/core';
+import { type CallOptions, type ClusterError, failureOf, TokenBuckets } from '@cluster/core';
 import type { QueryResult } from '@cluster/transactions';
 import { mainParticipant, withCapturedParams } from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';
@@ -9,7 +9,7 @@ import type { MembershipPort } from '../membership/ports.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
-import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
+import { type ClusterMessageInput, type MessageOf, messageTypeIds } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
 import { actorOf, boundOwner, type BoundSession, markOf } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
@@ -17,6 +17,7 @@ import { mainGroup } from '../replication/durable-state.ts';
 import type { Replica } from '../replication/replica.ts';
 import { BoundSessionSupport } from './bound-session-support.ts';
 import type { ClientGuard } from './client-permissions.ts';
+import { GroupCallServer } from './group-call-server.ts';
 import { splitIdempotencyKey } from './idempotency-key.ts';
 import { LogWrites } from './log-writes.ts';
 import type { RouteOptions } from './options.ts';
@@ -46,6 +47,7 @@ export class NodeQueries {
   readonly #rowStreams: RowStreams;
   readonly #writerOpens: TokenBuckets;
   readonly #boundSessions: BoundSessionSupport;
+  #isLeaving = false;
 
   constructor(options: NodeQueriesOptions) {
     this.#options = options;
@@ -64,10 +66,10 @@ export class NodeQueries {
       ...options,
       afterBootstrap: (call, what) => this.#afterBootstrap(call, what),
     });
-    this.#rowStreams = new RowStreams(context.clock, context.nodeId, (sql, params, reader) => {
+    this.#rowStreams = new RowStreams(context.clock, context.nodeId, (sql, params, reader, named) => {
       options.assertOpen('rows');
-      const group = this.#groupOf(reader);
-      if (group !== undefined) return this.reads.rows(sql, params, {}, group, reader);
+      const group = named ?? this.#groupOf(reader);
+      if (group !== undefined) return this.reads.rows(sql, params, { group }, reader);
       throw managerError(
         'MANAGER_NO_ENDPOINT',
         'This node has no replica of the database that the client uses.',
@@ -91,7 +93,6 @@ export class NodeQueries {
       readOnly: readOnly ?? replicas.databaseOf(group)?.classify(sql, []).readOnly ?? true,
       sessionId,
       ownerId: this.#ownerOf(sessionId),
-      shard: group === mainGroup ? undefined : replicas.locate(group).view(),
     };
   }
 
@@ -125,16 +126,7 @@ export class NodeQueries {
 
   /** Redirects further queries to other nodes, because this one is leaving. */
   redirect(): void {
-    const {
-      context: { nodeId },
-      dispatcher,
-    } = this.#options;
-    if (this.#hasDatabase)
-      dispatcher.setBuiltIn('Query', () => ({
-        kind: 'QueryResult',
-        nodeId,
-        failure: failureOf(askAnother(nodeId)),
-      }));
+    this.#isLeaving = true;
   }
 
   stop(): void {
@@ -148,13 +140,20 @@ export class NodeQueries {
   }
 
   #query(sql: string, options: QueryOptions): Promise<QueryResult> {
-    const { callers, own } = this.#options;
+    const { callers, dispatcher, own } = this.#options;
+    const { group = mainGroup } = options;
     const caller = callers.current;
+    // Another node would run a main database query on the default database of its actor, unless a handler takes it there.
+    const isMisleading =
+      caller !== undefined &&
+      group === mainGroup &&
+      this.#groupOf(caller.actor) !== mainGroup &&
+      !dispatcher.hasHandler('Query');
     const session = caller && options.session && callers.withOwner(options.session);
-    return this.routing.main.query(sql, session ? { ...options, session } : options, {
+    return this.routing.of(group).query(sql, session ? { ...options, session } : options, {
       ownerId: this.#ownerOf(options.sessionId),
-      own: own.data,
-      actor: caller?.actor,
+      own: own.of(group),
+      actor: isMisleading ? undefined : caller?.actor,
       isRouted: caller?.isRouted,
     });
   }
@@ -198,10 +197,26 @@ export class NodeQueries {
     handleControl(messenger, controlMessages.heartbeat, (heartbeat, { from }) =>
       this.routing.heartbeats.receive(from, heartbeat),
     );
-    handleControl(messenger, controlMessages.openSession, (owner, peer) => this.#openWriter(owner, peer));
-    handleControl(messenger, controlMessages.openBoundSession, (owner, peer) => this.#openBound(owner, peer));
-    handleControl(messenger, controlMessages.leader, (_request, { role, from }) => {
-      return replicas.locate(this.#groupOf(identityOf(role, from)) ?? mainGroup).report().leaderId;
+    const server = new GroupCallServer({
+      messenger,
+      defaultGroupOf: (peer) => this.#groupOf(identityOf(peer.role, peer.from)),
+      refusalOf: (peer, group) => this.#refusalOfGroup(peer, group),
+    });
+    server.handleWrapped(messageTypeIds.Query, async (bytes, peer, group) => {
+      // The default database has one path, which leads through the application's handler.
+      const isDefault = group === this.#groupOf(identityOf(peer.role, peer.from));
+      const serve = (message: MessageOf<'Query'>): Promise<ClusterMessageInput> =>
+        this.#serveIn(group, message, peer);
+      return (
+        (await dispatcher.receive('Query', bytes, peer, isDefault ? undefined : serve)) ?? new Uint8Array(0)
+      );
+    });
+    server.handle(controlMessages.openSession, (owner, peer, group) => this.#openWriter(owner, peer, group));
+    server.handle(controlMessages.openBoundSession, (owner, peer, group) =>
+      this.#openBound(owner, peer, group),
+    );
+    server.handle(controlMessages.leader, (_request, { role, from }, group) => {
+      return replicas.locate(group ?? this.#groupOf(identityOf(role, from)) ?? mainGroup).report().leaderId;
     });
     handleControl(messenger, controlMessages.topology, () => {
       const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? knownVoters.hosts() : [];
@@ -226,13 +241,38 @@ export class NodeQueries {
       const database = isOffered ? this.#options.context.database : null;
       return database?.serveConnection?.(bytes, identity.slice('client/'.length)) ?? new Uint8Array(0);
     });
-    handleControl(messenger, controlMessages.rows, (request, peer) => {
-      const refusal = guard.refusalOfQuery(peer, 'read');
-      return this.#rowStreams.answer(request, identityOf(peer.role, peer.from), refusal);
+    server.handle(controlMessages.rows, (request, peer, group) => {
+      const refusal = guard.refusalOfRead(peer, group === undefined ? undefined : this.#nameOf(group));
+      return this.#rowStreams.answer(request, identityOf(peer.role, peer.from), refusal, group);
     });
   }
 
-  /** The Raft group of the database that a sender uses; undefined if this node does not have that shard. */
+  /** Null: the sender may read the group's database through this node. */
+  #refusalOfGroup(peer: PeerContext, group: number): ClusterError | null {
+    const { context, dispatcher, guard } = this.#options;
+    const name = this.#nameOf(group);
+    if (name === undefined)
+      return managerError(
+        'MANAGER_GROUP_UNAVAILABLE',
+        `${context.nodeId} has no shard with Raft group ${group}.`,
+      );
+    const refusal = guard.refusalOfRead(peer, name);
+    if (refusal !== null || peer.role === 'node' || !dispatcher.hasHandler('Query')) return refusal;
+    if (group === this.#groupOf(identityOf(peer.role, peer.from))) return null;
+    // The handler may authorize clients, so it must not be bypassed. It would run the query on another database.
+    return managerError(
+      'MANAGER_GROUP_UNAVAILABLE',
+      `${context.nodeId} has a Query handler, so a client can use only its default database there, not Raft group ${group}.`,
+    );
+  }
+
+  /** The name of a group's database; undefined if this node does not have that shard. */
+  #nameOf(group: number): string | undefined {
+    if (group === mainGroup) return mainParticipant;
+    return this.#options.replicas.databases.find((shard) => shard.group === group)?.name;
+  }
+
+  /** The Raft group of a sender's default database; undefined if this node does not have that shard. */
   #groupOf(identity: string): number | undefined {
     const { guard, replicas } = this.#options;
     const name = guard.databaseOf(identity);
@@ -241,7 +281,25 @@ export class NodeQueries {
       : replicas.databases.find((shard) => shard.name === name)?.group;
   }
 
+  #failed(error: ClusterError): ClusterMessageInput {
+    return { kind: 'QueryResult', nodeId: this.#options.context.nodeId, failure: failureOf(error) };
+  }
+
+  async #serveIn(
+    group: number,
+    message: MessageOf<'Query'>,
+    peer: PeerContext,
+  ): Promise<ClusterMessageInput> {
+    const { context, guard } = this.#options;
+    const refusal = this.#isLeaving
+      ? askAnother(context.nodeId)
+      : guard.refusalOfStatement(peer, message, this.#nameOf(group));
+    return refusal === null ? this.routing.of(group).serve(message, peer) : this.#failed(refusal);
+  }
+
+  /** Serves a query for the default database of its actor. It is forwarded without a group, which every release understands. */
   async #serve(message: MessageOf<'Query'>, peer: PeerContext): Promise<ClusterMessageInput> {
+    if (this.#isLeaving) return this.#failed(askAnother(this.#options.context.nodeId));
     const actor = actorOf(message, peer);
     const { guard, replicas } = this.#options;
     const group = this.#groupOf(actor);
@@ -254,7 +312,7 @@ export class NodeQueries {
         guard.databaseOf(actor),
         group ?? mainGroup,
       );
-    return this.routing.ofShard(replica).serve({ ...message, routed: true }, peer);
+    return this.routing.of(replica.group).serve({ ...message, routed: true }, peer);
   }
 
   /** A read gets the plain identity: a downgraded node would not recognize the client in an owner, and would read the main database. */
@@ -274,16 +332,18 @@ export class NodeQueries {
     }
   }
 
-  async #openWriter(named: string | null, peer: PeerContext): Promise<number> {
-    const { deadline, owner, replica } = await this.#admitOpen(named, peer);
-    return replica?.proposer.openWriter(owner, deadline) ?? this.routing.openRemoteWriter(owner, deadline);
+  async #openWriter(named: string | null, peer: PeerContext, group?: number): Promise<number> {
+    const { deadline, owner, replica } = await this.#admitOpen(named, peer, group);
+    return (
+      replica?.proposer.openWriter(owner, deadline) ?? this.routing.openRemoteWriter(owner, deadline, group)
+    );
   }
 
-  async #openBound(named: string | null, peer: PeerContext): Promise<BoundSession | null> {
+  async #openBound(named: string | null, peer: PeerContext, group?: number): Promise<BoundSession | null> {
     const { uniqueId } = this.#options.context;
     if (uniqueId === undefined || !(await this.#boundSessions.isUniversal())) return null;
-    const { deadline, owner: identity, replica } = await this.#admitOpen(named, peer);
-    if (replica === null) return this.routing.openRemoteBound(identity, deadline);
+    const { deadline, owner: identity, replica } = await this.#admitOpen(named, peer, group);
+    if (replica === null) return this.routing.openRemoteBound(identity, deadline, group);
     const owner = boundOwner(identity, uniqueId());
     return { clientId: await replica.proposer.openWriter(owner, deadline), owner };
   }
@@ -292,6 +352,7 @@ export class NodeQueries {
   async #admitOpen(
     named: string | null,
     { role, from, signal }: PeerContext,
+    requested: number | undefined,
   ): Promise<{ readonly owner: string; readonly replica: Replica | null; readonly deadline: Deadline }> {
     const {
       context: { clock, config },
@@ -308,7 +369,7 @@ export class NodeQueries {
     // A node may open a client session on behalf of a client that it serves; a client only for itself.
     const owner = role === 'node' ? (named ?? sender) : sender;
     const { replicas } = this.#options;
-    const group = this.#groupOf(owner);
+    const group = requested ?? this.#groupOf(owner);
     const replica = group === undefined ? null : replicas.serving(group);
     if (replica === null && role === 'node')
       throw managerError(

@@ -48,6 +48,10 @@ export interface ReadOptions extends CallOptions {
    */
   readonly consistency?: 'linearizable' | 'lease' | 'stale';
   readonly params?: SqlParams;
+  /** A `stale` read also sees the write whose result had this `index`. */
+  readonly minIndex?: number;
+  /** The transport priority, if another node serves the read. Default `Normal`. */
+  readonly priority?: Priority;
   /** Fails with `MANAGER_NOT_VOTER` instead of reading at another node. Use it before you read this node's database directly. */
   readonly local?: boolean;
 }

@@ -80,13 +80,22 @@ export class OwnWrites {
 
 /** A log index has a meaning only in its Raft group. */
 export class OwnWritesByGroup {
-  /** Of the main group, which `query()` reads. */
+  /** Of the main group. */
   readonly data = new OwnWrites();
   readonly #groups = new Map<number, OwnWrites>([[mainGroup, this.data]]);
+  #hasTransacted = false;
 
   of(group: number): OwnWrites {
     let own = this.#groups.get(group);
-    if (own === undefined) this.#groups.set(group, (own = new OwnWrites()));
+    if (own !== undefined) return own;
+    this.#groups.set(group, (own = new OwnWrites()));
+    if (this.#hasTransacted) own.transactionEnded();
     return own;
+  }
+
+  /** As `OwnWrites.transactionEnded`, for a transaction that may have written to any group. */
+  transactionEnded(): void {
+    this.#hasTransacted = true;
+    for (const own of this.#groups.values()) own.transactionEnded();
   }
 }

@@ -58,6 +58,8 @@ export interface BalancerComponent {
   pick(request: PickRequest): Route | null;
   /** What `pick` would choose now, and why, in one line. */
   explain?(request: PickRequest): string | null;
+  /** The nodes that the replica map names for the key; undefined: unknown. */
+  replicasOf?(key: string): readonly string[] | undefined;
   isHotKey?(key: string): boolean;
   /** Counts a query that this node has served, from any router. */
   countServed?(key: string | undefined): void;

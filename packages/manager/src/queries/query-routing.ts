@@ -12,6 +12,7 @@ import type { Callers } from '../messaging/callers.ts';
 import type { Dispatcher, SendMessageOptions } from '../messaging/dispatcher.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { requestControl } from '../messaging/control.ts';
+import { inGroup, requestQuery } from '../messaging/group-calls.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
@@ -41,72 +42,40 @@ export interface QueryRoutingOptions {
   readonly own: OwnWritesByGroup;
 }
 
+/** The parts that exist once for each database. */
+interface GroupRouting {
+  readonly replica: Replica | null;
+  readonly queries: QueryService;
+  readonly remote: RemoteQueries;
+  readonly sent: SentQueries;
+}
+
 export class QueryRouting {
   /** Queries to the main database. */
   readonly main: QueryService;
   readonly load: LoadMeter;
   readonly heartbeats: Heartbeats;
   readonly #options: QueryRoutingOptions;
-  readonly #serviceOptions: QueryServiceOptions;
-  /** Created when a client first queries the shard. */
-  readonly #ofShards = new Map<number, { readonly replica: Replica; readonly queries: QueryService }>();
-  readonly #remote: RemoteQueries;
-  readonly #sentQueries: SentQueries;
+  readonly #budget: RetryBudget;
+  readonly #main: GroupRouting;
+  /** Created on first use, and again when this node's role in the shard has changed. */
+  readonly #shards = new Map<number, GroupRouting>();
 
   constructor(options: QueryRoutingOptions) {
     this.#options = options;
-    const { balancer, context, dispatcher, knownVoters, messenger, metrics, own, replicas } = options;
+    const { balancer, context, knownVoters, messenger } = options;
     const { clock, config, database, nodeId } = context;
-    const send: QueryServiceOptions['send'] = (to, message, call) => this.#send(to, message, call);
-    this.#remote = new RemoteQueries({
-      clock,
-      failover: replicas.remote(mainGroup).failover,
-      port: {
-        query: send,
-        openBound: (to, owner, call) =>
-          tryControl(messenger, to, controlMessages.openBoundSession, owner, call),
-        openWriter: (to, owner, call) =>
-          requestControl(messenger, to, controlMessages.openSession, owner, call),
-      },
-    });
-    this.#sentQueries = new SentQueries({
-      own: own.data,
-      database,
-      send: (to, message, call) => dispatcher.send(to, message, call),
-      holdsData: (id) => knownVoters.hosts().includes(id),
-      withMark: (deadline, work) =>
-        (replicas.serving(mainGroup)?.proposer ?? this.#remote).withMark(deadline, work),
-    });
     this.load = new LoadMeter(
       database,
       context.utilization,
       rateLimitedLogger(context.logger, context.clock),
     );
-    this.#serviceOptions = {
-      nodeId,
-      clock,
-      database,
-      replica: replicas.data,
-      remote: this.#remote,
-      balancer,
-      metrics,
-      send,
-      ping: (to, call) => messenger.ping(to, call),
-      budget: new RetryBudget(
-        { ratio: config.retryRatio, perSecond: config.retriesPerSecond },
-        clock.nowMs(),
-      ),
-      load: this.load,
-      queryTimeoutMs: config.queryTimeoutMs,
-      attemptTimeoutMs: config.attemptTimeoutMs,
-      maxPending: config.maxPendingQueries,
-      noVoters: (what) => this.#noVoters(what),
-      isStopped: () => replicas.isStopped,
-      onRouted: () => this.heartbeats.routed(),
-      replicas: () => knownVoters.hosts(),
-      leader: () => replicas.dataLocator.view().leaderId,
-    };
-    this.main = new QueryService(this.#serviceOptions);
+    this.#budget = new RetryBudget(
+      { ratio: config.retryRatio, perSecond: config.retriesPerSecond },
+      clock.nowMs(),
+    );
+    this.#main = this.#create(mainGroup);
+    this.main = this.#main.queries;
     this.heartbeats = new Heartbeats({
       nodeId,
       clock,
@@ -125,21 +94,12 @@ export class QueryRouting {
     });
   }
 
-  /** Queries to the local replica of a shard. */
-  ofShard(replica: Replica): QueryService {
-    const known = this.#ofShards.get(replica.group);
-    if (known?.replica === replica) return known.queries;
-    known?.queries.stop();
-    const queries = new QueryService({
-      ...this.#serviceOptions,
-      database: replica.shard?.database ?? null,
-      replica,
-    });
-    this.#ofShards.set(replica.group, { replica, queries });
-    return queries;
+  /** Queries to the database of a Raft group. @throws ClusterError `MANAGER_NOT_VOTER` for a group that is not in `shards`. */
+  of(group: number): QueryService {
+    return this.#group(group).queries;
   }
 
-  /** Forwards a query to a node that has a replica of the database. */
+  /** Forwards a query without a group to a node that has a replica of the sender's default database. */
   async forward(
     { timeoutMs, ...message }: MessageOf<'Query'>,
     { signal }: PeerContext,
@@ -174,9 +134,15 @@ export class QueryRouting {
     options: SendMessageOptions,
   ): Promise<ClusterMessage | undefined> {
     const { clock, config } = this.#options.context;
+    const { group = mainGroup } = options;
+    if (group !== mainGroup && options.ack === 'received')
+      throw managerError(
+        'MANAGER_ARGUMENT_INVALID',
+        "sendMessage(options.group) cannot be combined with ack: 'received', which would hide a node's refusal of the group.",
+      );
     const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, options.signal);
     const session = message.session && this.#options.callers.withOwner(message.session);
-    return this.#sentQueries.send(
+    return this.#group(group).sent.send(
       to,
       session ? { ...message, ...markFields(session) } : message,
       options,
@@ -184,22 +150,97 @@ export class QueryRouting {
     );
   }
 
-  /** Opens a client session at another node, in the Raft group of the database that the owner uses. */
-  openRemoteWriter(owner: string, deadline: Deadline): Promise<number> {
+  /** Opens a client session at another node. @param group with 0, it is in the owner's default database. */
+  openRemoteWriter(owner: string, deadline: Deadline, group = mainGroup): Promise<number> {
     if (this.#options.knownVoters.hosts().length === 0) throw this.#noVoters('openSession');
-    return this.#remote.openWriter(owner, deadline);
+    return this.#group(group).remote.openWriter(owner, deadline);
   }
 
   /** As `openRemoteWriter`, for a bound session. */
-  openRemoteBound(owner: string, deadline: Deadline): Promise<BoundSession | null> {
+  openRemoteBound(owner: string, deadline: Deadline, group = mainGroup): Promise<BoundSession | null> {
     if (this.#options.knownVoters.hosts().length === 0) throw this.#noVoters('openSession');
-    return this.#remote.openBound(owner, deadline);
+    return this.#group(group).remote.openBound(owner, deadline);
   }
 
   stop(): void {
     this.heartbeats.stop();
     this.main.stop();
-    for (const { queries } of this.#ofShards.values()) queries.stop();
+    for (const { queries } of this.#shards.values()) queries.stop();
+  }
+
+  #group(group: number): GroupRouting {
+    if (group === mainGroup) return this.#main;
+    const known = this.#shards.get(group);
+    if (known?.replica === this.#options.replicas.of(group)) return known;
+    known?.queries.stop();
+    const created = this.#create(group);
+    this.#shards.set(group, created);
+    return created;
+  }
+
+  #create(group: number): GroupRouting {
+    const { balancer, context, dispatcher, knownVoters, messenger, metrics, own, replicas } = this.#options;
+    const { clock, config, nodeId } = context;
+    const isMain = group === mainGroup;
+    const [locator, replica, database] = [
+      replicas.locate(group),
+      replicas.of(group),
+      replicas.databaseOf(group),
+    ];
+    const requester = isMain ? messenger : inGroup(messenger, group);
+    const send: QueryServiceOptions['send'] = isMain
+      ? (to, message, call) => this.#send(to, message, call)
+      : (to, message, call) => requestQuery(requester, to, message, call);
+    const hosts = (): readonly string[] => {
+      if (isMain) return knownVoters.hosts();
+      const { learners, voters } = locator.view();
+      return [...voters, ...learners];
+    };
+    const remote = new RemoteQueries({
+      clock,
+      failover: replicas.remote(group).failover,
+      port: {
+        query: send,
+        openBound: (to, owner, call) =>
+          tryControl(requester, to, controlMessages.openBoundSession, owner, call),
+        openWriter: (to, owner, call) =>
+          requestControl(requester, to, controlMessages.openSession, owner, call),
+      },
+    });
+    const sent = new SentQueries({
+      own: own.of(group),
+      database,
+      send: (to, message, call) =>
+        isMain
+          ? dispatcher.send(to, message, call)
+          : requestQuery(requester, to, message, { failFast: false, ...call }),
+      holdsData: (id) => hosts().includes(id),
+      withMark: (deadline, work) => (replicas.serving(group)?.proposer ?? remote).withMark(deadline, work),
+    });
+    const queries = new QueryService({
+      nodeId,
+      clock,
+      group,
+      database,
+      replica,
+      remote,
+      balancer,
+      metrics,
+      send,
+      ping: (to, call) => messenger.ping(to, call),
+      budget: this.#budget,
+      load: this.load,
+      queryTimeoutMs: config.queryTimeoutMs,
+      attemptTimeoutMs: config.attemptTimeoutMs,
+      maxPending: config.maxPendingQueries,
+      noVoters: (what) => this.#noVoters(what),
+      isStopped: () => replicas.isStopped,
+      onRouted: () => this.heartbeats.routed(),
+      replicas: hosts,
+      replicasOf: (key) => balancer.replicasOf(key),
+      leader: () => locator.view().leaderId,
+    });
+    return { replica, queries, remote, sent };
   }
 
   #noVoters(what: string): ClusterError {

@@ -1,5 +1,5 @@
 /**
- * Executes queries: a write through `write-pipeline.ts`, a read on the replica that the balancer picks, which may be this node.
+ * Executes the queries of one database: a write through `write-pipeline.ts`, a read on the replica that the balancer picks, which may be this node.
  *
  * Any node accepts a query and routes it. A query that another node has already routed here is never forwarded again, so
  * it cannot loop. Every response carries the load of the serving node, since load reports by gossip would be a second
@@ -30,7 +30,7 @@ import { RecentMaximum } from './recent-maximum.ts';
 import { databaseError, rowsToSend } from './database-error.ts';
 import { beyondLogHint, type ReadRequest, ReadRouter, type ReadRouterOptions } from './read-router.ts';
 import type { RemotePort } from './remote.ts';
-import { ReplicaChoice, type RouteRequest } from './replica-choice.ts';
+import { ReplicaChoice, type ReplicaChoiceOptions, type RouteRequest } from './replica-choice.ts';
 import { isClient, WritePipeline, type WritePipelineOptions } from './write-pipeline.ts';
 
 /** The consistency level of a read; see {@link QueryOptions.consistency}. */
@@ -38,6 +38,11 @@ export type Consistency = 'read-your-writes' | 'linearizable' | 'stale';
 
 /** Options of a query. */
 export interface QueryOptions extends CallOptions {
+  /**
+   * The Raft group: 0 for `database`, or that of a shard. `minIndex`, `session` and `idempotencyKey` apply within that group. Default: 0,
+   * or a client's default database.
+   */
+  readonly group?: number;
   /** Positional parameters (`?`) as an array, or named parameters (`:name`) as an object. */
   readonly params?: SqlParams;
   /**
@@ -69,7 +74,12 @@ export interface QueryOptions extends CallOptions {
   readonly priority?: Priority;
 }
 
-export interface QueryServiceOptions extends WritePipelineOptions, Pick<ReadRouterOptions, 'isStopped'> {
+export interface QueryServiceOptions
+  extends
+    WritePipelineOptions,
+    Pick<ReadRouterOptions, 'isStopped'>,
+    Pick<ReplicaChoiceOptions, 'replicasOf'> {
+  readonly group: number;
   readonly database: Database | null;
   readonly balancer: BalancerPort;
   readonly budget: RetryBudget;
@@ -286,11 +296,7 @@ export class QueryService {
   /** The node that would serve the query now, and why. */
   async explain(request: RouteRequest, own: OwnWrites): Promise<string | null> {
     const { database, nodeId } = this.#options;
-    if (
-      request.readOnly &&
-      request.shard === undefined &&
-      this.#mayReadNow(request, { ownerId: request.ownerId, own })
-    ) {
+    if (request.readOnly && this.#mayReadNow(request, { ownerId: request.ownerId, own })) {
       // Only the database knows which statements are short, and it tells by executing them.
       const isShort = await (async () => database?.readNow?.(request.sql ?? '', []))().then(
         Boolean,
@@ -432,7 +438,12 @@ export class QueryService {
     const { key, sql, params, consistency, minIndex, sessionId } = request;
     const isShared = key !== undefined && consistency === 'stale' && sessionId === undefined;
     if (!isShared || !balancer.isHotKey(key)) return this.#router.read(request, deadline);
-    const question = JSON.stringify([minIndex, sql, ...params.map((one) => `${typeof one} ${String(one)}`)]);
+    const question = JSON.stringify([
+      this.#options.group,
+      minIndex,
+      sql,
+      ...params.map((one) => `${typeof one} ${String(one)}`),
+    ]);
     const answer = balancer.coalesce(key, question, () =>
       // Other callers may wait for the same response, so this caller's signal must not cancel it.
       this.#router.read(request, new Deadline(clock, queryTimeoutMs, undefined).ofRead()),

@@ -124,6 +124,12 @@ export class ReadRouter {
       if (deadline.leftMs <= 0 && last.code !== 'MANAGER_QUERY_TIMEOUT')
         deadline.check('MANAGER_QUERY_TIMEOUT', last);
       failed.push(route.nodeId);
+      // Waiting would not help, but another node may serve the group, for example during a rolling upgrade.
+      if (last.code === 'MANAGER_GROUP_UNAVAILABLE') {
+        choice.refused(route.nodeId);
+        isFree = false;
+        continue;
+      }
       const isRejected =
         last.code === 'MANAGER_LEFT' ||
         codeOf(last) === 'TRANSPORT_PEER_STARTING' ||
@@ -216,7 +222,8 @@ export class ReadRouter {
       const error = databaseError(thrown);
       // Only the first outcome of a route counts, so this has no effect after a response.
       if (lost?.aborted === true) done(null, null);
-      else if (error.code === 'MANAGER_REPLICA_BEHIND') route[Symbol.dispose]();
+      else if (error.code === 'MANAGER_REPLICA_BEHIND' || error.code === 'MANAGER_GROUP_UNAVAILABLE')
+        route[Symbol.dispose]();
       else {
         done(error.fault === 'caller', null);
         if (error.fault !== 'caller' && deadline.leftMs > 0 && isUnreachable(error)) onUnreachable?.(nodeId);

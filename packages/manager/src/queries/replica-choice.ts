@@ -8,10 +8,12 @@
  *   briefly is chosen when those are far busier;
  * - any other read goes to a replica that is not lagging, preferably one that holds the key's data, unless that one is far busier
  *   than others.
+ *
+ * Without a database, only the replicas of a key have its data. The owner and the leader then get a keyed query only if they are among them.
  */
 import type { Clock } from '@cluster/core';
 import type { BalancerPort, PickRequest, Route } from './ports.ts';
-import type { LogPort, LogStatus } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 import type { ReplicaReport } from '../messaging/control-schemas.ts';
 import { ReplicaPositions } from './replica-positions.ts';
 
@@ -23,6 +25,8 @@ export interface ReplicaChoiceOptions {
   readonly log: LogPort | null;
   readonly balancer: BalancerPort;
   readonly replicas: () => readonly string[];
+  /** The nodes that have the data of a key; undefined: unknown. */
+  readonly replicasOf?: (key: string) => readonly string[] | undefined;
   /** The leader according to other nodes, while there is no log here. */
   readonly leader?: () => string | null;
   /** Whether this node's replica may serve stale reads. */
@@ -40,8 +44,6 @@ export interface RouteRequest {
   /** The log index that the read must see; 0 = none. */
   readonly minIndex?: number;
   readonly exclude?: readonly string[];
-  /** The database's Raft group, if it is not the main one. */
-  readonly shard?: Pick<LogStatus, 'leaderId' | 'voters' | 'learners'> | undefined;
 }
 
 /** How long a replica that is behind gets no queries. */
@@ -69,9 +71,10 @@ export class ReplicaChoice {
 
   #choose<T>(request: RouteRequest, ask: (among: PickRequest) => T | null): T | null {
     const { hasDatabase, log, replicas } = this.#options;
-    const { key, sessionId, sql, ownerId = null, readOnly, minIndex = 0, exclude = [], shard } = request;
-    const mainReplicas = hasDatabase ? replicas() : undefined;
-    const holders = shard === undefined ? mainReplicas : [...shard.voters, ...shard.learners];
+    const { key, sessionId, sql, ownerId = null, readOnly, minIndex = 0, exclude = [] } = request;
+    const holders = hasDatabase ? replicas() : undefined;
+    const hasKey = (id: string): boolean =>
+      hasDatabase || key === undefined || this.#options.replicasOf?.(key)?.includes(id) !== false;
     const choose = (
       candidates: readonly string[] | undefined,
       isKeyed: boolean,
@@ -87,14 +90,15 @@ export class ReplicaChoice {
         ...(candidates === undefined ? {} : { candidates }),
         ...(sessionId === undefined || candidates?.[0] === ownerId ? {} : { sessionId }),
       });
-    if (ownerId !== null && holders?.includes(ownerId) !== false) {
+    if (ownerId !== null && holders?.includes(ownerId) !== false && hasKey(ownerId)) {
       const route = choose([ownerId], false);
       if (route !== null) return route;
     }
     const leaderId = readOnly
       ? null
-      : (shard ?? log?.status() ?? { leaderId: this.#options.leader?.() ?? null }).leaderId;
-    if (!readOnly && sessionId === undefined && leaderId !== null) return choose([leaderId], false);
+      : (log?.status() ?? { leaderId: this.#options.leader?.() ?? null }).leaderId;
+    if (!readOnly && sessionId === undefined && leaderId !== null && hasKey(leaderId))
+      return choose([leaderId], false);
     // The best candidates come first.
     const groups: (readonly string[] | undefined)[] = [holders];
     if (readOnly && holders !== undefined) {

@@ -7,6 +7,7 @@ import { logMissing, managerError } from '../errors.ts';
 import { MessageCodec } from '../messaging/codec.ts';
 import { handleControl, settled, unwrap } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { inGroup } from '../messaging/group-calls.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { Silence } from '../messaging/silence.ts';
@@ -24,6 +25,7 @@ interface Read {
   readonly sql: string;
   readonly params: Params;
   readonly consistency: NonNullable<ReadOptions['consistency']>;
+  readonly priority?: ReadOptions['priority'] | undefined;
 }
 
 export interface ReplicaReadsOptions {
@@ -58,7 +60,7 @@ export class ReplicaReads {
 
   async read(sql: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
     const { context, replicas } = this.#options;
-    const { consistency = 'linearizable', group = mainGroup } = options;
+    const { consistency: level = 'linearizable', group = mainGroup, minIndex = 0, priority } = options;
     replicas.locate(group);
     const database = this.#database(group);
     const deadline = queryDeadline(context, options).ofRead();
@@ -66,7 +68,10 @@ export class ReplicaReads {
       const advice = 'Use query() for statements that write.';
       throw managerError('MANAGER_MESSAGE_INVALID', 'read() accepts read-only statements only.', { advice });
     }
-    const read = { sql, params, consistency };
+    // A read barrier covers the index of every acknowledged write.
+    const lacksIndex =
+      level === 'stale' && minIndex > 0 && minIndex > (replicas.logOf(group)?.position().appliedIndex ?? 0);
+    const read = { sql, params, consistency: lacksIndex ? 'linearizable' : level, priority };
     // Programs use a read as a barrier for their local state, so a member never reads elsewhere, even if it is detached.
     const replica = options.local === true ? replicas.serving(group) : replicas.of(group);
     const readElsewhere = (): Promise<QueryRows> =>
@@ -83,19 +88,23 @@ export class ReplicaReads {
   }
 
   /** The rows of a database for the application, or for another process. @param reader its identity. */
-  async *rows(sql: string, params: Params, options: RowsOptions, group = mainGroup, reader?: string): Rows {
+  async *rows(sql: string, params: Params, options: RowsOptions, reader?: string): Rows {
     const { context, messenger, replicas } = this.#options;
+    const { group = mainGroup, signal, timeoutMs } = options;
+    const locator = replicas.locate(group);
     const database = this.#database(group);
-    const { signal } = options;
     throwIfAborted(signal);
     const replica = replicas.serving(group);
     if (replica === null) {
-      // The request names no database, and a forwarded one is never forwarded again. A client tries the next node.
-      if (group !== mainGroup || reader?.startsWith('node/') === true) replicas.requireServing(group);
-      return yield* rowsOfNodes(messenger, replicas.locate(group).candidates(), { sql, params, signal });
+      // A forwarded request is never forwarded again.
+      if (reader?.startsWith('node/') === true) replicas.requireServing(group);
+      const requester = group === mainGroup ? messenger : inGroup(messenger, group);
+      return yield* rowsOfNodes(requester, locator.candidates(), { sql, params, signal, timeoutMs });
     }
     if (database.rows === undefined) return yield* (await this.read(sql, params, { ...options, group })).rows;
-    await replica.barrier({ timeoutMs: queryDeadline(context, options).leftMs, signal });
+    const deadline = queryDeadline(context, options).ofRead();
+    await replica.barrier({ timeoutMs: deadline.leftMs, signal });
+    await replica.shard?.decided(deadline);
     for await (const row of database.rows(sql, params, reader ?? replicas.self)) {
       throwIfAborted(signal);
       yield row;
@@ -131,7 +140,11 @@ export class ReplicaReads {
   }
 
   /** An attempt has no timeout of its own, so that a long query is not restarted. It ends when its node stops responding to pings. */
-  #readElsewhere(group: number, { sql, params, consistency }: Read, deadline: Deadline): Promise<QueryRows> {
+  #readElsewhere(
+    group: number,
+    { sql, params, consistency, priority }: Read,
+    deadline: Deadline,
+  ): Promise<QueryRows> {
     const { messenger, replicas } = this.#options;
     return replicas
       .requireRemote(group, 'read')
@@ -144,7 +157,7 @@ export class ReplicaReads {
             to,
             controlMessages.groupRead,
             { group, consistency, payload },
-            { timeoutMs, signal, failFast: true },
+            { timeoutMs, signal, priority, failFast: true },
           ).then(orThrow),
         );
         const { columns, rows } = this.#codec.decode('QueryResult', unwrap(response));

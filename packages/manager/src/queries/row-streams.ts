@@ -21,6 +21,10 @@ import type { RowsPage, RowsRequest } from '../messaging/query-wire.ts';
 export interface RowsOptions extends Pick<CallOptions, 'signal'> {
   /** Positional parameters (`?`) as an array, or named parameters (`:name`) as an object. */
   readonly params?: SqlParams;
+  /** The Raft group: 0 for `database`, or that of a shard. Default: 0, or a client's default database. */
+  readonly group?: number;
+  /** Limits the wait for the snapshot and for each page from another node, not the whole stream. */
+  readonly timeoutMs?: number | undefined;
 }
 
 type Row = readonly SqlValue[];
@@ -30,11 +34,16 @@ const pageBytes = 512 * 1024;
 /** How long a reader may take from one page to the next. */
 const idleMs = 60_000;
 const streamsMax = 64;
-/** How long a node may take for a page. */
+/** How long a node may take for a page, by default. */
 const pageTimeoutMs = 30_000;
 
-/** @param reader the reader, by the name in its certificate. */
-export type ReadRows = (sql: string, params: readonly SqlValue[], reader: string) => AsyncIterable<Row>;
+/** @param reader the reader, by the name in its certificate. @param group undefined: its default database. */
+export type ReadRows = (
+  sql: string,
+  params: readonly SqlValue[],
+  reader: string,
+  group: number | undefined,
+) => AsyncIterable<Row>;
 
 /** The streams that other processes read from this node. */
 export class RowStreams {
@@ -54,13 +63,19 @@ export class RowStreams {
   }
 
   /** Serves one page. @param refusal why the reader may not read. It is sent as the page's failure, which keeps its code. */
-  async answer(request: RowsRequest, reader: string, refusal: ClusterError | null = null): Promise<RowsPage> {
+  async answer(
+    request: RowsRequest,
+    reader: string,
+    refusal: ClusterError | null = null,
+    group?: number,
+  ): Promise<RowsPage> {
     const { sql, params, minIndex, routed: isOver } = request;
     const page = { nodeId: this.#nodeId, rows: [], index: null, failure: null };
     try {
       if (refusal !== null) throw refusal;
       const number = minIndex === 0 ? ++this.#last : minIndex;
-      const rows = minIndex === 0 ? this.#begin(sql, params, reader) : this.#take(`${reader} ${number}`);
+      const rows =
+        minIndex === 0 ? this.#begin(sql, params, reader, group) : this.#take(`${reader} ${number}`);
       let isLast = true;
       try {
         if (isOver) {
@@ -84,14 +99,19 @@ export class RowStreams {
     for (const name of this.#waiting.keys()) void this.#take(name).return?.();
   }
 
-  #begin(sql: string, params: readonly SqlValue[], reader: string): AsyncIterator<Row> {
+  #begin(
+    sql: string,
+    params: readonly SqlValue[],
+    reader: string,
+    group: number | undefined,
+  ): AsyncIterator<Row> {
     if (!this.#shares.fits(reader))
       throw managerError(
         'MANAGER_OVERLOADED',
         `${reader} has reached its fair share of ${this.#shares.of(reader)} open result streams on this node.`,
       );
     this.#shares.add(reader);
-    return this.#read(sql, params, reader)[Symbol.asyncIterator]();
+    return this.#read(sql, params, reader, group)[Symbol.asyncIterator]();
   }
 
   #take(name: string): AsyncIterator<Row> {
@@ -142,10 +162,11 @@ export async function* rowsOfNodes(
     sql,
     params,
     signal,
-  }: { readonly sql: string; readonly params: readonly SqlValue[] } & Pick<CallOptions, 'signal'>,
+    timeoutMs = pageTimeoutMs,
+  }: { readonly sql: string; readonly params: readonly SqlValue[] } & CallOptions,
 ): AsyncGenerator<Row> {
   const ask = async (to: string, minIndex: number, isOver = false): Promise<RowsPage> => {
-    const call = { timeoutMs: pageTimeoutMs, failFast: true, signal };
+    const call = { timeoutMs: isOver ? pageTimeoutMs : timeoutMs, failFast: true, signal };
     const request = {
       sql,
       params: minIndex === 0 ? [...params] : [],

@@ -3,7 +3,7 @@
  */
 import type { Clock, ClusterError } from '@cluster/core';
 import { type Deadline, renewed, retryPauseMs } from '../deadline.ts';
-import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
+import { asClusterError, codeOf, managerError, stoppedMeanwhile } from '../errors.ts';
 import { classify } from '../messaging/peer-support.ts';
 
 /** A node could not refuse a shorter attempt in time, so the outcome of the write would become unknown. */
@@ -75,7 +75,8 @@ export class Failover {
         if (last.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(last, attempt > 1);
         if (isFinal(last)) throw last;
         // Nodes take calls for a Raft group since 0.4. One that is only restarting may have applied an earlier attempt.
-        const mayBeOld = classify(last, '0.4') === 'undetermined';
+        const mayBeOld =
+          codeOf(last) === 'MANAGER_GROUP_UNAVAILABLE' || classify(last, '0.4') === 'undetermined';
         if (!isInDoubt && mayBeOld && outdated.add(to).size >= targets.length) throw upgradeNeeded(last);
         waitingAt = isWaiting(last) ? (to ?? null) : null;
         if (waitingAt !== null) continue;
@@ -98,11 +99,13 @@ export class Failover {
 }
 
 const upgradeNeeded = (cause: ClusterError): ClusterError =>
-  managerError(
-    'MANAGER_NOT_VOTER',
-    'This node has no replica, and the voters run a release that cannot take the call for it.',
-    { cause },
-  );
+  codeOf(cause) === 'MANAGER_GROUP_UNAVAILABLE'
+    ? managerError('MANAGER_GROUP_UNAVAILABLE', cause.message, { cause })
+    : managerError(
+        'MANAGER_NOT_VOTER',
+        'This node has no replica, and the voters run a release that cannot take the call for it.',
+        { cause },
+      );
 
 const isWaiting = ({ code }: ClusterError): boolean =>
   code === 'MANAGER_WRITES_BLOCKED' || code === 'MANAGER_WRITE_PENDING';

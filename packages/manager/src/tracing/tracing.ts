@@ -77,6 +77,7 @@ export async function* inSpan<T>(
 /** Only application calls are traced: gossip, Raft, heartbeats and probes are not. */
 const traced: ReadonlyMap<number, string> = new Map([
   [messageTypeIds.Query, 'query'],
+  [controlTypeIds.groupCall, 'query'],
   [messageTypeIds.Custom, 'message'],
   [controlTypeIds.sessionCall, 'session'],
   [controlTypeIds.sessionRequest, 'session'],

@@ -144,11 +144,13 @@ it('a client allows 2,048 reads in flight, plus urgent ones', async () => {
     seed: 1,
     nodes: () => ['n1'],
     messenger: new FakeMessenger(),
-    send: (_to, { sql }) => new Promise((resolve) => asked.push({ sql, answer: () => resolve(result) })),
   });
+  const path = reads.pathFor(
+    (_to, { sql }) => new Promise((resolve) => asked.push({ sql, answer: () => resolve(result) })),
+  );
   const query = { params: [], consistency: 'stale', minIndex: 0 } as const;
   const read = (sql: string, timeoutMs = 5000, priority?: Priority) =>
-    reads.read({ ...query, sql, priority }, false, clock.within(timeoutMs));
+    reads.read(path, { ...query, sql, priority }, false, clock.within(timeoutMs));
   for (let at = 0; at < 2050; at++) void read(`SELECT ${at}`);
   const late = rejection(read('SELECT late', 10));
   void read('SELECT urgent', 5000, 'High');

@@ -41,7 +41,13 @@ function failoverAmong(clock: ManualClock, nodes: readonly string[], leader: str
 }
 
 function setUp(
-  options: { database?: FakeDatabase | null; voting?: boolean; answer?: Answer; ratio?: number } = {},
+  options: {
+    database?: FakeDatabase | null;
+    voting?: boolean;
+    answer?: Answer;
+    ratio?: number;
+    group?: number;
+  } = {},
 ) {
   const {
     database = new FakeDatabase(),
@@ -78,6 +84,7 @@ function setUp(
   const service = new QueryService({
     nodeId: 'n1',
     clock,
+    group: options.group ?? 0,
     database,
     replica: voting ? replica : null,
     remote,
@@ -338,6 +345,10 @@ describe('reads of a hot key', () => {
     expect(one.rows[0]).not.toBe(other.rows[0]);
     await Promise.all([read('read a', ['1']), read('read b', [1]), read('read a', [1], 'cold')]);
     expect(sent).toHaveLength(4);
+    const shard = setUp({ group: 3 });
+    Object.assign(shard.balancer, balancer);
+    await shard.service.query('read a', { params: [1], key: 'hot' });
+    expect(shard.sent).toHaveLength(1);
   });
 
   it('outlive the first caller', async () => {

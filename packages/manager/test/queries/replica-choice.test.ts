@@ -104,12 +104,15 @@ describe('a keyed query', () => {
   });
 });
 
-it('a shard query goes to a replica of that shard, and a write to its leader', () => {
-  const { to } = setUp();
-  const shard = { leaderId: 'n4', voters: ['n1', 'n4'], learners: [] };
-  expect(to({ shard, exclude: ['n4'] })).toBe('n1');
-  expect(to({ shard, readOnly: false })).toBe('n4');
-  expect(to({ shard, exclude: ['n1', 'n4'] })).toBeUndefined();
+it('without a database, the leader and the owner of a session get a keyed query only if they have the key', () => {
+  const map: Readonly<Record<string, string[]>> = { here: ['n2', 'n3'], elsewhere: ['n4'] };
+  const { to, asked } = setUp({ hasDatabase: false, replicasOf: (key) => map[key] });
+  for (const request of [{ readOnly: false }, { sessionId: 's', ownerId: 'n2' }]) {
+    expect([to({ ...request, key: 'here' }), to({ ...request, key: 'unknown' })]).toEqual(['n2', 'n2']);
+    expect(to({ ...request, key: 'elsewhere' })).toBe('n4');
+    expect(asked.at(-1)).toMatchObject({ key: 'elsewhere', prefersReplicas: false });
+  }
+  expect(setUp({ replicasOf: (key) => map[key] }).to({ readOnly: false, key: 'elsewhere' })).toBe('n2');
 });
 
 it('a write goes only to the leader while one is known', () => {

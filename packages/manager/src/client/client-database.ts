@@ -1,0 +1,69 @@
+/** A client's path to one database: its default one, or that of a Raft group. Leaders, client sessions and log indexes are per group. */
+import type { Clock } from '@cluster/core';
+import { requestControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { inGroup, requestQuery } from '../messaging/group-calls.ts';
+import { tryControl } from '../messaging/peer-support.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { OwnWrites, OwnWritesByGroup, ReadNeeds } from '../queries/own-writes.ts';
+import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
+import { Failover } from '../replication/failover.ts';
+import type { ClientReads, ReadPath } from './client-reads.ts';
+import { ClientTargets } from './client-targets.ts';
+
+export interface ClientDatabaseOptions {
+  readonly clock: Clock;
+  readonly messenger: Pick<MessengerComponent, 'request'>;
+  readonly nodes: () => readonly string[];
+  readonly attemptTimeoutMs: number;
+  readonly reads: ClientReads;
+  /** Its `data` stands for the default database, whichever group that is. */
+  readonly own: OwnWritesByGroup;
+  /** Undefined: the default database, which the nodes derive from `clients`. */
+  readonly group: number | undefined;
+}
+
+export class ClientDatabase {
+  readonly messenger: Pick<MessengerComponent, 'request'>;
+  readonly remote: RemoteQueries;
+  readonly readPath: ReadPath;
+  readonly #options: ClientDatabaseOptions;
+  /** Whether the group is the default database under another name; null until a node has responded. */
+  #isDefault: boolean | null;
+
+  constructor(options: ClientDatabaseOptions) {
+    this.#options = options;
+    const { attemptTimeoutMs, clock, group, nodes, reads } = options;
+    this.#isDefault = group === undefined ? true : null;
+    const messenger =
+      group === undefined
+        ? options.messenger
+        : inGroup(options.messenger, group, (isDefault) => (this.#isDefault = isDefault));
+    const port: RemotePort = {
+      query: (to, message, call) => requestQuery(messenger, to, message, call),
+      openBound: (to, _owner, call) =>
+        tryControl(messenger, to, controlMessages.openBoundSession, null, { ...call, failFast: true }),
+      openWriter: (to, _owner, call) =>
+        requestControl(messenger, to, controlMessages.openSession, null, { ...call, failFast: true }),
+    };
+    const targets = new ClientTargets(clock, messenger, nodes);
+    const failover = new Failover({ clock, attemptTimeoutMs, targets });
+    this.messenger = messenger;
+    this.remote = new RemoteQueries({ clock, port, failover, staysAtNode: true });
+    this.readPath = reads.pathFor((...query) => port.query(...query), group !== undefined);
+  }
+
+  /** The client's writes to this database, with or without `group`. */
+  get own(): OwnWrites {
+    const { group, own } = this.#options;
+    return group === undefined || this.#isDefault === true ? own.data : own.of(group);
+  }
+
+  /** The requirements of a read that must see those writes, and the changes that a feed of the group has yielded. */
+  needs(minIndex: number): ReadNeeds {
+    const { group, own } = this.#options;
+    // The index of a write without `group` may belong to another Raft log. A read barrier covers it in either case.
+    if (this.#isDefault === null && own.data.index > 0) return { consistency: 'linearizable', minIndex };
+    return this.own.needs(group === undefined ? minIndex : Math.max(minIndex, own.of(group).index));
+  }
+}
