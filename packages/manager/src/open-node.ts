@@ -362,7 +362,7 @@ function openPaths(
     { nodeId, idleDatagrams, ...config.health },
     {
       clock,
-      prober: pathProber(membership, messenger, isDirect),
+      prober: pathProber(membership, messenger, isDirect, () => directory.size),
       seed: seed(),
       acknowledgedBytes: acknowledgedBytes(transport, clock),
       sendTrain: trainOver(messenger),

@@ -7,7 +7,7 @@ import { BurstLimiter } from '../src/base/burst-limiter.ts';
 import { completeMembership } from '../src/complete-components.ts';
 import { ConnectPacer } from '../src/health/connect-pacer.ts';
 import { Growth } from '../src/health/growth.ts';
-import { connectDelayMs, nodesToMeasure } from '../src/health/measured-peers.ts';
+import { connectDelayMs, datagramsAmong, nodesToMeasure } from '../src/health/measured-peers.ts';
 import { surveyPace } from '../src/health/survey-pace.ts';
 import { join } from '../src/membership/join.ts';
 import { MessageCodec } from '../src/messaging/codec.ts';
@@ -140,6 +140,12 @@ describe('the paths that a node measures', () => {
     await clock.advance(100);
     expect([growth.isUnderWay(1), pauses]).toEqual([false, 1]);
   });
+});
+
+it('the probes that a replica gets from a large cluster are no more than from a small one, down to two datagrams each', () => {
+  const lossy = [3, 12, 13, 30, 100, 1000].map((nodes) => datagramsAmong(nodes, 60));
+  expect(lossy).toEqual([60, 60, 27, 12, 3, 2]);
+  expect([1, 2, 6].map((wanted) => datagramsAmong(100, wanted))).toEqual([1, 2, 2]);
 });
 
 describe('the nodes of a large cluster that has stopped growing', () => {

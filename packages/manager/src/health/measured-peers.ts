@@ -4,9 +4,7 @@
  * connects to other peers on demand. While a large cluster is growing, monitoring waits, because the handshakes would
  * take CPU time from the joins.
  */
-
-/** In a larger cluster only the paths to replicas are monitored. */
-export const smallClusterNodesMax = 12;
+import { smallClusterNodesMax } from '../base/cluster-size.ts';
 
 const staggerMs = 30;
 const allWithinMs = 10_000;
@@ -40,3 +38,12 @@ export function nodesToMeasure(
   };
   return new Set(nodes.filter(isMeasured));
 }
+
+/**
+ * The datagrams of one probe. Every node of a large cluster probes the same few replicas, so each sends fewer. Otherwise a slow replica
+ * would look lossy to all of them, and their longer probes would flood it.
+ */
+export const datagramsAmong = (nodes: number, wanted: number): number =>
+  nodes <= smallClusterNodesMax
+    ? wanted
+    : Math.max(Math.min(wanted, 2), Math.floor((wanted * smallClusterNodesMax) / 2 / nodes));

@@ -13,6 +13,7 @@ import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { PathReport } from '../messaging/health-schemas.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
+import { datagramsAmong } from './measured-peers.ts';
 import type { MeasuredPath } from '../types.ts';
 
 /** The remaining time of a probe, which has two seconds, is for the connection. */
@@ -27,11 +28,13 @@ export function pathProber(
   pings: Pick<MembershipPort, 'ping'>,
   messenger: Pick<MessengerComponent, 'ping' | 'isConnected'>,
   isDirect: (peer: string) => boolean,
+  nodes: () => number = () => 1,
 ): Prober {
   return {
     probe: (peer, done, datagrams = 1) => {
       if (!messenger.isConnected(peer)) messenger.ping(peer, {}).catch(() => undefined);
-      void (async () => done(await measure(pings, messenger, isDirect, peer, datagrams)))();
+      void (async () =>
+        done(await measure(pings, messenger, isDirect, peer, datagramsAmong(nodes(), datagrams))))();
     },
   };
 }

@@ -1,5 +1,6 @@
 /** Keeps the monitored paths and the endpoints of the balancer in step with the members and the connections. */
 import { BurstLimiter } from '../base/burst-limiter.ts';
+import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import type { NodeContext } from '../context.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { capacityOf, tagNames, unreadyAmong } from '../membership/node-info.ts';
@@ -8,7 +9,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BalancerPort, Endpoint } from '../queries/ports.ts';
 import { ConnectPacer } from './connect-pacer.ts';
 import { Growth } from './growth.ts';
-import { connectDelayMs, nodesToMeasure, smallClusterNodesMax } from './measured-peers.ts';
+import { connectDelayMs, nodesToMeasure } from './measured-peers.ts';
 import type { PathsPort } from './ports.ts';
 
 export interface PeerWatchOptions {

@@ -3,10 +3,10 @@
  * The tag is only a hint: a rolling restart requests the readiness from the node itself.
  */
 import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
+import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import { jitterOf } from '../base/jitter.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { MembershipPort } from '../membership/ports.ts';
-import { smallClusterNodesMax } from './measured-peers.ts';
 
 /** A node that has recovered should get its share of the queries soon. An idle one should rarely wake up. */
 const pollMs = { announced: 250, changing: 1000, settled: 30_000 };

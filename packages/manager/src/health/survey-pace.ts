@@ -3,7 +3,7 @@
  * other's timeouts, so that healthy nodes would be reported as unresponsive.
  */
 import type { Clock } from '@cluster/core';
-import { smallClusterNodesMax } from './measured-peers.ts';
+import { smallClusterNodesMax } from '../base/cluster-size.ts';
 
 /** An unresponsive node delays the next one by at most this time. */
 const slotMs = 500;

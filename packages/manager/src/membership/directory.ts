@@ -37,6 +37,11 @@ export class MemberDirectory {
     return [...new Set([...Object.keys(this.#configured), ...this.#learned.keys()])];
   }
 
+  /** The number of nodes whose address gossip has brought. */
+  get size(): number {
+    return this.#learned.size;
+  }
+
   /** Adds a node that was found at a configured address. */
   configure(nodeId: string, address: Address): void {
     this.#configured = { ...this.#configured, [nodeId]: address };

@@ -4,6 +4,7 @@
  * and `survives()` and `healthCheck()` need no request. A report counts while its node is connected.
  */
 import type { ClusterError, TimerHandle } from '@cluster/core';
+import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import { isPause } from '../base/disk-problem.ts';
 import type { NodeContext } from '../context.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
@@ -49,6 +50,8 @@ export interface VoterReportsOptions {
 export const leaderlessMsMax = 3000;
 /** Raft has no event for some changes, such as the end of catching up. A settled node does not poll. */
 const pollMs = { changing: 50, unsettled: 1000 };
+/** In a large cluster, a member updates the nodes that are not voters at most once in this time for each node. */
+const fanOutMsPerNode = 20;
 /** A third of the transport's default `idleCloseMs`. */
 const pingEveryMsMax = 100_000;
 const call = { timeoutMs: 1000, failFast: true, priority: 'High' } as const;
@@ -87,6 +90,8 @@ export class VoterReports {
   #isDue = true;
   /** Single peers that may lack it. */
   readonly #duePeers = new Set<string>();
+  #nextFanOutMs = -Infinity;
+  #hadLeader = false;
   /** This node has been a member, so its peers may hold a report that says so. */
   #hasBeenMember = false;
   readonly #watched = new WeakSet<LogComponent>();
@@ -332,9 +337,11 @@ export class VoterReports {
     if (this.#isStopped) return;
     const { own } = this;
     this.#watchLogs();
-    for (const peer of this.#takeDuePeers())
-      if (messenger.isConnected(peer) && this.#sent.get(peer) !== own.sequence && !this.#inFlight.has(peer))
-        this.#inFlight.set(peer, this.#exchange(peer, own));
+    const outdated = [...this.#takeDuePeers()].filter(
+      (peer) =>
+        messenger.isConnected(peer) && this.#sent.get(peer) !== own.sequence && !this.#inFlight.has(peer),
+    );
+    for (const peer of this.#paced(outdated, own)) this.#inFlight.set(peer, this.#exchange(peer, own));
     const [data] = own.replicas;
     const isChanging = own.replicas.some(
       ({ outgoing, state, voters }) =>
@@ -361,6 +368,25 @@ export class VoterReports {
     this.#isDue = false;
     this.#duePeers.clear();
     return peers;
+  }
+
+  /**
+   * A membership change alters the report dozens of times. The voters, and a peer that has no report yet, never wait. A leader that is cut
+   * off for a moment would make many gateways unready, so that news waits as long as a follower's does.
+   */
+  #paced(peers: readonly string[], { hasLeader }: VoterReport): readonly string[] {
+    const { context, knownVoters, members } = this.#options;
+    if (members.count <= smallClusterNodesMax) return peers;
+    const [nowMs, hosts] = [context.clock.nowMs(), knownVoters.hosts()];
+    const canWait = (peer: string): boolean => this.#sent.has(peer) && !hosts.includes(peer);
+    if (hasLeader !== this.#hadLeader) this.#nextFanOutMs = hasLeader ? nowMs : nowMs + leaderlessMsMax;
+    this.#hadLeader = hasLeader;
+    if (nowMs >= this.#nextFanOutMs) {
+      if (peers.some(canWait)) this.#nextFanOutMs = nowMs + fanOutMsPerNode * members.count;
+      return peers;
+    }
+    for (const peer of peers.filter(canWait)) this.#dueAfter(this.#nextFanOutMs - nowMs, peer);
+    return peers.filter((peer) => !canWait(peer));
   }
 
   /** The control store opens on first use, and bootstrap may replace the quorum group. */
