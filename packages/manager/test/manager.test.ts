@@ -836,7 +836,8 @@ describe('a partition', () => {
     const { manager, membership } = await started();
     const see = (...states: readonly ('Alive' | 'Suspect' | 'Dead' | 'Left')[]): void => {
       membership.known = [member('n1'), ...states.map((state, at) => member(`n${at + 2}`, { state }))];
-      membership.tell({ type: 'Dead', member: member('n2') });
+      for (const one of membership.known)
+        membership.tell({ type: one.state === 'Alive' ? 'Joined' : one.state, member: one });
     };
     const counted = (): string | undefined =>
       /^cluster_partition_detections_total (\d+)$/m.exec(manager.prometheus())?.[1];

@@ -40,7 +40,15 @@ it.each([
 });
 
 /** The highest message ID in the sources of each release. */
-const lastIds = { '0.1': 33, '0.2': 44, '0.3': 51, '0.4': extended(7), '0.5': extended(14), '0.6': Infinity };
+const lastIds = {
+  '0.1': 33,
+  '0.2': 44,
+  '0.3': 51,
+  '0.4': extended(7),
+  '0.5': extended(14),
+  '0.6': extended(19),
+  '0.7': Infinity,
+};
 
 it('each message declares the first release that has its ID', () => {
   for (const [name, { id, since }] of Object.entries(controlMessages))
