@@ -30,7 +30,7 @@ export function metricsOf(members: readonly WorkspacePackage[]): readonly Metric
   const registry = new MetricsRegistry();
   for (const { folder } of members)
     for (const file of sourceFiles(join(folder, 'src')).filter((path) =>
-      /metrics|wal|certificate-watch|disk-problems/.test(path),
+      /metrics|wal|certificate-watch|disk-problems/.test(path.slice(folder.length)),
     ))
       for (const [i, pattern] of patterns.entries())
         for (const [, kind, name = '', text, other] of readFileSync(file, 'utf8').matchAll(pattern))
