@@ -112,7 +112,7 @@ export interface HealthInput {
   readonly failure: ClusterError | null;
   /** Components that have stopped on their own. */
   readonly stopped: readonly { readonly name: string; readonly error: ClusterError }[];
-  readonly members: readonly NodeInfo[];
+  readonly members: readonly Pick<NodeInfo, 'id' | 'state' | 'transportAddr'>[];
   readonly paths: readonly PathView[];
   readonly isConnected: (nodeId: string) => boolean;
   /** Null on a node that is in no Raft group. */

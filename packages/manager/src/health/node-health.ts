@@ -9,7 +9,7 @@ import { corruptParts } from '../events/integrity-watch.ts';
 import type { Departure } from '../leave/departure.ts';
 import type { Lifecycle } from '../lifecycle/lifecycle.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
-import { unreadyAmong } from '../membership/node-info.ts';
+import { tagNames, unreadyAmong } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
@@ -25,11 +25,11 @@ import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeSessions } from '../sessions/node-sessions.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
-import type { NodeInfo, PathMatrix } from '../types.ts';
+import type { PathMatrix } from '../types.ts';
 import { isEligible, isManaged } from '../voters/autopilot.ts';
 import { type ClusterStatus, nodeHealth, surveyStatus } from './cluster-status.ts';
 import { EventLoopWatch } from './event-loop-watch.ts';
-import { assessHealth, type HealthReport } from './health-check.ts';
+import { assessHealth, type HealthInput, type HealthReport } from './health-check.ts';
 import { requestEngine } from '../replication/engine-versions.ts';
 import { activitiesOf } from './node-activity.ts';
 import { surveyPaths } from './path-survey.ts';
@@ -130,7 +130,11 @@ export class HealthReporter {
 
   /** @param started null before the start. */
   check(started: MonitoredNode | null): HealthReport {
-    return this.#assess(started, this.#options.lifecycle.isOpen ? (started?.members.nodes() ?? []) : []);
+    const members = this.#options.lifecycle.isOpen ? (started?.components.membership.members() ?? []) : [];
+    return this.#assess(
+      started,
+      members.map(({ id, state, tags }) => ({ id, state, transportAddr: tags[tagNames.transport] ?? null })),
+    );
   }
 
   #readiness(node: MonitoredNode): Readiness {
@@ -142,7 +146,7 @@ export class HealthReporter {
     return isGateway && lacksCluster ? 'awaitsVoters' : 'unready';
   }
 
-  #assess(started: MonitoredNode | null, members: readonly NodeInfo[]): HealthReport {
+  #assess(started: MonitoredNode | null, members: HealthInput['members']): HealthReport {
     const { context, lifecycle } = this.#options;
     const { nodeId, config, database, hasStateMachine = false } = context;
     const hasEtcd = coordinationSettings(config.coordination)?.etcd !== undefined;

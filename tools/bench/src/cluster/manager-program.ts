@@ -1,6 +1,6 @@
 /** A process of managers, configured as in the README. Their state machine counts how often each write was applied. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { describeError, type Logger, MetricsRegistry } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { settledBytes } from '../process/memory.ts';
@@ -135,12 +135,24 @@ async function stop(nodeId: string): Promise<void> {
 const ofEach = <T>(read: (node: Node) => T | Promise<T>): Promise<T[]> =>
   Promise.all(Array.from(nodes.values(), async (node) => read(node)));
 
+/** One node per event loop iteration, as separate probes would arrive. Twenty in a row would stall the process. */
+async function views(): Promise<NodeView[]> {
+  const all: NodeView[] = [];
+  for (const nodeId of Array.from(nodes.keys())) {
+    const node = nodes.get(nodeId);
+    if (node !== undefined) all.push(await view(node));
+    await setImmediate();
+  }
+  return all;
+}
+
 async function view({ manager }: Node): Promise<NodeView> {
-  const members = manager.getClusterMembers();
   const { checks, metrics, reasons } = await manager.healthCheck();
+  const hasDead = metrics.topology['members_dead'] !== 0;
+  const members = hasDead ? manager.getClusterMembers() : [];
   return {
     nodeId: manager.nodeId,
-    alive: members.filter(({ state }) => state === 'Alive').length,
+    alive: metrics.topology['members_alive'] ?? 0,
     dead: members.filter(({ state }) => state === 'Dead').map(({ id }) => id),
     reasons,
     isVoter: checks.some(({ name, detail }) => name === 'log' && detail === 'voter'),
@@ -224,7 +236,7 @@ async function write(signal: AbortSignal): Promise<Writes> {
 serveParent({
   start: (orders: readonly ManagerOrder[]) => Promise.all(orders.map(start)),
   stop,
-  views: () => ofEach(view),
+  views,
   counts: () => ofEach(counts),
   log: (): ProcessLog => ({ failedJoins: failedJoins.splice(0), warnings: warnings.splice(0) }),
   broadcast,
