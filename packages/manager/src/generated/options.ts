@@ -89,7 +89,7 @@ export type ManagerConfigInput = {
   strategy?: ManagerConfigInputValues['strategy'];
   /** Timeout of joinCluster(). It is extended up to fourfold while the process is starved of CPU. Default `10000` ms, 100 to 600000. */
   joinTimeoutMs?: ManagerConfigInputValues['joinTimeoutMs'];
-  /** Delay between attempts to contact the seed nodes. Default `250` ms, 10 to 60000. */
+  /** Delay between attempts to contact the seed nodes. After a slow attempt it is longer, with jitter. Default `250` ms, 10 to 60000. */
   joinRetryMs?: ManagerConfigInputValues['joinRetryMs'];
   /** Timeout of leave(), which migrates the sessions of this node and announces that it leaves. leave() takes this long only while data would otherwise be lost. Keep it below the grace period of the supervisor (terminationGracePeriodSeconds in Kubernetes). Default `60000` ms, 0 to 3600000. */
   leaveTimeoutMs?: ManagerConfigInputValues['leaveTimeoutMs'];

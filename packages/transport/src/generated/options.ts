@@ -71,7 +71,7 @@ export type TransportConfigInput = {
   inboundCallsMax?: TransportConfigInputValues['inboundCallsMax'];
   /** The default timeout of a call. Default `5000` ms, 1 to 3600000. */
   requestTimeoutMs?: TransportConfigInputValues['requestTimeoutMs'];
-  /** The timeout for the TCP and TLS handshakes together. Default `3000` ms, 10 to 120000. */
+  /** The timeout for the TCP and TLS handshakes together. Time in which this process is starved of CPU does not count, up to four times the timeout. Default `3000` ms, 10 to 120000. */
   dialTimeoutMs?: TransportConfigInputValues['dialTimeoutMs'];
   /** The timeout for the TLS handshake on the listening side, and for HELLO on both sides. A longer timeout lets idle unauthenticated connections occupy a handshake slot for longer. Default `3000` ms, 10 to 120000. */
   handshakeTimeoutMs?: TransportConfigInputValues['handshakeTimeoutMs'];
