@@ -16,6 +16,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import type { VoterReport } from '../messaging/control-schemas.ts';
 import { hasStarted, orThrow, type Reply, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import { coalescingMs } from './coalescing.ts';
 import { mainGroup, shardsIn } from './durable-state.ts';
 import {
   mainGroupName,
@@ -320,8 +321,9 @@ export class VoterReports {
   }
 
   /** An earlier poll stays. */
-  #pollAfter(delayMs: number): void {
+  #pollAfter(wantedMs: number): void {
     const { clock } = this.#options.context;
+    const delayMs = Math.max(wantedMs, coalescingMs(this.#options.logs.size));
     const atMs = clock.nowMs() + delayMs;
     if (this.#isStopped || atMs >= (this.#timer?.atMs ?? Infinity)) return;
     this.#timer?.handle.cancel();

@@ -50,7 +50,7 @@ export function awaitFounding(
 ): void {
   const { groupId: group } = replica.config;
   replica.onEvent(({ type }) => {
-    if (type === 'LeaderChanged' || type === 'StrangerHeard') foundings.refresh();
+    if (type === 'LeaderChanged' || type === 'StrangerHeard') foundings.replicaChanged();
   });
   foundings.setReplica(group, {
     olderFounders,

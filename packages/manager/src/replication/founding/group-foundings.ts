@@ -1,10 +1,19 @@
 /** Runs `founding.machine.ts` for all Raft groups of a node, and responds to the surveys of other members. */
-import { type Clock, Driver, type Logger, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import {
+  type Clock,
+  Driver,
+  type Logger,
+  MachineCore,
+  type MachineEffect,
+  type TimerHandle,
+  type Tracer,
+} from '@cluster/core';
 import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import type { FoundingReport } from '../../messaging/control-schemas.ts';
 import { type Reply, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
+import { coalescingMs } from '../coalescing.ts';
 import { raftGroups } from '../durable-state.ts';
 import { type FoundingStep, type GroupSurvey, isAbsent, isSettled, nextStep } from './founding-plan.ts';
 import { decodeFoundings, encodeFoundings, type Foundings } from './founding-record.ts';
@@ -50,6 +59,7 @@ export class GroupFoundings {
   #data: FoundingLog | null = null;
   #survey: Survey | null = null;
   #isSettled = true;
+  #refreshTimer: TimerHandle | null = null;
   /** Numbers the surveys and barriers, so that the result of an abandoned one is dropped. */
   #round = 0;
 
@@ -86,7 +96,17 @@ export class GroupFoundings {
   setReplica(group: number, replica: FoundedReplica | null): void {
     if (replica === null) this.#replicas.delete(group);
     else this.#replicas.set(group, replica);
-    this.refresh();
+    this.replicaChanged();
+  }
+
+  /** Call it when the leader or the log ID of a group other than the main group may have changed. */
+  replicaChanged(): void {
+    const delayMs = coalescingMs(this.#replicas.size);
+    if (delayMs === 0 || this.#data === null) return this.refresh();
+    this.#refreshTimer ??= this.#options.clock.setTimer(delayMs, () => {
+      this.#refreshTimer = null;
+      this.refresh();
+    });
   }
 
   /** Lets the main log and other members open a group on this node. */
@@ -125,6 +145,7 @@ export class GroupFoundings {
   stop(): void {
     this.#round++;
     this.#data = null;
+    this.#refreshTimer?.cancel();
     this.#driver.stop();
   }
 
@@ -157,10 +178,13 @@ export class GroupFoundings {
   }
 
   async #askMembers(): Promise<void> {
-    const { messenger, nodeId } = this.#options;
+    const { clock, messenger, nodeId } = this.#options;
+    const round = ++this.#round;
+    const delayMs = coalescingMs(this.#replicas.size);
+    if (delayMs > 0) await new Promise<void>((resolve) => void clock.setTimer(2 * delayMs, resolve));
+    if (round !== this.#round) return;
     const [groups, view] = [this.#unsettledGroups(), this.#data?.view()];
     if (groups.length === 0 || !view) return this.#settle();
-    const round = ++this.#round;
     const members = [...view.voters, ...view.learners];
     const call = { timeoutMs, failFast: true, priority: 'High' } as const;
     const responses = await Promise.all(
