@@ -268,9 +268,17 @@ export const managerConfigSchema = z
                 },
               ),
             ),
+          balance: z
+            .boolean()
+            .optional()
+            .meta(
+              meta('Spreads the leaders of the shards evenly over the voters. Default: true.', {
+                advice: 'A node with `false` neither gives nor takes leaderships for that purpose.',
+              }),
+            ),
         })
         .optional()
-        .describe('Leader placement. Default: no preference.'),
+        .describe('Leader placement. Default: no preferred datacenter, and balanced shard leaders.'),
       rack: z.string().max(64).default('').meta(meta('Rack of this node, for locality-aware routing.')),
       capacity: z.number().min(0.01).max(1000).default(1).meta(meta('Relative weight for load balancing.')),
       version: z.string().max(32).default('').meta(meta('Application version, gossiped to the other nodes.')),

@@ -6,6 +6,11 @@ export { LeavePermits } from './leave/leave-permits.ts';
 export { CommandVersionUpgrade } from './replication/command-version-upgrade.ts';
 export type { ComparisonEvent, EngineReport } from './replication/divergence/comparison.machine.ts';
 export { DivergenceVote } from './replication/divergence/divergence-vote.ts';
+export {
+  LeaderBalancer,
+  type LeaderBalancerOptions,
+  leaderBalanceTimeoutsMs,
+} from './replication/leader-balance/leader-balancer.ts';
 export { PortableManager } from './manager.ts';
 export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './messaging/codec.ts';
 export type { BalancerComponent, Endpoint, PickRequest } from './queries/ports.ts';

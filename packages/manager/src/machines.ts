@@ -12,6 +12,7 @@ export { commandVersionMachine } from './replication/command-version.machine.ts'
 export { comparisonMachine } from './replication/divergence/comparison.machine.ts';
 export { divergenceMachine } from './replication/divergence/divergence.machine.ts';
 export { foundingMachine } from './replication/founding/founding.machine.ts';
+export { leaderBalanceMachine } from './replication/leader-balance/leader-balance.machine.ts';
 export { replicaProgressMachine } from './replication/progress/progress.machine.ts';
 export { bootstrapMachine } from './bootstrap/bootstrap.machine.ts';
 export { autopilotMachine } from './voters/autopilot.machine.ts';

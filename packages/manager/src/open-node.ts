@@ -50,6 +50,7 @@ import { openLocalLogs } from './bootstrap/open-local-logs.ts';
 import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
 import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from './health/paths.ts';
 import { openQuorum } from './quorum/open-quorum.ts';
+import { warnOfShardCount } from './replication/databases.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
 import { PausedLeader } from './replication/paused-leader.ts';
@@ -88,6 +89,7 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'>
 export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environment, 'utilization'> {
   const { nodeId, config, database = null, shards, participants, logger, metrics, tracer, tracing } = parts;
   const { clock, wallClock } = ports;
+  warnOfShardCount(shards, config.raft, logger);
   const diskProblems = new DiskProblems(clock, logger, metrics);
   let ids = 0;
   return {

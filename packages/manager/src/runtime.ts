@@ -36,6 +36,7 @@ import { CommandVersions } from './replication/command-version.ts';
 import { dataRoster } from './replication/data-roster.ts';
 import { Divergence } from './replication/divergence/divergence.ts';
 import { mainGroup, shardsIn } from './replication/durable-state.ts';
+import { openLeaderBalancer } from './replication/leader-balance/open-leader-balancer.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
 import type { LogPort } from './replication/ports.ts';
 import { PreferredLeader } from './replication/preferred-leader.ts';
@@ -497,6 +498,19 @@ export class Runtime {
       this.#own(
         new PreferredLeader({ nodeId, clock, logger, membership, messenger, balancer, prefer, logs }),
       );
+    this.#own(
+      openLeaderBalancer({
+        context,
+        membership,
+        messenger,
+        logs: components.logs,
+        replicas,
+        router: balancer,
+        isReady: () => this.health.check(node).ready,
+        isInMaintenance: () => node.backups.isInProgress || node.sessions?.isInRollingRestart === true,
+        onBug,
+      }),
+    );
 
     const peers = this.#own(new PeerWatch({ context, membership, messenger, balancer, paths, knownVoters }));
     replicas.onChange(() => peers.refresh());

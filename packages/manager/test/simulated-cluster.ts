@@ -13,10 +13,16 @@ export class SimulatedCluster {
   readonly world = this.createWorld();
   /** Log lines at `warn` and above, as `node: message`. */
   readonly warnings: string[] = [];
+  /** Those at `info`. */
+  readonly infos: string[] = [];
   /** The contents of the files that `backup()` has written, by path. */
   readonly backups = new Map<string, Uint8Array>();
   /** A node with a shard opens the control store at its start. */
   hasShard = true;
+  /** Further shards have the groups from 4 on. */
+  shardCount = 1;
+  /** Awaited after the first chunk of a backup. */
+  backupDelay = async (): Promise<void> => undefined;
   /** The nodes that start without a data directory. */
   readonly inMemory = new Set<string>();
   /** False: the nodes have no database, as in the README. */
@@ -35,15 +41,20 @@ export class SimulatedCluster {
         (ports) => {
           const log = (level: string, message: string): void => {
             if (level === 'warn' || level === 'error') this.warnings.push(`${name}: ${message}`);
+            else if (level === 'info') this.infos.push(`${name}: ${message}`);
           };
-          const shards = this.hasShard ? [{ group: 3, name: 'stock', database: this.createShard(name) }] : [];
+          const shards = Array.from({ length: this.hasShard ? this.shardCount : 0 }, (_, at) => ({
+            group: 3 + at,
+            name: at === 0 ? 'stock' : `stock${at}`,
+            database: this.createShard(name),
+          }));
           const options = {
             config: { raft, ...this.#configs.get(name) },
             ...(this.hasDatabase && { database: this.createDatabase(name), shards }),
             inMemory: this.inMemory.has(name),
             writeBackup: async (path: string, chunks: AsyncIterable<Uint8Array>) => {
               const parts: Uint8Array[] = [];
-              for await (const chunk of chunks) parts.push(chunk);
+              for await (const chunk of chunks) if (parts.push(chunk) === 1) await this.backupDelay();
               this.backups.set(path, Buffer.concat(parts));
             },
           };

@@ -12,6 +12,8 @@ import { comparisonWorldWith } from './manager/comparison-world.ts';
 import * as divergence from './manager/divergence-mutants.ts';
 import { divergenceWorldWith } from './manager/divergence-world.ts';
 import { keyCheckedThenWritten, lossNotReported } from './manager/jobs-mutants.ts';
+import * as leaderBalance from './manager/leader-balance-mutants.ts';
+import { leaderBalanceWorldWith } from './manager/leader-balance-world.ts';
 import { managerWorldWith } from './manager/manager-world.ts';
 import { checkedOnlyBeforeDrain, permitNeverExpires } from './manager/planned-stops-mutants.ts';
 import { answersWithoutCopy, lifeIgnored } from './manager/sessions-mutants.ts';
@@ -103,6 +105,7 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
   bootstrap: worldsOf({ ...bootstrap }, bootstrapWorldWith),
   divergence: worldsOf({ ...divergence }, divergenceWorldWith),
   comparison: worldsOf({ ...comparison }, comparisonWorldWith),
+  'leader-balance': worldsOf({ ...leaderBalance }, leaderBalanceWorldWith),
   'write-queue': worldsOf({ ...writeQueue }, writeQueueWorldWith),
   balancer: worldsOf({ queuesIgnored }, balancerWorldWith),
 };

@@ -5,6 +5,7 @@ import { autopilotWorld } from './manager/autopilot-world.ts';
 import { bootstrapWorld } from './manager/bootstrap-world.ts';
 import { comparisonWorld } from './manager/comparison-world.ts';
 import { divergenceWorld } from './manager/divergence-world.ts';
+import { leaderBalanceWorld } from './manager/leader-balance-world.ts';
 import { managerWorld } from './manager/manager-world.ts';
 import { writeQueueWorld } from './manager/write-queue-world.ts';
 import { metadataWorld } from './metadata/metadata-world.ts';
@@ -32,6 +33,7 @@ export const worldKinds: readonly WorldKind[] = [
   autopilotWorld,
   divergenceWorld,
   comparisonWorld,
+  leaderBalanceWorld,
   writeQueueWorld,
   balancerWorld,
 ];

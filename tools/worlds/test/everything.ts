@@ -19,6 +19,8 @@ export { divergenceInvariants, divergenceWorldWith } from '../src/manager/diverg
 export { moveInvariants } from '../src/moves/invariants.ts';
 export { movesWorldWith } from '../src/moves/moves-world.ts';
 export * as moveMutants from '../src/moves/mutants.ts';
+export * as leaderBalanceMutants from '../src/manager/leader-balance-mutants.ts';
+export { leaderBalanceInvariants, leaderBalanceWorldWith } from '../src/manager/leader-balance-world.ts';
 export { repairInvariants } from '../src/repair/invariants.ts';
 export * as repairMutants from '../src/repair/mutants.ts';
 export { repairWorldWith } from '../src/repair/repair-world.ts';

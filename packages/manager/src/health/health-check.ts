@@ -160,6 +160,8 @@ export interface HealthInput {
 const silentMsMax = 5000;
 const entriesBehindMax = 10_000;
 const stuckMsMax = 5000;
+/** After a restart, hundreds of shards may be catching up. */
+const groupsNamedMax = 5;
 
 export function assessHealth(input: HealthInput): HealthReport {
   const { nodeId, lifecycle, leavingAfter, failure, holds = [] } = input;
@@ -352,7 +354,9 @@ function voteChecks({ log, logFailure, nodeId, reports, voters }: HealthInput): 
       : `${groupLabel(group)} ${replicaProblems[state]}`,
   );
   if (problems.length === 0) return [];
-  const detail = `this node cannot vote yet: its replica of ${problems.join(', ')}`;
+  const more =
+    problems.length > groupsNamedMax ? `, and likewise in ${problems.length - groupsNamedMax} more` : '';
+  const detail = `this node cannot vote yet: its replica of ${problems.slice(0, groupsNamedMax).join(', ')}${more}`;
   return [{ name: 'replica', ok: false, detail, isRequired: true }];
 }
 

@@ -38,10 +38,12 @@ const ofGroup = z.object({ group: index });
 const timedInGroup = ofGroup.extend({ timeoutMs: z.number().min(0) });
 /** For bodies that another package encodes. */
 const binary = { request: raw, response: raw };
+/** For a report with an item per Raft group. It has room for 256 shards with 31 voters each, whatever their names. */
+const perGroupBytesMax = 4 * kibi * kibi;
 const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
 const heartbeat = json('heartbeat', schemas.heartbeatSchema, 128 * kibi);
-const voterReport = json('voter report', schemas.voterReportSchema, kibi * kibi);
-const extendedVoterReport = json('voter report', schemas.extendedVoterReportSchema, kibi * kibi);
+const voterReport = json('voter report', schemas.voterReportSchema, perGroupBytesMax);
+const extendedVoterReport = json('voter report', schemas.extendedVoterReportSchema, perGroupBytesMax);
 const progress = json('replica progress report', schemas.progressReportSchema, 4 * kibi);
 /** Far more than the matrix of the largest cluster needs. */
 const pathBytesMax = 16 * kibi * kibi;
@@ -92,7 +94,7 @@ export const controlMessages = {
     id: 40,
     from: nodes,
     request: empty,
-    response: json('node report', schemas.nodeReportSchema, 256 * kibi),
+    response: json('node report', schemas.nodeReportSchema, perGroupBytesMax),
   }),
   /** Exchanges path measurements. */
   pathReport: since('0.2', { id: 41, from: nodes, request: pathReport, response: pathReport }),
@@ -123,7 +125,7 @@ export const controlMessages = {
     id: 48,
     from: nodes,
     request: empty,
-    response: json('node health report', health.nodeHealthSchema, 64 * kibi),
+    response: json('node health report', health.nodeHealthSchema, perGroupBytesMax),
   }),
   /** Requests the leader's permit to leave. */
   departure: since('0.3', {
@@ -141,7 +143,7 @@ export const controlMessages = {
     id: 54,
     from: nodes,
     request: empty,
-    response: json('node health report', health.activitiesSchema, 64 * kibi),
+    response: json('node health report', health.activitiesSchema, perGroupBytesMax),
   }),
   /** Compares checksums in a vote on diverged replicas. */
   checksum: since('0.4', {
@@ -294,7 +296,7 @@ export const controlMessages = {
       z.object({ log: z.string().nullable(), groups: z.array(index).readonly() }),
       kibi * kibi,
     ),
-    response: json('founding reports', z.array(schemas.foundingReportSchema), kibi * kibi),
+    response: json('founding reports', z.array(schemas.foundingReportSchema), perGroupBytesMax),
   }),
   /** Holds back the writes of explicit sessions for a backup's lock, or resumes them: `replication/backup/write-gate.ts`. */
   writeGate: since('0.5', {
@@ -343,6 +345,20 @@ export const controlMessages = {
     from: all,
     request: withPayload(json('Raft group call', ofGroup.extend({ type: index }))),
     response: result(withPayload(json('Raft group response', z.object({ isDefault: z.boolean() })))),
+  }),
+  /** How many shards a voter leads, and whether it can lead more: `replication/leader-balance`. */
+  leaderReport: since('0.7', {
+    id: extended(25),
+    from: nodes,
+    request: empty,
+    response: json('leader report', schemas.leaderReportSchema),
+  }),
+  /** Offers the leadership of a shard to a voter. */
+  leaderOffer: since('0.7', {
+    id: extended(26),
+    from: nodes,
+    request: json('leadership offer', schemas.leaderOfferSchema),
+    response: json('response to a leadership offer', z.enum(['accepted', 'busy', 'refused'])),
   }),
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 

@@ -120,7 +120,8 @@ export type GroupReport = z.output<typeof groupReportSchema>;
 export const nodeReportSchema = z.looseObject({
   /** Null: the node has no lease yet. */
   life: z.string().max(160).nullable(),
-  groups: z.array(groupReportSchema).max(64),
+  /** Releases before 0.7 reject more than 64. */
+  groups: z.array(groupReportSchema),
   /** Transactions that the node coordinates. */
   transactions: index,
   /** How long the oldest transaction has been waiting for its outcome here. */
@@ -162,6 +163,25 @@ export const extendedVoterReportSchema = voterReportSchema.extend({
   leaderless: z.array(name).optional(),
 });
 export type VoterReport = z.output<typeof extendedVoterReportSchema>;
+
+/** A voter's part in balancing the leaders of the shards. */
+export const leaderReportSchema = z.object({
+  /** Changes with every restart. */
+  boot: z.string().max(128),
+  /** How many shards it leads. */
+  leads: index,
+  /** It is a ready voter that has caught up, and nothing waits for its disk. */
+  isFit: z.boolean(),
+  /** It is in the preferred datacenter, or has no preference. */
+  isPreferred: z.boolean(),
+  /** It knows of a backup, membership change or rolling restart in progress. */
+  isSuspended: z.boolean(),
+});
+export type LeaderReport = z.output<typeof leaderReportSchema>;
+
+/** The Raft group of the offered shard, and how many shards the sender leads. */
+export const leaderOfferSchema = z.object({ group: index, leads: index });
+export type LeaderOffer = z.output<typeof leaderOfferSchema>;
 
 /** A member's response to a node that may start the cluster over: `bootstrap/start-over.ts`. */
 export const memberUsageSchema = z.object({

@@ -1,7 +1,8 @@
 /** Checks the databases that `create()` was given, before anything is opened. */
-import type { Clock } from '@cluster/core';
+import type { Clock, Logger } from '@cluster/core';
 import type { Database, Participant } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
+import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
 import { mainGroup } from './durable-state.ts';
 import { Shard } from './shard.ts';
@@ -25,6 +26,8 @@ export interface DatabasesInput {
 
 /** The group numbers that shards may have. The manager uses the smaller numbers for its own Raft groups. */
 const groups = { first: 3, last: 65_535 };
+/** The tested numbers. Releases before 0.7 accepted any number, so a larger one is not rejected. */
+const shardsMax = { supported: 256, withDefaultTimeouts: 64 };
 const namePattern = /^[A-Za-z0-9_-]{1,32}$/;
 const calls = ['work', 'prepare', 'finish', 'inDoubt'] as const;
 
@@ -55,6 +58,25 @@ export function checkDatabases(
   }
   const main = database === undefined ? [] : [{ group: mainGroup, name: mainParticipant, database }];
   return [...main, ...shards].map((shard) => new Shard({ ...shard, clock }));
+}
+
+/** @param databases those of `checkDatabases`. */
+export function warnOfShardCount(
+  databases: readonly Shard[],
+  raft: ManagerConfig['raft'],
+  logger: Logger,
+): void {
+  const { length } = databases.filter(({ group }) => group !== mainGroup);
+  if (length > shardsMax.supported)
+    logger.log(
+      'warn',
+      `${length} shards exceed the supported maximum of ${shardsMax.supported}: backups may time out, and further shards may never be created`,
+    );
+  if (length > shardsMax.withDefaultTimeouts && raft['electionTimeoutMinMs'] === undefined)
+    logger.log(
+      'warn',
+      `${length} shards exceed the ${shardsMax.withDefaultTimeouts} that the default Raft timeouts support, so elections may overload the CPU: set \`raft: { heartbeatMs: 500, electionTimeoutMinMs: 3000, electionTimeoutMaxMs: 6000 }\` and \`stallToleranceMs: 2000\` on every node`,
+    );
 }
 
 function refuse(problem: string): never {

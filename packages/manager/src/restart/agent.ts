@@ -58,6 +58,13 @@ export class RestartAgent {
     return this.#isLeaving;
   }
 
+  /** Whether a rolling restart drains this node, or has a live coordinator and has not halted. */
+  get isInProgress(): boolean {
+    const { records } = this.#options;
+    const record = records.get(restartRecord)?.value;
+    return this.#isLeaving || (record?.halted === null && records.stands(record.by));
+  }
+
   report(): NodeReport {
     const { groups, isDeparting, lease, transactions } = this.#options;
     const { count, oldestMs } = transactions();

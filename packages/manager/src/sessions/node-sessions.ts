@@ -197,6 +197,10 @@ export class NodeSessions {
     });
   }
 
+  get isInRollingRestart(): boolean {
+    return this.#agent.isInProgress;
+  }
+
   /** The node that serves a session, as far as this node knows. Null: no node serves it, or sessions are not in use. */
   ownerOf(sessionId: string): string | null {
     if (this.#options.coordination.isInUse) this.#engine.follow();

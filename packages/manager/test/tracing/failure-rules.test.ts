@@ -37,6 +37,8 @@ const routine: Readonly<Record<string, string>> = {
   'manager.comparison': 'CHECK_DUE, MEMBERS_REPORTED, STEP_APPLIED, after pause, after settle',
   'manager.divergence': 'MISMATCH, comparing:CHECKSUM_REPORTED, after poll',
   'manager.founding': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',
+  'manager.leaderBalance':
+    'GROUPS_CHANGED, after poll, NO_SURPLUS, SURVEYED, OFFER_ANSWERED, TRANSFERRED, after pause',
   'manager.replicaProgress': 'EPOCH_BEGAN, DATA_REPLACED, BARRIER_PASSED, POLL_DUE, REPORTED',
   // PROMISE_REFUSED: contention during an ordinary start.
   'manager.bootstrap':

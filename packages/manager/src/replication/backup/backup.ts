@@ -39,6 +39,7 @@ export class Backups {
   readonly #options: BackupsOptions;
   readonly #streams: BackupStreams;
   readonly #gates: WriteGates;
+  #running = 0;
 
   constructor(options: BackupsOptions) {
     this.#options = options;
@@ -66,14 +67,21 @@ export class Backups {
     return this.#streams.fromMember(replicas.requireRemote(missing, 'backup').failover, options);
   }
 
+  /** Whether this node is taking a backup, or holds back writes for that of another node. */
+  get isInProgress(): boolean {
+    return this.#running > 0 || this.#options.replicas.databases.some(({ gate }) => gate.isClosed);
+  }
+
   stop(): void {
     this.#streams.stop();
     this.#gates.stop();
   }
 
   async *#local(replicas: readonly Replica[], options: BackupOptions): AsyncGenerator<Uint8Array> {
-    const unread = [...(await this.#cut(replicas, options))];
+    const unread: AsyncIterable<Uint8Array>[] = [];
+    this.#running++;
     try {
+      unread.push(...(await this.#cut(replicas, options)));
       // Read after the cut, so that a job whose writes are in the backup has its once() key there too.
       const seed = controlStoreSeed(await this.#options.keptRecords(options.stale === true));
       if (seed !== null)
@@ -84,6 +92,7 @@ export class Backups {
           yield chunk;
         }
     } finally {
+      this.#running--;
       await Promise.allSettled(unread.map(discard));
     }
   }

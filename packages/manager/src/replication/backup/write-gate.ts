@@ -25,9 +25,13 @@ export class WriteGate {
     this.#clock = clock;
   }
 
+  get isClosed(): boolean {
+    return this.#closedBy.size > 0;
+  }
+
   /** Proposes a write once the gate is open. @throws ClusterError `MANAGER_QUERY_TIMEOUT`, without having proposed it. */
   pass<T>(deadline: Deadline, propose: () => Promise<T>): Promise<T> {
-    if (this.#closedBy.size > 0) {
+    if (this.isClosed) {
       const opened = new Promise<void>((resolve) => void this.#waitingWrites.push(resolve));
       return deadline.limit(opened, 'MANAGER_QUERY_TIMEOUT').then(() => this.pass(deadline, propose));
     }

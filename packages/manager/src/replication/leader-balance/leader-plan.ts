@@ -1,0 +1,20 @@
+/** Decides which voter gets a shard from this node. Every shard counts the same, and the main group does not count. */
+import type { LeaderReport } from '../../messaging/control-schemas.ts';
+
+/** With a difference of one, a transfer would only swap the roles of the two nodes. */
+export const isWorthMoving = (fromLeads: number, toLeads: number): boolean => fromLeads - toLeads >= 2;
+
+/**
+ * The voter that leads the fewest shards, if this node leads more than the average; otherwise null.
+ * @param stable the reports of the voters that have been fit for long enough, which may include this node.
+ */
+export function chooseRecipient(nodeId: string, stable: ReadonlyMap<string, LeaderReport>): string | null {
+  const all = [...stable];
+  const preferred = all.filter(([, { isPreferred }]) => isPreferred);
+  const pool = preferred.length > 0 ? preferred : all;
+  const own = pool.find(([id]) => id === nodeId)?.[1];
+  const [least] = pool.toSorted(([, a], [, b]) => a.leads - b.leads);
+  if (own === undefined || least === undefined) return null;
+  const total = pool.reduce((sum, [, { leads }]) => sum + leads, 0);
+  return own.leads * pool.length > total && isWorthMoving(own.leads, least[1].leads) ? least[0] : null;
+}

@@ -1,0 +1,108 @@
+/** Connects the leader balancer to the replicas and the peers of a running node. */
+import { complete } from '@cluster/core';
+import type { NodeContext } from '../../context.ts';
+import { tagNames } from '../../membership/node-info.ts';
+import type { MembershipPort } from '../../membership/ports.ts';
+import { handleControl } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../../messaging/peer-support.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { mainGroup, shardsIn } from '../durable-state.ts';
+import type { LogPort, LogStatus } from '../ports.ts';
+import type { Replicas } from '../replicas.ts';
+import { LeaderBalancer, leaderBalanceTimeoutsMs as timeoutsMs } from './leader-balancer.ts';
+
+export interface OpenLeaderBalancerOptions {
+  readonly context: NodeContext;
+  readonly membership: Pick<MembershipPort, 'self'>;
+  readonly messenger: MessengerComponent;
+  /** By group, whether or not this node is a member now. */
+  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly replicas: Replicas;
+  /** A node in state `draining` gets no queries, until the rolling restart that has drained it continues. */
+  readonly router: { endpoints(): readonly { readonly nodeId: string; readonly state: string }[] };
+  /** The result of the health check. A node that leaves, or lags in any Raft group, is not ready. */
+  readonly isReady: () => boolean;
+  /** Whether a backup or a rolling restart is in progress. */
+  readonly isInMaintenance: () => boolean;
+  readonly onBug: (error: unknown) => void;
+}
+
+/** The shards follow a change of the main group one by one, so it lasts until all have the same voters. */
+function isReconfiguring(groups: readonly LogStatus[]): boolean {
+  const isChanging = (status: LogStatus): boolean =>
+    status.isReconfiguring === true ||
+    status.membersIndex > status.commitIndex ||
+    (status.staging?.length ?? 0) > 0;
+  return groups.some(isChanging) || new Set(groups.map(({ voters }) => voters.toSorted().join())).size > 1;
+}
+
+/** Null if balancing is disabled, or this node has fewer than two shards. */
+export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBalancer | null {
+  const { context, isInMaintenance, isReady, logs, membership, messenger, onBug, replicas, router } = options;
+  const { clock, config, diskProblems, logger, nodeId, tracer } = context;
+  const { balance = true, prefer } = config.leadership ?? {};
+  if (!balance || shardsIn(logs).length < 2) return null;
+  const call = { timeoutMs: timeoutsMs.request, failFast: true };
+  const balancer = new LeaderBalancer({
+    nodeId,
+    clock,
+    tracer,
+    onBug,
+    voters: () => replicas.mainLog?.position().voters ?? [],
+    leaders: () =>
+      new Map(
+        replicas.all
+          .filter(({ group }) => group !== mainGroup)
+          .map(({ group, log }) => [group, log.status().leaderId]),
+      ),
+    condition: () => {
+      const isFit =
+        replicas.mainLog?.position().standing === 'voter' &&
+        (diskProblems?.current.length ?? 0) === 0 &&
+        !router.endpoints().some((one) => one.nodeId === nodeId && one.state === 'draining') &&
+        isReady();
+      return {
+        boot: membership.self().tags[tagNames.boot] ?? '',
+        isFit,
+        isPreferred: prefer === undefined || prefer === config.datacenter,
+        // A node that lags may have outdated configurations for a long time.
+        isSuspended:
+          isInMaintenance() || (isFit && isReconfiguring(replicas.all.map(({ log }) => log.status()))),
+      };
+    },
+    survey: (to, done) =>
+      void complete(
+        () => tryControl(messenger, to, controlMessages.leaderReport, undefined, call).then(orThrow),
+        done,
+      ),
+    offer: (to, offer, done) =>
+      void complete(
+        () => tryControl(messenger, to, controlMessages.leaderOffer, offer, call).then(orThrow),
+        done,
+      ),
+    barrier: (group, done) =>
+      void complete(
+        async () => replicas.requireServing(group).log.barrier({ timeoutMs: timeoutsMs.barrier }),
+        done,
+      ),
+    transfer: ({ group, to }, done) =>
+      void complete(async () => {
+        await replicas.requireServing(group).log.transferLeadership(to, { timeoutMs: timeoutsMs.transfer });
+        logger.log('info', 'transferred the leadership of a shard to balance the leaders', { group, to });
+      }, done),
+  });
+  handleControl(messenger, controlMessages.leaderReport, () => balancer.report());
+  handleControl(
+    messenger,
+    controlMessages.leaderOffer,
+    (offer) => new Promise((resolve) => balancer.answerOffer(offer, resolve)),
+  );
+  for (const log of logs.values())
+    log.onEvent(({ type }) => {
+      if (type === 'LeaderChanged' || type === 'MembersChanged' || type === 'Overflow')
+        balancer.groupsChanged();
+    });
+  balancer.groupsChanged();
+  return balancer;
+}
