@@ -72,10 +72,12 @@ export type ManagerConfigInput = {
   relay?: ManagerConfigInputValues['relay'];
   /** Datacenter of this node, for locality-aware routing. Default `""`. */
   datacenter?: ManagerConfigInputValues['datacenter'];
-  /** Leader placement. Default: no preference. */
+  /** Leader placement. Default: no preferred datacenter, and balanced shard leaders. */
   leadership?: {
     /** The preferred datacenter for Raft leaders. A leader elsewhere transfers leadership to a voter there when one is available. Choose the datacenter where most writes originate, and use the same value on every node. */
     prefer?: NonNullable<ManagerConfigInputValues['leadership']>['prefer'];
+    /** Spreads the leaders of the shards evenly over the voters. Default: true. A node with `false` neither gives nor takes leaderships for that purpose. */
+    balance?: NonNullable<ManagerConfigInputValues['leadership']>['balance'];
   } | undefined;
   /** Rack of this node, for locality-aware routing. Default `""`. */
   rack?: ManagerConfigInputValues['rack'];
