@@ -185,6 +185,18 @@ export const raftConfigSchema = z
           unit: 'bytes/s',
           advice: 'The rate limit for sending a snapshot to one follower.',
         }),
+      snapshotBytesPerSecondTotalMax: z
+        .int()
+        .min(kibi)
+        .max(kibi * mebi * 16)
+        .optional()
+        .describe(
+          'The rate limit for all snapshots that the groups of one group store or manager send together. Use the same value for each group. Default: no limit.',
+        )
+        .meta({
+          unit: 'bytes/s',
+          advice: 'Concurrent transfers share it, so each takes longer and needs a larger logBytesMax.',
+        }),
       sessionsMax: z
         .int()
         .min(1)

@@ -60,6 +60,7 @@ export { Raft, type WaitOptions } from './raft.ts';
 export type { ProposalResult } from './calls.ts';
 export { toStateMachine } from './simple-state-machine.ts';
 export type { DiskWatch } from './disk-retry.ts';
+export { SnapshotRateLimiter } from './snapshots/rate-limiter.ts';
 export { SnapshotFiles, type SnapshotFilesOptions } from './snapshots/snapshot-files.ts';
 export { annotationsMax } from './storages-codec.ts';
 export { channelOver, type ChannelOverOptions, type ChannelTransport } from './transport-channel.ts';

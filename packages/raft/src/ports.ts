@@ -20,6 +20,7 @@ import type {
   SnapshotMeta,
 } from './core/types.ts';
 import type { LogLoss, StorageRecord } from './core/storages.ts';
+import type { SnapshotRateLimiter } from './snapshots/rate-limiter.ts';
 
 /**
  * Carries messages between the replicas of a group. It may lose, delay, duplicate and reorder them, but it must
@@ -258,6 +259,8 @@ export interface RaftPorts {
   readonly stateMachine: StateMachine;
   /** Stores snapshots. Without it, or without the state machine's `snapshots`, the log is never compacted. */
   readonly snapshots?: SnapshotStorage | undefined;
+  /** Replicas with the same limiter share `snapshotBytesPerSecondTotalMax`. Without it, only the transfers of this replica do. */
+  readonly snapshotLimiter?: Pick<SnapshotRateLimiter, 'schedule'> | undefined;
   /** Seed of the random election timeouts. It has to differ between nodes. */
   readonly seed: number;
   /**

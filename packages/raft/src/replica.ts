@@ -74,6 +74,7 @@ import { recoverSessions } from './session-recovery.ts';
 import { dryRunCompaction } from './snapshots/dry-run.ts';
 import { type AppliedState, noSnapshots, SnapshotExecutor } from './snapshots/executor.ts';
 import { FailureStreak } from './snapshots/failure-streak.ts';
+import { SnapshotRateLimiter } from './snapshots/rate-limiter.ts';
 import { StateMachineCaller } from './state-machine-caller.ts';
 import { recoverState } from './state-recovery.ts';
 import { namedRaftView } from './view.ts';
@@ -506,7 +507,10 @@ export class RaftReplica {
     const { images } = this.#stateMachine;
     const storage = this.#ports.snapshots;
     if (images === undefined || storage === undefined) return null;
+    const { snapshotBytesPerSecondTotalMax: rate } = this.config;
+    const limiter = this.#ports.snapshotLimiter ?? new SnapshotRateLimiter(this.#ports.clock);
     return new SnapshotExecutor({
+      throttle: rate === undefined ? undefined : (bytes, send) => limiter.schedule(bytes, rate, send),
       groupId: this.config.groupId,
       images,
       storage: guardedSnapshots(storage),
@@ -863,6 +867,7 @@ export class RaftReplica {
     this.#driver.stop();
     this.#stopMonitoring?.();
     this.#throttle?.release();
+    this.#snapshots?.stop();
     this.#stateMachine.stop();
     this.#calls.end(error);
     this.#progressListeners.runAll();

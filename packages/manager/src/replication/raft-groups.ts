@@ -8,6 +8,7 @@ import {
   type RaftConfigInput,
   type RaftPorts,
   type RecoveredLog,
+  SnapshotRateLimiter,
   type WalConfigInput,
 } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
@@ -139,6 +140,7 @@ export class Logs {
   readonly #options: LogsOptions;
   /** The channel of one Raft group on the shared connections. */
   readonly channelOf: (groupId: number) => RaftChannel;
+  readonly #snapshotLimiter: SnapshotRateLimiter;
   #voters: readonly string[] | null;
   #firstTerm = 0;
   /** The voters of a main log that was empty when it was opened. The groups that are opened with it have the same founders. */
@@ -151,6 +153,7 @@ export class Logs {
     // A single group has no messages of other groups to wait for.
     const lingerMs = config.quorum === undefined && machines.length === 1 ? 0 : undefined;
     this.channelOf = groupChannels(channel, { clock: ports.clock, lingerMs });
+    this.#snapshotLimiter = new SnapshotRateLimiter(ports.clock);
   }
 
   /** Sets the initial voters and the initial term of the logs that replace deleted ones. */
@@ -328,6 +331,7 @@ export class Logs {
         ...folder.ports,
         storage,
         ...group,
+        snapshotLimiter: this.#snapshotLimiter,
         seed: ports.seed(),
         logger,
         metrics,

@@ -210,7 +210,7 @@ export class Sending {
         machine.send({ type: 'OUTGROWN' }, nowMs, out);
       else if (flushes && repair === null && id !== null && id.index < log.base.index) {
         machine.send({ type: 'OUTGROWN' }, nowMs, out);
-        const reason = `the Raft log exceeded logBytesMax before ${peer} had installed its snapshot, so the transfer restarts: raise logBytesMax or snapshotBytesPerSecondMax`;
+        const reason = `the Raft log exceeded logBytesMax before ${peer} had installed its snapshot, so the transfer restarts: raise logBytesMax or ${this.#hasTotalLimit ? 'snapshotBytesPerSecondTotalMax' : 'snapshotBytesPerSecondMax'}`;
         if (machine.in('lacking')) out.emit({ type: 'snapshotFailed', reason });
       }
     }
@@ -235,6 +235,8 @@ export class Sending {
   read({ to, id, offset, bytes }: Read, nowMs: number, out: Out): void {
     const transfer = this.#transfers.get(to);
     if (transfer === undefined || transfer.id?.index !== id.index || transfer.id.crc !== id.crc) return;
+    // The time in the rate limiter's queue says nothing about the link, and the chunk cannot have been lost in it.
+    if (this.#hasTotalLimit) Object.assign(transfer, { readMs: nowMs, unmoved: 0 });
     const isSound = bytes !== null && this.#shared.corruption === null;
     if (isSound) this.#send(to, id, offset, bytes, out);
     transfer.machine.send({ type: isSound ? 'SENT' : 'UNREADABLE' }, nowMs, out);
@@ -290,12 +292,18 @@ export class Sending {
     for (const [peer, transfer] of this.#transfers) {
       const { machine } = transfer;
       if (!machine.pendingTimers().some((pending) => pending.timer === timer)) continue;
-      if (!machine.in('awaitingAnswer') || !this.#mayBeInFlight(peer, transfer, nowMs))
+      // Chunks for a follower that is down would use up the total rate limit. Heartbeats detect its return.
+      const isSuspended = this.#hasTotalLimit && isSilent(transfer);
+      if (!machine.in('awaitingAnswer') || !(isSuspended || this.#mayBeInFlight(peer, transfer, nowMs)))
         return machine.fire(timer, nowMs, out);
       out.emit({ type: 'setTimer', timer, delayMs: machine.context.answerMs });
       return true;
     }
     return false;
+  }
+
+  get #hasTotalLimit(): boolean {
+    return this.#shared.config.snapshotBytesPerSecondTotalMax !== undefined;
   }
 
   /** Resending a chunk that is still in flight would only congest a slow link further. */

@@ -54,6 +54,8 @@ export interface CoreConfig {
   /** Chunks grow to this size while the link and both nodes keep up. Absent: they do not grow. */
   readonly snapshotPieceBytesMax?: number;
   readonly snapshotBytesPerSecondMax: number;
+  /** If set, a chunk may wait in the queue of the total rate limit before it is read. */
+  readonly snapshotBytesPerSecondTotalMax?: number | undefined;
   /** False: a voter that returns with wiped or replaced storage has no vote until the membership is changed manually. */
   readonly readmit?: boolean | undefined;
   /** An idle group may quiesce: the channel reports broken connections, and nothing relies on leases. */

@@ -70,6 +70,7 @@ export type RaftConfigInput = {
   /** The rate limit for sending a snapshot to one follower. Default `67108864` bytes/s, 1024 to 17179869184. */
   snapshotBytesPerSecondMax?: RaftConfigInputValues['snapshotBytesPerSecondMax'];
   /** The maximum number of client sessions. Opening another closes the least recently used. Use the same value on every node. Default `4096`, 1 to 1000000. */
+  snapshotBytesPerSecondTotalMax?: RaftConfigInputValues['snapshotBytesPerSecondTotalMax'];
   sessionsMax?: RaftConfigInputValues['sessionsMax'];
   /** The number of results that each session keeps for deduplication. Use the same value on every node. Default `256`, 1 to 65536. */
   sessionResultsMax?: RaftConfigInputValues['sessionResultsMax'];

@@ -5,6 +5,7 @@ import type { DiskWatch } from '../disk-retry.ts';
 import { dataNotTaken } from '../errors.ts';
 import type { WalConfigInput } from '../generated/options.ts';
 import type { RaftPorts } from '../ports.ts';
+import { SnapshotRateLimiter } from '../snapshots/rate-limiter.ts';
 import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { WriteAheadLog } from '../wal/write-ahead-log.ts';
 
@@ -27,7 +28,8 @@ export interface LogFolder {
       RaftPorts,
       'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
     >
-  >;
+  > &
+    Pick<RaftPorts, 'snapshotLimiter'>;
   /** Closes the files, and releases the data directory. The replicas must have stopped. */
   readonly close: () => Promise<void>;
 }
@@ -70,6 +72,7 @@ export async function openDataDirectory({
     afterTurn: queueMicrotask,
     afterPoll,
     markShared,
+    snapshotLimiter: new SnapshotRateLimiter(systemClock),
   };
   const close = async (): Promise<void> => {
     try {

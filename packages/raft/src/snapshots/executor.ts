@@ -1,5 +1,13 @@
 /** Carries out the core's snapshot effects, with the state machine and the snapshot storage. */
-import { type ClusterError, type Done, type Outcome, runTask, type Task, wait } from '@cluster/core';
+import {
+  type ClusterError,
+  type Done,
+  type Outcome,
+  runTask,
+  type Task,
+  type TimerHandle,
+  wait,
+} from '@cluster/core';
 import type { RaftEffect, RaftInput } from '../core/inputs-and-effects.ts';
 import type { SnapshotId, SnapshotMeta } from '../core/types.ts';
 import * as errors from '../errors.ts';
@@ -16,9 +24,11 @@ export interface SnapshotExecutorOptions {
   readonly groupId: number;
   readonly images: StateImages;
   readonly storage: SnapshotStorage;
-  /** Gives an input to the core. Ignored once the replica has stopped. */
+  /** Calls `send` when the total rate limit allows a chunk of this size. Absent: there is no such limit. */
+  readonly throttle?: ((bytes: number, send: () => void) => TimerHandle) | undefined;
   /** Called before the state machine takes a snapshot. No entry is applied until it has, so the contents are fixed. */
   readonly onTaking: () => void;
+  /** Gives an input to the core. Ignored once the replica has stopped. */
   readonly dispatch: (input: RaftInput) => void;
   /** Stops the replica, because the state machine could not install a snapshot. */
   readonly fail: (error: ClusterError) => void;
@@ -75,6 +85,8 @@ export class SnapshotExecutor {
   // Calls that open or remove snapshots, and the removal of all snapshots that waits for them.
   #fileCalls = 0;
   #afterFileCalls: (() => void) | null = null;
+  // The latest chunk that was queued for each follower.
+  readonly #throttled = new Map<string, TimerHandle>();
 
   constructor(options: SnapshotExecutorOptions) {
     this.#options = options;
@@ -94,8 +106,14 @@ export class SnapshotExecutor {
     this.#stateIndex = Math.max(entries.at(-1)?.index ?? 0, sessions.at(-1)?.index ?? 0);
   }
 
+  /** Drops the chunks that wait for the total rate limit. */
+  stop(): void {
+    for (const chunk of this.#throttled.values()) chunk.cancel();
+    this.#throttled.clear();
+  }
+
   execute(effect: SnapshotEffect): void {
-    const { groupId, images, storage, dispatch } = this.#options;
+    const { groupId, images, storage, dispatch, throttle } = this.#options;
     switch (effect.type) {
       case 'takeSnapshot':
         return runTask(this.#take(effect.meta), (outcome) => {
@@ -106,10 +124,15 @@ export class SnapshotExecutor {
         });
       case 'readSnapshot': {
         const { to, id, offset, length } = effect;
-        return storage.read(groupId, id, offset, length, (outcome) => {
-          const bytes = outcome.ok && outcome.value.length === length ? outcome.value : null;
-          dispatch({ type: 'SNAPSHOT_READ', to, id, offset, bytes });
-        });
+        const send = (): void =>
+          storage.read(groupId, id, offset, length, (outcome) => {
+            const bytes = outcome.ok && outcome.value.length === length ? outcome.value : null;
+            dispatch({ type: 'SNAPSHOT_READ', to, id, offset, bytes });
+          });
+        if (throttle === undefined) return send();
+        // A chunk that still waits belongs to a transfer that has ended.
+        this.#throttled.get(to)?.cancel();
+        return void this.#throttled.set(to, throttle(length, send));
       }
       case 'writePiece': {
         const { id, offset, bytes } = effect;

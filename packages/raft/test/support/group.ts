@@ -16,6 +16,7 @@ import {
   type RaftEvent,
   RaftReplica,
   SnapshotFiles,
+  type SnapshotRateLimiter,
 } from '../../src/index.ts';
 import { ManualClock } from './clock.ts';
 import { Ledger, text } from './ledger.ts';
@@ -39,6 +40,9 @@ export interface Call<T> {
 
 export interface GroupOptions {
   readonly config?: Partial<RaftConfigInput>;
+  /** For several groups in the same virtual time. */
+  readonly clock?: ManualClock;
+  readonly snapshotLimiter?: SnapshotRateLimiter;
   readonly tracer?: Tracer;
   readonly logger?: Logger;
   /** Default: true. */
@@ -54,8 +58,8 @@ export interface GroupOptions {
 
 /** Replicas over fake ports, in virtual time. */
 export class TestGroup {
-  readonly clock = new ManualClock();
-  readonly network = new TestNetwork(this.clock);
+  readonly clock: ManualClock;
+  readonly network: TestNetwork;
   readonly nodes = new Map<string, TestNode>();
   readonly #options: GroupOptions;
   readonly #names: readonly string[];
@@ -64,6 +68,8 @@ export class TestGroup {
   wallAheadMs = 0;
 
   constructor(names: readonly string[], options: GroupOptions = {}) {
+    this.clock = options.clock ?? new ManualClock();
+    this.network = new TestNetwork(this.clock);
     this.#names = names;
     this.#options = options;
     if (options.filter) this.network.filter = options.filter;
@@ -155,6 +161,7 @@ export class TestGroup {
         storage,
         stateMachine: ledger,
         snapshots: new SnapshotFiles({ disk }),
+        snapshotLimiter: this.#options.snapshotLimiter,
         seed: this.#seed++,
         tracer: this.#options.tracer,
         logger: this.#options.logger,

@@ -1,6 +1,6 @@
 import { type Disk, type DiskFile, type Outcome, runTask, type Task, wait } from '@cluster/core';
 import type { RaftConfigInput, RaftStatus } from '../../src/index.ts';
-import { type Call, proposeAndWait, TestGroup, valueOf } from './group.ts';
+import { type Call, type GroupOptions, proposeAndWait, TestGroup, valueOf } from './group.ts';
 import { StoredLedger } from './stored-ledger.ts';
 
 /** Replicas of a {@link StoredLedger} that compact their log every 10 entries. */
@@ -8,8 +8,14 @@ export class StoredGroup extends TestGroup {
   /** The acknowledged commands. */
   readonly written: string[] = [];
 
-  constructor(names: readonly string[], config: Partial<RaftConfigInput> = {}, flushes = true) {
+  constructor(
+    names: readonly string[],
+    config: Partial<RaftConfigInput> = {},
+    flushes = true,
+    options: GroupOptions = {},
+  ) {
     super(names, {
+      ...options,
       config: { snapshotEntries: 10, logTailEntries: 2, snapshotPieceBytes: 1024, ...config },
       ledger: () => new StoredLedger(flushes),
     });
