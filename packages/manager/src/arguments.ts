@@ -95,6 +95,10 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     },
     clusterName: rules.name,
     command: rules.bytes,
+    groupId: {
+      accepts: (value) => group.accepts(value) && (value as number) <= 0xffff_ffff,
+      expected: 'an integer from 0 to 4294967295',
+    },
     handler: rules.callable,
     key: rules.text,
     kind: rules.oneOf(messageKinds),

@@ -16,7 +16,14 @@ import type { LogComponent, LogPort } from './replication/ports.ts';
 export interface NodeComponents extends Required<
   Pick<
     Components,
-    'datacenterOf' | 'foundingProblem' | 'markStarted' | 'messenger' | 'quorum' | 'release' | 'serveBackups'
+    | 'datacenterOf'
+    | 'foundingProblem'
+    | 'markStarted'
+    | 'messenger'
+    | 'quorum'
+    | 'raftChannel'
+    | 'release'
+    | 'serveBackups'
   >
 > {
   readonly membership: MembershipPort;
@@ -146,6 +153,9 @@ export const completeComponents = (given: Components): NodeComponents => ({
   revocations: given.revocations ?? null,
   datacenterOf: given.datacenterOf ?? (() => ''),
   foundingProblem: () => given.foundingProblem?.() ?? null,
+  raftChannel: (groupId) =>
+    given.raftChannel?.(groupId) ??
+    unsupported('MANAGER_INTERNAL', 'The transport of this manager has no Raft channels.')(),
   serveBackups: (take) => given.serveBackups?.(take),
   markStarted: () => given.markStarted?.(),
   release: async () => given.release?.(),

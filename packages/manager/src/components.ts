@@ -7,6 +7,7 @@ import type { MembershipComponent } from './membership/ports.ts';
 import type { MessengerComponent } from './messaging/ports.ts';
 import type { BalancerComponent } from './queries/ports.ts';
 import type { QuorumComponent } from './quorum/ports.ts';
+import type { RaftChannel } from './replication/application-channels.ts';
 import type { BackupOptions } from './replication/backup/backup.ts';
 import type { LogComponent } from './replication/ports.ts';
 
@@ -32,6 +33,8 @@ export interface Components {
   readonly revocations?: RevocationsComponent | null;
   /** The datacenter of a node, by gossip. `''`: not known. */
   readonly datacenterOf?: (nodeId: string) => string;
+  /** The channel of a Raft group that the application runs itself. */
+  raftChannel?(groupId: number): RaftChannel;
   /** Why a Raft group cannot be founded; null if nothing prevents that. */
   foundingProblem?(): string | null;
   /** Sets the source of the backups that `cluster backup` requests. */

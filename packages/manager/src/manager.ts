@@ -45,6 +45,7 @@ import type { SqlStreams } from './queries/sql-streams.ts';
 import { endingPromptly } from './queries/row-iterator.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
+import type { RaftChannel } from './replication/application-channels.ts';
 import type { BackupOptions } from './replication/backup/backup.ts';
 import { mainGroup } from './replication/durable-state.ts';
 import type { Leadership } from './replication/leadership.ts';
@@ -431,6 +432,16 @@ export class PortableManager implements AsyncDisposable {
       result.status === 'delivered' ? { ...result, answer: sent.correlate(result.answer) } : result,
     );
     return { ...outcome, results };
+  }
+
+  /**
+   * The `channel` for a Raft group that you run yourself with `@cluster/raft`. It uses this node's connections, and coalesces the
+   * heartbeats of all such groups. Their IDs are independent of `shards`. The manager does not monitor, back up or drain them.
+   * @throws ClusterError `MANAGER_NOT_RUNNING`
+   */
+  raftChannel(groupId: number): RaftChannel {
+    calls.check('raftChannel', { groupId });
+    return this.#runtime.running('raftChannel').components.raftChannel(groupId);
   }
 
   /**

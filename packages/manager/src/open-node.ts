@@ -50,6 +50,7 @@ import { openLocalLogs } from './bootstrap/open-local-logs.ts';
 import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
 import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from './health/paths.ts';
 import { openQuorum } from './quorum/open-quorum.ts';
+import { applicationChannels } from './replication/application-channels.ts';
 import { warnOfShardCount } from './replication/databases.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
@@ -321,6 +322,7 @@ async function openNode(
       balancer: balancerComponent(balancer, paths, clock),
       paths,
       datacenterOf,
+      raftChannel: applicationChannels({ transport, messenger: plain, isFar, clock, logger }),
       foundingProblem: () => foundings.problem,
       serveBackups: (take) => void (takeBackup = take),
       markStarted: () => void (engineOf(transport).isStarting = false),

@@ -13,7 +13,8 @@ const firstId = 0x1_0000;
 /** The type ID of extended message `number`, 0 to 65,535. */
 export const extended = (number: number): number => firstId + number;
 
-function enveloped(typeId: number, bytes: Uint8Array): Uint8Array {
+/** The payload of `envelopeTypeId` for an extended message. */
+export function enveloped(typeId: number, bytes: Uint8Array): Uint8Array {
   const envelope = new Uint8Array(2 + bytes.length);
   new DataView(envelope.buffer).setUint16(0, typeId - firstId);
   envelope.set(bytes, 2);

@@ -11,17 +11,18 @@ import type { IsFar } from '../messaging/ports.ts';
 export function raftChannel(
   transport: Pick<Transport, 'handle' | 'post' | 'onEvent'> & Partial<Pick<Transport, 'links'>>,
   isFar?: IsFar,
+  typeId: number = controlTypeIds.raft,
 ): RaftChannel {
   return {
     send: (to, bytes, isUrgent) =>
-      void transport.post(to, controlTypeIds.raft, bytes, {
+      void transport.post(to, typeId, bytes, {
         priority: isUrgent === true ? 'Critical' : 'High',
         compress: isFar?.(to),
       }),
     links: transport.links,
     onMessage: (receive) =>
       transport.handle(
-        controlTypeIds.raft,
+        typeId,
         // The transport reuses this buffer, and the receiver may retain the bytes.
         (bytes, { from }) => receive(from, new Uint8Array(bytes)),
         { roles: ['node'], lent: true },
