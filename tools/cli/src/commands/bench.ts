@@ -37,7 +37,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .description('benchmark the packages against a baseline and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, manager, sql, routing, swim, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
+      'stepper, balancer, transport, raft, groups, manager, sql, routing, swim, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
     .option('--quick', 'smoke test: short runs with unreliable figures')
@@ -80,7 +80,11 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       'size of the largest pool: balancer (50), swim (100), sim (1000), cluster (100)',
       integer(5, 1000),
     )
-    .option('--sizes <list>', 'cluster: numbers of managers (10,30,100)', integers(6, 1000))
+    .option(
+      '--sizes <list>',
+      'cluster: numbers of managers (10,30,100); groups: numbers of Raft groups (10,100,1000)',
+      integers(6, 1000),
+    )
     .option('--processes <n>', 'cluster: number of processes that the managers share (5)', integer(1, 100))
     .option(
       '--formed <n>',
@@ -89,7 +93,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--seconds <n>',
-      'sim-cost: how long that pool runs (60); cluster: how long readiness and idle cost are watched (30)',
+      'sim-cost: how long that pool runs (60); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5)',
       integer(1, 3600),
     )
     .option(
@@ -108,6 +112,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       '--cases <list>',
       'transport: only these of one-way, in-flight-64, in-flight-1, bulk-64KiB, bulk-1MiB, mixed, cold, large-heap, idle, stopped-reader; ' +
         'raft: only these of memory, leveldb; ' +
+        'groups: only these of default, tuned; ' +
         'manager: only these of calls, failover, idle, memory, proposals, replacement, transactions, watched; ' +
         'sql: only these of insert, read, query, execute, execute-insert, read-light, read-http, insert-light, insert-http, join, batch, batch-http, transaction, transaction-spread, transaction-http; ' +
         'cluster: only these of start (which always runs), steady, idle, broadcast, routing, locks, commands, kill, restart, first-calls; ' +
@@ -126,12 +131,12 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--dir <directory>',
-      'raft, manager, sql, cluster: directory for the Raft logs; balancer: directory for the plot',
+      'raft, groups, manager, sql, cluster: directory for the Raft logs; balancer: directory for the plot',
       tmpdir(),
     )
     .option(
       '--profile <directory>',
-      'transport, raft, manager, sql, cluster: write CPU profiles to this directory',
+      'transport, raft, groups, manager, sql, cluster: write CPU profiles to this directory',
     )
     .option('--json', 'print one line of JSON for each benchmark; tables go to standard error')
     .option('--write', 'update the tables in docs/benchmarks')
@@ -216,6 +221,11 @@ function benchmarks(
       };
       const given = { ...onDisk, ...chosen, failover, steady, away, restart };
       return bench.benchRaft(override(base(usual, bench.raftQuick), given), say);
+    },
+    groups: () => {
+      const { sizes, seconds } = flags;
+      const given = { rounds, sizes, seconds, profile, folder, cases: cases(bench.groupsDefaults.cases) };
+      return bench.benchGroups(override(base(bench.groupsDefaults, bench.groupsQuick), given), say);
     },
     manager: () => {
       const given = { ...onDisk, kills, sessions: flags.sessions, cases: cases(bench.managerDefaults.cases) };
