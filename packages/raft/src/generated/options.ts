@@ -69,8 +69,9 @@ export type RaftConfigInput = {
   snapshotPieceBytes?: RaftConfigInputValues['snapshotPieceBytes'];
   /** The rate limit for sending a snapshot to one follower. Default `67108864` bytes/s, 1024 to 17179869184. */
   snapshotBytesPerSecondMax?: RaftConfigInputValues['snapshotBytesPerSecondMax'];
-  /** The maximum number of client sessions. Opening another closes the least recently used. Use the same value on every node. Default `4096`, 1 to 1000000. */
+  /** The rate limit for all snapshots that the groups of one group store or manager send together. Use the same value for each group. Default: no limit. Concurrent transfers share it, so each takes longer and needs a larger logBytesMax. 1024 to 17179869184 bytes/s. */
   snapshotBytesPerSecondTotalMax?: RaftConfigInputValues['snapshotBytesPerSecondTotalMax'];
+  /** The maximum number of client sessions. Opening another closes the least recently used. Use the same value on every node. Default `4096`, 1 to 1000000. */
   sessionsMax?: RaftConfigInputValues['sessionsMax'];
   /** The number of results that each session keeps for deduplication. Use the same value on every node. Default `256`, 1 to 65536. */
   sessionResultsMax?: RaftConfigInputValues['sessionResultsMax'];
