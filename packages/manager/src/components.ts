@@ -7,7 +7,7 @@ import type { MembershipComponent } from './membership/ports.ts';
 import type { MessengerComponent } from './messaging/ports.ts';
 import type { BalancerComponent } from './queries/ports.ts';
 import type { QuorumComponent } from './quorum/ports.ts';
-import type { RaftChannel } from './replication/application-channels.ts';
+import type { RaftChannel } from './replication/application-channel-adapter.ts';
 import type { BackupOptions } from './replication/backup/backup.ts';
 import type { LogComponent } from './replication/ports.ts';
 

@@ -45,7 +45,7 @@ import type { SqlStreams } from './queries/sql-streams.ts';
 import { endingPromptly } from './queries/row-iterator.ts';
 import type { RowsOptions } from './queries/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
-import type { RaftChannel } from './replication/application-channels.ts';
+import type { RaftChannel } from './replication/application-channel-adapter.ts';
 import type { BackupOptions } from './replication/backup/backup.ts';
 import { mainGroup } from './replication/durable-state.ts';
 import type { Leadership } from './replication/leadership.ts';

@@ -50,7 +50,7 @@ import { openLocalLogs } from './bootstrap/open-local-logs.ts';
 import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
 import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from './health/paths.ts';
 import { openQuorum } from './quorum/open-quorum.ts';
-import { applicationChannels } from './replication/application-channels.ts';
+import { applicationChannels } from './replication/application-channel-adapter.ts';
 import { warnOfShardCount } from './replication/databases.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';

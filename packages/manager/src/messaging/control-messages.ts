@@ -58,7 +58,7 @@ const since = <Since extends Release, const Message>(
 export const controlMessages = {
   /** One-way messages of all Raft groups. */
   raft: since('0.1', { id: 1, from: nodes, ...binary }),
-  /** One-way messages of the application's own Raft groups: `replication/application-channels.ts`. */
+  /** One-way messages of the application's own Raft groups: `replication/application-channel-adapter.ts`. */
   applicationRaft: since('0.7', { id: extended(28), from: nodes, ...binary }),
   /** Opens a Raft client session. */
   openSession: since('0.1', { id: 32, from: all, request: sessionOwner, response: clientId }),
