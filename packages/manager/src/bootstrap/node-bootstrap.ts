@@ -234,8 +234,14 @@ export class NodeBootstrap {
         hasForeignLog: hasForeignLog(situation),
         obstacle: obstacleOf(situation, survey),
       };
-    const { situation: _, ...findings } = this.#findings;
-    return { ...findings, fencedBy: situation.stored.fencedBy, rejoinProblem: this.#rejoin.problem };
+    const { foreignMembers, hasForeignLog: isForeignLog, obstacle } = this.#findings;
+    return {
+      foreignMembers,
+      hasForeignLog: isForeignLog,
+      obstacle,
+      fencedBy: situation.stored.fencedBy,
+      rejoinProblem: this.#rejoin.problem,
+    };
   }
 
   async join(request: JoinRequest): Promise<number> {

@@ -10,6 +10,7 @@ import {
 import { chooseRecipient, isWorthMoving } from './leader-plan.ts';
 import { VoterStability } from './voter-stability.ts';
 
+/** The timeouts of the calls that a {@link LeaderBalancer} makes. */
 export const leaderBalanceTimeoutsMs = { barrier: 1000, request: 2000, transfer: 2000 } as const;
 
 /** Ports of {@link LeaderBalancer}. Each call completes within its time in `leaderBalanceTimeoutsMs`. */
