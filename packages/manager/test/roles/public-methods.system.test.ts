@@ -1,6 +1,7 @@
 /** Every public method of the manager works at a voter, a learner, a spare and a gateway. */
 import type { ClusterError } from '@cluster/core';
 import { Transactions } from '@cluster/transactions';
+import { encodeMessage } from '@cluster/raft/internal';
 import { decode, encode, rejection } from '@cluster/sim/testing';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { LeaseAccess } from '../../src/coordination/lease-access.ts';
@@ -165,6 +166,16 @@ const table: Readonly<Record<string, Check>> = {
       const foreign = cluster.at('n1').propose(encode(`ADD ${key} 2`), { group, session });
       expect(await codeOf(foreign)).toBe('MANAGER_SESSION_FORBIDDEN');
     }
+  },
+  raftChannel: async ({ manager }) => {
+    const to = manager.nodeId === 'n1' ? 'n2' : 'n1';
+    const sent = encodeMessage({ groupId: 7, message: { type: 'timeoutNow', term: 1 } });
+    const received: unknown[] = [];
+    const channel = cluster.at(to).raftChannel(7);
+    channel.onMessage((from, bytes) => void received.push([from, [...bytes]]));
+    manager.raftChannel(7).send(to, sent);
+    await cluster.world.wait(1000);
+    expect(received).toEqual([[manager.nodeId, [...sent]]]);
   },
   barrier: async ({ manager, key, role }) => {
     for (const group of [0, 3]) {
