@@ -33,6 +33,7 @@ const needsRunning: Uses<ClusterNetworkManager> = {
   read: [(m, options) => m.read('SELECT 1', options), (m) => m.read(wrong)],
   rows: [(m, options) => m.rows('SELECT 1', options).next(), (m) => m.rows(wrong).next()],
   propose: [(m, options) => m.propose(encode('x'), options), (m) => m.propose(wrong)],
+  raftChannel: [(m) => m.raftChannel(7), (m) => m.raftChannel(-1)],
   openSession: [(m, options) => m.openSession(options), (m) => m.openSession(wrong)],
   barrier: [(m, options) => m.barrier(options), (m) => m.barrier({ group: -1 })],
   changes: [(m, options) => m.changes(options), (m) => m.changes({ fromIndex: 0 })],

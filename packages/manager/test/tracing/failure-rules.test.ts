@@ -38,7 +38,7 @@ const routine: Readonly<Record<string, string>> = {
   'manager.divergence': 'MISMATCH, comparing:CHECKSUM_REPORTED, after poll',
   'manager.founding': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',
   'manager.leaderBalance':
-    'GROUPS_CHANGED, after poll, NO_SURPLUS, SURVEYED, OFFER_ANSWERED, TRANSFERRED, after pause',
+    'GROUPS_CHANGED, after poll, NO_SURPLUS, SURVEYED, OFFER_RETURNED, TRANSFERRED, after pause',
   'manager.replicaProgress': 'EPOCH_BEGAN, DATA_REPLACED, BARRIER_PASSED, POLL_DUE, REPORTED',
   // PROMISE_REFUSED: contention during an ordinary start.
   'manager.bootstrap':

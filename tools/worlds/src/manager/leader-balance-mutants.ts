@@ -4,7 +4,7 @@ import type { LeaderBalanceMutant } from './leader-balance-world.ts';
 
 const proceedsUnless = (verdict: string): typeof leaderBalanceMachine =>
   leaderBalanceMachine.provide({
-    guards: { isAccepted: ({ event }) => event.type === 'OFFER_ANSWERED' && event.verdict !== verdict },
+    guards: { isAccepted: ({ event }) => event.type === 'OFFER_RETURNED' && event.verdict !== verdict },
   });
 
 export const refusalIgnored: LeaderBalanceMutant = {

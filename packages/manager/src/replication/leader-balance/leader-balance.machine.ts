@@ -28,7 +28,7 @@ export type LeaderBalanceEvent =
   /** All voters have responded or timed out. `move` is what `leader-plan.ts` proposes. */
   | { readonly type: 'SURVEYED'; readonly isSuspended: boolean; readonly move: LeaderMove | null }
   | {
-      readonly type: 'OFFER_ANSWERED';
+      readonly type: 'OFFER_RETURNED';
       readonly isSuspended: boolean;
       readonly move: LeaderMove;
       readonly verdict: OfferVerdict;
@@ -45,7 +45,7 @@ export const leaderBalanceMachine = setup({
   guards: {
     isSuspended: ({ event }) => 'isSuspended' in event && event.isSuspended,
     hasMove: ({ event }) => event.type === 'SURVEYED' && event.move !== null,
-    isAccepted: ({ event }) => event.type === 'OFFER_ANSWERED' && event.verdict === 'accepted',
+    isAccepted: ({ event }) => event.type === 'OFFER_RETURNED' && event.verdict === 'accepted',
   },
   delays: { poll: 5000, pause: 500 },
   actions: {
@@ -87,7 +87,7 @@ export const leaderBalanceMachine = setup({
     offering: {
       description: 'The chosen voter proves with a read barrier that its replica of the shard has caught up.',
       on: {
-        OFFER_ANSWERED: [
+        OFFER_RETURNED: [
           { guard: 'isSuspended', target: 'waiting' },
           {
             guard: 'isAccepted',

@@ -55,7 +55,7 @@ export class LeaderBalancer {
       completions: {
         NO_SURPLUS: ['surveyVoters'],
         SURVEYED: ['surveyVoters'],
-        OFFER_ANSWERED: ['offerShard'],
+        OFFER_RETURNED: ['offerShard'],
         TRANSFERRED: ['transferLeadership'],
         TRANSFER_FAILED: ['transferLeadership'],
       },
@@ -145,7 +145,7 @@ export class LeaderBalancer {
     offer(move.to, { group: move.group, leads: this.#ledBy(nodeId).length }, (outcome) => {
       const verdict = outcome.ok ? outcome.value : 'refused';
       if (verdict === 'refused') this.#stability.refused(move.to);
-      this.#driver.dispatch({ type: 'OFFER_ANSWERED', isSuspended: condition().isSuspended, move, verdict });
+      this.#driver.dispatch({ type: 'OFFER_RETURNED', isSuspended: condition().isSuspended, move, verdict });
     });
   }
 
