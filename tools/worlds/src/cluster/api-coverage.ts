@@ -23,7 +23,7 @@ export const calledMethods: readonly string[] = [
 
 /** The other methods, by the reason. */
 export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
-  'it carries Raft groups of the application, which the world raft-moves simulates without a manager': [
+  'It carries Raft groups of the application, which raft-moves simulates without a manager.': [
     'manager.raftChannel',
   ],
   'It is the same object as manager.leases.': of(
