@@ -235,3 +235,15 @@ await Promise.all(nodes.map((node) => node.stop()));
   await manager.query('INSERT INTO orders (cart) VALUES (?)', { params: [cart], idempotencyKey: requestId });
   await manager.stop();
 }
+{
+  const manager = await ClusterNetworkManager.create({
+    database: sqlite({ dir: 'data/unsharded' }),
+    shards: [{ group: 3, name: 'orders', database: sqlite({ dir: 'data/orders' }) }],
+  });
+  await manager.start();
+  await manager.query('CREATE TABLE orders (cart TEXT)', { group: 3 });
+  const cart = 'cart-17';
+  await manager.query('INSERT INTO orders (cart) VALUES (?)', { params: [cart], group: 3 });
+  console.log((await manager.query('SELECT cart FROM orders', { group: 3 })).rows); // → [ [ 'cart-17' ] ]
+  await manager.stop();
+}
