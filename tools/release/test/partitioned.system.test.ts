@@ -1,5 +1,7 @@
 /** Runs `docs/examples/partitioned` from the packed packages. `partitioned.night.test.ts` has more data and more faults. */
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { basename, dirname, join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { installExample, PartitionedCluster, type Placement } from './partitioned/cluster.ts';
 import { expectHalfEach, replaceNode, Workload } from './partitioned/scenario.ts';
@@ -11,6 +13,18 @@ beforeAll(async () => {
   project = await installExample();
   return () => project.remove();
 }, packTimeoutMs);
+
+/** After a snapshot install, LevelDB keeps the replaced values until its next compaction, which would make the sizes depend on timing. */
+async function compact(directory: string): Promise<void> {
+  const { ClassicLevel } = createRequire(join(project.directory, 'package.json'))('classic-level');
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
+    if (basename(name) !== 'CURRENT') continue;
+    const db = new ClassicLevel(join(directory, dirname(name)), { keyEncoding: 'buffer' });
+    await db.open();
+    await db.compactRange(Buffer.of(0), Buffer.of(255, 255));
+    await db.close();
+  }
+}
 
 it(
   'keeps every acknowledged key while nodes die and join, and stores half of the data on each',
@@ -27,10 +41,13 @@ it(
     await cluster.settle();
     await workload.fill(12 * 2 ** 20);
     await replaceNode(cluster, workload);
-    expectHalfEach(cluster, workload, 'partitions/groups');
+    const ids = [...cluster.running];
     // Every quorum now includes a replica of the rack whose partitions have moved.
     await cluster.kill('n1', 'n2');
     await workload.verify();
+    await cluster.kill(...cluster.running);
+    for (const id of ids) await compact(cluster.path(id, 'partitions/groups'));
+    expectHalfEach(cluster, workload, 'partitions/groups', ids);
   },
 );
 

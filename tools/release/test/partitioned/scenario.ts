@@ -102,8 +102,13 @@ export async function replaceNode(cluster: PartitionedCluster, workload: Workloa
 }
 
 /** Checks the size of a directory of each node, as a share of all data. */
-export function expectHalfEach(cluster: PartitionedCluster, { bytes }: Workload, directory: string): void {
-  const shares = cluster.running.map((id) => [id, cluster.bytes(id, directory) / bytes] as const);
+export function expectHalfEach(
+  cluster: PartitionedCluster,
+  { bytes }: Workload,
+  directory: string,
+  ids: readonly string[] = cluster.running,
+): void {
+  const shares = ids.map((id) => [id, cluster.bytes(id, directory) / bytes] as const);
   console.log(
     `of ${Math.round(bytes / 2 ** 20)} MiB:`,
     ...shares.map(([id, share]) => `${id} ${share.toFixed(2)}`),
