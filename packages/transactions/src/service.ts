@@ -71,7 +71,7 @@ export interface TransactionManager {
    * until the timeout, so its side effects must be idempotent.
    */
   run<T>(body: (transaction: Transaction) => Promise<T>, options?: CallOptions): Promise<T>;
-  /** Returns the ids of prepared transactions whose outcome this node does not know. */
+  /** Returns the ids of prepared transactions whose outcome this node does not know, or for which a participant's `finish` fails. */
   inDoubt(): Promise<readonly string[]>;
 }
 

@@ -125,6 +125,7 @@ export class BankCluster {
       participant: this.banks[name],
       clock: this.clock,
       callTimeoutMs: 1000,
+      onAbandoned: (id): void => engine.rollBack({ id, participant: name }),
     });
     const engine = new ParticipationEngine({
       nodeId: name,

@@ -47,7 +47,7 @@ export const nodeHealth = (
 ): NodeHealth => ({
   ready,
   reasons: checks
-    .filter(({ name, ok, isRequired }) => !ok && (isRequired || name === 'disk'))
+    .filter(({ name, ok, isRequired }) => !ok && (isRequired || name === 'disk' || name === 'participants'))
     .map(({ name, detail }) => `${name}: ${detail}`)
     .slice(0, 64),
   role,

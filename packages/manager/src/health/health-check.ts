@@ -30,6 +30,7 @@ export const healthCheckNames = [
   'paths',
   'eventLoop',
   'snapshots',
+  'participants',
 ] as const;
 
 /**
@@ -47,6 +48,7 @@ export const healthCheckNames = [
  * - `strangers`: no member belongs to a different cluster (split brain).
  * - `followers`: on the leader, no follower has high replication lag or a wiped data directory.
  * - `sessions`: on a node that has just started serving sessions, every session has a backup replica.
+ * - `participants`: `finish` and `inDoubt` succeed at the external participants of this node.
  * - `partition`: with `quorum`, this node is on the majority side.
  * - `members`, `paths`: the other nodes, and the network paths to them.
  * - `eventLoop`: in the last 30 s, this process has not stalled for longer than 1.5 s and `stallToleranceMs`.
@@ -142,6 +144,8 @@ export interface HealthInput {
   readonly stuckMs: number;
   /** A recent event loop stall. Absent: there was none. */
   readonly eventLoopProblem?: string | undefined;
+  /** The external participants whose `finish` or `inDoubt` fails, each with the reason. */
+  readonly participantProblems?: readonly string[] | undefined;
   /** Why the control store in etcd is unreachable, or a Raft group cannot be founded; otherwise null. */
   readonly recordsProblem: string | null;
   /** What a node that has just started serving sessions is waiting for; null if nothing. */
@@ -232,6 +236,8 @@ function ownChecks(input: HealthInput): HealthCheck[] {
     checks.push({ name: 'sessions', ok: false, detail: sessionsAwait, isRequired: true });
   if (input.eventLoopProblem !== undefined)
     checks.push({ name: 'eventLoop', ok: false, detail: input.eventLoopProblem, isRequired: false });
+  for (const detail of input.participantProblems ?? [])
+    checks.push({ name: 'participants', ok: false, detail, isRequired: false });
   // Queries continue without the control store.
   if (recordsProblem !== null)
     checks.push({ name: 'records', ok: false, detail: recordsProblem, isRequired: false });

@@ -203,6 +203,7 @@ export class HealthReporter {
       eventLoopProblem: this.#eventLoop?.problem() ?? undefined,
       recordsProblem: components?.coordination?.problem() ?? components?.foundingProblem() ?? lostGroup,
       stuckMs: node === null ? 0 : (loadOf(database, context.logger)?.stuckMs ?? 0),
+      participantProblems: node?.transactions?.problems(),
       sessionsAwait: node?.sessions?.awaits() ?? null,
       choice: bootstrap && {
         ...bootstrap,

@@ -41,7 +41,7 @@ export const pathMatrixSchema = z.object({
 
 export const nodeHealthSchema = z.object({
   ready: z.boolean(),
-  /** Why it is not ready, and what waits for its disk. */
+  /** Why it is not ready, what waits for its disk, and which of its participants fail. */
   reasons: z.array(z.string()).max(64),
   /** `none` on a node that is not a member of the Raft group. */
   role: z.enum(['follower', 'preCandidate', 'candidate', 'leader', 'learner', 'none']),

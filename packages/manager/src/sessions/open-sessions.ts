@@ -97,9 +97,9 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
       });
     },
     transactions: () => {
-      const { transactions_open: count = 0, oldest_transaction_in_doubt_ms: oldestMs = 0 } =
-        options.transactions?.metrics() ?? {};
-      return { count, oldestMs };
+      const { transactions_open: count = 0 } = options.transactions?.metrics() ?? {};
+      // A failing `finish` does not count, because a restart with new settings may be what fixes it.
+      return { count, oldestMs: options.transactions?.oldestUndecidedMs ?? 0 };
     },
     onMoved: (move) => events.publish({ type: 'SlotMoved', ...move, at: wallClock.nowMs() }),
     onMigrated: () => metrics.add('session_migrations'),

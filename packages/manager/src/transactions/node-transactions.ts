@@ -5,6 +5,7 @@
 import {
   type Clock,
   type ClusterError,
+  type Logger,
   type Outcome,
   toPromise,
   type Tracer,
@@ -54,6 +55,7 @@ export interface NodeTransactionsOptions {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly tracer: Tracer | undefined;
+  readonly logger?: Logger;
   readonly coordination: {
     readonly controlStore: ControlStore;
     readonly records: RecordsView;
@@ -93,6 +95,7 @@ export class NodeTransactions {
   readonly #options: NodeTransactionsOptions;
   readonly #engine: TransactionEngine;
   readonly #participations: ParticipationEngine;
+  readonly #remote: TransportParticipants;
   #need: Cancellable | null = null;
   #declared: { readonly names: string; readonly need: Cancellable | null } = { names: '', need: null };
   /** When another node was last connected, in ms. */
@@ -119,9 +122,13 @@ export class NodeTransactions {
       const format = coordination.records.get(formatRecord);
       return format === undefined ? null : recordsNameOf(format.value);
     };
-    const check = (name: string, participant: Participant): readonly [string, Participant] => [
+    const check = (
+      name: string,
+      participant: Participant,
+      onAbandoned?: (id: string) => void,
+    ): readonly [string, Participant] => [
       name,
-      new CheckedParticipant({ name, participant, clock, callTimeoutMs: timeoutMs }),
+      new CheckedParticipant({ name, participant, clock, callTimeoutMs: timeoutMs, onAbandoned }),
     ];
     this.#participations = new ParticipationEngine({
       nodeId,
@@ -129,9 +136,12 @@ export class NodeTransactions {
       tracer,
       onBug,
       onSettled,
+      logger: options.logger,
       records,
       participants: new Map([
-        ...Object.entries(options.participants).map(([name, participant]) => check(name, participant)),
+        ...Object.entries(options.participants).map(([name, participant]) =>
+          check(name, participant, (id) => this.#participations.rollBack({ id, participant: name })),
+        ),
         ...shards.map((shard) =>
           check(
             shard.name,
@@ -147,20 +157,21 @@ export class NodeTransactions {
       lookMs: pollMs,
       recordsName,
     });
+    this.#remote = new TransportParticipants({
+      nodeId,
+      messenger,
+      dispatcher,
+      finishTimeoutMs,
+      onHostFailed: (name, host) => {
+        const group = this.#groupOf(name);
+        if (group !== undefined) options.locate(group).failed(host);
+        return group !== undefined || this.#hosts(name).some((other) => other !== host);
+      },
+    });
     const router = new ParticipantRouter({
       nodeId,
       local: this.#participations,
-      remote: new TransportParticipants({
-        nodeId,
-        messenger,
-        dispatcher,
-        finishTimeoutMs,
-        onHostFailed: (name, host) => {
-          const group = this.#groupOf(name);
-          if (group !== undefined) options.locate(group).failed(host);
-          return group !== undefined || this.#hosts(name).some((other) => other !== host);
-        },
-      }),
+      remote: this.#remote,
       isHere: (name) => this.#isHere(name),
       hosts: (name) => this.#hosts(name),
     });
@@ -238,12 +249,27 @@ export class NodeTransactions {
   }
 
   metrics(): Readonly<Record<string, number>> {
-    const ages = this.#participations.inDoubt().map(({ ageMs }) => ageMs);
+    const prepared = this.#prepared();
     return {
       transactions_open: this.#engine.open,
-      transactions_in_doubt: ages.length,
-      oldest_transaction_in_doubt_ms: Math.max(0, ...ages),
+      transactions_in_doubt: prepared.length,
+      oldest_transaction_in_doubt_ms: oldestMs(prepared),
     };
+  }
+
+  /** The age of the oldest prepared transaction whose outcome this node does not know. */
+  get oldestUndecidedMs(): number {
+    return oldestMs(this.#participations.inDoubt());
+  }
+
+  /** The external participants whose background calls fail, each with the reason. */
+  problems(): readonly string[] {
+    return this.#participations.problems();
+  }
+
+  /** The prepared transactions that wait for their outcome, or for a `finish` that fails. */
+  #prepared(): readonly (PartKey & { readonly ageMs: number })[] {
+    return [...this.#participations.inDoubt(), ...this.#participations.unfinished()];
   }
 
   #logOf(shard: Shard): ShardLog {
@@ -287,7 +313,7 @@ export class NodeTransactions {
 
   #inDoubt(): readonly string[] {
     const held = this.#options.shards.flatMap(({ watch }) => watch.preparedId ?? []);
-    return [...new Set([...this.#participations.inDoubt().map(({ id }) => id), ...held])];
+    return [...new Set([...this.#prepared().map(({ id }) => id), ...held])];
   }
 
   #isCoordinated(id: string): boolean {
@@ -301,8 +327,9 @@ export class NodeTransactions {
   #serve(): void {
     const { nodeId, messenger, dispatcher, coordination } = this.#options;
     messenger.onPeer(({ up, peer }) => {
-      if (up) this.#connectedMs = this.#options.clock.nowMs();
-      else this.#participations.peerLost(peer);
+      if (up) return void (this.#connectedMs = this.#options.clock.nowMs());
+      this.#participations.peerLost(peer);
+      this.#remote.peerLost(peer);
     });
     const lastLeases = new Map<string, string>();
     coordination.records.onChange((keys) => {
@@ -351,6 +378,9 @@ export class NodeTransactions {
     );
   }
 }
+
+const oldestMs = (transactions: readonly { readonly ageMs: number }[]): number =>
+  transactions.reduce((oldest, { ageMs }) => Math.max(oldest, ageMs), 0);
 
 const foreign = (transactionId: string): ClusterError =>
   managerError('MANAGER_MESSAGE_REFUSED', `Transaction ${transactionId} does not belong to the sender.`);

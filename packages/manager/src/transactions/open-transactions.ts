@@ -22,13 +22,14 @@ export function openTransactions({
   replicas,
   ...options
 }: OpenTransactionsOptions): NodeTransactions {
-  const { nodeId, clock, wallClock, tracer, config, participants = {} } = context;
+  const { nodeId, clock, wallClock, tracer, logger, config, participants = {} } = context;
   const transactions = new NodeTransactions({
     ...options,
     nodeId,
     clock,
     wallClock,
     tracer,
+    logger,
     participants,
     shards: replicas.databases,
     logOf: ({ group }) => replicas.serving(group),

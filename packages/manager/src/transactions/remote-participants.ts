@@ -34,24 +34,49 @@ const isHostFailure = (error: unknown): error is ClusterError =>
   (hostFailureCodes.test(error.code) ||
     (error.code.startsWith('TRANSPORT_') && error.fault === 'environment'));
 
+/** The statements of a transaction at one participant of another node. */
+interface Branch {
+  readonly host: string;
+  /** Why this node no longer knows which statements are in effect there, so that the transaction must not commit. */
+  doubt: string | null;
+}
+
 export class TransportParticipants implements RemoteParticipants {
   readonly #options: TransportParticipantsOptions;
+  /** By transaction and participant, from the first statement until the outcome is sent. */
+  readonly #branches = new Map<string, Branch>();
 
   constructor(options: TransportParticipantsOptions) {
     this.#options = options;
   }
 
+  /**
+   * To be called when the connection to a node is lost. That node rolls back its unprepared transactions, or has lost them in a restart.
+   * It would take their next statement for the first one.
+   */
+  peerLost(node: string): void {
+    for (const branch of this.#branches.values())
+      if (branch.host === node) branch.doubt ??= `the connection to ${node} was lost`;
+  }
+
   work(to: string, key: PartKey, statement: Statement, timeoutMs: number, done: Done<StatementResult>): void {
     const { messenger, onHostFailed } = this.#options;
+    const branch = this.#branches.get(partName(key)) ?? { host: to, doubt: null };
+    this.#branches.set(partName(key), branch);
     void complete(async () => {
+      this.#assertIntact(key);
+      let hasResponse = false;
       const work = { ...key, statement, timeoutMs };
       const options = { timeoutMs, failFast: true };
       try {
         const reply = await tryControl(messenger, to, controlMessages.transactionWork, work, options);
         const outcome = orThrow(reply);
+        hasResponse = true;
         if (!outcome.ok) throw outcome.error;
         return outcome.value;
       } catch (cause) {
+        // The statement may have run, for example if its result was too large to send.
+        if (!hasResponse) branch.doubt ??= `the result of a statement did not arrive from ${to}`;
         if (!isHostFailure(cause) || !onHostFailed(key.participant, to)) throw cause;
         // The host had not voted, so nothing can be committed there.
         const problem = `${to} can no longer run transaction ${key.id} in ${key.participant}: ${cause.message}`;
@@ -63,6 +88,7 @@ export class TransportParticipants implements RemoteParticipants {
   prepare(to: string, key: PartKey, timeoutMs: number, done: Done<Vote>): void {
     const { nodeId, dispatcher } = this.#options;
     void complete(async () => {
+      this.#assertIntact(key);
       const message: ClusterMessageInput = {
         kind: 'TransactionPrepare',
         transactionId: partName(key),
@@ -79,9 +105,18 @@ export class TransportParticipants implements RemoteParticipants {
 
   finish(to: string, key: PartKey, outcome: TransactionOutcome, done: Done<void>): void {
     const { dispatcher, finishTimeoutMs: timeoutMs } = this.#options;
+    this.#branches.delete(partName(key));
     const kind = outcome === 'committed' ? 'TransactionCommit' : 'TransactionAbort';
     void complete(async () => {
       await dispatcher.send(to, { kind, transactionId: partName(key) }, { timeoutMs, failFast: true });
     }, done);
+  }
+
+  /** @throws ClusterError `MANAGER_TRANSACTION_REFUSED` */
+  #assertIntact(key: PartKey): void {
+    const doubt = this.#branches.get(partName(key))?.doubt ?? null;
+    if (doubt === null) return;
+    const problem = `Transaction ${key.id} cannot continue in ${key.participant}: ${doubt}.`;
+    throw managerError('MANAGER_TRANSACTION_REFUSED', problem);
   }
 }

@@ -34,7 +34,11 @@ export class Network {
     this.store.controlStore().commit({ if: [], put, remove: [] }, () => undefined);
   }
 
-  async add(name: string, participants: Readonly<Record<string, Participant>> = {}): Promise<NetworkNode> {
+  async add(
+    name: string,
+    participants: Readonly<Record<string, Participant>> = {},
+    timeoutMs = 5000,
+  ): Promise<NetworkNode> {
     const { clock, store } = this;
     const messenger = new FakeMessenger();
     messenger.requestPlan = (to, typeId, bytes) => this.#carry(name, to, typeId, bytes);
@@ -69,7 +73,7 @@ export class Network {
       shards: [],
       logOf: () => null,
       locate: () => ({ candidates: () => [], failed: () => undefined }),
-      timeoutMs: 5000,
+      timeoutMs,
       onSettled: ({ participant }, outcome) => void settled.push(`${participant} ${outcome}`),
       onBug: (error) => {
         throw error;

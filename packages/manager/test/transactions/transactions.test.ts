@@ -447,6 +447,33 @@ describe('invalid arguments', () => {
 });
 
 describe('when a node dies', () => {
+  test('a transaction does not continue at its host after a restart, which has lost the first statements', async () => {
+    const transaction = await a.transactions.begin();
+    await move(10)(transaction);
+    network.crash('b');
+    left.restart();
+    network.nodes.get('b')?.lease.end();
+    network.cut.clear();
+    await network.add('b', { left });
+    const refused = { code: 'MANAGER_TRANSACTION_REFUSED' };
+    await expect(move(1)(transaction)).rejects.toMatchObject(refused);
+    await expect(transaction.commit()).rejects.toMatchObject(refused);
+    expect(balances()).toEqual([100, 100]);
+  });
+
+  test('a slow listing of prepared transactions does not dismiss one that a later listing has found', async () => {
+    const bank = new Bank();
+    const d = await network.add('d', { bank }, 60_000);
+    const listing = vi.spyOn(bank, 'inDoubt').mockImplementationOnce(() => undefined);
+    await network.clock.advance(5000);
+    const id = '1600000000.z.life0001.7';
+    bank.prepared.set(id, -10);
+    await network.clock.advance(5000);
+    expect(await d.transactions.inDoubt()).toEqual([id]);
+    listing.mock.calls[0]?.[0]({ ok: true, value: [] });
+    expect(await d.transactions.inDoubt()).toEqual([id]);
+  });
+
   test('the databases of its transactions are unlocked after half a second', async () => {
     const transaction = await a.transactions.begin();
     await move(10)(transaction);

@@ -10,11 +10,10 @@ import {
   type ErrorDetails,
   isPromise,
   type Outcome,
-  type TimerHandle,
 } from '@cluster/core';
 import { transactionsError } from '../errors.ts';
 import type { Participant, Statement, TransactionOutcome, Vote } from '../ports/participant.ts';
-import { isSqlValue } from '../sql/sql-values.ts';
+import { isSqlValue, sqlValueTypes } from '../sql/sql-values.ts';
 import type { StatementResult } from '../sql/sql.ts';
 
 /** The participant to wrap, and its timeout. */
@@ -24,6 +23,12 @@ export interface CheckedParticipantOptions {
   readonly clock: Clock;
   /** How long a call may take. */
   readonly callTimeoutMs: number;
+  /**
+   * Called when a transaction must be rolled back, because a call may have had an effect that its caller does not know of: `work`
+   * returned an invalid result, or `work` or `prepare` timed out. Called again if that call completes later, since it may have taken
+   * locks after the rollback. Pass `ParticipationEngine.rollBack`.
+   */
+  readonly onAbandoned?: ((id: string) => void) | undefined;
 }
 
 /** Wraps a participant of the application, so that each call completes once, within the timeout, and with a valid value. */
@@ -43,8 +48,10 @@ export class CheckedParticipant implements Participant {
       (answer) => this.#options.participant.work(id, statement, answer),
       (outcome) => {
         if (!outcome.ok) return done(outcome);
-        if (isStatementResult(outcome.value)) return done({ ok: true, value: outcome.value });
-        done(this.#failed('returned an invalid result from work'));
+        const problem = resultProblem(outcome.value);
+        if (problem === null) return done({ ok: true, value: outcome.value as StatementResult });
+        this.#options.onAbandoned?.(id);
+        done(this.#failed(`returned an invalid result from work: ${problem}`));
       },
     );
   }
@@ -75,6 +82,7 @@ export class CheckedParticipant implements Participant {
   inDoubt(done: Done<readonly string[]>): void {
     this.#call<unknown>(
       'inDoubt',
+      null,
       (answer) => this.#options.participant.inDoubt(answer),
       (outcome) => {
         if (!outcome.ok) return done(outcome);
@@ -88,7 +96,7 @@ export class CheckedParticipant implements Participant {
 
   #enqueue<T>(id: string, what: keyof Participant, start: (done: Done<T>) => void, done: Done<T>): void {
     const begin = (): void =>
-      this.#call<T>(what, start, (outcome) => {
+      this.#call<T>(what, what === 'finish' ? null : id, start, (outcome) => {
         done(outcome);
         const queue = this.#queues.get(id);
         queue?.shift();
@@ -102,21 +110,31 @@ export class CheckedParticipant implements Participant {
     begin();
   }
 
-  /** Completes once: with the first response, with the thrown error, or at the timeout. */
-  #call<T>(what: keyof Participant, start: (done: Done<T>) => void, done: Done<T>): void {
-    const { clock, callTimeoutMs } = this.#options;
-    let timer: TimerHandle | null = null;
-    let isOver = false;
+  /**
+   * Completes once: with the first response, with the thrown error, or at the timeout.
+   * @param abandons the transaction that a timeout abandons. Null for a call that is simply retried.
+   */
+  #call<T>(
+    what: keyof Participant,
+    abandons: string | null,
+    start: (done: Done<T>) => void,
+    done: Done<T>,
+  ): void {
+    const { clock, callTimeoutMs, onAbandoned } = this.#options;
+    let state: 'running' | 'timedOut' | 'completed' = 'running';
+    const timer = clock.setTimer(callTimeoutMs, () => {
+      state = 'timedOut';
+      if (abandons !== null) onAbandoned?.(abandons);
+      // Retrying is safe, and the participant may be faster next time.
+      done(this.#failed(`did not complete ${what} within ${callTimeoutMs} ms`, { retry: 'safe' }));
+    });
     const end = (outcome: Outcome<T>): void => {
-      if (isOver) return;
-      isOver = true;
-      timer?.cancel();
-      done(outcome);
+      const before = state;
+      state = 'completed';
+      timer.cancel();
+      if (before === 'running') done(outcome);
+      else if (before === 'timedOut' && abandons !== null) onAbandoned?.(abandons);
     };
-    timer = clock.setTimer(callTimeoutMs, () =>
-      // Retrying the call is safe, and the participant may be faster next time.
-      end(this.#failed(`did not complete ${what} within ${callTimeoutMs} ms`, { retry: 'safe' })),
-    );
     const threw = (error: unknown): void =>
       end(
         ClusterError.is(error)
@@ -145,17 +163,25 @@ export class CheckedParticipant implements Participant {
   }
 }
 
-function isStatementResult(value: unknown): value is StatementResult {
-  if (typeof value !== 'object' || value === null) return false;
+/** Why a value is not a `StatementResult`; null if it is one. It names types and not values, which may be confidential. */
+function resultProblem(value: unknown): string | null {
+  if (typeof value !== 'object' || value === null) return `it is ${typeOf(value)}, not an object`;
   const { columns, rows, rowsAffected, lastInsertRowid } = value as Partial<
     Record<keyof StatementResult, unknown>
   >;
-  return (
-    Array.isArray(columns) &&
-    columns.every((name) => typeof name === 'string') &&
-    Array.isArray(rows) &&
-    rows.every((row) => Array.isArray(row) && row.every(isSqlValue)) &&
-    typeof rowsAffected === 'number' &&
-    (lastInsertRowid === null || typeof lastInsertRowid === 'number' || typeof lastInsertRowid === 'bigint')
-  );
+  if (!Array.isArray(columns) || !columns.every((name) => typeof name === 'string'))
+    return '`columns` is not an array of strings';
+  if (!Array.isArray(rows) || !rows.every((row) => Array.isArray(row)))
+    return '`rows` is not an array of arrays';
+  for (const row of rows) {
+    const at = row.findIndex((cell) => !isSqlValue(cell));
+    if (at >= 0)
+      return `column ${JSON.stringify(columns[at] ?? at + 1)} has a value of type ${typeOf(row[at])}, which is not ${sqlValueTypes}`;
+  }
+  if (typeof rowsAffected !== 'number') return '`rowsAffected` is not a number';
+  if (lastInsertRowid !== null && typeof lastInsertRowid !== 'number' && typeof lastInsertRowid !== 'bigint')
+    return '`lastInsertRowid` is not a number, a bigint or null';
+  return null;
 }
+
+const typeOf = (value: unknown): string => Object.prototype.toString.call(value).slice('[object '.length, -1);

@@ -95,6 +95,10 @@ export class ParticipationCore implements ProtocolCore<ParticipationInput, Parti
     return this.#states.state(partName(key));
   }
 
+  row(key: PartKey): Readonly<Row> | undefined {
+    return this.#rows.get(partName(key));
+  }
+
   /** Transactions that have not been asked for their vote. None of their work is durable. */
   working(): readonly PartKey[] {
     return [...this.#rows.values()].filter((row) => this.state(row) === 'working');

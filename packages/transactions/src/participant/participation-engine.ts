@@ -8,6 +8,7 @@ import {
   type ClusterError,
   type Done,
   Driver,
+  type Logger,
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
@@ -18,6 +19,7 @@ import { parseTransactionId, type TransactionId, transactionOfTurn } from '../ou
 import type { Participant, Statement, TransactionOutcome, Vote } from '../ports/participant.ts';
 import { RetryTimers } from '../retry-timers.ts';
 import type { StatementResult } from '../sql/sql.ts';
+import { ParticipantFailures } from './participant-failures.ts';
 import {
   defaultCoordinatorLostMs,
   ParticipationCore,
@@ -36,7 +38,7 @@ export interface ParticipationEngineOptions {
   readonly participants: ReadonlyMap<string, Participant>;
   /**
    * Participants that are polled for their prepared transactions, at startup and every `lookMs`. Another node may have prepared a
-   * transaction there, and died.
+   * transaction there, and died. Their failures of `finish` and `inDoubt` are reported.
    */
   readonly lookFor: readonly string[];
   readonly lookMs: number;
@@ -50,6 +52,8 @@ export interface ParticipationEngineOptions {
   /** Called when a transaction was resolved from the control store, without its coordinator. */
   readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
   readonly tracer: Tracer | undefined;
+  /** Receives a warning when `finish` or `inDoubt` fails at a participant in `lookFor`. */
+  readonly logger?: Logger | undefined;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -57,6 +61,12 @@ export interface ParticipationEngineOptions {
 const applyTimeoutMs = 5000;
 /** The pause between two attempts. It doubles each time, up to the longest. */
 const retryMs = { first: 100, longest: 5000 };
+/** A participant for which `finish` fails for this many transactions gets no new ones, so that an outage does not fill the memory. */
+const unfinishedMax = 1000;
+/** How many prepared transactions one poll begins to recover. The next poll finds the others. */
+const foundPerPollMax = 1000;
+/** How many rolled back transactions are remembered. */
+const rolledBackMax = 10_000;
 
 /** Runs the participant side of two-phase commit for the databases of this node. */
 export class ParticipationEngine {
@@ -67,12 +77,21 @@ export class ParticipationEngine {
   /** Callers that wait until an outcome has been applied, by entry. */
   readonly #waiting = new Map<string, Set<Done<void>>>();
   readonly #retries: RetryTimers;
+  readonly #failures: ParticipantFailures;
+  /** Entries whose participant was asked for its vote. */
+  readonly #voted = new Set<string>();
+  /** Entries that were rolled back recently. A further statement would begin a new transaction, which lacks the earlier statements. */
+  readonly #rolledBack = new Set<string>();
+  /** Entries that need a call of `finish` that begins after the current one. */
+  readonly #finishAgain = new Set<string>();
   #pollTimer: TimerHandle | null = null;
   #stopped = false;
 
   constructor(options: ParticipationEngineOptions) {
     this.#options = options;
     this.#retries = new RetryTimers(options.clock);
+    const { nodeId: node, clock, tracer, logger } = options;
+    this.#failures = new ParticipantFailures({ node, clock, tracer, logger });
     this.coordinatorLostMs = options.coordinatorLostMs ?? defaultCoordinatorLostMs;
     this.#core = new ParticipationCore(this.coordinatorLostMs);
     this.#driver = new Driver({
@@ -124,12 +143,28 @@ export class ParticipationEngine {
       .map(({ id, participant, sinceMs }) => ({ id, participant, ageMs: nowMs - sinceMs }));
   }
 
+  /** Prepared transactions whose outcome is known, but for which `finish` fails, and how long they have been prepared. */
+  unfinished(): readonly (PartKey & { readonly ageMs: number })[] {
+    const nowMs = this.#options.clock.nowMs();
+    return this.#failures.unfinished
+      .filter(({ isPrepared }) => isPrepared)
+      .map(({ id, participant, sinceMs }) => ({ id, participant, ageMs: nowMs - sinceMs }));
+  }
+
+  /** The participants at which `finish` or `inDoubt` currently fails, each with the reason. */
+  problems(): readonly string[] {
+    return this.#failures.describe();
+  }
+
   work(key: PartKey, statement: Statement, timeoutMs: number, done: Done<StatementResult>): void {
     const participant = this.#options.participants.get(key.participant);
     if (participant === undefined) return done({ ok: false, error: absent(key) });
     const state = this.#core.state(key);
     if (state !== undefined && state !== 'working') return done({ ok: false, error: over(key) });
     if (this.#stopped) return done({ ok: false, error: refusedByStop(key) });
+    if (this.#rolledBack.has(partName(key))) return done({ ok: false, error: rolledBack(key) });
+    if (state === undefined && this.#failures.unfinishedCount(key.participant) >= unfinishedMax)
+      return done({ ok: false, error: backlogged(key) });
     this.#driver.dispatch({ type: 'WORK', ...key, timeoutMs });
     participant.work(key.id, statement, done);
   }
@@ -140,7 +175,10 @@ export class ParticipationEngine {
     if (participant === undefined) return done({ ok: false, error: absent(key) });
     if (this.#stopped || this.#core.state(key) !== 'working') return done({ ok: true, value: 'no' });
     this.#driver.dispatch({ type: 'PREPARE', ...key });
+    this.#voted.add(partName(key));
     participant.prepare(key.id, (answer) => {
+      // The vote may have been queued behind a statement that was abandoned.
+      if (answer.ok && this.#core.state(key) === 'aborting') return done({ ok: true, value: 'no' });
       const isYes = answer.ok && answer.value === 'yes';
       // Without a yes from this participant the transaction cannot be committed, so the outcome is certain.
       if (!isYes) this.#driver.dispatch({ type: 'OUTCOME', ...key, outcome: 'aborted' });
@@ -149,16 +187,28 @@ export class ParticipationEngine {
   }
 
   /**
+   * Rolls back a transaction that has not voted yes here, and rejects its further statements. The participant gets a call of `finish`
+   * that begins after this moment, even if it has had one before.
+   */
+  rollBack(key: PartKey): void {
+    if (this.#stopped)
+      return this.#options.participants.get(key.participant)?.finish(key.id, 'aborted', () => undefined);
+    this.#finishAgain.add(partName(key));
+    // Creates the entry again if the transaction has already ended here.
+    this.#driver.dispatch({ type: 'WORK', ...key, timeoutMs: applyTimeoutMs });
+    this.#driver.dispatch({ type: 'OUTCOME', ...key, outcome: 'aborted' });
+  }
+
+  /**
    * Takes an outcome from the coordinator. Completes when the participant has applied the outcome, or with an error after
    * `applyTimeoutMs`. Retries continue after that error.
    */
   finish(key: PartKey, outcome: TransactionOutcome, done: Done<void>): void {
-    const participant = this.#options.participants.get(key.participant);
-    if (participant === undefined) return done({ ok: false, error: absent(key) });
+    if (!this.has(key.participant)) return done({ ok: false, error: absent(key) });
     this.#driver.dispatch({ type: 'OUTCOME', ...key, outcome });
     const state = this.#core.state(key);
     // This node does not know the transaction, for example because another node has acted for the participant until now.
-    if (state !== 'committing' && state !== 'aborting') return participant.finish(key.id, outcome, done);
+    if (state !== 'committing' && state !== 'aborting') return this.#callFinish(key, outcome, done);
     this.#whenApplied(partName(key), done);
   }
 
@@ -180,6 +230,7 @@ export class ParticipationEngine {
 
   /** To be called when a transaction is no longer prepared at the participant, because another node has finished it. */
   gone(key: PartKey): void {
+    this.#voted.delete(partName(key));
     this.#driver.dispatch({ type: 'GONE', ...key });
   }
 
@@ -197,18 +248,27 @@ export class ParticipationEngine {
     const key = { id, participant };
     switch (effect.type) {
       case 'settle':
-        if (this.#core.found(participant).some((found) => found.id === id))
-          return this.#settleFound(key, retryMs.first);
+        if (this.#core.row(key)?.isFound === true) return this.#settleFound(key, retryMs.first);
         return this.#settle(key, retryMs.first);
       case 'finish':
+        if (effect.outcome === 'aborted') this.#rememberRollback(partName(key));
         return this.#finish(key, effect.outcome, retryMs.first);
       case 'forget': {
         const name = partName(key);
+        this.#voted.delete(name);
+        this.#finishAgain.delete(name);
+        this.#failures.finished(key);
         const waiting = this.#waiting.get(name) ?? new Set();
         this.#waiting.delete(name);
         for (const done of waiting) done({ ok: true, value: undefined });
       }
     }
+  }
+
+  #rememberRollback(name: string): void {
+    this.#rolledBack.add(name);
+    if (this.#rolledBack.size > rolledBackMax)
+      this.#rolledBack.delete(this.#rolledBack.values().next().value as string);
   }
 
   #whenApplied(name: string, done: Done<void>): void {
@@ -255,10 +315,33 @@ export class ParticipationEngine {
 
   #finish(key: PartKey, outcome: TransactionOutcome, pauseMs: number): void {
     if (this.#stopped) return;
-    this.#options.participants.get(key.participant)?.finish(key.id, outcome, (answer) => {
+    const name = partName(key);
+    this.#finishAgain.delete(name);
+    this.#callFinish(key, outcome, (answer) => {
+      if (answer.ok && this.#finishAgain.has(name)) return this.#finish(key, outcome, retryMs.first);
       if (answer.ok) return this.#driver.dispatch({ type: 'FINISHED', ...key });
+      const row = this.#core.row(key);
+      // Another node has finished it.
+      if (row === undefined) return;
+      if (this.#isExternal(key)) {
+        const isPrepared = row.isFound || this.#voted.has(name);
+        this.#failures.retrying({ ...key, outcome, isPrepared, sinceMs: row.sinceMs, error: answer.error });
+      }
       this.#retryLater(pauseMs, (next) => this.#finish(key, outcome, next));
     });
+  }
+
+  #callFinish(key: PartKey, outcome: TransactionOutcome, done: Done<void>): void {
+    this.#options.participants.get(key.participant)?.finish(key.id, outcome, (answer) => {
+      if (!answer.ok && !this.#stopped && this.#isExternal(key))
+        this.#failures.finishFailed(key, outcome, answer.error);
+      done(answer);
+    });
+  }
+
+  /** A replicated database fails calls during every leader election, and has health checks of its own. */
+  #isExternal({ participant }: PartKey): boolean {
+    return this.#options.lookFor.includes(participant);
   }
 
   #retryLater(pauseMs: number, run: (nextPauseMs: number) => void): void {
@@ -273,18 +356,30 @@ export class ParticipationEngine {
       this.#pollTimer = clock.setTimer(retryMs.first, () => this.#pollPrepared(graceMs));
       return;
     }
-    for (const name of lookFor)
+    for (const name of lookFor) {
+      // A slow listing says nothing about the transactions that a later one has found meanwhile.
+      const known = this.#core.found(name);
       participants.get(name)?.inDoubt((answer) => {
-        if (!this.#stopped && answer.ok) this.#compare(name, new Set(answer.value), graceMs);
+        if (this.#stopped) return;
+        this.#failures.listed(name, answer.ok ? null : answer.error);
+        if (answer.ok) this.#compare(name, known, new Set(answer.value), graceMs);
       });
+    }
     this.#pollTimer = clock.setTimer(lookMs, () => this.#pollPrepared(lookMs * 2));
   }
 
-  #compare(participant: string, prepared: ReadonlySet<string>, timeoutMs: number): void {
-    for (const { id } of this.#core.found(participant)) if (!prepared.has(id)) this.gone({ id, participant });
+  #compare(
+    participant: string,
+    known: readonly PartKey[],
+    prepared: ReadonlySet<string>,
+    timeoutMs: number,
+  ): void {
+    for (const { id } of known) if (!prepared.has(id)) this.gone({ id, participant });
+    let count = 0;
     for (const id of prepared) {
       const name = parseTransactionId(id);
       if (name === null || this.#isOfOtherCluster(name)) continue;
+      if (this.#core.state({ id, participant }) === undefined && ++count > foundPerPollMax) return;
       // No coordinator can finish a transaction that this node coordinated in an earlier lease, so it is resolved immediately.
       this.found({ id, participant }, name.node === this.#options.nodeId ? 0 : timeoutMs);
     }
@@ -306,6 +401,13 @@ const over = ({ id }: PartKey): ClusterError =>
   transactionsError(
     'MANAGER_TRANSACTION_ENDED',
     `Transaction ${id} has ended, or is committing or aborting.`,
+  );
+const rolledBack = ({ id, participant }: PartKey): ClusterError =>
+  transactionsError('MANAGER_TRANSACTION_REFUSED', `Transaction ${id} was rolled back in ${participant}.`);
+const backlogged = ({ participant }: PartKey): ClusterError =>
+  transactionsError(
+    'MANAGER_TRANSACTION_REFUSED',
+    `The participant ${participant} accepts no new transactions while finish() fails for ${unfinishedMax} earlier ones.`,
   );
 const undecided = ({ id }: PartKey): ClusterError =>
   transactionsError('MANAGER_TRANSACTION_UNKNOWN', `The control store has no outcome for transaction ${id}.`);

@@ -26,7 +26,11 @@ export interface Participant {
    * change what this one has read or written. Called once for each id. A lost response counts as no.
    */
   prepare(id: string, done: Done<Vote>): void;
-  /** Commits or rolls back. It must be idempotent: an ID that is not prepared here has already finished, which is a success. */
+  /**
+   * Commits or rolls back. It must be idempotent: an ID that is not prepared here has already finished, which is a success. It is
+   * retried until it succeeds. After `work` or `prepare` has timed out, it is called while that call still runs, and again when that
+   * call completes.
+   */
   finish(id: string, outcome: TransactionOutcome, done: Done<void>): void;
   /** Returns the ids of transactions that have voted yes and are not finished. */
   inDoubt(done: Done<readonly string[]>): void;

@@ -167,6 +167,9 @@ class TransactionsPart implements Part {
           participant: this.#mutant.participant?.(inner, node) ?? inner,
           clock,
           callTimeoutMs: times.callMs,
+          onAbandoned: (id): void => {
+            if (participant !== shardName) participations.rollBack({ id, participant });
+          },
         }),
       ]),
     );
