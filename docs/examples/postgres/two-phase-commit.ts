@@ -1,5 +1,5 @@
-// A transfer between two PostgreSQL servers with PREPARE TRANSACTION. If the coordinator dies, another node finishes it.
-// Both servers need max_prepared_transactions above 0, and the table `accounts (id int, balance int)`.
+// A transfer between two PostgreSQL databases with PREPARE TRANSACTION. If the coordinator dies, another node finishes it.
+// Each server needs max_prepared_transactions above 0, and each database the table `accounts (id int, balance int)`.
 //
 //   npm install ../cluster/release/single/cluster-{balancer,core,health,leases,manager,raft,sessions,swim,transactions,transport}-*.tgz pg @types/pg
 //   npx tsx two-phase-commit.ts postgres://east postgres://west             # the first node; prints its address
@@ -8,59 +8,94 @@ import { participant, transactionRefused } from '@cluster/manager';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import pg from 'pg';
 
-function postgres(connectionString: string) {
-  // PostgreSQL cannot detect a deadlock across two servers. The lock timeout, in ms, breaks it.
-  const pool = new pg.Pool({ connectionString, lock_timeout: 1000 });
-  pool.on('error', () => undefined); // an idle connection was lost; the pool replaces it
+// A result may contain only strings, numbers, booleans, bytes and null. Dates, JSON, arrays and the like stay in PostgreSQL's text format.
+const { BOOL, BYTEA, INT2, INT4, OID, FLOAT4, FLOAT8 } = pg.types.builtins;
+const parsedTypes = new Set([BOOL, BYTEA, INT2, INT4, OID, FLOAT4, FLOAT8]);
+const types: pg.CustomTypesConfig = {
+  getTypeParser: (type) => (parsedTypes.has(type) ? pg.types.getTypeParser(type) : String),
+};
+
+/** The SQLSTATEs after which a retry can succeed: conflicts, a lock timeout, a lost connection, a restart, too many connections. */
+const transient = /^(40|55P03|08|25P03|57P0|53300)/;
+
+function openPool(config: pg.PoolConfig) {
+  const pool = new pg.Pool({ connectionTimeoutMillis: 5000, keepAlive: true, types, ...config });
+  // An error event without a listener ends the process. The pool listens only to its idle connections. Queries still reject.
+  return pool.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
+}
+
+/** @param name the participant's name, which must be the same on every node. */
+function postgres(name: string, connectionString: string) {
+  const statements = openPool({
+    connectionString,
+    lock_timeout: 1000, // breaks a deadlock across two databases, which PostgreSQL cannot detect
+    statement_timeout: 10_000, // as queryTimeoutMs: closing a connection does not stop its statement
+    idle_in_transaction_session_timeout: 60_000, // releases the locks of a node that is frozen or cut off
+  });
+  // A commit must not wait for a connection behind the statements that wait for its locks.
+  const outcomes = openPool({ connectionString, query_timeout: 5000 });
   /** The connection of each transaction that is not prepared yet. */
   const open = new Map<string, pg.PoolClient>();
+  /** Destroying the connection rolls its transaction back. */
+  function release(id: string, destroy: boolean) {
+    open.get(id)?.release(destroy);
+    open.delete(id);
+  }
+  async function begin(id: string) {
+    const client = await statements.connect();
+    open.set(id, client);
+    await client.query('BEGIN ISOLATION LEVEL SERIALIZABLE').catch((error: unknown) => {
+      release(id, true);
+      throw error;
+    });
+    return client;
+  }
+  // The ID of a prepared transaction is unique per server. If another database of the server has taken it, this suffix is added.
+  const suffix = `/${name}`;
+  const prepared = 'SELECT gid FROM pg_prepared_xacts WHERE database = current_database()';
+
   return participant({
     async work(id, { sql, params }) {
-      const client = open.get(id) ?? (await pool.connect());
-      if (!open.has(id)) {
-        open.set(id, client);
-        await client.query('BEGIN ISOLATION LEVEL SERIALIZABLE');
-      }
       try {
-        const { fields, rows, rowCount } = await client.query({
-          text: sql,
-          values: [...params],
-          rowMode: 'array',
-        });
-        return {
-          columns: fields.map(({ name }) => name),
-          rows,
-          rowsAffected: rowCount ?? 0,
-          lastInsertRowid: null,
-        };
+        const client = open.get(id) ?? (await begin(id));
+        // The extended protocol rejects a string with several statements.
+        const query = { text: sql, rowMode: 'array', queryMode: 'extended' } as const;
+        const { fields, rows, rowCount } = await client.query(query, [...params]);
+        const columns = fields.map((field) => field.name);
+        return { columns, rows, rowsAffected: rowCount ?? 0, lastInsertRowid: null };
       } catch (error) {
-        // Class 40, and 55P03 for a lock timeout, are conflicts with another transaction, which the manager retries.
-        const { code = '', message } = error as pg.DatabaseError;
-        throw /^(40|55P03)/.test(code) ? transactionRefused(message, error) : error;
+        // An error that does not come from the server is a connection failure.
+        if (error instanceof pg.DatabaseError && !transient.test(error.code ?? '')) throw error;
+        throw transactionRefused((error as Error).message, error);
       }
     },
     async prepare(id) {
       const client = open.get(id);
-      const result = await client?.query(`PREPARE TRANSACTION ${pg.escapeLiteral(id)}`);
-      if (result?.command !== 'PREPARE') return 'no'; // it is ROLLBACK if a statement has failed
-      open.delete(id);
-      client?.release();
-      return 'yes';
-    },
-    async finish(id, outcome) {
-      const client = open.get(id);
-      if (open.delete(id)) return client?.release(true); // not prepared: closing the connection rolls it back
+      if (client === undefined) return 'no';
+      let isPrepared = false;
       try {
-        await pool.query(
-          `${outcome === 'committed' ? 'COMMIT' : 'ROLLBACK'} PREPARED ${pg.escapeLiteral(id)}`,
-        );
-      } catch (error) {
-        if ((error as pg.DatabaseError).code !== '42704') throw error; // 42704: it is finished already
+        const taken = await client.query('SELECT FROM pg_prepared_xacts WHERE gid = $1', [id]);
+        const gid = taken.rowCount === 0 ? id : id + suffix;
+        const { command } = await client.query(`PREPARE TRANSACTION ${pg.escapeLiteral(gid)}`);
+        isPrepared = command === 'PREPARE';
+        return isPrepared ? 'yes' : 'no';
+      } finally {
+        // After an error it may be prepared all the same, so finish() has to look for it.
+        release(id, !isPrepared);
       }
     },
+    async finish(id, outcome) {
+      if (open.has(id)) return release(id, true);
+      const verb = outcome === 'committed' ? 'COMMIT' : 'ROLLBACK';
+      const { rows } = await outcomes.query(`${prepared} AND gid IN ($1, $2)`, [id, id + suffix]);
+      for (const { gid } of rows)
+        await outcomes.query(`${verb} PREPARED ${pg.escapeLiteral(gid)}`).catch((error: pg.DatabaseError) => {
+          if (error.code !== '42704') throw error; // 42704: another node has just finished it
+        });
+    },
     async inDoubt() {
-      const mine = 'database = current_database() AND owner = current_user';
-      return (await pool.query(`SELECT gid FROM pg_prepared_xacts WHERE ${mine}`)).rows.map(({ gid }) => gid);
+      const { rows } = await outcomes.query<{ gid: string }>(`${prepared} AND owner = current_user`);
+      return rows.map(({ gid }) => (gid.endsWith(suffix) ? gid.slice(0, -suffix.length) : gid));
     },
   });
 }
@@ -70,7 +105,7 @@ const manager = await ClusterNetworkManager.create({
   // One voter stores the decisions here. In production, use three, each with a dataDir.
   voters: ['first'],
   ...(seed === undefined ? { nodeId: 'first' } : {}),
-  participants: { east: postgres(east), west: postgres(west) },
+  participants: { east: postgres('east', east), west: postgres('west', west) },
   coordination: { leaseTtlMs: 2000 }, // how long a dead coordinator keeps its transactions
 });
 await manager.start();
