@@ -17,11 +17,14 @@ export type Bug =
   | 'reads its snapshot lazily'
   | 'omits a key from snapshots'
   | 'keeps its data without an index'
-  | 'reuses its result buffer';
+  | 'reuses its result buffer'
+  | 'keeps the changes of a rejected write'
+  | 'rolls back the whole batch';
 
 type Data = Map<string, string>;
 
 const write = (n: number) => `key-${n % 50} größe-${n}`;
+const rejected = 'rejected';
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 const lines = (data: Data) => [...data].map((pair) => Buffer.from(`${JSON.stringify(pair)}\n`));
 const parse = (all: string) =>
@@ -32,6 +35,7 @@ const parse = (all: string) =>
 
 function append(data: Data, command: Uint8Array, bug?: Bug): Uint8Array {
   const [key = '', value] = text(command).split(' ');
+  if (value === rejected && bug !== 'keeps the changes of a rejected write') return Buffer.from('fail');
   const suffix = bug === 'reads the clock' ? Math.floor(Date.now() / 1000) : '';
   data.set(key, `${data.get(key) ?? ''}${value}${suffix}`);
   return Buffer.from(String(data.get(key)!.length).padStart(4));
@@ -66,6 +70,7 @@ export function portFixture(bug?: Bug, locks = new Set<string>()): ConformanceFi
   const disks = new Map<string, Disk>();
   return {
     write,
+    rejectedWrite: (n) => `key-${n} ${rejected}`,
     open: (dir) => {
       if (locks.has(dir)) throw new Error(`${dir} is locked`);
       locks.add(dir);
@@ -101,7 +106,9 @@ function port(disk: Disk, bug?: Bug): StateMachine {
           results: [],
           ...(bug !== 'forgets session owners' && { owner }),
         });
+      const before = bug === 'rolls back the whole batch' ? [...disk.data] : null;
       const value = entries.map(({ command, index, session }, position) => {
+        if (before !== null && text(command).endsWith(rejected)) load(disk.data, before);
         const result = append(disk.data, command, bug);
         if (session !== null) {
           const record = disk.sessions.get(session.clientId)!;

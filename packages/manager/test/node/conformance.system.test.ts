@@ -26,6 +26,8 @@ describe('the conformance suite', () => {
     ['ignores closed sessions', 'closed-sessions'],
     ['relies on chunk boundaries', 'snapshot-chunks'],
     ['reads the clock', 'determinism'],
+    ['keeps the changes of a rejected write', 'rollback'],
+    ['rolls back the whole batch', 'rollback'],
   ])('fails a durable state machine that %s, and closes it', async (bug, rule) => {
     const locks = new Set<string>();
     await expect(checkConformance(portFixture(bug, locks))).rejects.toThrow(broken(rule));

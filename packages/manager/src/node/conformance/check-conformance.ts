@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { recoverLogs, restoreBackup } from '@cluster/raft/node';
 import { checkFixture, type ConformanceFixture } from './fixture.ts';
 import { LocalCluster, sessionsMax, voters } from './local-cluster.ts';
-import { checkDeterminism, checkSnapshots, type History, type Phase } from './replay.ts';
+import { checkDeterminism, checkRollback, checkSnapshots, type History, type Phase } from './replay.ts';
 import { violation } from './rules.ts';
 import { Run } from './run.ts';
 import { resultsPerSession } from './storage-model.ts';
@@ -26,6 +26,7 @@ export async function checkConformance(fixture: ConformanceFixture): Promise<voi
   checkFixture({ fixture });
   const timeoutMs = fixture.stepTimeoutMs ?? 60_000;
   checkFixture({ 'fixture.setUp': fixture.setUp ?? [], 'fixture.stepTimeoutMs': timeoutMs });
+  if (fixture.rejectedWrite !== undefined) checkFixture({ 'fixture.rejectedWrite': fixture.rejectedWrite });
   const run = new Run(fixture, await mkdtemp(join(tmpdir(), 'cluster-conformance-')), timeoutMs);
   try {
     await new Scenario(run).play();
@@ -57,6 +58,7 @@ class Scenario {
     const { hasSnapshots } = this.#cluster.member('n1').replica;
     const history = await this.#writeHistory();
     await checkDeterminism(run, history);
+    await run.step('rollback', 'rejecting writes', () => this.#reject(history));
     await this.#retry();
     await run.step('restart', 'restarting all nodes', () => this.#restart());
     await this.#retry();
@@ -101,6 +103,22 @@ class Scenario {
     if (isDeepStrictEqual(setUp.state, early.state) || isDeepStrictEqual(early.state, late.state))
       throw violation('writes', 'read() returns the same data before and after a series of writes');
     return { setUp, early, late };
+  }
+
+  async #reject(history: History): Promise<void> {
+    const [run, cluster] = [this.#run, this.#cluster];
+    const { rejectedWrite } = run.fixture;
+    if (rejectedWrite === undefined) return;
+    const writes = await this.#workload.writeWithRejections(cluster, rejectedWrite);
+    this.#writes = [...this.#writes, ...writes];
+    this.#state = await cluster.compare();
+    const mixed = { state: this.#state, batches: cluster.member('n1').replica.batches.splice(0) };
+    await checkRollback(
+      run,
+      history,
+      mixed,
+      writes.flatMap(({ isRejected, session }) => (isRejected ? [session] : [])),
+    );
   }
 
   async #write(): Promise<void> {

@@ -31,6 +31,11 @@ export interface ConformanceFixture {
    * Use every kind of command that you have.
    */
   readonly write: (n: number) => ConformanceWrite;
+  /**
+   * Returns rejected write number `n`: one that reaches `apply` and is rejected there in any state, ideally after it has made changes. The
+   * suite mixes these with the other writes, and checks that each rolls back its own changes and no others.
+   */
+  readonly rejectedWrite?: (n: number) => ConformanceWrite;
   /** How long one step of the suite may take. Default: 60,000. */
   readonly stepTimeoutMs?: number;
 }
@@ -58,6 +63,7 @@ function isReplica(value: unknown): boolean {
   );
 }
 
+const writeForms = 'a string, a Uint8Array or { statement, params }';
 const parts = {
   fixture: rules.supplied('open', 'write'),
   'fixture.setUp': {
@@ -65,7 +71,9 @@ const parts = {
     expected: 'an array of writes',
   },
   'fixture.stepTimeoutMs': rules.whole(1, 3_600_000),
-  'fixture.write()': { accepts: isWrite, expected: 'a string, a Uint8Array or { statement, params }' },
+  'fixture.rejectedWrite': rules.callable,
+  'fixture.rejectedWrite()': { accepts: isWrite, expected: writeForms },
+  'fixture.write()': { accepts: isWrite, expected: writeForms },
   'fixture.open()': { accepts: isReplica, expected: '{ stateMachine, read() } or { database, read }' },
 };
 const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', { arguments: parts, options: {} });

@@ -5,9 +5,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { chunkSource, readChunks, rechunk } from '@cluster/core';
 import type { ApplyBatch, SnapshotMeta } from '@cluster/raft';
+import type { SessionMark } from '@cluster/transactions';
 import { voters } from './local-cluster.ts';
 import { ObservedReplica } from './observed-replica.ts';
-import { expectEqual, type Rule } from './rules.ts';
+import { expectEqual, type Rule, violation } from './rules.ts';
 import type { Run } from './run.ts';
 
 /** Consecutive batches of a node, and the state of the cluster after them. */
@@ -48,6 +49,38 @@ export function checkDeterminism(run: Run, { setUp, early, late }: History): Pro
       await replay(replica, { batches: batches.flatMap(singleEntries), state });
     await replica.close();
   });
+}
+
+/** Applies the mixed writes one at a time, and then on another instance in a single batch. */
+export async function checkRollback(
+  run: Run,
+  { setUp, early, late }: History,
+  mixed: Phase,
+  rejected: readonly SessionMark[],
+): Promise<void> {
+  const isRejected = ({ entries }: ApplyBatch): boolean =>
+    entries.some(({ session }) =>
+      rejected.some(
+        ({ clientId, sequence }) => clientId === session?.clientId && sequence === session.sequence,
+      ),
+    );
+  const singles = mixed.batches.flatMap(singleEntries);
+  if (singles.filter(isRejected).length < rejected.length)
+    throw violation('rollback', 'a write of rejectedWrite() was rejected before it reached apply()');
+  const [separately, together] = [await open(run, 'rollback-single'), await open(run, 'rollback-batch')];
+  for (const phase of [setUp, early, late])
+    await Promise.all([replay(separately, phase), replay(together, phase)]);
+  for (const batch of singles)
+    if (isRejected(batch)) await replay(separately, { batches: [batch], state: await separately.read() });
+    else await separately.apply(structuredClone(batch));
+  await separately.expectState(mixed.state);
+  const whole = {
+    entries: singles.flatMap(({ entries }) => entries),
+    sessions: singles.flatMap(({ sessions }) => sessions),
+    lastIndex: singles.at(-1)?.lastIndex ?? 0,
+  };
+  await replay(together, { batches: [whole], state: mixed.state });
+  await Promise.all([separately.close(), together.close()]);
 }
 
 export async function checkSnapshots(run: Run, { setUp, early, late }: History): Promise<void> {

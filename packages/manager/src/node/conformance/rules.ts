@@ -7,6 +7,7 @@ export const conformanceRules = {
   lifecycle: 'a state machine opens and closes whenever its node does',
   writes: 'every write of the fixture succeeds, and read() sees the changes',
   determinism: 'the same commands give the same results and state, at any time and in any batches',
+  rollback: 'a rejected write changes nothing, and does not affect the other writes of its batch',
   'exactly-once': 'a retry returns the first result, and changes nothing',
   restart: 'the state after a restart is the state at the reported applied index',
   'applied-index': 'the applied index is stored with each batch and snapshot, in at least 53 bits',

@@ -1,13 +1,16 @@
 /** Sends the writes of the fixture in client sessions, and retries them. */
+import { describeError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
+import { codeOf } from '../../errors.ts';
 import type { ClusterNetworkManager } from '../create.ts';
 import { checkFixture, type ConformanceWrite, isBytes, toRequest } from './fixture.ts';
 import type { LocalCluster } from './local-cluster.ts';
-import { expectEqual } from './rules.ts';
+import { expectEqual, violation } from './rules.ts';
 import type { Run } from './run.ts';
 
 const concurrency = 32;
 const writesPerNode = 12;
+const rejections = 10;
 
 /** An acknowledged write. Its client session belongs to the node. */
 export interface Acknowledged {
@@ -15,6 +18,8 @@ export interface Acknowledged {
   readonly session: SessionMark;
   readonly write: ConformanceWrite;
   readonly result: unknown;
+  /** It comes from `rejectedWrite`. */
+  readonly isRejected?: boolean;
 }
 
 export class Workload {
@@ -50,6 +55,25 @@ export class Workload {
     return acknowledged;
   }
 
+  /** Sends rejected writes, each between two others, in a new client session. */
+  async writeWithRejections(
+    cluster: LocalCluster,
+    rejectedWrite: (n: number) => ConformanceWrite,
+  ): Promise<readonly Acknowledged[]> {
+    const nodeId = 'n1';
+    const { node } = cluster.member(nodeId);
+    const clientId = await node.openSession();
+    const acknowledged: Acknowledged[] = [];
+    for (let position = 0; position <= 2 * rejections; position++) {
+      const [session, isRejected] = [{ clientId, sequence: position + 1 }, position % 2 === 1];
+      const write = isRejected ? rejectedWrite((position - 1) / 2) : this.#run.fixture.write(this.#count++);
+      checkFixture({ [isRejected ? 'fixture.rejectedWrite()' : 'fixture.write()']: write });
+      const result = await (isRejected ? sendRejected : send)(node, write, session);
+      acknowledged.push({ nodeId, session, write, result, isRejected });
+    }
+    return acknowledged;
+  }
+
   /** Writes through all running nodes concurrently. */
   async write(cluster: LocalCluster): Promise<readonly Acknowledged[]> {
     return (await Promise.all(cluster.nodeIds.map((id) => this.writeAt(cluster, id, writesPerNode)))).flat();
@@ -59,8 +83,8 @@ export class Workload {
   async retry(cluster: LocalCluster, writes: readonly Acknowledged[]): Promise<void> {
     const state = await cluster.compare();
     await Promise.all(
-      writes.map(async ({ nodeId, session, write, result }) => {
-        const again = await send(cluster.member(nodeId).node, write, session);
+      writes.map(async ({ nodeId, session, write, result, isRejected }) => {
+        const again = await (isRejected ? sendRejected : send)(cluster.member(nodeId).node, write, session);
         expectEqual('exactly-once', `the result of a retry through ${nodeId}`, again, result);
       }),
     );
@@ -78,4 +102,19 @@ async function send(
   const { statement, params } = toRequest(given);
   const { rows, rowsAffected } = await node.query(statement, { params, session });
   return structuredClone({ rows, rowsAffected });
+}
+
+/** A database rejects a write with an error. The result of a state machine is opaque, so any counts as a rejection. */
+async function sendRejected(
+  node: ClusterNetworkManager,
+  write: ConformanceWrite,
+  session: SessionMark,
+): Promise<unknown> {
+  if (node.database === null || isBytes(write)) return send(node, write, session);
+  try {
+    await send(node, write, session);
+  } catch (error) {
+    return { code: codeOf(error), message: describeError(error) };
+  }
+  throw violation('rollback', `"${toRequest(write).statement}" of rejectedWrite() has succeeded`);
 }
