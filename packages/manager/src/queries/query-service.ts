@@ -32,6 +32,7 @@ import { beyondLogHint, type ReadRequest, ReadRouter, type ReadRouterOptions } f
 import type { RemotePort } from './remote.ts';
 import { ReplicaChoice, type ReplicaChoiceOptions, type RouteRequest } from './replica-choice.ts';
 import { isClient, WritePipeline, type WritePipelineOptions } from './write-pipeline.ts';
+import { shortRead } from './short-read.ts';
 
 /** The consistency level of a read; see {@link QueryOptions.consistency}. */
 export type Consistency = 'read-your-writes' | 'linearizable' | 'stale';
@@ -393,7 +394,7 @@ export class QueryService {
     if (!this.#mayReadNow(options, origin)) return null;
     const isLinearizable = options.consistency === 'linearizable';
     let index = isLinearizable || (options.minIndex ?? 0) > 0 ? this.#appliedIndex() : null;
-    let result = await database?.readNow?.(sql, params);
+    let result = await shortRead(database, sql, params, deadline);
     if (result && isLinearizable && replica !== null) {
       const readAt = index;
       // If this replica gets no read index, the router tries the others.
@@ -402,7 +403,7 @@ export class QueryService {
       );
       if (index === null) return null;
       // Otherwise the result already has every write that was acknowledged before the call.
-      if (index !== readAt) result = await database?.readNow?.(sql, params);
+      if (index !== readAt) result = await shortRead(database, sql, params, deadline);
     }
     if (!result) return null;
     metrics.add('queries_served');
@@ -482,7 +483,7 @@ export class QueryService {
     }
     try {
       const { columns, rows } =
-        (await database.readNow?.(request.sql, request.params)) ??
+        (await shortRead(database, request.sql, request.params, deadline)) ??
         (await deadline.run(
           (signal) => database.read(request.sql, request.params, signal, request.caller),
           'MANAGER_QUERY_TIMEOUT',

@@ -17,6 +17,7 @@ import type { Replicas } from '../replication/replicas.ts';
 import { databaseError, rowsToSend } from './database-error.ts';
 import type { ReadOptions } from './options.ts';
 import { type RowsOptions, rowsOfNodes } from './row-streams.ts';
+import { shortRead } from './short-read.ts';
 
 type Params = readonly SqlValue[];
 type Rows = AsyncGenerator<readonly SqlValue[]>;
@@ -134,7 +135,7 @@ export class ReplicaReads {
       );
     }
     return (
-      (await database.readNow?.(sql, params)) ??
+      (await shortRead(database, sql, params, deadline)) ??
       deadline.run((signal) => database.read(sql, params, signal), 'MANAGER_QUERY_TIMEOUT')
     );
   }
