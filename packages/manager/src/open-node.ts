@@ -5,11 +5,13 @@
 import { Balancer } from '@cluster/balancer';
 import {
   type Address,
+  callUser,
   ClusterError,
   describeError,
   formatAddress,
   type Logger,
   type MetricsRegistry,
+  onAbort,
   throwIfAborted,
   type Tracer,
 } from '@cluster/core';
@@ -108,7 +110,10 @@ export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environmen
     tracer,
     tracing,
     hasStateMachine: parts.stateMachine !== undefined,
-    open: (signal, onFailed) => openNode({ ...parts, diskProblems }, ports, signal, onFailed),
+    open: (signal, onFailed) => {
+      const stopListening = onAbort(signal, () => abortInstalls(parts));
+      return openNode({ ...parts, diskProblems }, ports, signal, onFailed).finally(stopListening);
+    },
   };
 }
 
@@ -123,6 +128,11 @@ export const codecHashes = {
 };
 
 const scopes = { gossip: { part: 'gossip' }, transport: { part: 'transport' } };
+
+function abortInstalls({ logger, shards, stateMachine }: NodeParts): void {
+  for (const machine of [stateMachine, ...shards.map(({ database }) => database.stateMachine)])
+    callUser(logger, 'abortInstall()', () => machine?.abortInstall?.());
+}
 
 async function openNode(
   parts: NodeParts & { readonly diskProblems: DiskProblems },

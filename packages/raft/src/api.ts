@@ -96,6 +96,8 @@ export interface RaftStatus {
   readonly awaitsJump?: boolean;
   /** The consecutive failures of snapshots or flushes, and the latest reason. Absent after a success, or a minute without a failure. */
   readonly snapshotFailures?: { readonly count: number; readonly reason: string };
+  /** A call for a snapshot or flush that has made no progress for at least a minute. */
+  readonly snapshotStall?: { readonly call: string; readonly idleMs: number };
   /** The snapshot that this node is receiving or installing. */
   readonly receiving?: SnapshotProgress | null;
 }

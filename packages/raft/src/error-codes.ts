@@ -17,7 +17,7 @@ export const raftErrors = {
   RAFT_CONFIG_INVALID: 'A setting is invalid.',
   RAFT_DATA_LOCKED: 'Another process has locked the data directory.',
   RAFT_ENGINE_NOT_EMPTY:
-    'The storage engine has data that was not written through the Raft log. It was left untouched.',
+    'The storage engine has data that was not written through the Raft log, or that an import would omit. It was left untouched.',
   RAFT_ENGINE_UNAVAILABLE:
     'The storage engine serves no reads: it is closed, has failed or is installing a snapshot.',
   RAFT_FOLDER_NOT_EMPTY: 'The target directory of the restore is not empty.',

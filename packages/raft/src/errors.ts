@@ -1,5 +1,6 @@
 /** The errors of this package. Their codes are stable. */
 import { ClusterError, describeError } from '@cluster/core';
+import type { ApplyBatch } from './ports.ts';
 
 /** How to recover a node whose data is unusable. */
 const startEmpty =
@@ -178,12 +179,22 @@ export const stateMachineFailed = (groupId: number, cause: unknown, call?: strin
         code: 'RAFT_STATE_MACHINE_FAILED',
         fault: 'environment',
         message: `The state machine of Raft group ${groupId} failed${call === undefined ? '' : ` in ${call}`}: ${describeError(cause).replace(/[^.]$/, '$&.')}`,
-        advice:
-          'The replica has stopped. Fix the cause and restart it. It resumes from what the state machine has stored.',
+        advice: stateMachineAdvice(call),
         stateChanged: true,
         retry: 'unsafe',
         cause,
       });
+
+/** The name of a call in an error, such as `apply() of entries 3 to 5`. */
+export function applyCallOf({ entries, lastIndex }: ApplyBatch): string {
+  const [first, last] = [entries[0]?.index ?? lastIndex, entries.at(-1)?.index ?? lastIndex];
+  return first === last ? `apply() of entry ${first}` : `apply() of entries ${first} to ${last}`;
+}
+
+export const stateMachineAdvice = (call = ''): string =>
+  call.startsWith('apply()')
+    ? 'The replica has stopped. If a command causes the error, every replica stops at it, also after a restart: deploy a fixed `apply` that returns a result for it. Otherwise fix the cause and restart the replica.'
+    : 'Fix the cause. If the replica has stopped, restart it: it resumes from what the state machine has stored.';
 
 const isStateMachineFailed = (error: unknown): error is ClusterError =>
   ClusterError.is(error) && error.code === 'RAFT_STATE_MACHINE_FAILED';

@@ -105,6 +105,8 @@ export interface StateMachine {
    * leadership, and installs a snapshot from a healthy replica, whatever index the state machine had applied.
    */
   onCorruption?(listener: (reason: string) => void): void;
+  /** Called if the node is stopped while it starts. A snapshot install in flight should then fail soon, because the shutdown waits for it. */
+  abortInstall?(): void;
 }
 
 /**
@@ -128,6 +130,8 @@ export interface SimpleStateMachine {
 export interface ByteSource {
   /** The total size, if it is known. A snapshot is then refused if it would take the disk space that writes need. */
   readonly sizeBytes?: number;
+  /** A counter that rises while a chunk is being prepared. A snapshot is reported as stalled after a minute without a chunk or a rise. */
+  readonly progress?: number;
   /** Returns the next chunk, of any length; null at the end. After an error, discard the earlier chunks. */
   next(done: Done<Uint8Array | null>): void;
   /** Releases the stream. Called once, also after the end and after an error. */

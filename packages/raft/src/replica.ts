@@ -427,6 +427,7 @@ export class RaftReplica {
     const repair = corruption === null ? null : { reason: corruption };
     const receiving = isStopped ? null : this.core.receiving(this.#ports.clock.nowMs());
     const snapshotFailures = this.#snapshotFailures.current(this.#ports.clock.nowMs());
+    const { snapshotStall } = this.#stateMachine;
     const progress = {
       commitIndex,
       appliedIndex,
@@ -437,6 +438,7 @@ export class RaftReplica {
       repair,
       receiving,
       ...(snapshotFailures && { snapshotFailures }),
+      ...(snapshotStall && { snapshotStall }),
     };
     return Object.assign(where, members, progress, Object.assign(this.#storages(), this.#contacts()));
   }

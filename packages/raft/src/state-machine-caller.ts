@@ -3,6 +3,7 @@
  * error that names the state machine and the entries that it was given. A call that takes long is logged.
  */
 import {
+  askUser,
   callRestore,
   callUser,
   type Clock,
@@ -16,9 +17,11 @@ import {
   snapshotsOf,
   type TimerHandle,
 } from '@cluster/core';
+import type { RaftStatus } from './api.ts';
 import { copyOf, plainCopyOf } from './bytes.ts';
-import { stateMachineFailed } from './errors.ts';
+import { applyCallOf, stateMachineFailed } from './errors.ts';
 import type { AppliedState } from './snapshots/executor.ts';
+import { StallWatch } from './snapshots/stall-watch.ts';
 import type {
   ApplyBatch,
   ByteSource,
@@ -46,6 +49,7 @@ export class StateMachineCaller implements StateMachine {
   readonly images: StateImages | undefined;
   readonly #options: StateMachineCallerOptions;
   readonly #stateMachine: StateMachine;
+  readonly #stalls: StallWatch;
   /** The call in flight: its name, or the batch that is applied. The state machine gets one call at a time. */
   #inFlight: { readonly call: string | ApplyBatch } | null = null;
   #timer: TimerHandle | null = null;
@@ -55,6 +59,7 @@ export class StateMachineCaller implements StateMachine {
     this.#options = options;
     const { stateMachine: given, groupId } = options;
     this.#stateMachine = isSimple(given) ? new SimpleStateMachineAdapter(given, groupId) : given;
+    this.#stalls = new StallWatch(options.clock, options.log);
     const images = snapshotsOf(this.#stateMachine);
     this.images = images && {
       take: (done) =>
@@ -62,18 +67,20 @@ export class StateMachineCaller implements StateMachine {
           'snapshots.take()',
           (answer) => images.take(answer),
           isAny,
-          (taken) => done(taken.ok ? { ok: true, value: this.#guarded(taken.value) } : taken),
+          this.#stalls.watch('snapshots.take()', (taken) =>
+            done(taken.ok ? { ok: true, value: this.#guarded(taken.value) } : taken),
+          ),
         ),
       install: (meta, image, done) =>
         this.#call('snapshots.install()', (answer) => images.install(meta, image, answer), isAny, done),
       // It runs beside the batches, so it is not the call in flight.
       flush: (done) =>
-        this.#guard(
+        this.#guard<void>(
           'snapshots.flush()',
           (answer) =>
             images.flush ? images.flush(answer) : answer(this.#failure('snapshots.flush()', 'it is missing')),
           isAny,
-          done,
+          this.#stalls.watch('snapshots.flush()', done),
         ),
     };
   }
@@ -81,6 +88,10 @@ export class StateMachineCaller implements StateMachine {
   /** Whether the state machine offers `snapshots.flush` at the moment. */
   get flushes(): boolean {
     return snapshotsOf(this.#stateMachine)?.flush !== undefined;
+  }
+
+  get snapshotStall(): RaftStatus['snapshotStall'] {
+    return this.#stalls.current;
   }
 
   onCorruption(listener: (reason: string) => void): void {
@@ -107,6 +118,7 @@ export class StateMachineCaller implements StateMachine {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
+    this.#stalls.stop();
     if (this.#stateMachine instanceof SimpleStateMachineAdapter) this.#stateMachine.stop();
   }
 
@@ -129,8 +141,16 @@ export class StateMachineCaller implements StateMachine {
   /** The image is the application's code too. A failure while it is read fails the snapshot. */
   #guarded(image: ByteSource): ByteSource {
     const logger = { log: this.#options.log };
+    const call = 'next() of a snapshot';
+    const readProgress = (): unknown => askUser(logger, 'progress of a snapshot', () => image?.progress);
     return {
-      next: (done) => this.#guard('next() of a snapshot', (answer) => image.next(answer), isAny, done),
+      next: (done) =>
+        this.#guard<Uint8Array | null>(
+          call,
+          (answer) => image.next(answer),
+          isAny,
+          this.#stalls.watch(call, done, readProgress),
+        ),
       close: () => callUser(logger, 'close() of a snapshot', () => image.close()),
       ...(typeof image?.sizeBytes === 'number' && { sizeBytes: image.sizeBytes }),
     };
@@ -243,15 +263,7 @@ const mapCommands = (
   lastIndex,
 });
 
-/** For an error: `apply() of entries ${first} to ${last}`. */
-function nameOf(call: string | ApplyBatch): string {
-  if (typeof call === 'string') return call;
-  const [first, last] = [
-    call.entries[0]?.index ?? call.lastIndex,
-    call.entries.at(-1)?.index ?? call.lastIndex,
-  ];
-  return first === last ? `apply() of entry ${first}` : `apply() of entries ${first} to ${last}`;
-}
+const nameOf = (call: string | ApplyBatch): string => (typeof call === 'string' ? call : applyCallOf(call));
 
 function problemInState(state: unknown): string | null {
   const { appliedIndex, sessions } = (state ?? {}) as Partial<AppliedState>;

@@ -109,6 +109,16 @@ describe('the lifecycle of an engine', () => {
     },
   );
 
+  it('refuses to import an engine whose snapshot would omit data', async () => {
+    const [source, path, dataDir] = [new MemoryStore(), directory(), join(directory(), 'new')];
+    source.contents.metadata.set('x', text('data of the application'));
+    writeFileSync(join(path, 'data'), '');
+    await expect(importEngine({ path, open: source.open, dataDir, nodeId: 'a' })).rejects.toMatchObject({
+      code: 'RAFT_ENGINE_NOT_EMPTY',
+    });
+    expect([existsSync(dataDir), source.calls]).toEqual([false, ['open', 'close']]);
+  });
+
   it('names a missing method, and closes the engine', async () => {
     const { store, start } = replica();
     store.override = () => ({ flush: undefined as never });

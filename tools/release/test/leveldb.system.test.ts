@@ -1,5 +1,5 @@
 /** Runs `docs/examples/leveldb` from the packed packages. `leveldb.night.test.ts` repeats the lifecycle with 1 GiB. */
-import { readdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { QueryEngine } from '@cluster/manager/node';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -45,6 +45,21 @@ it('GET tells an empty value from a missing key, and SCAN omits the metadata', a
   expect(await read('GET', 'ÿi1')).toEqual([]);
   expect(await read('SCAN', '')).toEqual(pairs);
   expect(await read('SCAN', 'a')).toEqual([['ÿ', 'é']]);
+});
+
+it('refuses to import a store with a key that starts with 0xff', async () => {
+  const program = `
+    import { existsSync } from 'node:fs';
+    import { importEngine } from '@cluster/raft/node';
+    import { ClassicLevel } from 'classic-level';
+    import { open } from './leveldb.ts';
+    const db = new ClassicLevel('binary-keys', { keyEncoding: 'buffer' });
+    await db.batch().put(Buffer.of(1), 'seen').put(Buffer.of(0xff, 1), 'hidden').write();
+    await db.close();
+    const options = { path: 'binary-keys', open, dataDir: 'imported', nodeId: 'a' };
+    console.log(await importEngine(options).catch((error) => error.code), existsSync('imported'));`;
+  writeFileSync(join(project.directory, 'import.ts'), program);
+  expect((await project.run('import.ts')).trim()).toBe('RAFT_ENGINE_NOT_EMPTY false');
 });
 
 /** Restarts all nodes without LevelDB's unsynced writes. The data fits into its write buffer, so only `flush()` moves any to a table. */

@@ -52,7 +52,7 @@ export const healthCheckNames = [
  * - `partition`: with `quorum`, this node is on the majority side.
  * - `members`, `paths`: the other nodes, and the network paths to them.
  * - `eventLoop`: in the last 30 s, this process has not stalled for longer than 1.5 s and `stallToleranceMs`.
- * - `snapshots`: snapshots and flushes do not keep failing, so the Raft logs can be compacted.
+ * - `snapshots`: snapshots and flushes neither stall nor keep failing, so the Raft logs can be compacted.
  */
 export type HealthCheckName = (typeof healthCheckNames)[number];
 
@@ -270,13 +270,17 @@ function diskChecks({ diskProblems = [], writeObstacle }: HealthInput): HealthCh
 
 /** A single failure is retried without a report, unless writes wait for it. */
 function snapshotChecks({ groups = [] }: HealthInput): HealthCheck[] {
-  return groups.flatMap(({ name, status: { awaitsJump = false, snapshotFailures } }): HealthCheck[] => {
+  return groups.flatMap(({ name, status }): HealthCheck[] => {
+    const { awaitsJump = false, snapshotFailures, snapshotStall: stall } = status;
     const { count = 0, reason = '' } = snapshotFailures ?? {};
-    if (count < (awaitsJump ? 1 : 2)) return [];
+    if (stall === undefined && count < (awaitsJump ? 1 : 2)) return [];
     const effect = awaitsJump
       ? 'its restored Raft log accepts no writes'
       : 'its Raft log may grow, and replicas may not catch up';
-    const detail = `snapshots or flushes of ${name} fail (${count} in a row), so ${effect}: ${reason}`;
+    const detail =
+      stall === undefined
+        ? `snapshots or flushes of ${name} fail (${count} in a row), so ${effect}: ${reason}`
+        : `the state machine of ${name} has made no progress in ${stall.call} for ${stall.idleMs / 1000} s, so ${effect}: restart this node if the call hangs`;
     return [{ name: 'snapshots', ok: false, detail, isRequired: awaitsJump }];
   });
 }

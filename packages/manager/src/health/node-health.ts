@@ -7,6 +7,7 @@ import type { NodeContext } from '../context.ts';
 import type { CoordinationPort } from '../coordination/ports.ts';
 import { corruptParts } from '../events/integrity-watch.ts';
 import type { Departure } from '../leave/departure.ts';
+import { mainGroupName } from '../replication/fault-tolerance.ts';
 import type { Lifecycle } from '../lifecycle/lifecycle.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames, unreadyAmong } from '../membership/node-info.ts';
@@ -257,12 +258,17 @@ export class HealthReporter {
     const mismatch = problem !== null && /gossip key|label/.test(problem) ? problem : null;
     const sets = node.reports.voterSets();
     const reports = node.reports.all;
+    const { failure } = node.replicas;
     return survivalOf(votersOf(sets[0], reports, node.members.nodes()), sets, {
       nodeId,
       reports,
       contacts: this.#contacts(node, paths),
       expired,
       gossipProblem: mismatch,
+      failures: new Map([
+        ...node.reports.failures,
+        ...(failure === null ? [] : [[mainGroupName, failure] as const]),
+      ]),
       isInMemory: config.dataDir === undefined,
     });
   }

@@ -1,4 +1,5 @@
 /** The failure tolerance for operators: writes and locks need a majority of the voters in every Raft group. */
+import type { ClusterError } from '@cluster/core';
 import { raftGroups } from '../replication/durable-state.ts';
 import {
   canCommit,
@@ -74,6 +75,8 @@ export interface Observations {
   readonly gossipProblem: string | null;
   /** This node has no data directory. */
   readonly isInMemory: boolean;
+  /** Why the replicas at this node have stopped, by group. */
+  readonly failures?: ReadonlyMap<string, ClusterError>;
 }
 
 type VoterSets = readonly [VoterSet, ...VoterSet[]];
@@ -186,13 +189,32 @@ function connectivityAdvice(
   ].flat();
 }
 
+/** A report says that a replica has stopped, but only its own node knows why. */
+function failureAdvice(sets: VoterSets, { failures, nodeId, reports }: Observations): readonly string[] {
+  for (const { group, voters } of sets) {
+    const failed = voters.filter((id) => replicaIn(reports.get(id), group)?.state === 'failed');
+    if (failed.length === 0) continue;
+    const own = failures?.get(group);
+    const cause =
+      own === undefined
+        ? 'The `log` check of each names the cause. If a command makes `apply` throw, deploy a fixed `apply`. Otherwise fix the cause and restart.'
+        : `On ${nodeId}: ${own.message} ${own.advice}`;
+    const isQuorumLost = voters.length - failed.length < majorityOf({ voters });
+    return [
+      `${groupLabel(group).replace(/^t/, 'T')} has stopped on ${failed.join(', ')} after an error, and waiting does not help. ${cause}`,
+      ...(isQuorumLost ? ['Restart these nodes together, because none becomes ready without a quorum.'] : []),
+    ];
+  }
+  return [];
+}
+
 function repairAdvice(voters: readonly Voter[], sets: VoterSets, seen: Observations): string | null {
   if (voters.length === 0) return 'This node does not know the voters yet.';
   const recovery =
     recoveryAdvice(voters, seen.isInMemory) ?? lostGroupAdvice(sets, seen.reports, seen.isInMemory);
   if (recovery !== null) return recovery;
-  const connectivity = connectivityAdvice(voters, sets, seen);
-  if (connectivity.length > 0) return connectivity.join(' ');
+  const problems = [...failureAdvice(sets, seen), ...connectivityAdvice(voters, sets, seen)];
+  if (problems.length > 0) return problems.join(' ');
   const weakest = weakestOf(sets);
   const unable = [...new Set([...voters.map(({ id }) => id), ...weakest.voters])].filter(
     (id) => !weakest.available.includes(id),

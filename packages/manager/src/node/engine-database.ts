@@ -100,8 +100,8 @@ async function withEncodedCommands(
     apply: (batch) => engine.apply(decodeBatch(batch, codec)),
     read: (request, signal) => engine.read(request, signal),
     metadata: () => engine.metadata(),
-    snapshot: () => engine.snapshot(),
-    install: (batches) => engine.install(batches),
+    snapshot: (signal) => engine.snapshot(signal),
+    install: (batches, signal) => engine.install(batches, signal),
     flush: () => engine.flush(),
     close: () => engine.close(),
   };

@@ -54,6 +54,8 @@ export interface LogStatus {
   }[];
   /** The recent consecutive failures of snapshots or flushes, and the latest reason. */
   readonly snapshotFailures?: { readonly count: number; readonly reason: string };
+  /** A call for a snapshot or flush that has made no progress for at least a minute. */
+  readonly snapshotStall?: { readonly call: string; readonly idleMs: number };
   /** Set while the state machine is corrupt, and waits for a snapshot. */
   readonly repair?: { readonly reason: string } | null;
   /** The local Raft log may have lost acknowledged entries, and has not caught up yet. */

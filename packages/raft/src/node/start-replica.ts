@@ -1,7 +1,9 @@
 /** Starts a replica on an open data directory, with Node's ports, a trace and an abort signal. */
 import {
   type AnyLogger,
+  callUser,
   type Metrics,
+  onAbort,
   recordedPorts,
   type Recording,
   startWithSignal,
@@ -52,11 +54,16 @@ export function startReplica(
         await storage.close();
       }
     };
+    const stopListening = onAbort(signal, () =>
+      callUser(logger, 'abortInstall()', () => (stateMachine as StateMachine).abortInstall?.()),
+    );
     try {
       return await Raft.start(config, all as RaftPorts, close);
     } catch (error) {
       await close();
       throw error;
+    } finally {
+      stopListening();
     }
   };
   const codes = { abortedCode: 'RAFT_ABORTED', invalidCode: 'RAFT_ARGUMENT_INVALID' };

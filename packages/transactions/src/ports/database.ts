@@ -75,12 +75,16 @@ export interface StateMachine {
    * and serving, gives up leadership, and installs a snapshot from a healthy replica.
    */
   onCorruption?(listener: (reason: string) => void): void;
+  /** Called if the node is stopped while it starts. A snapshot install in flight should then fail soon, because the shutdown waits for it. */
+  abortInstall?(): void;
 }
 
 /** A stream of bytes, read one chunk at a time. */
 export interface ByteSource {
   /** The total size, if it is known. A snapshot is then refused if it would take the disk space that writes need. */
   readonly sizeBytes?: number;
+  /** A counter that rises while a chunk is being prepared. A snapshot is reported as stalled after a minute without a chunk or a rise. */
+  readonly progress?: number;
   /** The next chunk; null at the end. An error also invalidates the earlier chunks. */
   next(done: Done<Uint8Array | null>): void;
   /** The remaining chunks are not needed. Called once, also after the end and after an error. */
@@ -239,7 +243,7 @@ export interface DatabaseReading {
    */
   readonly retriesReads?: boolean;
   /**
-   * A fast path for a short statement, without a deadline or routing. Returns null if the statement may be slow and must go through `read`.
+   * A fast path for a short statement, without a signal or routing. Returns null if the statement may be slow and must go through `read`.
    */
   readNow?(sql: string, params: readonly SqlValue[]): QueryRows | Promise<QueryRows | null> | null;
   /** Streams a result of any size. Without it, `manager.rows()` buffers the whole result. */

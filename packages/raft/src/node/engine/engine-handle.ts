@@ -24,7 +24,7 @@ export class EngineHandle<Engine extends Pick<StorageEngine, 'snapshot' | 'close
   readonly #engine: Engine;
   readonly #inFlight = new Set<Promise<unknown>>();
   readonly #snapshots = new Set<ByteSource>();
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   private constructor(engine: Engine) {
     this.#engine = engine;
@@ -45,8 +45,13 @@ export class EngineHandle<Engine extends Pick<StorageEngine, 'snapshot' | 'close
     }
   }
 
+  /** Aborts when the engine is about to be closed. */
+  get signal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
   assertOpen(): void {
-    if (this.#isClosed) throw engineUnavailable('is closed');
+    if (this.signal.aborted) throw engineUnavailable('is closed');
   }
 
   /** Errors pass through unchanged. */
@@ -69,17 +74,29 @@ export class EngineHandle<Engine extends Pick<StorageEngine, 'snapshot' | 'close
   /** Resolves once the engine has opened its point-in-time view. */
   snapshot(): Promise<ByteSource> {
     return this.call('snapshot()', async (engine) => {
-      const chunks = encodeRecords(engine.snapshot());
+      const cancellation = new AbortController();
+      let [records, hasEnded] = [0, false];
+      const chunks = encodeRecords(engine.snapshot(cancellation.signal), () => records++);
       const prefetched = [chunks.next()];
-      const next = async (): Promise<Uint8Array | null> =>
-        (await (prefetched.pop() ?? chunks.next())).value ?? null;
+      const next = async (): Promise<Uint8Array | null> => {
+        const { value = null } = await (prefetched.pop() ?? chunks.next());
+        // An engine may react to the signal by ending its records early.
+        cancellation.signal.throwIfAborted();
+        hasEnded = value === null;
+        return value ?? null;
+      };
       const source: ByteSource = {
         // The size is unknown. With a lower bound, the free disk space is checked as the snapshot grows.
         sizeBytes: 0,
+        get progress() {
+          return records;
+        },
         next: (done) => void complete(() => this.call('snapshot()', next), done),
         close: () => {
+          if (!this.#snapshots.delete(source) || hasEnded) return;
+          cancellation.abort();
           // The consumer has gone, so an error of the iterator's cleanup has no receiver.
-          if (this.#snapshots.delete(source)) this.use(() => chunks.return()).catch(() => undefined);
+          this.use(() => chunks.return()).catch(() => undefined);
         },
       };
       this.#snapshots.add(source);
@@ -102,9 +119,14 @@ export class EngineHandle<Engine extends Pick<StorageEngine, 'snapshot' | 'close
     });
   }
 
-  async close(): Promise<void> {
+  /** Asks the snapshots and the install in flight to end, and rejects further calls. */
+  abort(): void {
     for (const snapshot of this.#snapshots) snapshot.close();
-    this.#isClosed = true;
+    this.#closing.abort();
+  }
+
+  async close(): Promise<void> {
+    this.abort();
     await this.drain();
     try {
       await this.#engine.close();

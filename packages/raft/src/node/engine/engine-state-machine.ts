@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { complete } from '@cluster/core';
 import { type FolderLock, lockFolder, makeFolder } from '@cluster/core/node';
 import { dataNotTaken } from '../../errors.ts';
-import type { StateImages, StateMachine } from '../../ports.ts';
+import type { ByteSource, StateImages, StateMachine } from '../../ports.ts';
 import type { AppliedState } from '../../snapshots/executor.ts';
 import { engineCalls, EngineHandle } from './engine-handle.ts';
 import { engineUnavailable } from './errors.ts';
@@ -24,6 +24,7 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
   #opened: { readonly replica: ReplicatedEngine<Engine>; readonly lock: FolderLock } | null = null;
   /** Opening and closing run one after the other. */
   #lifecycle: Promise<unknown> = Promise.resolve();
+  #isInstalling = false;
   #onCorruption = (_reason: string): void => undefined;
 
   /** Opens nothing yet. @throws ClusterError `RAFT_ARGUMENT_INVALID` */
@@ -57,7 +58,7 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
   readonly snapshots: StateImages = {
     take: (done) => void complete(() => this.#replica.handle.snapshot(), done),
     install: ({ index: appliedIndex, sessions }, image, done) =>
-      void complete(() => this.#replica.install({ appliedIndex, sessions }, image), done),
+      void complete(() => this.#install({ appliedIndex, sessions }, image), done),
     flush: (done) =>
       void complete(
         async () => void (await this.#replica.handle.call('flush()', (engine) => engine.flush())),
@@ -70,14 +71,30 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
     this.#onCorruption = listener;
   }
 
+  /** Aborts the signal of an install in flight. The engine can then only be closed. */
+  abortInstall(): void {
+    if (this.#isInstalling) this.#opened?.replica.handle.abort();
+  }
+
   /** Closes the engine if it is open. Call it yourself only after `Raft.start()` or `recoverLogs()` has used it. */
   close(): Promise<void> {
+    // A startup in flight may be waiting for the first record of a snapshot.
+    this.#opened?.replica.handle.abort();
     return this.#enqueue(() => this.#close());
   }
 
   get #replica(): ReplicatedEngine<Engine> {
     if (this.#opened === null) throw engineUnavailable('is closed');
     return this.#opened.replica;
+  }
+
+  async #install(state: AppliedState, image: ByteSource): Promise<void> {
+    this.#isInstalling = true;
+    try {
+      await this.#replica.install(state, image);
+    } finally {
+      this.#isInstalling = false;
+    }
   }
 
   #enqueue<T>(step: () => Promise<T>): Promise<T> {

@@ -1,5 +1,6 @@
 /** The errors of a storage engine's adapter. */
 import { ClusterError, describeError } from '@cluster/core';
+import { stateMachineAdvice } from '../../errors.ts';
 
 export const engineNotEmpty = (path: string): ClusterError =>
   new ClusterError({
@@ -8,6 +9,15 @@ export const engineNotEmpty = (path: string): ClusterError =>
     message: `The storage engine in ${path} has data, but no replication metadata. It was left untouched.`,
     advice:
       'Start this node on an empty directory. To create a cluster from existing data, use importEngine().',
+    retry: 'useless',
+  });
+
+export const reservedKeysUsed = (path: string): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_ENGINE_NOT_EMPTY',
+    fault: 'caller',
+    message: `The storage engine in ${path} has data where its adapter keeps the replication metadata, so an import would omit that data. Nothing was imported.`,
+    advice: 'Rename the keys that metadata() returns, or change the adapter to keep its metadata elsewhere.',
     retry: 'useless',
   });
 
@@ -28,8 +38,7 @@ export const engineFailed = (call: string, cause: unknown): ClusterError =>
         code: 'RAFT_STATE_MACHINE_FAILED',
         fault: 'environment',
         message: `The storage engine failed in ${call}: ${describeError(cause).replace(/[^.]$/, '$&.')}`,
-        advice:
-          'Fix the cause. If the replica has stopped, restart it: it resumes from what the engine has stored.',
+        advice: stateMachineAdvice(call),
         stateChanged: true,
         retry: 'unsafe',
         cause,

@@ -5,11 +5,13 @@ import { calls } from '../../arguments.ts';
 import { votersOnly } from '../../core/configuration.ts';
 import { NewLog, type NewLogOwner, writeNewFolder } from '../new-data-directory.ts';
 import { engineCalls, EngineHandle } from './engine-handle.ts';
+import { reservedKeysUsed } from './errors.ts';
+import { readMetadata } from './metadata.ts';
 import type { EngineOptions, StorageEngine } from './storage-engine.ts';
 
 /** The existing engine, and the first node of the new cluster. */
 export interface ImportEngineOptions extends Omit<NewLogOwner, 'voters'> {
-  /** The directory of the existing engine. It is passed to `open`, and only its snapshot is read. */
+  /** The directory of the existing engine. It is passed to `open`, and nothing is written to it. */
   readonly path: string;
   readonly open: EngineOptions<Pick<StorageEngine, 'snapshot' | 'close'>>['open'];
 }
@@ -18,7 +20,8 @@ export interface ImportEngineOptions extends Omit<NewLogOwner, 'voters'> {
  * Writes the data directory of a new cluster's only voter, with a snapshot of an existing engine. Start that node on it, and add the others
  * with empty directories, so that all replicas have one source.
  *
- * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STATE_MACHINE_FAILED`. No partial directory is left.
+ * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STATE_MACHINE_FAILED`; `RAFT_ENGINE_NOT_EMPTY` if the
+ * engine's `metadata()` returns data, which its snapshot would omit. No partial directory is left.
  */
 export async function importEngine(options: ImportEngineOptions): Promise<void> {
   const { path, open, dataDir, nodeId } = options ?? {};
@@ -37,6 +40,7 @@ export async function importEngine(options: ImportEngineOptions): Promise<void> 
     const engine = await EngineHandle.open(path, open);
     const log = new NewLog(target, 0, meta.term, { dataDir, nodeId, voters });
     try {
+      if (await engine.use(hidesData)) throw reservedKeysUsed(path);
       await log.open();
       await log.beginWith({ meta }, await engine.snapshot());
       await log.finish('restored');
@@ -44,4 +48,13 @@ export async function importEngine(options: ImportEngineOptions): Promise<void> 
       await Promise.all([log.close(), engine.close()]);
     }
   });
+}
+
+/** A store that was never replicated may lack the table that `metadata()` reads, so an error means that there is none. */
+async function hidesData(engine: Pick<StorageEngine, 'snapshot'> & Partial<StorageEngine>): Promise<boolean> {
+  try {
+    return (await readMetadata(engine.metadata?.() ?? [])).type === 'foreign';
+  } catch {
+    return false;
+  }
 }

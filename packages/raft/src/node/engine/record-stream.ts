@@ -15,6 +15,7 @@ const frameBytes = 256 * 1024;
 /** The first chunk follows the first record, so an engine's lazy generator has opened its view by then. */
 export async function* encodeRecords(
   records: EngineIterable<SnapshotRecord>,
+  onRecord?: () => void,
 ): AsyncGenerator<Uint8Array, void> {
   const writer = new ByteWriter();
   const takeFrame = (): Uint8Array => {
@@ -27,6 +28,7 @@ export async function* encodeRecords(
   writer.skip(4);
   let isEmpty = true;
   for await (const record of await records) {
+    onRecord?.();
     writeRecord(writer, record);
     if (isEmpty) yield new Uint8Array(magic);
     isEmpty = false;

@@ -1,5 +1,6 @@
 /** The rules that make an open engine a safe replica: what it may hold at startup, what a batch stores, and the order of an install. */
 import { rules, toPromise } from '@cluster/core';
+import { applyCallOf } from '../../errors.ts';
 import type { ApplyBatch } from '../../ports.ts';
 import type { AppliedState, VerifiableSource } from '../../snapshots/executor.ts';
 import { noState } from '../../state-recovery.ts';
@@ -38,7 +39,8 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
     }
     if (
       stored.type === 'foreign' ||
-      (stored.type === 'none' && (await this.handle.call('snapshot()', hasData)))
+      (stored.type === 'none' &&
+        (await this.handle.call('snapshot()', (engine) => hasData(engine, this.handle.signal))))
     )
       throw engineNotEmpty(this.#dir);
     const state = stored.type === 'intact' ? stored.state : noState;
@@ -49,7 +51,7 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
   apply(batch: ApplyBatch): Promise<readonly Uint8Array[]> {
     const metadata = this.#metadata;
     const entries = batch.entries.map(({ index, command }) => ({ index, command: asPlain(command) }));
-    return this.handle.call(`apply() of the entries up to ${batch.lastIndex}`, async (engine) => {
+    return this.handle.call(applyCallOf(batch), async (engine) => {
       try {
         const results = await commit(engine, entries, (all) => metadata.changesOf(batch, all));
         // A gap can be detected only after a durable batch.
@@ -103,7 +105,9 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
       }
       isComplete = true;
     }
-    await engine.install(batches());
+    await engine.install(batches(), handle.signal);
+    // An engine may react to the signal by returning early.
+    handle.assertOpen();
     if (!isComplete) throw new Error('it returned before it had read all records');
     if ((await readMetadata(engine.metadata())).type !== 'none')
       throw new Error(
@@ -120,8 +124,9 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
 const asPlain = (bytes: Uint8Array): Uint8Array =>
   bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes);
 
-async function hasData(engine: StorageEngine): Promise<boolean> {
-  for await (const _ of await engine.snapshot()) return true;
+async function hasData(engine: StorageEngine, signal: AbortSignal): Promise<boolean> {
+  for await (const _ of await engine.snapshot(signal)) return true;
+  signal.throwIfAborted();
   return false;
 }
 
