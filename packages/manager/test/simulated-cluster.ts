@@ -2,7 +2,7 @@
 import { World } from '@cluster/sim';
 import { KvDatabase } from '@cluster/transactions/testing';
 import type { ManagerConfigInput } from '../src/generated/options.ts';
-import { simulatedManager } from '../src/simulated.ts';
+import { simulatedManager, type SimulatedOptions } from '../src/simulated.ts';
 
 export type Manager = ReturnType<typeof simulatedManager>;
 
@@ -30,6 +30,10 @@ export class SimulatedCluster {
   /** Creates the main database of a node. */
   createDatabase: (name: string) => KvDatabase = () => new KvDatabase();
   createShard: (name: string) => KvDatabase = () => new KvDatabase();
+  /** Further options of a node, such as a `stateMachine` or `participants`. Called at each start. */
+  createOptions: (name: string) => SimulatedOptions = () => ({});
+  /** Gets every log line. */
+  onLog: (name: string, message: string, fields: unknown) => void = () => undefined;
   readonly #managers = new Map<string, Manager>();
   readonly #configs = new Map<string, ManagerConfigInput>();
 
@@ -39,9 +43,10 @@ export class SimulatedCluster {
       this.world.spawn(
         name,
         (ports) => {
-          const log = (level: string, message: string): void => {
+          const log = (level: string, message: string, fields?: unknown): void => {
             if (level === 'warn' || level === 'error') this.warnings.push(`${name}: ${message}`);
             else if (level === 'info') this.infos.push(`${name}: ${message}`);
+            this.onLog(name, message, fields);
           };
           const shards = Array.from({ length: this.hasShard ? this.shardCount : 0 }, (_, at) => ({
             group: 3 + at,
@@ -57,6 +62,7 @@ export class SimulatedCluster {
               for await (const chunk of chunks) if (parts.push(chunk) === 1) await this.backupDelay();
               this.backups.set(path, Buffer.concat(parts));
             },
+            ...this.createOptions(name),
           };
           this.#managers.set(name, simulatedManager({ ...ports, logger: { log } }, options));
           return {};
