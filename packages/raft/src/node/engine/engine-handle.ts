@@ -79,11 +79,11 @@ export class EngineHandle<Engine extends Pick<StorageEngine, 'snapshot' | 'close
       const chunks = encodeRecords(engine.snapshot(cancellation.signal), () => records++);
       const prefetched = [chunks.next()];
       const next = async (): Promise<Uint8Array | null> => {
-        const { value = null } = await (prefetched.pop() ?? chunks.next());
+        const chunk = (await (prefetched.pop() ?? chunks.next())).value ?? null;
         // An engine may react to the signal by ending its records early.
         cancellation.signal.throwIfAborted();
-        hasEnded = value === null;
-        return value ?? null;
+        hasEnded = chunk === null;
+        return chunk;
       };
       const source: ByteSource = {
         // The size is unknown. With a lower bound, the free disk space is checked as the snapshot grows.

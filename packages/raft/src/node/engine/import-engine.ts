@@ -40,7 +40,7 @@ export async function importEngine(options: ImportEngineOptions): Promise<void> 
     const engine = await EngineHandle.open(path, open);
     const log = new NewLog(target, 0, meta.term, { dataDir, nodeId, voters });
     try {
-      if (await engine.use(hidesData)) throw reservedKeysUsed(path);
+      if (await engine.call('metadata()', hidesData)) throw reservedKeysUsed(path);
       await log.open();
       await log.beginWith({ meta }, await engine.snapshot());
       await log.finish('restored');
