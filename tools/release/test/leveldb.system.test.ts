@@ -54,6 +54,7 @@ it('refuses to import a store with a key that starts with 0xff', async () => {
     import { ClassicLevel } from 'classic-level';
     import { open } from './leveldb.ts';
     const db = new ClassicLevel('binary-keys', { keyEncoding: 'buffer' });
+    await db.open();
     await db.batch().put(Buffer.of(1), 'seen').put(Buffer.of(0xff, 1), 'hidden').write();
     await db.close();
     const options = { path: 'binary-keys', open, dataDir: 'imported', nodeId: 'a' };
