@@ -6,13 +6,26 @@ import { type Bug, portFixture, simpleFixture } from './conformance-fixtures.ts'
 
 const broken = (rule: string) => `Rule "${rule}" is broken`;
 
+/** Rejects a write whose value is not a number. */
+class StrictDatabase extends KvDatabase {
+  override decodeResult(bytes: Uint8Array) {
+    const result = super.decodeResult(bytes);
+    if (Number.isNaN(result.rows[0]?.[0])) throw new Error('not a number');
+    return result;
+  }
+}
+
 describe('the conformance suite', () => {
   test.each<[string, ConformanceFixture]>([
     ['a simple state machine', simpleFixture()],
     ['a durable state machine', portFixture()],
     [
       'a database without snapshots',
-      { open: () => ({ database: new KvDatabase(), read: 'GET x' }), write: (n) => `ADD x ${n}` },
+      {
+        open: () => ({ database: new StrictDatabase(), read: 'GET x' }),
+        write: (n) => `ADD x ${n}`,
+        rejectedWrite: () => 'SET ignored word',
+      },
     ],
   ])('passes %s', async (_, fixture) => {
     await expect(checkConformance(fixture)).resolves.toBeUndefined();
