@@ -5,7 +5,7 @@ import type { Entry, SnapshotMeta } from '../core/types.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
 import { encodeHead, encodeTrailer } from '../snapshots/format.ts';
 import { batchesOf } from './batches.ts';
-import { type BackupHead, type BackupLabel, BackupWriter, encodeEntries, toHex } from './format.ts';
+import { type BackupHead, type BackupLabel, BackupWriter, encodeEntries, pieceBytesMax, toHex } from './format.ts';
 
 /** Everything that a replica has applied, captured so that later entries cannot change it. */
 export interface HeldState {
@@ -96,11 +96,12 @@ async function* snapshotChunks(
   crc: number,
   image: ByteSource,
 ): AsyncGenerator<Uint8Array> {
-  yield writer.piece(encodeHead(groupId, meta));
+  for (const part of encodeHead(groupId, meta)) yield writer.piece(part);
   for (;;) {
     const piece = await toPromise<Uint8Array | null>((done) => image.next(done));
     if (piece === null) break;
-    if (piece.length > 0) yield writer.piece(piece);
+    for (let at = 0; at < piece.length; at += pieceBytesMax)
+      yield writer.piece(piece.subarray(at, at + pieceBytesMax));
   }
   yield writer.piece(encodeTrailer(crc));
 }

@@ -45,7 +45,7 @@ export interface BackupHead extends BackupLabel {
   readonly isSeed?: boolean | undefined;
 }
 
-/** A chunk can hold the largest possible command. A larger length is invalid. */
+/** A chunk can hold the largest possible command. Only a part of a snapshot's head, which is always one chunk, may be larger. */
 export const pieceBytesMax = 257 * 1024 * 1024;
 export const preambleBytes = magic.length + 8;
 

@@ -12,6 +12,7 @@ import {
 } from '../backup/format.ts';
 import { ByteReader } from '../bytes.ts';
 import { crc32c } from '../crc32c.ts';
+import { endsHead } from '../snapshots/format.ts';
 
 /** The path of a backup file, or its bytes. */
 export type BackupInput = string | AsyncIterable<Uint8Array>;
@@ -69,11 +70,12 @@ export async function* snapshotInBackup(file: BackupInput, groupId = 0): AsyncGe
   const reader = new BackupReader(file);
   for await (const head of reader.logs()) {
     const isWanted = head.groupId === groupId && head.snapshot !== null;
-    // The first chunk is Raft's snapshot header, and the last one its trailer.
-    let [count, previous]: [number, Uint8Array] = [0, new Uint8Array(0)];
+    // The first chunks are the parts of Raft's snapshot header, and the last one is its trailer.
+    let [isImage, previous]: [boolean, Uint8Array | null] = [false, null];
     for await (const piece of reader.pieces()) {
-      if (isWanted && ++count > 2) yield previous;
-      previous = piece;
+      if (isWanted && previous !== null) yield previous;
+      if (isImage) previous = piece;
+      else isImage = endsHead(piece);
     }
   }
 }
@@ -84,6 +86,7 @@ export class BackupReader {
   #unread: Uint8Array = new Uint8Array(0);
   #offset = 0;
   #crc = 0;
+  #pieceBytesMax = pieceBytesMax;
 
   readonly #onWarning: BackupReadOptions['onWarning'];
 
@@ -121,7 +124,7 @@ export class BackupReader {
   async *pieces(): AsyncGenerator<Uint8Array> {
     for (;;) {
       const length = new ByteReader(await this.#take(4)).u32();
-      if (length > pieceBytesMax) throw this.damaged(`the length before offset ${this.#offset} is invalid`);
+      if (length > this.#pieceBytesMax) throw this.damaged(`the length before offset ${this.#offset} is invalid`);
       if (length === 0) break;
       yield await this.#take(length);
     }
@@ -144,6 +147,7 @@ export class BackupReader {
       throw this.damaged(`no supported backup header was found before offset ${this.#offset}`);
     const head = decodeBackupHead(await this.#take(length));
     if (head === null) throw this.damaged('its header is invalid');
+    this.#pieceBytesMax = Math.max(pieceBytesMax, head.snapshot?.bytes ?? 0);
     return head;
   }
 

@@ -7,7 +7,7 @@ import { type BackupHead, decodeEntries } from '../backup/format.ts';
 import type { Entry } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
 import type { ByteSource } from '../ports.ts';
-import { decodeHead, decodeTrailer } from '../snapshots/format.ts';
+import { decodeTrailer, HeadDecoder } from '../snapshots/format.ts';
 import { type BackupInput, BackupReader, type BackupReadOptions } from './backup-reader.ts';
 import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
 
@@ -99,7 +99,7 @@ async function* entriesIn(source: BackupReader, { index }: BackupHead): AsyncGen
   if (last !== index) throw source.damaged(`it ends with entry ${last} instead of ${index}`);
 }
 
-/** Writes the snapshot with the new log's metadata, in one pass. Its first chunk is the header, and its last one the trailer. */
+/** Writes the snapshot with the new log's metadata, in one pass. Its first chunks are the header, and its last one is the trailer. */
 async function copySnapshot(
   source: BackupReader,
   { groupId, snapshot: id }: BackupHead,
@@ -108,11 +108,12 @@ async function copySnapshot(
   if (id === null) return;
   const pieces = source.pieces();
   const take = async (): Promise<Uint8Array | null> => (await pieces.next()).value ?? null;
-  const head = (await take()) ?? new Uint8Array(0);
-  const meta = decodeHead(groupId, head);
+  const head = new HeadDecoder(groupId);
+  let meta: ReturnType<HeadDecoder['add']> = 'more';
+  while (meta === 'more') meta = head.add((await take()) ?? new Uint8Array(0));
   if (meta?.index !== id.index || meta.term !== id.term)
     throw source.damaged('its snapshot header is invalid');
-  let [crc, bytes] = [crc32c(head), head.length];
+  let { crc, bytes } = head;
   let ahead = await take();
   const next = async (): Promise<Uint8Array | null> => {
     const piece = ahead ?? new Uint8Array(0);

@@ -9,35 +9,37 @@ import { type Disk, type DiskFile, type Task, wait } from '@cluster/core';
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import { crc32c } from '../crc32c.ts';
 import type { CompactionMeta } from '../ports.ts';
-import { decodeHead, decodeTrailer, encodeHead, encodeTrailer, trailerBytes } from './format.ts';
+import { decodeTrailer, encodeHead, encodeTrailer, trailerBytes } from './format.ts';
+import { tryReadHead } from './reading.ts';
 
 const indexBytes = 8;
 
 export const metaNames = (group: string): readonly string[] => [`meta-${group}-a`, `meta-${group}-b`];
 
-export function encodeMeta(groupId: number, { stateIndex, ...meta }: CompactionMeta): Uint8Array {
+/** The file, in chunks. */
+export function* encodeMeta(groupId: number, { stateIndex, ...meta }: CompactionMeta): Generator<Uint8Array> {
+  let crc = 0;
+  for (const part of encodeHead(groupId, meta)) {
+    crc = crc32c(part, crc);
+    yield part;
+  }
   const writer = new ByteWriter();
-  writer.raw(encodeHead(groupId, meta));
   writer.u64(stateIndex);
-  writer.raw(encodeTrailer(crc32c(writer.view())));
-  return writer.take();
+  writer.raw(encodeTrailer(crc32c(writer.view(), crc)));
+  yield writer.take();
 }
 
 /** @returns null if the file is corrupt. */
 export function* readMeta(disk: Disk, path: string, groupId: number): Task<CompactionMeta | null> {
   const file = yield* wait<DiskFile>((done) => disk.open(path, { create: false }, done));
   try {
+    const head = yield* tryReadHead(file, groupId);
     const size = yield* wait<number>((done) => file.size(done));
-    return decodeMeta(groupId, yield* wait<Uint8Array>((done) => file.read(0, size, done)));
+    if (head === null || size !== head.bytes + indexBytes + trailerBytes) return null;
+    const rest = yield* wait<Uint8Array>((done) => file.read(head.bytes, size - head.bytes, done));
+    const isIntact = decodeTrailer(rest.subarray(indexBytes)) === crc32c(rest.subarray(0, indexBytes), head.crc);
+    return isIntact ? { ...head.meta, stateIndex: new ByteReader(rest).u64() } : null;
   } finally {
     yield* wait<void>((done) => file.close(done));
   }
-}
-
-function decodeMeta(groupId: number, bytes: Uint8Array): CompactionMeta | null {
-  const trailerAt = bytes.length - trailerBytes;
-  const indexAt = trailerAt - indexBytes;
-  if (indexAt < 0 || decodeTrailer(bytes.subarray(trailerAt)) !== crc32c(bytes, 0, 0, trailerAt)) return null;
-  const meta = decodeHead(groupId, bytes.subarray(0, indexAt));
-  return meta && { ...meta, stateIndex: new ByteReader(bytes.subarray(indexAt)).u64() };
 }

@@ -4,22 +4,24 @@ import type { SnapshotId, SnapshotMeta } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
 import { snapshotDamaged } from '../errors.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
-import { decodeHead, decodeTrailer, headBytes, preambleBytes, trailerBytes } from './format.ts';
+import { decodeTrailer, HeadDecoder, partBytes, preambleBytes, trailerBytes } from './format.ts';
 
 const chunkBytes = 1024 * 1024;
 
 interface Head {
   readonly meta: SnapshotMeta;
-  readonly bytes: Uint8Array;
+  /** Its length and its checksum. */
+  readonly bytes: number;
+  readonly crc: number;
 }
 
 /** Reads the metadata of a complete file, without reading the image. @throws ClusterError `RAFT_SNAPSHOT_DAMAGED` */
 export function* inspect(file: DiskFile, groupId: number): Task<StoredSnapshot> {
-  const { meta, bytes: head } = yield* readHead(file, groupId);
+  const { meta, bytes: headBytes } = yield* readHead(file, groupId);
   const bytes = yield* wait<number>((done) => file.size(done));
   const trailer = yield* wait<Uint8Array>((done) => file.read(bytes - trailerBytes, trailerBytes, done));
   const crc = decodeTrailer(trailer);
-  if (crc === null || bytes < head.length + trailerBytes)
+  if (crc === null || bytes < headBytes + trailerBytes)
     throw snapshotDamaged(file.path, 'its trailer is missing');
   return { id: { index: meta.index, term: meta.term, bytes, crc }, meta };
 }
@@ -35,14 +37,23 @@ export function* checkWhole(file: DiskFile, groupId: number, id: SnapshotId): Ta
 }
 
 function* readHead(file: DiskFile, groupId: number): Task<Head> {
-  const length = headBytes(yield* wait<Uint8Array>((done) => file.read(0, preambleBytes, done)));
-  const size = yield* wait<number>((done) => file.size(done));
-  // A corrupt length may be up to a gigabyte. It is checked against the file's size before memory is allocated.
-  const isThere = length !== null && length <= size;
-  const bytes = isThere ? yield* wait<Uint8Array>((done) => file.read(0, length, done)) : null;
-  const meta = bytes === null ? null : decodeHead(groupId, bytes);
-  if (bytes === null || meta === null) throw snapshotDamaged(file.path, 'its header is invalid');
-  return { meta, bytes };
+  const head = yield* tryReadHead(file, groupId);
+  if (head === null) throw snapshotDamaged(file.path, 'its header is invalid');
+  return head;
+}
+
+/** @returns null if the head is corrupt. */
+export function* tryReadHead(file: DiskFile, groupId: number): Task<Head | null> {
+  const decoder = new HeadDecoder(groupId);
+  for (;;) {
+    const at = decoder.bytes;
+    const length = partBytes(yield* wait<Uint8Array>((done) => file.read(at, preambleBytes, done)));
+    const size = yield* wait<number>((done) => file.size(done));
+    // A corrupt length may be up to two gigabytes. It is checked against the file's size before memory is allocated.
+    if (length === null || at + length > size) return null;
+    const meta = decoder.add(yield* wait<Uint8Array>((done) => file.read(at, length, done)));
+    if (meta !== 'more') return meta && { meta, bytes: decoder.bytes, crc: decoder.crc };
+  }
 }
 
 /**
@@ -60,9 +71,9 @@ export function imageOf(
   let crc = 0;
   const next = function* next(): Task<Uint8Array | null> {
     if (at === null) {
-      const { bytes } = yield* readHead(file, groupId);
-      crc = crc32c(bytes);
-      at = bytes.length;
+      const head = yield* readHead(file, groupId);
+      crc = head.crc;
+      at = head.bytes;
     }
     if (at < imageEnd) {
       const from = at;

@@ -206,18 +206,21 @@ export class SnapshotFiles implements SnapshotStorage {
   }
 
   *#saveMeta(groupId: number, meta: CompactionMeta): Task<void> {
-    const bytes = encodeMeta(groupId, meta);
     const part = `${this.#directory}/${hex(groupId, 8)}.meta-part`;
     for (const name of metaNames(hex(groupId, 8))) {
-      yield* this.#withFile(part, true, (file) => this.#overwrite(file, bytes));
+      yield* this.#withFile(part, true, (file) => this.#overwrite(file, encodeMeta(groupId, meta)));
       yield* wait<void>((done) => this.#disk.rename(part, `${this.#directory}/${name}`, done));
     }
     yield* this.#syncNames();
   }
 
-  *#overwrite(file: DiskFile, bytes: Uint8Array): Task<void> {
+  *#overwrite(file: DiskFile, chunks: Iterable<Uint8Array>): Task<void> {
     yield* wait<void>((done) => file.truncate(0, done));
-    yield* wait<void>((done) => file.write(0, bytes, done));
+    let at = 0;
+    for (const chunk of chunks) {
+      yield* wait<void>((done) => file.write(at, chunk, done));
+      at += chunk.length;
+    }
     yield* this.#sync(file);
   }
 
@@ -261,9 +264,11 @@ export class SnapshotFiles implements SnapshotStorage {
     yield* checkSpace(this.#disk, sizeBytes, sizeBytes);
     let bytes = 0;
     let crc = 0;
-    let piece: Uint8Array | null = encodeHead(groupId, meta);
-    while (piece !== null) {
-      const written: Uint8Array = piece;
+    const head = encodeHead(groupId, meta);
+    for (;;) {
+      const part = head.next();
+      const written = part.done === true ? yield* this.#nextOf(image) : part.value;
+      if (written === null) break;
       crc = crc32c(written, crc);
       yield* wait<void>((done) => file.write(bytes, written, done));
       if (isSyncDue(bytes, written.length)) {
@@ -273,7 +278,6 @@ export class SnapshotFiles implements SnapshotStorage {
         yield* checkSpace(this.#disk, totalBytes, totalBytes - bytes - written.length);
       }
       bytes += written.length;
-      piece = yield* this.#nextOf(image);
     }
     yield* wait<void>((done) => file.write(bytes, encodeTrailer(crc), done));
     yield* this.#sync(file);

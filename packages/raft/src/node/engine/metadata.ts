@@ -21,6 +21,8 @@ import type { EngineIterable, MetadataChange } from './storage-engine.ts';
 const kinds = { index: 1, session: 2, result: 3 } as const;
 /** What `StateMachine.restore` has to report. With a higher `sessionResultsMax`, the replica rebuilds the rest from its log. */
 const slots = 256;
+/** Some engines limit the size of a transaction. */
+const transactionBytes = 1024 * 1024;
 
 const indexKey = (index: number): string => `i${index}`;
 const sessionKey = (clientId: number): string => `s${clientId}`;
@@ -102,20 +104,24 @@ const corrupt = (problem: string): StoredMetadata => ({
   reason: `the metadata of the storage engine ${problem}`,
 });
 
+function* metadataOfSession({ clientId, lastIndex, owner, results }: SessionRecord): Generator<[string, Uint8Array]> {
+  yield [sessionKey(clientId), encodeSession(lastIndex, clientId, owner)];
+  for (const { sequence, result } of results.toSorted((a, b) => a.sequence - b.sequence))
+    yield [resultKey(clientId, sequence), encode(kinds.result, [lastIndex, clientId, sequence], result)];
+}
+
 /** The metadata of a whole state, in transactions of bounded size. */
 export function* metadataOf({ appliedIndex, sessions }: AppliedState): Generator<readonly MetadataChange[]> {
   let changes = new Map<string, Uint8Array>();
-  for (const { clientId, lastIndex, owner, results } of sessions) {
-    changes.set(sessionKey(clientId), encodeSession(lastIndex, clientId, owner));
-    for (const { sequence, result } of results.toSorted((a, b) => a.sequence - b.sequence))
-      changes.set(
-        resultKey(clientId, sequence),
-        encode(kinds.result, [lastIndex, clientId, sequence], result),
-      );
-    if (changes.size < slots) continue;
-    yield [...changes];
-    changes = new Map();
-  }
+  let bytes = 0;
+  for (const session of sessions)
+    for (const [key, value] of metadataOfSession(session)) {
+      changes.set(key, value);
+      bytes += value.length;
+      if (changes.size < slots && bytes < transactionBytes) continue;
+      yield [...changes];
+      [changes, bytes] = [new Map(), 0];
+    }
   yield [...changes.set(indexKey(appliedIndex), encode(kinds.index, [appliedIndex]))];
 }
 
