@@ -130,3 +130,4 @@ export { Workers, type WorkersOptions } from './workers.ts';
 /** @internal */
 export { ControllerPool } from './abort.ts';
 export * from './package-support.ts';
+export { CachedResults } from './cached-results.ts';

@@ -60,6 +60,7 @@ function withFallbacks<T extends object>(given: T, fallbacks: Fallbacks<T>): Req
 export const completeLog = (log: LogComponent): LogPort =>
   withFallbacks(log, {
     submit: (command, options, done) => void complete(() => log.propose(command, options), done),
+    releaseResults: async () => undefined,
     position: () => log.status(),
     applyAtOnce: ignore,
     onProgress: () => null,

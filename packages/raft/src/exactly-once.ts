@@ -5,12 +5,12 @@
  * A session remembers the results of its `sessionResultsMax` highest sequences. So a command waits while it is that far ahead of the
  * oldest one in flight, whose retry would otherwise be rejected.
  */
-import type { Clock, ClusterError, Done, Outcome } from '@cluster/core';
+import { CachedResults, type Clock, type ClusterError, type Done, type Outcome } from '@cluster/core';
 import type { ProposalResult } from './calls.ts';
 import { aborted, asUnsafe, noLeader, timedOut, tooManyPending } from './errors.ts';
 import type { RaftReplica } from './replica.ts';
 
-type Replica = Pick<RaftReplica, 'config' | 'openSession' | 'propose' | 'status'> & {
+type Replica = Pick<RaftReplica, 'config' | 'openSession' | 'propose' | 'releaseResults' | 'status'> & {
   readonly core: Pick<RaftReplica['core'], 'sessionOwner'>;
 };
 
@@ -19,6 +19,8 @@ interface Session {
   /** The sequences without a result, lowest first. */
   readonly inFlight: Set<number>;
   next: number;
+  readonly cached: CachedResults;
+  isReleasing: boolean;
 }
 
 interface Call {
@@ -98,7 +100,7 @@ export class ExactlyOnceProposer {
     this.#isOpening = true;
     this.#replica.openSession((outcome) => {
       this.#isOpening = false;
-      if (outcome.ok) this.#session = { clientId: outcome.value, inFlight: new Set(), next: 1 };
+      if (outcome.ok) this.#session = { clientId: outcome.value, inFlight: new Set(), next: 1, cached: new CachedResults(), isReleasing: false };
       else if (!isTransient(outcome)) for (const call of this.#queue) call.finish(outcome);
       this.#dispatch();
     });
@@ -111,6 +113,8 @@ export class ExactlyOnceProposer {
     call.cancel = this.#replica.propose(call.command, { session: key }, (outcome) => {
       if (!call.isDone && isTransient(outcome)) return this.#attempt(call, session, sequence, true);
       session.inFlight.delete(sequence);
+      if (outcome.ok) session.cached.add(sequence, outcome.value.result.length);
+      this.#release(session);
       if (outcome.ok || (isRefused && !mayBeApplied)) call.finish(outcome);
       else call.finish({ ok: false, error: asUnsafe(outcome.error) });
       if (!outcome.ok && outcome.error.code === 'RAFT_SESSION_EXPIRED' && this.#session === session)
@@ -118,6 +122,20 @@ export class ExactlyOnceProposer {
       this.#dispatch();
     });
     isRefused = false;
+  }
+
+  /** Releases the results that have arrived, once they are large. After a failure, the next result tries again. */
+  #release(session: Session): void {
+    const [lowest = session.next] = session.inFlight;
+    const sequence = lowest - 1;
+    if (session.isReleasing || !session.cached.isDue(sequence)) return;
+    session.isReleasing = true;
+    this.#replica.releaseResults({ clientId: session.clientId, sequence }, (outcome) => {
+      session.isReleasing = false;
+      if (!outcome.ok) return;
+      session.cached.released(sequence);
+      this.#release(session);
+    });
   }
 }
 

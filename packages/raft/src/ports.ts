@@ -62,6 +62,11 @@ export interface ChannelLinks {
 export interface ApplyBatch {
   readonly entries: readonly AppliedEntry[];
   readonly sessions: readonly SessionChange[];
+  /**
+   * Stored results that their clients have acknowledged. After the entries, overwrite each with the short placeholder given here, and
+   * keep its sequence. A state machine that ignores this stays correct, but stores the results until the session is closed.
+   */
+  readonly released?: readonly SessionRecord[] | undefined;
   /** This batch applies the log up to this index. Store it in the same transaction as the effects of the entries. */
   readonly lastIndex: number;
 }

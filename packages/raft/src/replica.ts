@@ -44,7 +44,8 @@ import type { MemberChange } from './core/configuration-changes.ts';
 import { hasSoleMember } from './core/configuration.ts';
 import { RaftCore } from './core/raft-core.ts';
 import type { Rules } from './core/rules.ts';
-import { ownerBytesMax } from './core/sessions.ts';
+import { encodeRelease } from './core/release-entries.ts';
+import { ownerBytesMax, withPlaceholders } from './core/sessions.ts';
 import {
   type PersistEffect,
   raftCompletions,
@@ -251,6 +252,15 @@ export class RaftReplica {
   openSession(done: Done<number>, options: SessionOptions = {}): () => void {
     const command = new TextEncoder().encode(options.owner ?? '').subarray(0, ownerBytesMax);
     return this.#proposeForIndex({ kind: 'openSession', session: null, command }, options.timeoutMs, done);
+  }
+
+  /**
+   * Drops the cached results of a session up to this sequence, on all replicas. A retry of those commands is still not applied, and fails
+   * with `RAFT_SEQUENCE_TOO_OLD`. Completes with the index of its entry.
+   */
+  releaseResults(upTo: SessionKey, done: Done<number>, options: Pick<ProposeOptions, 'timeoutMs'> = {}): () => void {
+    if (!isSession(upTo)) return refuse(done, errors.sessionInvalid());
+    return this.#proposeForIndex({ kind: 'barrier', session: null, command: encodeRelease(upTo) }, options.timeoutMs, done);
   }
 
   /**
@@ -826,10 +836,13 @@ export class RaftReplica {
     this.#publish({ type: 'LogRepaired' });
   }
 
-  #apply(batch: ApplyBatch): void {
+  #apply({ entries, sessions, released, lastIndex }: Extract<RaftEffect, { type: 'apply' }>): void {
     if (this.#phase !== 'running') return;
-    const { entries, sessions, lastIndex } = batch;
-    this.#stateMachine.apply({ entries, sessions, lastIndex }, (outcome) => {
+    const batch: ApplyBatch =
+      released === undefined
+        ? { entries, sessions, lastIndex }
+        : { entries, sessions, released: released.map(withPlaceholders), lastIndex };
+    this.#stateMachine.apply(batch, (outcome) => {
       if (this.#phase !== 'running') return;
       if (!outcome.ok) return this.#fail('stateMachine', outcome.error);
       this.#snapshots?.applied(batch);

@@ -250,17 +250,16 @@ const plainView = ({ buffer, byteOffset, length }: Uint8Array): Uint8Array =>
   new Uint8Array(buffer, byteOffset, length);
 
 const mapCommands = (
-  { entries, sessions, lastIndex }: ApplyBatch,
+  batch: ApplyBatch,
   map: (command: Uint8Array) => Uint8Array,
 ): ApplyBatch => ({
-  entries: entries.map(({ index, term, command, session }) => ({
+  ...batch,
+  entries: batch.entries.map(({ index, term, command, session }) => ({
     index,
     term,
     command: map(command),
     session,
   })),
-  sessions,
-  lastIndex,
 });
 
 const nameOf = (call: string | ApplyBatch): string => (typeof call === 'string' ? call : applyCallOf(call));

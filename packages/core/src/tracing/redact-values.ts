@@ -48,7 +48,7 @@ const inLog: Replace = (value) => {
   if (value instanceof Uint8Array) return new Uint8Array(value.length);
   const kind = (value as { readonly kind?: unknown } | null | undefined)?.kind;
   // The protocol has written these entries itself, and reads them in a replay.
-  return kind === 'configuration' || kind === 'noop' ? value : undefined;
+  return kind === 'configuration' || kind === 'noop' || kind === 'barrier' ? value : undefined;
 };
 
 /** Besides user events and metadata, payloads carry the gossip key during a key rotation. Only tags and protocol versions are kept. */

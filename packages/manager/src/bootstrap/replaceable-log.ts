@@ -70,6 +70,10 @@ export class ReplaceableLog {
         if (admitted !== null) await admitted;
         return current().changeMembers(changes, options);
       },
+      releaseResults: async (upTo, options) => {
+        await gate.enter('write', options);
+        return current().releaseResults(upTo, options);
+      },
       sessionOwner: (clientId) => this.#current?.sessionOwner(clientId),
       admitRead: (options) => gate.enter('read', options),
       barrier: (options) =>

@@ -8,6 +8,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { OwnWrites, OwnWritesByGroup, ReadNeeds } from '../queries/own-writes.ts';
 import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
 import { Failover } from '../replication/failover.ts';
+import { remoteRelease } from '../replication/result-release.ts';
 import type { ClientReads, ReadPath } from './client-reads.ts';
 import { ClientTargets } from './client-targets.ts';
 
@@ -49,7 +50,8 @@ export class ClientDatabase {
     const targets = new ClientTargets(clock, messenger, nodes);
     const failover = new Failover({ clock, attemptTimeoutMs, targets });
     this.messenger = messenger;
-    this.remote = new RemoteQueries({ clock, port, failover, staysAtNode: true });
+    const release = remoteRelease(options.messenger, failover, group ?? null);
+    this.remote = new RemoteQueries({ clock, port, failover, release, staysAtNode: true });
     this.readPath = reads.pathFor((...query) => port.query(...query), group !== undefined);
   }
 

@@ -28,6 +28,8 @@ import { ClientDatabase } from './client-database.ts';
 import { ClientReads, type ClientRouting } from './client-reads.ts';
 import { ClientSender } from './client-sender.ts';
 
+const releaseOnStopMs = 1000;
+
 /** Options of a client's query. */
 export interface ClientQueryOptions extends QueryOptions {
   /** Executes the query on one of the configured nodes, without load balancing or forwarding. Default false. */
@@ -61,6 +63,7 @@ export class PortableClient implements AsyncDisposable {
   readonly #own = new OwnWritesByGroup();
   readonly #siblingOptions: SiblingOptions;
   #closed = false;
+  #released: Promise<unknown> | null = null;
 
   /** @internal Applications call `connect()` of `@cluster/manager/node`. */
   constructor(parts: ClusterClientParts) {
@@ -320,9 +323,10 @@ export class PortableClient implements AsyncDisposable {
     );
   }
 
-  /** Closes the connections; idempotent. */
+  /** Closes the connections; idempotent. It first takes up to a second to release large results that the nodes cache for retries. */
   async stop(): Promise<void> {
     this.#closed = true;
+    await (this.#released ??= Promise.all([...this.#databases.values()].map(({ remote }) => remote.release(releaseOnStopMs))));
     this.#reads.balancer.stop();
     await this.#parts.messenger.close();
   }

@@ -362,6 +362,15 @@ export const controlMessages = {
     request: json('leadership offer', schemas.leaderOfferSchema),
     response: json('response to a leadership offer', z.enum(['accepted', 'busy', 'refused'])),
   }),
+  /** Releases the cached results of a bound client session: `replication/result-release.ts`. False: a replica does not support that. */
+  releaseResults: since('0.7', {
+    id: extended(30),
+    from: all,
+    request: json('request to release results', z.object({ group: index.nullable(), session: sessionSchema, owner: identity })),
+    response: result(json('response to a release of results', z.boolean())),
+  }),
+  /** Only a node whose replicas release results knows this message. */
+  releaseSupport: since('0.7', { id: extended(31), from: nodes, request: empty, response: empty }),
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

@@ -12,10 +12,11 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import { type ClusterMessageInput, type MessageOf, messageTypeIds } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
 import { actorOf, boundOwner, type BoundSession, markOf } from '../messaging/session-owner.ts';
+import { UniversalSupport } from '../messaging/universal-support.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import type { Replica } from '../replication/replica.ts';
-import { BoundSessionSupport } from './bound-session-support.ts';
+import { serveReleases } from '../replication/result-release.ts';
 import type { ClientGuard } from './client-permissions.ts';
 import { GroupCallServer } from './group-call-server.ts';
 import { splitIdempotencyKey } from './idempotency-key.ts';
@@ -46,7 +47,8 @@ export class NodeQueries {
   readonly #options: NodeQueriesOptions;
   readonly #rowStreams: RowStreams;
   readonly #writerOpens: TokenBuckets;
-  readonly #boundSessions: BoundSessionSupport;
+  /** A node before 0.6 rejects a bound client session. The client then opens another one. */
+  readonly #boundSessions: UniversalSupport;
   #isLeaving = false;
 
   constructor(options: NodeQueriesOptions) {
@@ -54,7 +56,7 @@ export class NodeQueries {
     const { context, replicas } = options;
     const { perSecond, burst, clientsMax } = context.config.sessionOpens;
     this.#writerOpens = new TokenBuckets({ perSecond, burst }, clientsMax);
-    this.#boundSessions = new BoundSessionSupport(options);
+    this.#boundSessions = new UniversalSupport(context, options.messenger, controlMessages.boundSessionSupport);
     this.routing = new QueryRouting(options);
     replicas.onChange((group) => {
       if (group !== mainGroup) return;
@@ -215,6 +217,11 @@ export class NodeQueries {
     server.handle(controlMessages.openBoundSession, (owner, peer, group) =>
       this.#openBound(owner, peer, group),
     );
+    serveReleases({
+      ...this.#options,
+      groupOf: (identity) => this.#groupOf(identity),
+      release: (...request) => replicas.releaseResults(...request),
+    });
     server.handle(controlMessages.leader, (_request, { role, from }, group) => {
       return replicas.locate(group ?? this.#groupOf(identityOf(role, from)) ?? mainGroup).report().leaderId;
     });
@@ -341,7 +348,8 @@ export class NodeQueries {
 
   async #openBound(named: string | null, peer: PeerContext, group?: number): Promise<BoundSession | null> {
     const { uniqueId } = this.#options.context;
-    if (uniqueId === undefined || !(await this.#boundSessions.isUniversal())) return null;
+    const members = this.#options.membership.members().map(({ id }) => id);
+    if (uniqueId === undefined || !(await this.#boundSessions.among(members))) return null;
     const { deadline, owner: identity, replica } = await this.#admitOpen(named, peer, group);
     if (replica === null) return this.routing.openRemoteBound(identity, deadline, group);
     const owner = boundOwner(identity, uniqueId());

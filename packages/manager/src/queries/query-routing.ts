@@ -199,6 +199,7 @@ export class QueryRouting {
     const remote = new RemoteQueries({
       clock,
       failover: replicas.remote(group).failover,
+      release: replicas.remote(group).release,
       port: {
         query: send,
         openBound: (to, owner, call) =>

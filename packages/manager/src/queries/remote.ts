@@ -13,7 +13,7 @@ import { orThrow, type Reply } from '../messaging/peer-support.ts';
 import { type BoundMark, type BoundSession, plainMark } from '../messaging/session-owner.ts';
 import type { Priority } from '../types.ts';
 import type { Failover } from '../replication/failover.ts';
-import { isSessionLost, sessionLost, Writer } from '../replication/writer.ts';
+import { isSessionLost, type Release, sessionLost, Writer } from '../replication/writer.ts';
 
 export interface RemoteCall {
   readonly priority?: Priority | undefined;
@@ -62,6 +62,8 @@ export interface RemoteOptions {
   readonly clock: Clock;
   readonly port: RemotePort;
   readonly failover: Pick<Failover, 'call'>;
+  /** Releases results of this process's own client session. */
+  readonly release?: Release;
   /** Whether a routed query is meant for the next node in turn, instead of the leader. */
   readonly staysAtNode?: boolean;
 }
@@ -78,6 +80,7 @@ export class RemoteQueries {
       options.clock,
       (deadline) => this.openWriter(null, deadline),
       options.port.openBound && ((deadline) => this.openBound(null, deadline)),
+      options.release,
     );
   }
 
@@ -105,6 +108,11 @@ export class RemoteQueries {
   /** Runs the work with the next mark of this process's own client session. */
   withMark<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
     return this.#writer.use(deadline, work);
+  }
+
+  /** Releases the results that this process has received. It never rejects. */
+  release(timeoutMs: number): Promise<void> {
+    return this.#writer.release(timeoutMs);
   }
 
   openWriter(owner: string | null, deadline: Deadline): Promise<number> {

@@ -13,7 +13,7 @@ import { Deadline, renewed } from '../deadline.ts';
 import { asClusterError, managerError, type ManagerErrorDetails } from '../errors.ts';
 import { type BoundMark, identityIn, plainMark } from '../messaging/session-owner.ts';
 import type { LongWrites } from './progress/long-writes.ts';
-import { untilFree, Writer } from './writer.ts';
+import { type Release, untilFree, Writer } from './writer.ts';
 import { mayBeOfEarlierHistory } from './earlier-history.ts';
 import { EntryBatcher } from './batched-entries.ts';
 
@@ -42,6 +42,8 @@ export interface ProposerOptions {
   readonly longWrites?: Pick<LongWrites, 'isWorthWaiting'> | null | undefined;
   /** Waits until no transaction holds the write lock. False: this node knows of none. */
   readonly released?: (deadline: Deadline) => Promise<boolean>;
+  /** Releases results of this node's own client session. */
+  readonly release?: Release | undefined;
   /** The path through another member, once the local replica is removed or detached. Calls in flight continue there with the same mark. */
   readonly detour?: (() => Detour | null) | undefined;
 }
@@ -76,7 +78,7 @@ export class Proposer {
       sharing === undefined
         ? null
         : new EntryBatcher({ clock, afterTurn, sharing, propose, renew: this.#renew });
-    this.#writer = new Writer(options.clock, (deadline) => this.openWriter(options.self, deadline));
+    this.#writer = new Writer(options.clock, (deadline) => this.openWriter(options.self, deadline), undefined, options.release);
   }
 
   /** Proposes a command in this node's own client session, in its own entry. */
@@ -97,7 +99,7 @@ export class Proposer {
     if (mark === null) return false;
     log.submit(command, { session: mark, timeoutMs }, (outcome) => {
       if (outcome.ok) {
-        marks.settle(mark);
+        marks.settle(mark, outcome.value.result.length);
         return done(outcome);
       }
       const deadline = new Deadline(clock, dueMs - clock.nowMs(), undefined);

@@ -1,3 +1,4 @@
+import { toPromise } from '@cluster/core';
 import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
 import type { LogChange, LogPort, LogStatus } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
@@ -21,6 +22,12 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Log
     propose: (command, options) => raft.propose(command, options),
     submit: (command, options, done) => void raft.replica.propose(command, options, done),
     openSession: (options) => raft.openSession(options),
+    releaseResults: async (upTo, { owner, timeoutMs }) => {
+      // A follower may not have applied the commands yet. A request with nothing to release must not grow the log.
+      await raft.read({ timeoutMs });
+      if (raft.sessionOwner(upTo.clientId) === owner && raft.replica.core.cachesResults(upTo))
+        await toPromise<number>((done) => void raft.replica.releaseResults(upTo, done, { timeoutMs }));
+    },
     sessionOwner: (clientId) => raft.sessionOwner(clientId),
     // Uses a read index, which adds no entry to the log.
     barrier: (options) => raft.read(options),

@@ -13,7 +13,8 @@ import { type BoundMark, boundOwner, identityIn, withOwner } from '../messaging/
 import { Failover, type FailoverOptions } from './failover.ts';
 import type { Committed } from './ports.ts';
 import type { Replica } from './replica.ts';
-import { isSessionLost, sessionLost, Writer } from './writer.ts';
+import { remoteRelease } from './result-release.ts';
+import { isSessionLost, type Release, sessionLost, Writer } from './writer.ts';
 
 export interface RemoteLogOptions extends FailoverOptions, Pick<NodeContext, 'uniqueId'> {
   readonly group: number;
@@ -24,13 +25,15 @@ export interface RemoteLogOptions extends FailoverOptions, Pick<NodeContext, 'un
 
 export class RemoteLog {
   readonly failover: Failover;
+  readonly release: Release;
   readonly #options: RemoteLogOptions;
   readonly #writer: Writer;
 
   constructor(options: RemoteLogOptions) {
     this.#options = options;
     this.failover = new Failover(options);
-    const { clock, self, uniqueId } = options;
+    const { clock, group, messenger, self, uniqueId } = options;
+    this.release = remoteRelease(messenger, this.failover, group);
     this.#writer = new Writer(
       clock,
       (deadline) => this.openWriter(self, deadline),
@@ -40,6 +43,7 @@ export class RemoteLog {
           const owner = boundOwner(self, uniqueId());
           return { clientId: await this.openWriter(owner, deadline), owner };
         }),
+      this.release,
     );
   }
 

@@ -22,7 +22,7 @@ export interface CallerMark {
 
 export interface ReplicaOptions extends Pick<
   ProposerOptions,
-  'afterTurn' | 'attemptTimeoutMs' | 'detour' | 'self'
+  'afterTurn' | 'attemptTimeoutMs' | 'detour' | 'release' | 'self'
 > {
   readonly clock: Clock;
   readonly group: number;

@@ -8,11 +8,13 @@ import type { ClusterError } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import type { NodeContext } from '../context.ts';
+import type { Deadline } from '../deadline.ts';
 import { logMissing, managerError } from '../errors.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import type { BoundMark } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { mainGroup } from './durable-state.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
@@ -20,6 +22,7 @@ import type { LogChange, LogPort } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
 import { RemoteLog, serveRemoteLogs } from './remote-log.ts';
 import { Replica } from './replica.ts';
+import { ResultRelease } from './result-release.ts';
 import type { Shard } from './shard.ts';
 
 /** An open Raft group of data. Its database is null if another kind of state machine applies it. */
@@ -64,6 +67,7 @@ export class Replicas {
   readonly #data: Group;
   readonly #locators = new Map<number, GroupLocator>();
   readonly #listeners: ((group: number) => void)[] = [];
+  readonly #results: ResultRelease;
   #isStopped = false;
 
   constructor(options: ReplicasOptions) {
@@ -71,6 +75,7 @@ export class Replicas {
     const { context, databases, logs, messenger } = options;
     this.self = identityOf('node', context.nodeId);
     this.databases = databases;
+    this.#results = new ResultRelease(context, messenger);
     for (const id of new Set([mainGroup, ...logs.keys(), ...databases.map(({ group }) => group)])) {
       const shard = databases.find(({ group }) => group === id);
       const locator = this.addLocator({
@@ -220,6 +225,12 @@ export class Replicas {
     return this.remote(group);
   }
 
+  /** Releases the cached results of another process. @param mayForward whether a node without a usable replica asks a member. */
+  releaseResults(group: number, upTo: Required<BoundMark>, deadline: Deadline, mayForward: boolean): Promise<boolean> {
+    if (mayForward && this.serving(group) === null) return this.remote(group).release(upTo, deadline);
+    return this.#results.release(this.requireServing(group).log, upTo, upTo.owner, deadline);
+  }
+
   /** Calls the listener when this node enters or leaves the configuration of a group. */
   onChange(listener: (group: number) => void): void {
     this.#listeners.push(listener);
@@ -289,6 +300,7 @@ export class Replicas {
       group: id,
       log,
       maxStalenessMs,
+      release: (upTo, deadline) => this.#results.release(log, upTo, this.self, deadline),
       self: this.self,
       shard,
     });

@@ -21,6 +21,11 @@ export class Sequencer {
     this.#isOpen = new Uint8Array(window);
   }
 
+  /** No number up to this one is in doubt. */
+  get settledUpTo(): number {
+    return this.#oldest - 1;
+  }
+
   /** Null while the window is full. */
   take(): number | null {
     if (this.#next - this.#oldest >= this.#window) return null;

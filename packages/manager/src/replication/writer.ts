@@ -3,7 +3,8 @@
  * client ID before the first write, and a new one after the session has expired. An application that numbers its own
  * writes gets a client ID from `openSession()`.
  */
-import { type Clock, ClusterError } from '@cluster/core';
+import { CachedResults, type Clock, ClusterError } from '@cluster/core';
+import { resultBytes } from './result-bytes.ts';
 import { Sequencer } from './sequencer.ts';
 import { WaitQueue } from '../base/semaphore.ts';
 import { Deadline } from '../deadline.ts';
@@ -14,6 +15,12 @@ const openTimeoutMs = 60_000;
 const heldPauseMs = 5;
 /** How often a writer with an unbound session asks whether the cluster has been upgraded. */
 const bindRetryMs = 5000;
+const releaseTimeoutMs = 10_000;
+/** The pause after results could not be released. */
+const releaseRetryMs = 1000;
+
+/** Releases the cached results of a session up to this mark. Resolves to false if the cluster does not support that yet. */
+export type Release = (upTo: BoundMark, deadline: Deadline) => Promise<boolean>;
 
 /**
  * Retries the work while a transaction holds the write lock.
@@ -39,13 +46,21 @@ export async function untilFree<T>(
 export class Marks {
   readonly #sequencer: Sequencer;
   readonly #queue: WaitQueue<BoundMark>;
+  readonly #clock: Clock;
+  readonly #markOf: (sequence: number) => BoundMark;
+  readonly #release: Release | undefined;
+  readonly #cached = new CachedResults();
+  /** The earliest time of the next release; infinite while one is in flight. */
+  #releaseAtMs = -Infinity;
 
-  constructor(clock: Clock, clientId: number, owner?: string) {
+  constructor(clock: Clock, clientId: number, owner?: string, release?: Release) {
+    this.#clock = clock;
+    this.#release = release;
+    this.#markOf = (sequence) => (owner === undefined ? { clientId, sequence } : { clientId, sequence, owner });
     this.#sequencer = new Sequencer(clientId);
     this.#queue = new WaitQueue(clock, () => {
       const sequence = this.#sequencer.take();
-      if (sequence === null) return null;
-      return owner === undefined ? { clientId, sequence } : { clientId, sequence, owner };
+      return sequence === null ? null : this.#markOf(sequence);
     });
   }
 
@@ -58,10 +73,39 @@ export class Marks {
     return this.#queue.wait(deadline, 'MANAGER_OVERLOADED');
   }
 
-  /** To be called once for each mark: when its result is known, or is not needed any more. */
-  settle({ sequence }: BoundMark): void {
+  /**
+   * To be called once for each mark: when its result is known, or is not needed any more.
+   * @param bytes the size of the result.
+   */
+  settle({ sequence }: BoundMark, bytes = 0): void {
     this.#sequencer.settle(sequence);
     this.#queue.wake();
+    this.#cached.add(sequence, bytes);
+    if (this.#isReleaseDue) void this.#releaseWhileDue();
+  }
+
+  /** Releases the results of all settled marks. It never rejects. @returns false if they are still cached. */
+  async release(timeoutMs: number): Promise<boolean> {
+    const upTo = this.#sequencer.settledUpTo;
+    if (!this.#cached.hasAny(upTo)) return true;
+    const deadline = new Deadline(this.#clock, timeoutMs, undefined);
+    const isReleased = (await this.#release?.(this.#markOf(upTo), deadline).catch(() => false)) === true;
+    if (isReleased) this.#cached.released(upTo);
+    return isReleased;
+  }
+
+  get #isReleaseDue(): boolean {
+    return this.#cached.isDue(this.#sequencer.settledUpTo) && this.#clock.nowMs() >= this.#releaseAtMs;
+  }
+
+  async #releaseWhileDue(): Promise<void> {
+    do {
+      this.#releaseAtMs = Infinity;
+      // The caller may be within a step of the log.
+      await Promise.resolve();
+      const isReleased = await this.release(releaseTimeoutMs);
+      this.#releaseAtMs = isReleased ? -Infinity : this.#clock.nowMs() + releaseRetryMs;
+    } while (this.#isReleaseDue);
   }
 }
 
@@ -82,13 +126,15 @@ export class Writer {
   readonly #clock: Clock;
   readonly #open: (deadline: Deadline) => Promise<number>;
   readonly #openBound: OpenBound | undefined;
+  readonly #release: Release | undefined;
   /** When to try again to replace an unbound session; null: never. */
   #bindAtMs: number | null = null;
   #marks: Marks | null = null;
   #opening: Promise<Marks> | null = null;
 
   /** @param openBound for a writer that can outlive the Raft log. */
-  constructor(clock: Clock, open: (deadline: Deadline) => Promise<number>, openBound?: OpenBound) {
+  constructor(clock: Clock, open: (deadline: Deadline) => Promise<number>, openBound?: OpenBound, release?: Release) {
+    this.#release = release;
     this.#clock = clock;
     this.#open = open;
     this.#openBound = openBound;
@@ -97,6 +143,11 @@ export class Writer {
   /** Null: there is no client id yet. */
   get marks(): Marks | null {
     return this.#marks;
+  }
+
+  /** Releases the results that this writer has received. It never rejects. */
+  async release(timeoutMs: number): Promise<void> {
+    await this.#marks?.release(timeoutMs);
   }
 
   /**
@@ -123,15 +174,19 @@ export class Writer {
       const given = isFirst ? taken : undefined;
       const marks = given?.marks ?? this.#marks ?? (await this.#opened(deadline));
       const mark = given?.mark ?? marks.takeNow() ?? (await marks.wait(deadline));
+      let bytes = 0;
       try {
-        return await work(mark);
+        const result = await work(mark);
+        bytes = resultBytes(result);
+        return result;
       } catch (error) {
         if (!ClusterError.is(error)) throw error;
+        bytes = resultBytes(error);
         const expired = error.code === 'MANAGER_SESSION_EXPIRED';
         if (expired && this.#marks === marks) this.#marks = null;
         if (!expired || !isFirst || error.retry !== 'safe') throw error;
       } finally {
-        marks.settle(mark);
+        marks.settle(mark, bytes);
       }
     }
   }
@@ -148,7 +203,7 @@ export class Writer {
     const bound = this.#openBound && (await this.#openBound(deadline));
     const clientId = bound?.clientId ?? (await this.#open(deadline));
     this.#bindAtMs = bound === null ? this.#clock.nowMs() + bindRetryMs : null;
-    return (this.#marks = new Marks(this.#clock, clientId, bound?.owner));
+    return (this.#marks = new Marks(this.#clock, clientId, bound?.owner, this.#release));
   }
 
   /** Replaces an unbound session in the background. Writes in flight finish in the old one. */
@@ -159,7 +214,7 @@ export class Writer {
       () => null,
     );
     if (this.#marks !== unbound) return;
-    if (bound) this.#marks = new Marks(this.#clock, bound.clientId, bound.owner);
+    if (bound) this.#marks = new Marks(this.#clock, bound.clientId, bound.owner, this.#release);
     else this.#bindAtMs = this.#clock.nowMs() + bindRetryMs;
   }
 }

@@ -5,10 +5,11 @@
  * crash the state machine must never be ahead of the log.
  */
 import { assert } from '@cluster/core';
+import { decodeRelease } from './release-entries.ts';
 import { isLostResult, readOwner, Sessions, type SessionsCheckpoint } from './sessions.ts';
 import type { Shared } from './state.ts';
 import type { RaftEffect, RaftOut } from './inputs-and-effects.ts';
-import type { AppliedEntry, Entry, SessionChange, SessionRecord, Verdict } from './types.ts';
+import type { AppliedEntry, Entry, SessionChange, SessionKey, SessionRecord, Verdict } from './types.ts';
 
 /** How an entry of the batch gets its result. A number, the usual case, is the position of its result in the batch. */
 type Planned =
@@ -62,6 +63,10 @@ export class Applying {
     return this.#sessions.ownerOf(clientId);
   }
 
+  cachesResults(upTo: SessionKey): boolean {
+    return this.#sessions.cached(upTo).length > 0;
+  }
+
   load(appliedIndex: number, records: readonly SessionRecord[]): void {
     assert(this.#batch === null, 'no batch is in flight while the state is replaced', { appliedIndex });
     this.#applyTo(appliedIndex);
@@ -87,7 +92,7 @@ export class Applying {
     if (this.#batch !== null || holdsApplying || corruption !== null || limit <= this.appliedIndex)
       return false;
     const effect = this.#plan(log.slice(this.appliedIndex + 1, limit, config.applyBytesMax));
-    if (effect.entries.length === 0 && effect.sessions.length === 0) return true;
+    if (effect.entries.length === 0 && effect.sessions.length === 0 && effect.released === undefined) return true;
     out.emit(effect);
     return false;
   }
@@ -142,6 +147,7 @@ export class Applying {
   #plan(entries: readonly Entry[]): Extract<RaftEffect, { type: 'apply' }> {
     const applied: AppliedEntry[] = [];
     const sessions: SessionChange[] = [];
+    const releases: SessionKey[] = [];
     const plan = entries.map((entry): Planned => {
       const { index, term, command, session, kind } = entry;
       if (kind === 'openSession') {
@@ -151,6 +157,8 @@ export class Applying {
         if (closed !== null) sessions.push({ type: 'close', clientId: closed, index });
         return empty;
       }
+      const release = kind === 'barrier' ? decodeRelease(command) : null;
+      if (release !== null) releases.push(release);
       if (kind !== 'command') return empty;
       const position = applied.length;
       if (session !== null) {
@@ -173,7 +181,10 @@ export class Applying {
     const firstIndex = this.appliedIndex + 1;
     const lastIndex = this.appliedIndex + entries.length;
     this.#batch = { firstIndex, lastIndex, plan };
-    return { type: 'apply', entries: applied, sessions, lastIndex };
+    const effect = { type: 'apply', entries: applied, sessions, lastIndex } as const;
+    // After the commands, as the state machine does it. Only a retry that nobody awaits can tell the difference.
+    const released = releases.flatMap((upTo) => this.#sessions.release(upTo) ?? []);
+    return released.length === 0 ? effect : { ...effect, released };
   }
 
   checkpoint(): ApplyingCheckpoint {

@@ -15,6 +15,7 @@ import type {
   LogBase,
   Proposal,
   Role,
+  ReleasedResults,
   SessionChange,
   SessionRecord,
   SnapshotId,
@@ -161,6 +162,7 @@ export type RaftEffect =
       readonly type: 'apply';
       readonly entries: readonly AppliedEntry[];
       readonly sessions: readonly SessionChange[];
+      readonly released?: readonly ReleasedResults[];
       readonly lastIndex: number;
     }
   | { readonly type: 'respond'; readonly ref: number; readonly answer: Answer }

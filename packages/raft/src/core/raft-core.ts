@@ -26,7 +26,7 @@ import { quiescentMsMax } from './quiescence.ts';
 import type { CoreConfig } from './state.ts';
 import type { Storages } from './storages.ts';
 import type { RaftEffect, RaftInput } from './inputs-and-effects.ts';
-import type { Entry, FailureCause, Role, SnapshotId, SnapshotProgress } from './types.ts';
+import type { Entry, FailureCause, Role, SnapshotId, SnapshotProgress, SessionKey } from './types.ts';
 
 type Out = Sink<RaftEffect>;
 type Input<T extends RaftInput['type']> = Extract<RaftInput, { type: T }>;
@@ -196,6 +196,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
    */
   sessionOwner(clientId: number): string | undefined {
     return this.#parts.applying.sessionOwner(clientId);
+  }
+  /** Whether a session has cached results up to this sequence. */
+  cachesResults(upTo: SessionKey): boolean {
+    return this.#parts.applying.cachesResults(upTo);
   }
   /** The last index that the state machine had applied when this node started. */
   get recoveredIndex(): number {

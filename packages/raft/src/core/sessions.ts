@@ -7,7 +7,7 @@
  * because the state machine never sees it, and the state machine returns the table after a restart.
  */
 import { NumberedTable } from '@cluster/core';
-import type { SessionKey, SessionRecord } from './types.ts';
+import type { ReleasedResults, SessionKey, SessionRecord } from './types.ts';
 
 /** An `openSession` entry may name an owner. Bytes after this limit are ignored. */
 export const ownerBytesMax = 256;
@@ -17,13 +17,20 @@ export const readOwner = (command: Uint8Array): string =>
   command.length === 0 ? '' : new TextDecoder().decode(command.subarray(0, ownerBytesMax));
 
 /**
- * Stands in for a result that the state machine did not store (see `session-recovery.ts`). It is ordinary bytes, so that
- * it survives snapshots without a change of their format.
+ * Stands in for a result that the state machine did not store (see `session-recovery.ts`), or that was released. It is ordinary
+ * bytes, so that it survives snapshots without a change of their format.
  */
 export const lostResult: Uint8Array = new TextEncoder().encode('\0@cluster/raft: result not stored\0');
 
 export const isLostResult = (result: Uint8Array): boolean =>
   result.length === lostResult.length && result.every((byte, at) => byte === lostResult[at]);
+
+/** What a state machine stores instead of released results. */
+export const withPlaceholders = ({ clientId, lastIndex, sequences }: ReleasedResults): SessionRecord => ({
+  clientId,
+  lastIndex,
+  results: sequences.map((sequence) => ({ sequence, result: lostResult.slice() })),
+});
 
 export interface SessionLimits {
   readonly sessionsMax: number;
@@ -56,6 +63,9 @@ export type SessionsCheckpoint = readonly {
   readonly highest: number;
   readonly slots: readonly (readonly [number, Slot])[];
 }[];
+
+/** The `position` of a slot whose result was released. */
+const released = -2;
 
 const fresh: Judgement = { type: 'fresh' };
 
@@ -95,6 +105,7 @@ export class Sessions {
     // This is checked first, so that the response is the same on all replicas even if one of them still has the result.
     if (sequence <= session.highest - this.#resultsMax) return { type: 'tooOld' };
     const slot = session.slots.get(sequence);
+    if (slot?.position === released) return { type: 'tooOld' };
     return slot === undefined ? fresh : { type: 'duplicate', slot };
   }
 
@@ -123,6 +134,20 @@ export class Sessions {
     if (slot?.position !== position) return;
     slot.result = result;
     slot.position = -1;
+  }
+
+  /** The sequences up to this one whose results are still cached. */
+  cached({ clientId, sequence: upTo }: SessionKey): readonly number[] {
+    const slots = this.#sessions.get(clientId)?.slots.entries() ?? [];
+    return slots.filter(([sequence, slot]) => sequence <= upTo && slot.position !== released).map(([sequence]) => sequence);
+  }
+
+  /** Drops the results up to this sequence, and keeps their numbers. It is no use of the session. Null if there are none. */
+  release(upTo: SessionKey): ReleasedResults | null {
+    const [session, sequences] = [this.#sessions.get(upTo.clientId), this.cached(upTo)];
+    if (session === undefined || sequences.length === 0) return null;
+    for (const sequence of sequences) session.slots.set(sequence, { result: lostResult, position: released });
+    return { clientId: upTo.clientId, lastIndex: session.lastIndex, sequences };
   }
 
   /**

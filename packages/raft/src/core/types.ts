@@ -7,7 +7,7 @@ import type { Storages } from './storages.ts';
  * What an entry of the log is for.
  *
  * `noop`: a leader's first entry. `openSession`: the index of this entry becomes the client id. `barrier`: marks a
- * point in the log and does nothing else. `configuration`: sets the members from this entry on.
+ * point in the log, and may release cached results. `configuration`: sets the members from this entry on.
  */
 export type EntryKind = 'noop' | 'command' | 'openSession' | 'barrier' | 'configuration';
 
@@ -114,6 +114,11 @@ export interface SessionChange {
   readonly index: number;
   /** Only for `open`, and only if the client named an owner. The state machine stores it with the session. */
   readonly owner?: string;
+}
+
+/** The results of a session that its client has acknowledged. */
+export interface ReleasedResults extends Pick<SessionRecord, 'clientId' | 'lastIndex'> {
+  readonly sequences: readonly number[];
 }
 
 /** A committed command for the state machine to apply. */

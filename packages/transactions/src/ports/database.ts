@@ -56,6 +56,11 @@ export interface StateMachine {
     batch: {
       readonly entries: readonly AppliedEntry[];
       readonly sessions: readonly SessionChange[];
+  /**
+       * Stored results that their clients have acknowledged. After the entries, overwrite each with the short placeholder given here, and
+       * keep its sequence. A state machine that ignores this stays correct, but stores the results until the session is closed.
+       */
+      readonly released?: readonly SessionRecord[] | undefined;
       /** The applied index after this batch; may be beyond the last entry (entries that carry no command). */
       readonly lastIndex: number;
     },

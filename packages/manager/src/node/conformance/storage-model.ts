@@ -22,6 +22,8 @@ interface Version {
   readonly isInstalled: boolean;
 }
 
+const placeholders = new WeakSet<Uint8Array>();
+
 const empty: Version = { changedIndex: 0, index: 0, sessions: [], isInstalled: false };
 
 export class StorageModel {
@@ -32,7 +34,7 @@ export class StorageModel {
     return this.#versions.at(-1) ?? empty;
   }
 
-  applied({ entries, sessions: changes, lastIndex }: ApplyBatch, results: readonly Uint8Array[]): void {
+  applied({ entries, sessions: changes, released = [], lastIndex }: ApplyBatch, results: readonly Uint8Array[]): void {
     const sessions = new Map(this.latest.sessions.map((session) => [session.clientId, session]));
     for (const { type, clientId, index, owner } of changes)
       if (type === 'open') sessions.set(clientId, { clientId, owner, lastIndex: index, results: [] });
@@ -44,8 +46,15 @@ export class StorageModel {
       const kept = all.filter(({ sequence }) => sequence > floor);
       sessions.set(record.clientId, { ...record, lastIndex: index, results: kept });
     }
+    // A state machine may keep a released result.
+    for (const { clientId, results: dropped } of released) {
+      const record = sessions.get(clientId);
+      const kept = record?.results.map((one) => dropped.find(({ sequence }) => sequence === one.sequence) ?? one);
+      if (record && kept) sessions.set(clientId, { ...record, results: kept });
+      for (const { result } of dropped) placeholders.add(result);
+    }
     for (const { type, clientId } of changes) if (type === 'close') sessions.delete(clientId);
-    const changedIndex = Math.max(entries.at(-1)?.index ?? 0, changes.at(-1)?.index ?? 0);
+    const changedIndex = Math.max(entries.at(-1)?.index ?? 0, changes.at(-1)?.index ?? 0) || this.latest.changedIndex;
     this.#versions.push({
       changedIndex,
       index: lastIndex,
@@ -95,7 +104,7 @@ function checkSessions(
       expectEqual(
         blame('session-results'),
         `result ${sequence} in ${what}`,
-        stored.get(sequence),
+        placeholders.has(result) && stored.has(sequence) ? new Uint8Array(result) : stored.get(sequence),
         new Uint8Array(result),
       );
   }

@@ -154,6 +154,11 @@ export class MetadataWriter {
         encode(kinds.result, [index, clientId, sequence], results[at]),
       );
     }
+    for (const { clientId, lastIndex, results: placeholders } of batch.released ?? [])
+      for (const { sequence, result } of placeholders)
+        // Otherwise a later result has taken its slot.
+        if (sequence > (this.#highestSequences.get(clientId) ?? 0) - slots)
+          changes.set(resultKey(clientId, sequence), encode(kinds.result, [lastIndex, clientId, sequence], result));
     for (const { type, clientId, index, owner } of batch.sessions) {
       changes.set(sessionKey(clientId), type === 'open' ? encodeSession(index, clientId, owner) : null);
       if (type === 'open') continue;

@@ -26,14 +26,14 @@ const examinedLength = 1024;
 const guessesMax = 4;
 
 /** @throws Error for a command of a newer release */
-export function partsOf({ entries, sessions, lastIndex }: Batch): readonly Part[] {
+export function partsOf({ entries, sessions, released, lastIndex }: Batch): readonly Part[] {
   const parts: Part[] = [];
   let open: Part['entries'][number][] = [];
   let doneIndex = 0;
   let guesses = 0;
   const end = (index: number, settings = usualSettings): void => {
     const own = sessions.filter((change) => change.index > doneIndex && change.index <= index);
-    parts.push({ entries: open, sessions: own, lastIndex: index, settings });
+    parts.push({ entries: open, sessions: own, released: index === lastIndex ? released : undefined, lastIndex: index, settings });
     open = [];
     doneIndex = index;
   };

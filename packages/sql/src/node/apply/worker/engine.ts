@@ -359,6 +359,7 @@ export class SqlEngine {
       this.#keepResult(entry, bytes);
       return bytes;
     });
+    for (const session of part.released ?? []) this.#releaseResults(session);
     this.#divergence.store();
     if (this.#version !== versionBefore) setMetaValue(this.#connection, 'version', this.#version);
     this.#applyTo(part.lastIndex);
@@ -502,6 +503,19 @@ export class SqlEngine {
       'DELETE FROM _cluster_results WHERE client_id = ? AND sequence <= ?',
       clientId,
       floor,
+    );
+  }
+
+  /** Also covers the rows that have left the session's window, but are not deleted yet. */
+  #releaseResults({ clientId, results }: NonNullable<Batch['released']>[number]): void {
+    if (results[0] === undefined) return;
+    const placeholder = results[0].result;
+    this.#connection.run(
+      'UPDATE _cluster_results SET result = ? WHERE client_id = ? AND sequence <= ? AND length(result) > ?',
+      placeholder,
+      clientId,
+      results.reduce((highest, { sequence }) => Math.max(highest, sequence), 0),
+      placeholder.length,
     );
   }
 

@@ -1,0 +1,78 @@
+/**
+ * Releases the cached results that a writer has received (Raft thesis 6.3), so that they leave the replicas' memory, disks and snapshots.
+ *
+ * Only the process that numbers a session's writes knows that it will not retry them. So a request from another process must name a
+ * bound owner, which no session of `openSession()` has.
+ */
+import type { SessionMark } from '@cluster/transactions';
+import type { NodeContext } from '../context.ts';
+import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import { handleControl, settled, unwrap } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { type BoundMark, identityIn } from '../messaging/session-owner.ts';
+import { UniversalSupport } from '../messaging/universal-support.ts';
+import { identityOf } from '../messaging/writer-wire.ts';
+import type { Failover } from './failover.ts';
+import type { LogPort } from './ports.ts';
+import type { Release } from './writer.ts';
+
+/** Asks a node to release results. @param group null: that of the sender's default database. */
+export const remoteRelease =
+  (messenger: Pick<MessengerComponent, 'request'>, failover: Pick<Failover, 'call'>, group: number | null): Release =>
+  async ({ clientId, sequence, owner }, deadline) =>
+    owner !== undefined &&
+    failover.call(deadline, true, async (to, timeoutMs) => {
+      const request = { group, session: { clientId, sequence }, owner };
+      const call = { timeoutMs, failFast: true };
+      const reply = await tryControl(messenger, to, controlMessages.releaseResults, request, call);
+      return reply.type !== 'unsupported' && unwrap(orThrow(reply));
+    });
+
+/** Releases results through the replicas of this node. */
+export class ResultRelease {
+  readonly #support: UniversalSupport;
+
+  constructor(context: Pick<NodeContext, 'config' | 'nodeId'>, messenger: MessengerComponent) {
+    this.#support = new UniversalSupport(context, messenger, controlMessages.releaseSupport);
+  }
+
+  /** Resolves to false while a member of the Raft group runs a release that would keep the results. */
+  async release(log: LogPort, upTo: SessionMark, owner: string, deadline: Deadline): Promise<boolean> {
+    const { voters, learners, outgoing = [] } = log.status();
+    if (!(await this.#support.among([...voters, ...learners, ...outgoing]))) return false;
+    await log.releaseResults(upTo, { owner, timeoutMs: Math.max(1, deadline.leftMs) });
+    return true;
+  }
+}
+
+export interface ReleaseServerOptions {
+  readonly context: Pick<NodeContext, 'clock' | 'config' | 'nodeId'>;
+  readonly messenger: MessengerComponent;
+  /** The Raft group of an identity's default database; undefined if this node does not have that shard. */
+  readonly groupOf: (identity: string) => number | undefined;
+  readonly release: (group: number, upTo: Required<BoundMark>, deadline: Deadline, mayForward: boolean) => Promise<boolean>;
+}
+
+/** Serves the requests of {@link remoteRelease}. */
+export function serveReleases({ context, groupOf, messenger, release }: ReleaseServerOptions): void {
+  const { clock, config, nodeId } = context;
+  handleControl(messenger, controlMessages.releaseResults, ({ group, owner, session }, { from, role }) =>
+    settled(nodeId, async () => {
+      const identity = identityIn(owner);
+      if (identity === owner || (role === 'client' && identity !== identityOf(role, from)))
+        throw managerError(
+          'MANAGER_SESSION_FORBIDDEN',
+          `${from} cannot release the results of client session ${session.clientId}.`,
+        );
+      const target = group ?? groupOf(identity);
+      if (target === undefined)
+        throw managerError('MANAGER_NO_ENDPOINT', `${nodeId} has no replica of the database of ${identity}.`);
+      // Without the sender's signal: a client that stops may close its connection first.
+      const deadline = new Deadline(clock, config.queryTimeoutMs, undefined);
+      return release(target, { ...session, owner }, deadline, role === 'client');
+    }),
+  );
+}
