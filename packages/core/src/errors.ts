@@ -16,7 +16,7 @@ export interface ClusterErrorOptions<Code extends string = string> {
   readonly message: string;
   /** What to do about it, in one line. */
   readonly advice: string;
-  /** Whether the failed call changed any state. Default false. */
+  /** Whether the failed call has changed any state, or may have. Default false. */
   readonly stateChanged?: boolean;
   /** Default `useless` for the caller's mistakes and bugs, `safe` otherwise. */
   readonly retry?: Retry;
@@ -33,7 +33,7 @@ export class ClusterError<Code extends string = string> extends Error {
   readonly fault: Fault;
   /** What to do about it, in one line. */
   readonly advice: string;
-  /** Whether the failed call changed any state. */
+  /** Whether the failed call has changed any state, or may have. False: it certainly has not. */
   readonly stateChanged: boolean;
   /** Whether the call can be retried. */
   readonly retry: Retry;

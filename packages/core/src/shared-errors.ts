@@ -14,6 +14,7 @@ export interface ErrorKind {
 /** Further details of an error. */
 export interface ErrorDetails {
   readonly cause?: unknown;
+  /** Default: whether `retry` is `unsafe`. */
   readonly stateChanged?: boolean;
   readonly retry?: Retry;
   /** Replaces the advice of the code. */
@@ -30,8 +31,10 @@ export type ErrorMaker<Code extends string> = (
 /** @param kinds every code of a package. */
 export const errorMaker =
   <Code extends string>(kinds: Readonly<Record<Code, ErrorKind>>): ErrorMaker<Code> =>
-  (code, message, details = {}) =>
-    new ClusterError({ code, ...kinds[code], message, ...details });
+  (code, message, details = {}) => {
+    const options = { code, ...kinds[code], message, ...details };
+    return new ClusterError({ stateChanged: options.retry === 'unsafe', ...options });
+  };
 
 /** The codes that each of these packages uses. */
 export const sharedErrors = {

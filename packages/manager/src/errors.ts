@@ -262,16 +262,28 @@ export const asClusterError = (error: unknown, code: ManagerErrorCode = 'MANAGER
 
 /**
  * The response of a leaving node to a query from another process.
- * @param retry `unsafe` if this node may have executed the query.
+ * @param retry `unsafe` if this node may have executed the query, and a retry would execute it again.
  */
-export const askAnother = (nodeId: string, retry: 'safe' | 'unsafe' = 'safe'): ClusterError =>
+export const askAnother = (nodeId: string, retry: 'safe' | 'unsafe' = 'safe', stateChanged = retry === 'unsafe'): ClusterError =>
   new ClusterError({
     code: 'MANAGER_LEFT',
     fault: 'environment',
     message: `${nodeId} is leaving and no longer accepts queries.`,
     advice: 'Retry on another node.',
     retry,
-    stateChanged: retry === 'unsafe',
+    stateChanged,
+  });
+
+/** The error of a write that was applied, but whose result cannot be returned. Every node would give the same one. */
+export const resultUndeliverable = (cause: ClusterError): ClusterError =>
+  new ClusterError({
+    code: cause.code,
+    fault: 'caller',
+    message: `The statement was executed, but its result cannot be returned. ${cause.message}`,
+    advice: 'Do not repeat a write: it was applied. Return less data from it, or other types.',
+    retry: 'useless',
+    stateChanged: true,
+    cause,
   });
 
 /**

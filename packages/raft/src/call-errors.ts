@@ -3,6 +3,7 @@ import { ClusterError } from '@cluster/core';
 import type { Answer, ChangeOutcome, TransferOutcome } from './core/types.ts';
 import {
   aborted,
+  asInDoubt,
   noLeader,
   outcomeUnknown,
   sequenceTooOld,
@@ -20,23 +21,24 @@ export function answerError(
   hasSession: boolean,
 ): ClusterError {
   const retry = answer.submitted && !hasSession ? 'unsafe' : 'safe';
+  const undecided = (error: ClusterError): ClusterError => (answer.submitted ? asInDoubt(error) : error);
   switch (answer.status) {
     case 'busy':
       return tooMuchUncommitted(groupId);
     case 'tooManyPending':
       return tooManyPending(groupId);
     case 'corrupt':
-      return stateCorrupt(groupId);
+      return undecided(stateCorrupt(groupId));
     case 'sessionExpired':
       return sessionExpired(groupId);
     case 'sequenceTooOld':
       return sequenceTooOld(groupId);
     case 'unknown':
-      return outcomeUnknown(groupId, retry);
+      return undecided(outcomeUnknown(groupId, retry));
     case 'timeout':
-      return answer.submitted ? timedOut(groupId, retry) : noLeader(groupId);
+      return answer.submitted ? asInDoubt(timedOut(groupId, retry)) : noLeader(groupId);
     case 'abandoned':
-      return aborted(groupId, retry);
+      return undecided(aborted(groupId, retry));
   }
 }
 

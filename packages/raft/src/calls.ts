@@ -271,7 +271,9 @@ export class Calls {
     this.#waiting.clear();
     for (const [ref, { done, kind }] of waiting) {
       const retry = kind !== 'command' || queued.has(ref) ? 'safe' : 'unsafe';
-      done({ ok: false, error: errors.stoppedMeanwhile(groupId, retry, cause) });
+      const error = errors.stoppedMeanwhile(groupId, retry, cause);
+      const isInDoubt = kind === 'sessionCommand' && !queued.has(ref);
+      done({ ok: false, error: isInDoubt ? errors.asInDoubt(error) : error });
     }
   }
 

@@ -346,6 +346,10 @@ export const outcomeUnknown = (groupId: number, retry: 'safe' | 'unsafe'): Clust
     retry,
   });
 
+/** The error of a command that may be in the log. Its session makes a retry safe all the same. */
+export const asInDoubt = ({ code, fault, message, advice, retry, cause }: ClusterError): ClusterError =>
+  new ClusterError({ code, fault, message, advice, retry, stateChanged: true, cause });
+
 /** The error of a call that the caller cannot retry with the same session and sequence. */
 export const asUnsafe = ({ code, fault, message, cause }: ClusterError): ClusterError =>
   new ClusterError({

@@ -10,7 +10,7 @@ import {
   type Outcome,
 } from '@cluster/core';
 import type { BeginCall, ByteResponder, DirectMessenger, MessengerComponent, PeerContext } from './ports.ts';
-import { asClusterError, managerError } from '../errors.ts';
+import { asClusterError, managerError, resultUndeliverable } from '../errors.ts';
 import type { Priority } from '../types.ts';
 import type { MessageCodec } from './codec.ts';
 import { InFlightCalls } from './in-flight-calls.ts';
@@ -313,8 +313,8 @@ export class Dispatcher {
     }
   }
 
-  #handle(kind: MessageKind, bytes: Uint8Array, context: PeerContext): Answer {
-    const message = this.#decode(kind, bytes);
+  #handle(message: ClusterMessage, context: PeerContext): Answer {
+    const { kind } = message;
     const topic = message.kind === 'Custom' ? message.topic : undefined;
     const own = (topic === undefined ? undefined : this.#topics.get(topic)) ?? this.#handlers.get(kind);
     const handler = own ?? this.#builtIn.get(kind);
@@ -335,7 +335,7 @@ export class Dispatcher {
       }
     };
     direct.handle(messageTypeIds[kind], (bytes, context, reply) => {
-      const answer = this.#handle(kind, bytes, context);
+      const answer = this.#handle(this.#decode(kind, bytes), context);
       if (!isPromise(answer)) return reply(outcomeOf(answer));
       const end = this.#inFlight.begin();
       answer.then(
@@ -361,15 +361,16 @@ export class Dispatcher {
     context: PeerContext,
     instead?: (message: MessageOf<K>) => Answer,
   ): ReturnType<ByteResponder> {
-    const answer =
-      instead === undefined ? this.#handle(kind, bytes, context) : instead(this.#decode(kind, bytes));
-    if (!isPromise(answer)) return this.#respond(answer);
+    const request = this.#decode(kind, bytes);
+    const mayBeWrite = 'session' in request && request.session !== null;
+    const answer = instead === undefined ? this.#handle(request, context) : instead(request);
+    if (!isPromise(answer)) return this.#respond(answer, false, mayBeWrite);
     // A change feed reader long-polls, and can resume on another node.
     const end = kind === 'ReplicationLog' ? undefined : this.#inFlight.begin();
     return answer.then(
       (message) => {
         end?.();
-        return this.#respond(message);
+        return this.#respond(message, false, mayBeWrite);
       },
       (error: unknown) => {
         end?.();
@@ -378,7 +379,7 @@ export class Dispatcher {
     );
   }
 
-  #respond(answer: ClusterMessageInput | void, isLent = false): Uint8Array | undefined {
+  #respond(answer: ClusterMessageInput | void, isLent: boolean, mayBeWrite = false): Uint8Array | undefined {
     if (answer === undefined) return undefined;
     try {
       return this.encodeAnswer(answer, isLent);
@@ -387,7 +388,8 @@ export class Dispatcher {
       // A result that cannot be sent would be the same on every node. Without a response, the sender would try them all until it
       // times out.
       const { nodeId, load } = answer;
-      const failure = failureOf(asClusterError(error));
+      const cause = asClusterError(error);
+      const failure = failureOf(mayBeWrite ? resultUndeliverable(cause) : cause);
       return this.encodeAnswer({ kind: 'QueryResult', nodeId, load, failure });
     }
   }

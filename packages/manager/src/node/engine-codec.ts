@@ -4,7 +4,7 @@
  *     command  [statement, params]
  *     result   [columns, rows, rowsAffected, lastInsertRowid], or [code, message] for a rejected write
  */
-import { describeError } from '@cluster/core';
+import { ClusterError, describeError } from '@cluster/core';
 import type { SqlValue, StatementResult } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
 import * as z from 'zod';
@@ -55,6 +55,9 @@ export function completeResult(result: unknown): StatementResult {
   );
 }
 
+/** It is stored, and tells such an error from a rejected write. */
+const noResult = 'The write was applied, but has no result.';
+
 export class EngineCodec {
   // Raft applies its own limit to a command.
   readonly #packer = new RecordPacker({ structures: [], bytesMax: 256 * 1024 * 1024, copyBytes: true });
@@ -84,14 +87,19 @@ export class EngineCodec {
       return this.#packer.pack([columns, rows, rowsAffected, lastInsertRowid], false);
     } catch (error) {
       return this.encodeResult(
-        new Error(`The write was applied, but has no result. ${describeError(error)}`),
+        new Error(`${noResult} ${describeError(error)}`),
       );
     }
   }
 
   decodeResult(bytes: Uint8Array): StatementResult {
     const stored = this.#packer.unpack(bytes) as StoredResult;
-    if (stored.length === 2) throw databaseError(Object.assign(new Error(stored[1]), { code: stored[0] }));
+    if (stored.length === 2) {
+      const [code, message] = stored;
+      if (!message.startsWith(noResult)) throw databaseError(Object.assign(new Error(message), { code }));
+      const advice = "Do not repeat the write. Correct the result that the engine's apply() returns.";
+      throw new ClusterError({ code, fault: 'caller', message, advice, stateChanged: true });
+    }
     const [columns, rows, rowsAffected, lastInsertRowid] = stored;
     return { columns, rows, rowsAffected, lastInsertRowid };
   }

@@ -13,7 +13,7 @@ import type { Replica } from '../replication/replica.ts';
 import type { MessengerComponent, PeerContext } from '../messaging/ports.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import { Deadline, renewableDeadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
+import { managerError, resultUndeliverable } from '../errors.ts';
 import type { ReplicaReport } from '../messaging/control-schemas.ts';
 import { splitIdempotencyKey } from './idempotency-key.ts';
 import type { LoadMeter } from './load.ts';
@@ -23,6 +23,7 @@ import { actorOf, markOf } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import type { Priority } from '../types.ts';
 import { mayBeOfEarlierHistory } from '../replication/earlier-history.ts';
+import { rejectionIndex } from '../replication/write-outcome.ts';
 import { AppliedWatch } from '../replication/applied-watch.ts';
 import type { OwnWrites, ReadNeeds } from './own-writes.ts';
 import { longMs } from '../replication/progress/replica-progress.ts';
@@ -255,6 +256,7 @@ export class QueryService {
   /** Serves a `Query` from the network. A failed statement is an ordinary response, and every response carries the load. */
   async serve(message: MessageOf<'Query'>, context: PeerContext): Promise<ClusterMessageInput> {
     const { clock, nodeId, load } = this.#options;
+    let isApplied = false;
     try {
       const deadline = new Deadline(clock, message.timeoutMs, () => context.signal);
       const actor = actorOf(message, context);
@@ -263,6 +265,7 @@ export class QueryService {
           ? this.#executeHere(message, actor, deadline)
           : this.#gateway(message, actor, deadline);
       const result = await (context.role === 'client' ? this.#ofClient(actor, execute) : execute());
+      isApplied = message.session !== null;
       // Other nodes choose replicas by their applied index.
       const appliedIndex = context.role === 'node' ? this.#appliedIndex() : null;
       return {
@@ -277,10 +280,12 @@ export class QueryService {
         load: load.report(),
       };
     } catch (error) {
+      const failure = errorForSender(nodeId, databaseError(error));
       return {
         kind: 'QueryResult',
         nodeId,
-        failure: failureOf(errorForSender(nodeId, databaseError(error))),
+        index: rejectionIndex(error),
+        failure: failureOf(isApplied ? resultUndeliverable(failure) : failure),
         load: load.report(),
       };
     }

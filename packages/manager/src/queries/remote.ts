@@ -13,6 +13,7 @@ import { orThrow, type Reply } from '../messaging/peer-support.ts';
 import { type BoundMark, type BoundSession, plainMark } from '../messaging/session-owner.ts';
 import type { Priority } from '../types.ts';
 import type { Failover } from '../replication/failover.ts';
+import { rejectedAt } from '../replication/write-outcome.ts';
 import { isSessionLost, type Release, sessionLost, Writer } from '../replication/writer.ts';
 
 export interface RemoteCall {
@@ -157,7 +158,7 @@ export class RemoteQueries {
         });
         if (result.failure === null) return result;
         const failure = new ClusterError(result.failure);
-        if (!isSessionLost(failure.code, isImplicit)) throw failure;
+        if (!isSessionLost(failure.code, isImplicit)) throw rejectedAt(failure, result.index);
         // A downgraded node rejects a bound session, but another node may still know the outcome of an earlier attempt.
         if (attempt > 1 && isImplicit && session.owner !== undefined && refusedBy?.has(to) !== true) {
           (refusedBy ??= new Set()).add(to);
@@ -165,6 +166,7 @@ export class RemoteQueries {
         }
         throw sessionLost(failure, attempt > 1);
       },
+      true,
     );
     const { columns, rows, rowsAffected, lastInsertRowid, nodeId, index } = answer;
     return { columns, rows, rowsAffected, lastInsertRowid, nodeId, index };

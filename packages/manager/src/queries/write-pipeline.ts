@@ -17,6 +17,7 @@ import { identityOf } from '../messaging/writer-wire.ts';
 import type { Committed } from '../replication/ports.ts';
 import type { CommandSource } from '../replication/proposer.ts';
 import type { Replica } from '../replication/replica.ts';
+import { rejectedAt } from '../replication/write-outcome.ts';
 import type { Priority } from '../types.ts';
 import { Admissions } from './admissions.ts';
 import { joinIdempotencyKey, type KeyedStatement } from './idempotency-key.ts';
@@ -158,8 +159,13 @@ export class WritePipeline {
   ): Promise<QueryResult> {
     const { actor, database, session } = write;
     const { nodeId } = this.#options;
-    const decode = ({ index, result }: Committed): QueryResult =>
-      Object.assign({}, database.decodeResult(result), { nodeId, index });
+    const decode = ({ index, result }: Committed): QueryResult => {
+      try {
+        return Object.assign({}, database.decodeResult(result), { nodeId, index });
+      } catch (error) {
+        throw rejectedAt(error, index);
+      }
+    };
     const mark = session && { session, isRetried: write.source !== 'application' };
     const propose = (): Promise<QueryResult> => replica.proposeFor(source, deadline, mark, decode);
     try {

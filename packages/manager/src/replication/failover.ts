@@ -5,6 +5,7 @@ import type { Clock, ClusterError } from '@cluster/core';
 import { type Deadline, renewed, retryPauseMs } from '../deadline.ts';
 import { asClusterError, codeOf, managerError, stoppedMeanwhile } from '../errors.ts';
 import { classify } from '../messaging/peer-support.ts';
+import { afterDoubt } from './write-outcome.ts';
 
 /** A node could not refuse a shorter attempt in time, so the outcome of the write would become unknown. */
 const attemptMinMs = 250;
@@ -34,11 +35,15 @@ export class Failover {
     this.#options = options;
   }
 
-  /** @param seeksLeader whether the leader is tried first, if it is known. */
+  /**
+   * @param seeksLeader whether the leader is tried first, if it is known.
+   * @param isWrite whether its error has to say that an earlier attempt may have been applied.
+   */
   async call<T>(
     firstDeadline: Deadline,
     seeksLeader: boolean,
     ask: (to: string, timeoutMs: number, attempt: number) => Promise<T>,
+    isWrite = false,
   ): Promise<T> {
     const { clock } = this.#options;
     const startMs = clock.nowMs();
@@ -73,7 +78,7 @@ export class Failover {
         if ((error as { remoteCode?: unknown }).remoteCode === 'MANAGER_RATE_LIMITED')
           throw managerError('MANAGER_RATE_LIMITED', last.message, { cause: last });
         if (last.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(last, attempt > 1);
-        if (isFinal(last)) throw last;
+        if (isFinal(last)) throw isWrite && isInDoubt ? afterDoubt(last) : last;
         // Nodes take calls for a Raft group since 0.4. One that is only restarting may have applied an earlier attempt.
         const mayBeOld =
           codeOf(last) === 'MANAGER_GROUP_UNAVAILABLE' || classify(last, '0.4') === 'undetermined';
@@ -81,7 +86,7 @@ export class Failover {
         waitingAt = isWaiting(last) ? (to ?? null) : null;
         if (waitingAt !== null) continue;
         mayBeInLog = true;
-        isInDoubt ||= last.retry === 'unsafe' && !mayBeOld;
+        isInDoubt ||= mayHaveRun(last) && !mayBeOld;
         if (leader !== null) {
           this.#options.targets.failed(leader);
           continue;
@@ -106,6 +111,10 @@ const upgradeNeeded = (cause: ClusterError): ClusterError =>
         'This node has no replica, and the voters run a release that cannot take the call for it.',
         { cause },
       );
+
+const mayHaveRun = ({ code, retry, stateChanged }: ClusterError): boolean =>
+  // The last is a response that could not be decoded.
+  retry === 'unsafe' || stateChanged || code === 'MANAGER_MESSAGE_REFUSED';
 
 const isWaiting = ({ code }: ClusterError): boolean =>
   code === 'MANAGER_WRITES_BLOCKED' || code === 'MANAGER_WRITE_PENDING';

@@ -14,6 +14,7 @@ import { asClusterError, managerError, type ManagerErrorDetails } from '../error
 import { type BoundMark, identityIn, plainMark } from '../messaging/session-owner.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import { type Release, untilFree, Writer } from './writer.ts';
+import { afterDoubt } from './write-outcome.ts';
 import { mayBeOfEarlierHistory } from './earlier-history.ts';
 import { EntryBatcher } from './batched-entries.ts';
 
@@ -176,8 +177,8 @@ export class Proposer {
     let mayBeInLog = false;
     for (;;) {
       if (last.code === 'RAFT_STOPPED' && (mayBeInLog || !isOfCaller)) throw stoppedMeanwhile(last);
+      if (isFinal(last)) throw mayBeInLog ? afterDoubt(last) : last;
       mayBeInLog ||= !refusedBeforeLog.has(last.code);
-      if (isFinal(last)) throw last;
       await deadline.sleep(pauseMs);
       if (mayBeInLog && deadline.leftMs <= 0) deadline = this.#renew(deadline) ?? deadline;
       const { leftMs: timeoutMs, signal } = deadline;

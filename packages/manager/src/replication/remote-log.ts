@@ -83,6 +83,7 @@ export class RemoteLog {
   ): Promise<Value> {
     return this.failover.call(deadline, true, (to, timeoutMs, attempt) =>
       this.#send(to, message, body(timeoutMs), { timeoutMs, signal: deadline.signal }, attempt, isBound),
+      message.id === controlMessages.groupProposal.id,
     );
   }
 
