@@ -264,7 +264,11 @@ export const asClusterError = (error: unknown, code: ManagerErrorCode = 'MANAGER
  * The response of a leaving node to a query from another process.
  * @param retry `unsafe` if this node may have executed the query, and a retry would execute it again.
  */
-export const askAnother = (nodeId: string, retry: 'safe' | 'unsafe' = 'safe', stateChanged = retry === 'unsafe'): ClusterError =>
+export const askAnother = (
+  nodeId: string,
+  retry: 'safe' | 'unsafe' = 'safe',
+  stateChanged = retry === 'unsafe',
+): ClusterError =>
   new ClusterError({
     code: 'MANAGER_LEFT',
     fault: 'environment',

@@ -100,7 +100,14 @@ export class ExactlyOnceProposer {
     this.#isOpening = true;
     this.#replica.openSession((outcome) => {
       this.#isOpening = false;
-      if (outcome.ok) this.#session = { clientId: outcome.value, inFlight: new Set(), next: 1, cached: new CachedResults(), isReleasing: false };
+      if (outcome.ok)
+        this.#session = {
+          clientId: outcome.value,
+          inFlight: new Set(),
+          next: 1,
+          cached: new CachedResults(),
+          isReleasing: false,
+        };
       else if (!isTransient(outcome)) for (const call of this.#queue) call.finish(outcome);
       this.#dispatch();
     });

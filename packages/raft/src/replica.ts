@@ -258,9 +258,17 @@ export class RaftReplica {
    * Drops the cached results of a session up to this sequence, on all replicas. A retry of those commands is still not applied, and fails
    * with `RAFT_SEQUENCE_TOO_OLD`. Completes with the index of its entry.
    */
-  releaseResults(upTo: SessionKey, done: Done<number>, options: Pick<ProposeOptions, 'timeoutMs'> = {}): () => void {
+  releaseResults(
+    upTo: SessionKey,
+    done: Done<number>,
+    options: Pick<ProposeOptions, 'timeoutMs'> = {},
+  ): () => void {
     if (!isSession(upTo)) return refuse(done, errors.sessionInvalid());
-    return this.#proposeForIndex({ kind: 'barrier', session: null, command: encodeRelease(upTo) }, options.timeoutMs, done);
+    return this.#proposeForIndex(
+      { kind: 'barrier', session: null, command: encodeRelease(upTo) },
+      options.timeoutMs,
+      done,
+    );
   }
 
   /**

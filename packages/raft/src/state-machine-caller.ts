@@ -249,10 +249,7 @@ const hasSubclass = ({ entries }: ApplyBatch): boolean =>
 const plainView = ({ buffer, byteOffset, length }: Uint8Array): Uint8Array =>
   new Uint8Array(buffer, byteOffset, length);
 
-const mapCommands = (
-  batch: ApplyBatch,
-  map: (command: Uint8Array) => Uint8Array,
-): ApplyBatch => ({
+const mapCommands = (batch: ApplyBatch, map: (command: Uint8Array) => Uint8Array): ApplyBatch => ({
   ...batch,
   entries: batch.entries.map(({ index, term, command, session }) => ({
     index,

@@ -326,7 +326,9 @@ export class PortableClient implements AsyncDisposable {
   /** Closes the connections; idempotent. It first takes up to a second to release large results that the nodes cache for retries. */
   async stop(): Promise<void> {
     this.#closed = true;
-    await (this.#released ??= Promise.all([...this.#databases.values()].map(({ remote }) => remote.release(releaseOnStopMs))));
+    await (this.#released ??= Promise.all(
+      [...this.#databases.values()].map(({ remote }) => remote.release(releaseOnStopMs)),
+    ));
     this.#reads.balancer.stop();
     await this.#parts.messenger.close();
   }

@@ -366,7 +366,10 @@ export const controlMessages = {
   releaseResults: since('0.7', {
     id: extended(30),
     from: all,
-    request: json('request to release results', z.object({ group: index.nullable(), session: sessionSchema, owner: identity })),
+    request: json(
+      'request to release results',
+      z.object({ group: index.nullable(), session: sessionSchema, owner: identity }),
+    ),
     response: result(json('response to a release of results', z.boolean())),
   }),
   /** Only a node whose replicas release results knows this message. */

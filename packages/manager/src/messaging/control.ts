@@ -131,7 +131,13 @@ const stopCodes: ReadonlySet<string> = new Set(['MANAGER_STOPPED', 'RAFT_STOPPED
 
 /** The error as the sender of a call should see it: if this node stops, another one may still serve the call. */
 export const errorForSender = (nodeId: string, error: ClusterError): ClusterError =>
-  stopCodes.has(error.code) ? askAnother(nodeId, error.retry === 'unsafe' ? 'unsafe' : 'safe', error.stateChanged || error.retry === 'unsafe') : error;
+  stopCodes.has(error.code)
+    ? askAnother(
+        nodeId,
+        error.retry === 'unsafe' ? 'unsafe' : 'safe',
+        error.stateChanged || error.retry === 'unsafe',
+      )
+    : error;
 
 /** @throws ClusterError the one that the response carries. */
 export function unwrap<Value>(response: Settled<Value>): Value {

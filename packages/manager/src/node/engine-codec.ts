@@ -86,9 +86,7 @@ export class EngineCodec {
       const { columns, rows, rowsAffected, lastInsertRowid } = completeResult(result);
       return this.#packer.pack([columns, rows, rowsAffected, lastInsertRowid], false);
     } catch (error) {
-      return this.encodeResult(
-        new Error(`${noResult} ${describeError(error)}`),
-      );
+      return this.encodeResult(new Error(`${noResult} ${describeError(error)}`));
     }
   }
 

@@ -56,7 +56,11 @@ export class NodeQueries {
     const { context, replicas } = options;
     const { perSecond, burst, clientsMax } = context.config.sessionOpens;
     this.#writerOpens = new TokenBuckets({ perSecond, burst }, clientsMax);
-    this.#boundSessions = new UniversalSupport(context, options.messenger, controlMessages.boundSessionSupport);
+    this.#boundSessions = new UniversalSupport(
+      context,
+      options.messenger,
+      controlMessages.boundSessionSupport,
+    );
     this.routing = new QueryRouting(options);
     replicas.onChange((group) => {
       if (group !== mainGroup) return;

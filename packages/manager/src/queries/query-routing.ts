@@ -141,7 +141,8 @@ export class QueryRouting {
         "sendMessage(options.group) cannot be combined with ack: 'received', which would hide a node's refusal of the group.",
       );
     const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, options.signal);
-    const session = message.session && this.#options.callers.withOwner(message.session);
+    const session =
+      message.session && this.#options.callers.withOwner(message.session, message.actor ?? undefined);
     return this.#group(group).sent.send(
       to,
       session ? { ...message, ...markFields(session) } : message,

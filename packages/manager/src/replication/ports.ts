@@ -134,7 +134,10 @@ export interface LogComponent {
     readonly timeoutMs?: number;
   }): Promise<number>;
   /** Drops the cached results of a session up to this sequence number, if the session has this owner. */
-  releaseResults?(upTo: SessionMark, options: { readonly owner: string; readonly timeoutMs: number }): Promise<void>;
+  releaseResults?(
+    upTo: SessionMark,
+    options: { readonly owner: string; readonly timeoutMs: number },
+  ): Promise<void>;
   /** The owner of a session. Undefined when its opening is not applied here yet or, once index `clientId` is applied, when it is closed. */
   sessionOwner(clientId: number): string | undefined;
   /** Resolves to an index once it is applied here. Everything that was acknowledged before the call is included. */

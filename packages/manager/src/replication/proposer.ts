@@ -79,7 +79,12 @@ export class Proposer {
       sharing === undefined
         ? null
         : new EntryBatcher({ clock, afterTurn, sharing, propose, renew: this.#renew });
-    this.#writer = new Writer(options.clock, (deadline) => this.openWriter(options.self, deadline), undefined, options.release);
+    this.#writer = new Writer(
+      options.clock,
+      (deadline) => this.openWriter(options.self, deadline),
+      undefined,
+      options.release,
+    );
   }
 
   /** Proposes a command in this node's own client session, in its own entry. */

@@ -81,8 +81,11 @@ export class RemoteLog {
     body: (timeoutMs: number) => Request,
     isBound = false,
   ): Promise<Value> {
-    return this.failover.call(deadline, true, (to, timeoutMs, attempt) =>
-      this.#send(to, message, body(timeoutMs), { timeoutMs, signal: deadline.signal }, attempt, isBound),
+    return this.failover.call(
+      deadline,
+      true,
+      (to, timeoutMs, attempt) =>
+        this.#send(to, message, body(timeoutMs), { timeoutMs, signal: deadline.signal }, attempt, isBound),
       message.id === controlMessages.groupProposal.id,
     );
   }

@@ -226,7 +226,12 @@ export class Replicas {
   }
 
   /** Releases the cached results of another process. @param mayForward whether a node without a usable replica asks a member. */
-  releaseResults(group: number, upTo: Required<BoundMark>, deadline: Deadline, mayForward: boolean): Promise<boolean> {
+  releaseResults(
+    group: number,
+    upTo: Required<BoundMark>,
+    deadline: Deadline,
+    mayForward: boolean,
+  ): Promise<boolean> {
     if (mayForward && this.serving(group) === null) return this.remote(group).release(upTo, deadline);
     return this.#results.release(this.requireServing(group).log, upTo, upTo.owner, deadline);
   }

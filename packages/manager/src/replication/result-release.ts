@@ -21,7 +21,11 @@ import type { Release } from './writer.ts';
 
 /** Asks a node to release results. @param group null: that of the sender's default database. */
 export const remoteRelease =
-  (messenger: Pick<MessengerComponent, 'request'>, failover: Pick<Failover, 'call'>, group: number | null): Release =>
+  (
+    messenger: Pick<MessengerComponent, 'request'>,
+    failover: Pick<Failover, 'call'>,
+    group: number | null,
+  ): Release =>
   async ({ clientId, sequence, owner }, deadline) =>
     owner !== undefined &&
     failover.call(deadline, true, async (to, timeoutMs) => {
@@ -53,7 +57,12 @@ export interface ReleaseServerOptions {
   readonly messenger: MessengerComponent;
   /** The Raft group of an identity's default database; undefined if this node does not have that shard. */
   readonly groupOf: (identity: string) => number | undefined;
-  readonly release: (group: number, upTo: Required<BoundMark>, deadline: Deadline, mayForward: boolean) => Promise<boolean>;
+  readonly release: (
+    group: number,
+    upTo: Required<BoundMark>,
+    deadline: Deadline,
+    mayForward: boolean,
+  ) => Promise<boolean>;
 }
 
 /** Serves the requests of {@link remoteRelease}. */

@@ -14,7 +14,8 @@ export const rejectionIndex = (error: unknown): number | null => rejections.get(
 
 /** The error of an attempt, after an earlier one has ended with an unknown outcome. */
 export function afterDoubt(error: ClusterError): ClusterError {
-  if (error.stateChanged || error.code === 'MANAGER_DATA_HELD' || rejectionIndex(error) !== null) return error;
+  if (error.stateChanged || error.code === 'MANAGER_DATA_HELD' || rejectionIndex(error) !== null)
+    return error;
   const { code, fault, message, advice, retry } = error;
   return new ClusterError({
     code,

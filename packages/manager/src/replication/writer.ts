@@ -56,7 +56,8 @@ export class Marks {
   constructor(clock: Clock, clientId: number, owner?: string, release?: Release) {
     this.#clock = clock;
     this.#release = release;
-    this.#markOf = (sequence) => (owner === undefined ? { clientId, sequence } : { clientId, sequence, owner });
+    this.#markOf = (sequence) =>
+      owner === undefined ? { clientId, sequence } : { clientId, sequence, owner };
     this.#sequencer = new Sequencer(clientId);
     this.#queue = new WaitQueue(clock, () => {
       const sequence = this.#sequencer.take();
@@ -133,7 +134,12 @@ export class Writer {
   #opening: Promise<Marks> | null = null;
 
   /** @param openBound for a writer that can outlive the Raft log. */
-  constructor(clock: Clock, open: (deadline: Deadline) => Promise<number>, openBound?: OpenBound, release?: Release) {
+  constructor(
+    clock: Clock,
+    open: (deadline: Deadline) => Promise<number>,
+    openBound?: OpenBound,
+    release?: Release,
+  ) {
     this.#release = release;
     this.#clock = clock;
     this.#open = open;

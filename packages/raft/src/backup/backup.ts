@@ -5,7 +5,14 @@ import type { Entry, SnapshotMeta } from '../core/types.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
 import { encodeHead, encodeTrailer } from '../snapshots/format.ts';
 import { batchesOf } from './batches.ts';
-import { type BackupHead, type BackupLabel, BackupWriter, encodeEntries, pieceBytesMax, toHex } from './format.ts';
+import {
+  type BackupHead,
+  type BackupLabel,
+  BackupWriter,
+  encodeEntries,
+  pieceBytesMax,
+  toHex,
+} from './format.ts';
 
 /** Everything that a replica has applied, captured so that later entries cannot change it. */
 export interface HeldState {

@@ -92,7 +92,8 @@ export class Applying {
     if (this.#batch !== null || holdsApplying || corruption !== null || limit <= this.appliedIndex)
       return false;
     const effect = this.#plan(log.slice(this.appliedIndex + 1, limit, config.applyBytesMax));
-    if (effect.entries.length === 0 && effect.sessions.length === 0 && effect.released === undefined) return true;
+    if (effect.entries.length === 0 && effect.sessions.length === 0 && effect.released === undefined)
+      return true;
     out.emit(effect);
     return false;
   }

@@ -139,7 +139,9 @@ export class Sessions {
   /** The sequences up to this one whose results are still cached. */
   cached({ clientId, sequence: upTo }: SessionKey): readonly number[] {
     const slots = this.#sessions.get(clientId)?.slots.entries() ?? [];
-    return slots.filter(([sequence, slot]) => sequence <= upTo && slot.position !== released).map(([sequence]) => sequence);
+    return slots
+      .filter(([sequence, slot]) => sequence <= upTo && slot.position !== released)
+      .map(([sequence]) => sequence);
   }
 
   /** Drops the results up to this sequence, and keeps their numbers. It is no use of the session. Null if there are none. */

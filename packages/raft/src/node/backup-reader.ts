@@ -124,7 +124,8 @@ export class BackupReader {
   async *pieces(): AsyncGenerator<Uint8Array> {
     for (;;) {
       const length = new ByteReader(await this.#take(4)).u32();
-      if (length > this.#pieceBytesMax) throw this.damaged(`the length before offset ${this.#offset} is invalid`);
+      if (length > this.#pieceBytesMax)
+        throw this.damaged(`the length before offset ${this.#offset} is invalid`);
       if (length === 0) break;
       yield await this.#take(length);
     }

@@ -48,7 +48,11 @@ const usualLimits: HeadLimits = { metaBytesMax: 2 ** 30, splitBytes: 2 ** 24 };
  * Encodes everything before the image, one part at a time.
  * @throws ClusterError `RAFT_SNAPSHOT_FAILED` for a result that no part can hold.
  */
-export function* encodeHead(groupId: number, meta: SnapshotMeta, limits = usualLimits): Generator<Uint8Array> {
+export function* encodeHead(
+  groupId: number,
+  meta: SnapshotMeta,
+  limits = usualLimits,
+): Generator<Uint8Array> {
   const [before, after] = [new ByteWriter(), new ByteWriter()];
   before.u32(groupId);
   before.u64(meta.index);
@@ -158,7 +162,9 @@ export class HeadDecoder {
     const configuration = readConfiguration(reader);
     this.#readSessions(reader);
     const storages = versionOf(part) === namedVersion ? { storages: readStorages(reader) } : {};
-    return isGroup && isWhole() ? { index, term, configuration, sessions: this.#sessions, ...storages } : null;
+    return isGroup && isWhole()
+      ? { index, term, configuration, sessions: this.#sessions, ...storages }
+      : null;
   }
 
   #readSessions(reader: ByteReader): void {

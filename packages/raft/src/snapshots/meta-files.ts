@@ -37,7 +37,8 @@ export function* readMeta(disk: Disk, path: string, groupId: number): Task<Compa
     const size = yield* wait<number>((done) => file.size(done));
     if (head === null || size !== head.bytes + indexBytes + trailerBytes) return null;
     const rest = yield* wait<Uint8Array>((done) => file.read(head.bytes, size - head.bytes, done));
-    const isIntact = decodeTrailer(rest.subarray(indexBytes)) === crc32c(rest.subarray(0, indexBytes), head.crc);
+    const isIntact =
+      decodeTrailer(rest.subarray(indexBytes)) === crc32c(rest.subarray(0, indexBytes), head.crc);
     return isIntact ? { ...head.meta, stateIndex: new ByteReader(rest).u64() } : null;
   } finally {
     yield* wait<void>((done) => file.close(done));

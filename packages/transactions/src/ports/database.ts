@@ -56,7 +56,7 @@ export interface StateMachine {
     batch: {
       readonly entries: readonly AppliedEntry[];
       readonly sessions: readonly SessionChange[];
-  /**
+      /**
        * Stored results that their clients have acknowledged. After the entries, overwrite each with the short placeholder given here, and
        * keep its sequence. A state machine that ignores this stays correct, but stores the results until the session is closed.
        */

@@ -34,7 +34,10 @@ export class StorageModel {
     return this.#versions.at(-1) ?? empty;
   }
 
-  applied({ entries, sessions: changes, released = [], lastIndex }: ApplyBatch, results: readonly Uint8Array[]): void {
+  applied(
+    { entries, sessions: changes, released = [], lastIndex }: ApplyBatch,
+    results: readonly Uint8Array[],
+  ): void {
     const sessions = new Map(this.latest.sessions.map((session) => [session.clientId, session]));
     for (const { type, clientId, index, owner } of changes)
       if (type === 'open') sessions.set(clientId, { clientId, owner, lastIndex: index, results: [] });
@@ -49,12 +52,15 @@ export class StorageModel {
     // A state machine may keep a released result.
     for (const { clientId, results: dropped } of released) {
       const record = sessions.get(clientId);
-      const kept = record?.results.map((one) => dropped.find(({ sequence }) => sequence === one.sequence) ?? one);
+      const kept = record?.results.map(
+        (one) => dropped.find(({ sequence }) => sequence === one.sequence) ?? one,
+      );
       if (record && kept) sessions.set(clientId, { ...record, results: kept });
       for (const { result } of dropped) placeholders.add(result);
     }
     for (const { type, clientId } of changes) if (type === 'close') sessions.delete(clientId);
-    const changedIndex = Math.max(entries.at(-1)?.index ?? 0, changes.at(-1)?.index ?? 0) || this.latest.changedIndex;
+    const changedIndex =
+      Math.max(entries.at(-1)?.index ?? 0, changes.at(-1)?.index ?? 0) || this.latest.changedIndex;
     this.#versions.push({
       changedIndex,
       index: lastIndex,

@@ -104,7 +104,12 @@ const corrupt = (problem: string): StoredMetadata => ({
   reason: `the metadata of the storage engine ${problem}`,
 });
 
-function* metadataOfSession({ clientId, lastIndex, owner, results }: SessionRecord): Generator<[string, Uint8Array]> {
+function* metadataOfSession({
+  clientId,
+  lastIndex,
+  owner,
+  results,
+}: SessionRecord): Generator<[string, Uint8Array]> {
   yield [sessionKey(clientId), encodeSession(lastIndex, clientId, owner)];
   for (const { sequence, result } of results.toSorted((a, b) => a.sequence - b.sequence))
     yield [resultKey(clientId, sequence), encode(kinds.result, [lastIndex, clientId, sequence], result)];
@@ -158,7 +163,10 @@ export class MetadataWriter {
       for (const { sequence, result } of placeholders)
         // Otherwise a later result has taken its slot.
         if (sequence > (this.#highestSequences.get(clientId) ?? 0) - slots)
-          changes.set(resultKey(clientId, sequence), encode(kinds.result, [lastIndex, clientId, sequence], result));
+          changes.set(
+            resultKey(clientId, sequence),
+            encode(kinds.result, [lastIndex, clientId, sequence], result),
+          );
     for (const { type, clientId, index, owner } of batch.sessions) {
       changes.set(sessionKey(clientId), type === 'open' ? encodeSession(index, clientId, owner) : null);
       if (type === 'open') continue;

@@ -33,7 +33,13 @@ export function partsOf({ entries, sessions, released, lastIndex }: Batch): read
   let guesses = 0;
   const end = (index: number, settings = usualSettings): void => {
     const own = sessions.filter((change) => change.index > doneIndex && change.index <= index);
-    parts.push({ entries: open, sessions: own, released: index === lastIndex ? released : undefined, lastIndex: index, settings });
+    parts.push({
+      entries: open,
+      sessions: own,
+      released: index === lastIndex ? released : undefined,
+      lastIndex: index,
+      settings,
+    });
     open = [];
     doneIndex = index;
   };
