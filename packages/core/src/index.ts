@@ -1,6 +1,7 @@
 /** @packageDocumentation What all packages share: ports, the stepper, the driver, the trace, errors, configuration, metrics. */
 export type { AnyLogger } from './any-logger.ts';
 export type { CallOptions } from './arguments.ts';
+export { CachedResults } from './cached-results.ts';
 export type { Clients } from './client-rights.ts';
 export { type ConfigEntry, type ConfigMeta, describeConfig, parseConfig } from './config.ts';
 export { type DerivedDefaults, refuseSetting } from './derived-defaults.ts';
@@ -130,4 +131,3 @@ export { Workers, type WorkersOptions } from './workers.ts';
 /** @internal */
 export { ControllerPool } from './abort.ts';
 export * from './package-support.ts';
-export { CachedResults } from './cached-results.ts';

@@ -12,6 +12,7 @@ export class UniversalSupport {
   readonly #probe: Probe;
   /** Valid until the connection changes, as it does when a node is upgraded. */
   readonly #byPeer = new Map<string, Promise<boolean>>();
+  readonly #outdated = new Set<string>();
 
   constructor(context: Pick<NodeContext, 'config' | 'nodeId'>, messenger: MessengerComponent, probe: Probe) {
     this.#context = context;
@@ -27,10 +28,17 @@ export class UniversalSupport {
     return (await Promise.all(peers.map((id) => this.#byPeer.get(id) ?? this.#ask(id)))).every(Boolean);
   }
 
+  /** Whether the node lacked the feature when it last responded. It may be down now. */
+  wasOutdated(nodeId: string): boolean {
+    return this.#outdated.has(nodeId);
+  }
+
   #ask(peer: string): Promise<boolean> {
     const call = { timeoutMs: Math.ceil(this.#context.config.attemptTimeoutMs / 4), failFast: true };
     const response = tryControl(this.#messenger, peer, this.#probe, undefined, call).then(({ type }) => {
       if (type === 'failed') this.#byPeer.delete(peer);
+      else if (type === 'unsupported') this.#outdated.add(peer);
+      else this.#outdated.delete(peer);
       return type !== 'unsupported';
     });
     this.#byPeer.set(peer, response);
