@@ -29,6 +29,7 @@ type Plan = (
 
 /** A log whose proposals end as the plan says; each command is remembered as applied once per mark. */
 export class FakeLog implements LogPort {
+  releaseResults = async (): Promise<void> => undefined;
   readonly proposed: { readonly text: string; readonly session: SessionMark | undefined }[] = [];
   readonly #listeners: ((change: LogChange) => void)[] = [];
   sessionsOpened = 0;

@@ -34,6 +34,19 @@ async function startGroup(config: Partial<RaftConfigInput> = {}) {
 }
 
 describe('proposeExactlyOnce', () => {
+  it('releases large results on every replica', async () => {
+    const { nodes, run, follower } = await startGroup();
+    const result = follower.proposeExactlyOnce(text('x'.repeat(70_000)));
+    for (let i = 0; i < 50; i++) await run(20);
+    // The session was opened by the entry before the command.
+    const key = { clientId: (await result).index - 1, sequence: 1 };
+    const states = nodes.map(({ replica: { core } }) => [
+      core.sessionOwner(key.clientId),
+      core.cachesResults(key),
+    ]);
+    expect(states).toEqual(nodes.map(() => ['', false]));
+  });
+
   it.each([1, 2, 3])(
     'applies each command once through message loss and leader changes (seed %i)',
     async (seed) => {

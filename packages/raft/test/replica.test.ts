@@ -481,7 +481,7 @@ describe('a replica', () => {
       'unsafe',
       true,
     ]);
-    expect([errorOf(safe).code, errorOf(safe).retry]).toEqual(['RAFT_TIMEOUT', 'safe']);
+    expect(errorOf(safe)).toMatchObject({ code: 'RAFT_TIMEOUT', retry: 'safe', stateChanged: true });
     const stopped = group.propose(leader.name, 'x');
     group.crash(leader.name);
     expect([errorOf(stopped).code, errorOf(stopped).retry]).toEqual(['RAFT_STOPPED', 'unsafe']);

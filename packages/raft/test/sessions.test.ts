@@ -1,5 +1,6 @@
 /** Exactly once per client session and sequence (thesis 6.3), decided by the log alone. */
 import { describe, expect, it } from 'vitest';
+import { encodeRelease } from '../src/core/release-entries.ts';
 import type { SessionRecord } from '../src/index.ts';
 import { Bench, type Past } from './support/bench.ts';
 
@@ -33,6 +34,25 @@ const applied = (node: Bench): string[] =>
   );
 
 describe('a session', () => {
+  it('keeps the sequences of released results, and a release is no use of it', () => {
+    const node = leader({ sessionsMax: 2 });
+    const [id, other] = [open(node), open(node)];
+    const third = [1, 3, 4].map((sequence) => say(node, id, sequence)).at(-1);
+    say(node, other, 1);
+    node.propose('', { kind: 'barrier', command: encodeRelease({ clientId: id, sequence: 3 }) });
+    expect(node.applied.at(-1)).toMatchObject({
+      released: [{ clientId: id, lastIndex: 6, sequences: [1, 3] }],
+    });
+    expect([1, 3, 4].map((sequence) => say(node, id, sequence))).toEqual([
+      'sequenceTooOld',
+      'sequenceTooOld',
+      third,
+    ]);
+    expect(applied(node)).toHaveLength(4);
+    open(node);
+    expect(say(node, id, 5)).toBe('sessionExpired');
+  });
+
   it('has the index of its opening entry as its id, and the state machine is notified', () => {
     const node = leader();
     const clientId = open(node);

@@ -442,3 +442,21 @@ it('reports a batch below the applied index as a bug, and does not apply it', ()
   expect(() => replica.engine.skipTo(4)).toThrow(message);
   expect([replica.engine.restore().appliedIndex, all('SELECT a FROM t')]).toEqual([5, []]);
 });
+
+it('overwrites released results, also one of the same batch, and keeps their sequence numbers', () => {
+  replica.run('CREATE TABLE t (a)');
+  const entries = [1, 2, 3].map((sequence) => ({
+    ...write(10 + sequence, 'INSERT INTO t VALUES (zeroblob(5000)) RETURNING a'),
+    session: { clientId: 7, sequence },
+  }));
+  const results = [1, 2].map((sequence) => ({ sequence, result: Uint8Array.of(9) }));
+  replica.engine.apply({
+    entries,
+    sessions: [{ type: 'open', clientId: 7, index: 7, owner: 'ann' }],
+    released: [{ clientId: 7, lastIndex: 13, results }],
+    lastIndex: 14,
+  });
+  const [session] = replica.engine.restore().sessions;
+  expect(session?.lastIndex).toBe(13);
+  expect(session?.results.map(({ result }) => Math.min(result.length, 5000))).toEqual([1, 1, 5000]);
+});

@@ -75,9 +75,32 @@ describe('engineDatabase', () => {
     await expect(node.query('TYPO', wait)).rejects.toMatchObject({ code: 'MANAGER_ARGUMENT_INVALID' });
     await node.propose(Uint8Array.of(0xc1, 2), wait);
     expect(commands).toEqual([]);
-    await expect(node.query('WRITE', wait)).rejects.toMatchObject({ code: 'KEY_EXISTS', message: 'exists' });
-    await expect(node.query('WRITE', wait)).rejects.toThrow(/was applied.*invalid result\.rows\.0\.0/);
+    await expect(node.query('WRITE', wait)).rejects.toMatchObject({
+      code: 'KEY_EXISTS',
+      message: 'exists',
+      stateChanged: false,
+    });
+    await expect(node.query('WRITE', wait)).rejects.toMatchObject({
+      message: expect.stringMatching(/was applied.*invalid result\.rows\.0\.0/),
+      stateChanged: true,
+    });
     expect(await node.query('WRITE', wait)).toMatchObject({ rows: [], rowsAffected: 0 });
+  });
+
+  it('replaces released results in its metadata, and restarts on them', async () => {
+    const { node, commands, dir, open } = await startDatabase(() => ({ rows: [['x'.repeat(100_000)]] }));
+    const storedBytes = (): number =>
+      open()
+        .metadata()
+        .reduce((sum, { length }) => sum + length, 0);
+    const session = { clientId: await node.openSession(wait), sequence: 1 };
+    await node.query('WRITE', { ...wait, session });
+    for (let i = 0; i < 5; i++) await node.query('WRITE', wait);
+    await expect.poll(storedBytes).toBeLessThan(101_000);
+    await node.stop();
+    const again = await start({ database: engineDatabase({ dir, open, classify: () => 'write' }) });
+    expect((await again.query('WRITE', { ...wait, session })).rows).toEqual([['x'.repeat(100_000)]]);
+    expect(commands).toHaveLength(6);
   });
 
   it('names a missing option', () => {
