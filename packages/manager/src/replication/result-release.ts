@@ -47,7 +47,8 @@ export class ResultRelease {
   async release(log: LogPort, upTo: SessionMark, owner: string, deadline: Deadline): Promise<boolean> {
     const { voters, learners, outgoing = [] } = log.status();
     const members = [...voters, ...learners, ...outgoing];
-    if (!(await this.#support.among(members)) || members.some((id) => this.#support.wasOutdated(id))) return false;
+    if (!(await this.#support.among(members)) || members.some((id) => this.#support.wasOutdated(id)))
+      return false;
     await log.releaseResults(upTo, { owner, timeoutMs: Math.max(1, deadline.leftMs) });
     return true;
   }
