@@ -27,7 +27,7 @@ class Padded extends KvDatabase {
 
   constructor() {
     super();
-    const { apply } = this.stateMachine;
+    const apply = this.stateMachine.apply.bind(this.stateMachine);
     (this.stateMachine as { apply: StateMachine['apply'] }).apply = (batch, done) => {
       for (const { session } of batch.entries)
         if (session) this.stored.add(`${session.clientId}/${session.sequence}`);
