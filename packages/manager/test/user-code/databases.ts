@@ -2,6 +2,7 @@
 import type { Database, QueryRows } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect } from 'vitest';
+import { simulatedClient } from '../simulated-client.ts';
 import { fail, hang, Nodes, overridable, tooManyBytes } from './nodes.ts';
 import { type Outcome, outcome, resultIgnored, type Row, synchronous } from './table.ts';
 
@@ -173,9 +174,14 @@ export const databaseRows: readonly Row[] = [
       },
     ),
     ...synchronous,
-    returnsTooMuch: isDelivered(write, () => ({
-      decodeResult: () => ({ ...large(), rowsAffected: 1, lastInsertRowid: null }),
-    })),
+    returnsTooMuch: outcome('a client learns that its write was applied', async () => {
+      const { nodes, x } = await start(() => ({
+        decodeResult: () => ({ ...large(), rowsAffected: 1, lastInsertRowid: null }),
+      }));
+      const client = await simulatedClient(nodes, 'web', ['a']);
+      expect(await nodes.errorOf(client.query('ADD x 1'))).toMatchObject({ stateChanged: true });
+      expect(await x()).toBe(2);
+    }),
   },
   {
     call: 'released()',
@@ -199,5 +205,5 @@ export const databaseRows: readonly Row[] = [
   },
   { ...monitoringRow('obstacle'), throws: rejects(write, () => ({ obstacle: fail })) },
   ...(['load', 'scrubStatus', 'visibleIndex'] as const).map(monitoringRow),
-  ...(['onDiskProblem', 'onProblem', 'watchCopies'] as const).map(registrationRow),
+  ...(['attach', 'onDiskProblem', 'onProblem', 'watchCopies'] as const).map(registrationRow),
 ];

@@ -231,7 +231,7 @@ export const engineRows: readonly Row[] = [
     throws: outcome('the replica stops and names the entry; a fixed `apply` resumes there', async () => {
       const node = await withData();
       node.bugs = () => ({ apply: fail });
-      expect(await node.errorOf(node.put())).toMatchObject({ retry: 'unsafe' });
+      expect(await node.errorOf(node.put())).toMatchObject({ retry: 'unsafe', stateChanged: true });
       expect(node.a.survives().advice).toMatch(
         /apply\(\) of entry \d+: store is down.*deploy a fixed `apply`/,
       );
@@ -242,7 +242,7 @@ export const engineRows: readonly Row[] = [
     hangs: outcome('the write times out, the entry is logged, and stop() closes the engine', async () => {
       const node = await withData();
       node.bugs = () => ({ apply: hang });
-      expect(await node.errorOf(node.put())).toMatchObject({ retry: 'unsafe' });
+      expect(await node.errorOf(node.put())).toMatchObject({ retry: 'unsafe', stateChanged: true });
       expect(node.log).toMatch(/has not completed after 2 s.*apply\(\) of entry/);
       await node.stop();
       expect(node.lifecycle).toEqual(['open', 'close']);

@@ -58,7 +58,7 @@ const applyRow = (call: string, inject: Inject): Omit<Row, 'returnsTooMuch'> => 
     const { nodes, add } = given;
     await add();
     inject(given, fail);
-    expect(await nodes.errorOf(nodes.a.propose(one))).toMatchObject({ retry: 'unsafe' });
+    expect(await nodes.errorOf(nodes.a.propose(one))).toMatchObject({ retry: 'unsafe', stateChanged: true });
     expect((await nodes.failing('a'))['log']).toMatch(
       /apply\(\) of entry \d+: store is down.*deploy a fixed `apply`/,
     );
@@ -69,7 +69,7 @@ const applyRow = (call: string, inject: Inject): Omit<Row, 'returnsTooMuch'> => 
     await given.add();
     inject(given, hang);
     const error = await nodes.errorOf(nodes.a.propose(one, { timeoutMs: 5000 }));
-    expect(error).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'unsafe' });
+    expect(error).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'unsafe', stateChanged: true });
     expect(nodes.log).toMatch(/has not completed after 2 s.*apply\(\) of entry \d+/);
     await nodes.world.settle(nodes.a.stop());
   }),
@@ -79,7 +79,7 @@ const applyRow = (call: string, inject: Inject): Omit<Row, 'returnsTooMuch'> => 
     await add();
     inject(given, () => nodes.world.wait(8000));
     const error = await nodes.errorOf(nodes.a.propose(one, { timeoutMs: 5000 }));
-    expect(error).toMatchObject({ retry: 'unsafe' });
+    expect(error).toMatchObject({ retry: 'unsafe', stateChanged: true });
     inject(given, () => undefined);
     await add();
     expect(sums.get('a')).toBe(3);
@@ -195,7 +195,10 @@ export const stateMachineRows: readonly Row[] = [
       const { nodes, bugs, sums, add } = await counters(['a', 'b', 'c']);
       await add(6);
       bugs.simple = (plain) => ({ apply: (command) => (command[0] === 7 ? fail() : plain.apply(command)) });
-      expect(await nodes.errorOf(nodes.a.propose(poison))).toMatchObject({ retry: 'unsafe' });
+      expect(await nodes.errorOf(nodes.a.propose(poison))).toMatchObject({
+        retry: 'unsafe',
+        stateChanged: true,
+      });
       const advice = async (name: string) =>
         (await nodes.world.settle(nodes.at(name).status())).survives?.advice;
       for (let restarts = 0; restarts < 2; restarts++) {
