@@ -1,42 +1,11 @@
 /** Runs the programs of `docs/examples/postgres` from the packed packages, against real PostgreSQL. Skipped where it is not installed. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
-import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { run } from '../src/run.ts';
-import { postgresBin, proxyTo, startPostgres, stopProcess, urlOf } from './postgres.ts';
-import { installPacked, packedRelease, packTimeoutMs, root } from './testing.ts';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { install, installBank } from './postgres-example.ts';
+import { postgresBin, proxyTo, startPostgres, urlOf } from './postgres.ts';
+import { packedRelease, packTimeoutMs } from './testing.ts';
 
 const eventually = (check: () => Promise<void>) => vi.waitFor(check, { timeout: 90_000, interval: 100 });
-
-/** Installs and compiles an example. @returns a function that starts it. */
-async function install(name: string) {
-  const source = join(root, 'docs/examples/postgres', name);
-  const [, ours = '', others = ''] =
-    /cluster-\{([\w,]+)\}-\*\.tgz (.*)$/m.exec(readFileSync(source, 'utf8')) ?? [];
-  const project = await installPacked(ours.split(','), [...others.split(' '), '@types/node']);
-  onTestFinished(() => project.remove());
-  cpSync(source, join(project.directory, name));
-  const options = '--strict --skipLibCheck --module nodenext --target es2023 --lib esnext --types node';
-  await run(join(root, 'node_modules/.bin/tsc'), [...options.split(' '), name], project.directory);
-  const env = { ...process.env, NODE_OPTIONS: '', XDG_CACHE_HOME: join(project.directory, '.cache') };
-  return (...args: string[]) => {
-    const child = spawn(process.execPath, [name.replace(/ts$/, 'js'), ...args], {
-      cwd: project.directory,
-      env,
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    onTestFinished(() => stopProcess(child, 'SIGKILL'));
-    // After an early exit, the error output stands in for the first line.
-    const firstLine = Promise.race([
-      once(child.stdout, 'data').then(([bytes]) => String(bytes).trim()),
-      text(child.stderr),
-    ]);
-    return { child, firstLine };
-  };
-}
 
 describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
   'with PostgreSQL (needs initdb)',
@@ -132,6 +101,65 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
       expect(await transfer().firstLine).toBe('committed');
       moved += 10;
       await expectSettled();
+    });
+
+    it('two databases of one server commit together, return ordinary column types, and survive a restart', async () => {
+      const server = await startPostgres();
+      const names = ['east', 'west'];
+      for (const name of names) {
+        await server.query(`CREATE DATABASE ${name}`);
+        await server.query('CREATE TABLE accounts AS SELECT 1 AS id, 100 AS balance', name);
+      }
+      const link = await proxyTo(server);
+      const databases = Object.fromEntries(names.map((name) => [name, link.url.replace(/postgres$/, name)]));
+      const node = await (await installBank())({ databases });
+      const add = (name: string, amount: number) =>
+        [name, 'UPDATE accounts SET balance = balance + $1', [amount]] as const;
+      const balances = async () =>
+        (await Promise.all(names.map((name) => server.query('SELECT balance FROM accounts', name)))).flat();
+
+      const gids: string[] = [];
+      link.onRequest = (text) => {
+        gids.push(...(/PREPARE TRANSACTION '(.*)'/.exec(text)?.slice(1) ?? []));
+        return true;
+      };
+      expect(await node.run(add('east', -10), add('west', 10))).toEqual({ rows: [] });
+      await eventually(async () => expect(await balances()).toEqual([90, 110]));
+      // The first has the plain transaction ID, which is what the example of 0.6 prepares and finishes.
+      expect(gids.slice(-2)).toEqual([expect.stringMatching(/^[^/]+$/), `${gids.at(-2)}/west`]);
+
+      const values = {
+        "date '2024-02-29'": '2024-02-29',
+        "timestamp '2024-02-29 12:00:00.123456'": '2024-02-29 12:00:00.123456',
+        "interval '1 day'": '1 day',
+        "jsonb '[1]'": '[1]',
+        'ARRAY[1, 2]': '{1,2}',
+        'point(1, 2)': '(1,2)',
+        '9007199254740993': '9007199254740993',
+        '1.10': '1.10',
+        '1.5::float8': 1.5,
+        '7': 7,
+        true: true,
+        'NULL::date': null,
+        "bytea '\\x00ff'": [0, 255],
+      };
+      expect(await node.run(['east', `SELECT ${Object.keys(values).join()}`])).toEqual({
+        rows: [Object.values(values)],
+      });
+
+      // The restart ends a connection that is idle in its transaction, and one that runs a statement.
+      const transfer = node.run(add('east', -10), ['west', 'SELECT pg_sleep(1)'], add('west', 10));
+      await eventually(async () =>
+        expect(await server.query("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'")).toEqual([
+          1,
+        ]),
+      );
+      await server.restart('SIGINT');
+      // On a slow machine the restart can outlast the transaction's timeout.
+      const { code } = await transfer;
+      expect([undefined, 'MANAGER_TRANSACTION_REFUSED']).toContain(code);
+      await eventually(async () => expect(await balances()).toEqual(code ? [90, 110] : [80, 120]));
+      expect(await node.run(add('east', 0), add('west', 0))).toEqual({ rows: [] });
     });
   },
 );
