@@ -7,6 +7,7 @@ import { databaseRows } from './databases.ts';
 import { engineRows } from './engines.ts';
 import { handlerRows } from './handlers.ts';
 import { hookRows } from './hooks.ts';
+import { participantRows } from './participants.ts';
 import { stateMachineRows } from './state-machines.ts';
 import type { Row } from './table.ts';
 
@@ -14,6 +15,7 @@ const table: Readonly<Record<string, readonly Row[]>> = {
   'a state machine': stateMachineRows,
   'a storage engine': engineRows,
   'a database': databaseRows,
+  'a transaction': participantRows,
   'a handler': handlerRows,
   'a hook': hookRows,
 };
