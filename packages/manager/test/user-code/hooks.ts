@@ -113,12 +113,12 @@ export const hookRows: readonly Row[] = [
       expect([error.message, signals.length]).toEqual([expect.stringContaining('store is down'), 0]);
     }),
     hangs: outcome('nothing waits for it', async () => {
-      const { signals } = await haltedRestart(() => ({ onProgress: hang as never, restart: fail }));
+      const { signals } = await haltedRestart(() => ({ onProgress: (): unknown => hang(), restart: fail }));
       expect(signals).toHaveLength(1);
     }),
     returnsLate: outcome('its error after the end is no unhandled rejection', async () => {
       const { error } = await haltedRestart((nodes) => ({
-        onProgress: (() => nodes.after(8000, fail)) as never,
+        onProgress: (): unknown => nodes.after(8000, fail),
         restart: () => Promise.reject(new Error('no supervisor')),
       }));
       expect(error.message).toContain('no supervisor');
