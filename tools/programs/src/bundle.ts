@@ -26,6 +26,15 @@ export interface OtherCheckout {
   readonly importer: string;
 }
 
+/** A bundle cannot find the optional addon of msgpackr, so each of its threads would load the code that searches for it in vain. */
+const withoutMsgpackrAddon: Plugin = {
+  name: 'without-msgpackr-addon',
+  setup: (bundling) => {
+    bundling.onResolve({ filter: /^msgpackr-extract$/ }, ({ path }) => ({ path, namespace: 'absent' }));
+    bundling.onLoad({ filter: /./, namespace: 'absent' }, () => ({ contents: 'module.exports = null;' }));
+  },
+};
+
 /** Writes the bundles and gives the path of each. */
 export async function bundle<Name extends string>({
   programs,
@@ -54,7 +63,11 @@ export async function bundle<Name extends string>({
     external: Object.values(outside),
     alias: outside,
     inject: [...inject],
-    plugins: [...plugins, ...(packagesOf === undefined ? [] : [importPackagesOf(packagesOf)])],
+    plugins: [
+      withoutMsgpackrAddon,
+      ...plugins,
+      ...(packagesOf === undefined ? [] : [importPackagesOf(packagesOf)]),
+    ],
     // Bundled CommonJS may still call require for Node's own modules, and ask where it is.
     banner: {
       js:
