@@ -575,7 +575,7 @@ export class PortableManager implements AsyncDisposable {
 
   /**
    * Returns the readiness, Raft role and log position of every live node. A node that does not respond in time has no
-   * `health`. Default timeout: 2 s for each node; a large cluster is asked a few nodes at a time.
+   * `health`. Default timeout: 2 s for each node, and 0.1 s more per node beyond twelve. A large cluster is asked a few nodes at a time.
    */
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
     calls.check('status', {}, options);
@@ -591,7 +591,7 @@ export class PortableManager implements AsyncDisposable {
 
   /**
    * Returns the latency, packet loss, bandwidth and request failures between each pair of live nodes, and lists
-   * unreachable pairs and one-way paths. Default timeout: 2 s for each node.
+   * unreachable pairs and one-way paths. The default timeout is that of `status()`.
    */
   async paths(options: CallOptions = {}): Promise<PathMatrix> {
     calls.check('paths', {}, options);

@@ -9,7 +9,7 @@ import type { NodeActivity, NodeHealth } from '../messaging/health-schemas.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 import type { HealthReport } from './health-check.ts';
-import type { Pace } from './survey-pace.ts';
+import { type Pace, surveyTimeoutMs } from './survey-pace.ts';
 
 /** A node of the cluster. */
 export interface NodeStatus {
@@ -71,8 +71,6 @@ export interface StatusSurvey {
   readonly own: { readonly health: NodeHealth; readonly activities: readonly NodeActivity[] };
 }
 
-const timeoutMsDefault = 2000;
-
 export async function surveyStatus(
   {
     nodeId,
@@ -85,7 +83,7 @@ export async function surveyStatus(
     isSpare,
     own,
   }: StatusSurvey,
-  { timeoutMs = timeoutMsDefault, signal }: CallOptions,
+  { timeoutMs = surveyTimeoutMs(members.length), signal }: CallOptions,
 ): Promise<ClusterStatus> {
   const ask = async <T>(member: NodeInfo, message: ControlMessage<void, T>): Promise<T | null> => {
     const { id, state, transportAddr } = member;

@@ -3,9 +3,7 @@ import type { CallOptions } from '@cluster/core';
 import type { PathsPort } from './ports.ts';
 import type { MeasuredPath, PathMatrix } from '../types.ts';
 import { pathMatrix } from './path-matrix.ts';
-import type { Pace } from './survey-pace.ts';
-
-const timeoutMsDefault = 2000;
+import { type Pace, surveyTimeoutMs } from './survey-pace.ts';
 
 export interface PathSurvey {
   readonly nodeId: string;
@@ -18,7 +16,7 @@ export interface PathSurvey {
 /** A node that does not answer in time is listed as silent. */
 export async function surveyPaths(
   { nodeId, nodes, paths, pace }: PathSurvey,
-  { timeoutMs = timeoutMsDefault, signal }: CallOptions,
+  { timeoutMs = surveyTimeoutMs(nodes.length), signal }: CallOptions,
 ): Promise<PathMatrix> {
   const ask = async (node: string): Promise<readonly MeasuredPath[] | null> => {
     try {

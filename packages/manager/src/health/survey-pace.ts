@@ -4,9 +4,13 @@
  */
 import type { Clock } from '@cluster/core';
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
+import { handshakesMs } from '../messaging/fan-out.ts';
 
 /** An unresponsive node delays the next one by at most this time. */
 const slotMs = 500;
+
+/** The default timeout for each node. On a busy host, the handshakes of a large cluster queue up despite the pacing. */
+export const surveyTimeoutMs = (nodes: number): number => 2000 + handshakesMs(nodes);
 
 /** Sends the requests to one node when it is its turn. Their timeouts start then. */
 export type Pace = <T>(ask: () => Promise<T>) => Promise<T>;
