@@ -33,10 +33,11 @@ const phases: Readonly<Record<string, Phase>> = {
   idle,
   broadcast,
   routing,
-  locks,
   commands,
   kill,
   restart,
+  // Last, because every node that has taken a lock keeps renewing its lease.
+  locks,
 };
 
 export const clusterDefaults: ClusterBenchOptions = {
