@@ -13,6 +13,7 @@ import type { Database, Participant } from '@cluster/transactions';
 import type { ManagerConfig } from './config.ts';
 import { Deadline } from './deadline.ts';
 import type { DiskProblem } from './base/disk-problem.ts';
+import type { EventLoopWatch } from './base/event-loop-watch.ts';
 
 export interface NodeContext {
   readonly nodeId: string;
@@ -42,6 +43,7 @@ export interface NodeContext {
   readonly onReadinessHolds?: ((listener: () => void) => void) | undefined;
   /** Whether other code can block the event loop. False in virtual time. */
   readonly canStall?: boolean | undefined;
+  readonly eventLoop?: EventLoopWatch | undefined;
   /** Defers a function to the end of this event loop iteration. Absent: it runs immediately. */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
   /** Defers a function until the current callback and its microtasks have run. */

@@ -57,7 +57,8 @@ import { warnOfShardCount } from './replication/databases.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
 import { PausedLeader } from './replication/paused-leader.ts';
-import { raftChannel } from './replication/raft-channel.ts';
+import { EventLoopWatch } from './base/event-loop-watch.ts';
+import { raftChannel, withOverload } from './replication/raft-channel.ts';
 import { openRevocations } from './coordination/revocations.ts';
 import { Relays } from './health/relays.ts';
 import { packageLogger } from './base/package-logger.ts';
@@ -94,10 +95,12 @@ export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environmen
   const { clock, wallClock } = ports;
   warnOfShardCount(shards, config.raft, logger);
   const diskProblems = new DiskProblems(clock, logger, metrics);
+  const eventLoop = new EventLoopWatch(clock, config.stallToleranceMs);
   let ids = 0;
   return {
     uniqueId: () => `${ports.bootId}.${(ids++).toString(36)}`,
     diskProblems,
+    eventLoop,
     nodeId,
     config,
     database,
@@ -112,7 +115,7 @@ export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environmen
     hasStateMachine: parts.stateMachine !== undefined,
     open: (signal, onFailed) => {
       const stopListening = onAbort(signal, () => abortInstalls(parts));
-      return openNode({ ...parts, diskProblems }, ports, signal, onFailed).finally(stopListening);
+      return openNode({ ...parts, diskProblems, eventLoop }, ports, signal, onFailed).finally(stopListening);
     },
   };
 }
@@ -135,7 +138,7 @@ function abortInstalls({ logger, shards, stateMachine }: NodeParts): void {
 }
 
 async function openNode(
-  parts: NodeParts & { readonly diskProblems: DiskProblems },
+  parts: NodeParts & { readonly diskProblems: DiskProblems; readonly eventLoop: EventLoopWatch },
   ports: NodePorts,
   signal: AbortSignal,
   onFailed: OnComponentFailed,
@@ -224,7 +227,7 @@ async function openNode(
       ports,
       folder,
       foundings,
-      channel: raftChannel(transport, isFar),
+      channel: withOverload(raftChannel(transport, isFar), () => parts.eventLoop.overloadMs(directory.size)),
       beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
       onError,
     });

@@ -269,7 +269,11 @@ export class Runtime {
     const [context, guard, events] = [this.#environment, this.#guard, this.events.hub];
     const isOpen = (): boolean => lifecycle.isOpen;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
-    dispatcher.bind(messenger, components.paths.beginCall);
+    dispatcher.bind(
+      messenger,
+      components.paths.beginCall,
+      () => context.eventLoop?.overloadMs(members.count) ?? 0,
+    );
 
     const members = new NodeMembership({
       context,

@@ -84,6 +84,7 @@ export interface LogHealth {
   readonly isCaughtUp: boolean;
   /** How long no leader has been known; null while one is. */
   readonly leaderlessMs: number | null;
+  readonly isOverloaded?: boolean;
 }
 
 export interface ChoiceHealth {
@@ -308,7 +309,7 @@ function logCheck({ choice, log, logFailure, searchProblem, voters, needsLog }: 
   return check(false, [detail, ...search].join('; '));
 }
 
-function replicaChecks({ status, isCaughtUp, leaderlessMs }: LogHealth): HealthCheck[] {
+function replicaChecks({ status, isCaughtUp, leaderlessMs, isOverloaded }: LogHealth): HealthCheck[] {
   const { appliedIndex, commitIndex, isCutOff = false } = status;
   const leaderId = isCutOff ? null : status.leaderId;
   const isLong = leaderlessMs !== null && leaderlessMs > leaderlessMsMax;
@@ -321,7 +322,8 @@ function replicaChecks({ status, isCaughtUp, leaderlessMs }: LogHealth): HealthC
         (isCutOff
           ? 'this node was the leader, and has lost contact with the quorum'
           : `no leader for ${Math.round(leaderlessMs ?? 0)} ms`),
-      isRequired: isLong || isCutOff,
+      // Responses to an overloaded leader are often late. If they stay out, it steps down and counts as leaderless.
+      isRequired: isLong || (isCutOff && isOverloaded !== true),
     },
     {
       name: 'replica',

@@ -29,7 +29,6 @@ import type { NodeTransactions } from '../transactions/node-transactions.ts';
 import type { PathMatrix } from '../types.ts';
 import { isEligible, isManaged } from '../voters/autopilot.ts';
 import { type ClusterStatus, nodeHealth, surveyStatus } from './cluster-status.ts';
-import { EventLoopWatch } from './event-loop-watch.ts';
 import { assessHealth, type HealthInput, type HealthReport } from './health-check.ts';
 import { requestEngine } from '../replication/engine-versions.ts';
 import { activitiesOf } from './node-activity.ts';
@@ -77,7 +76,6 @@ const lastDatagramsMs = 1000;
 
 export class HealthReporter {
   readonly #options: HealthReporterOptions;
-  #eventLoop: EventLoopWatch | null = null;
   #announcer: ReadinessAnnouncer | null = null;
 
   constructor(options: HealthReporterOptions) {
@@ -87,8 +85,7 @@ export class HealthReporter {
   /** Serves the health of this node to other nodes, and the path matrix to clients. */
   serve(node: MonitoredNode): void {
     const { context, guard, lifecycle } = this.#options;
-    if (context.canStall === true)
-      this.#eventLoop = new EventLoopWatch(context.clock, context.config.stallToleranceMs);
+    if (context.canStall === true) context.eventLoop?.start();
     const { membership, messenger } = node.components;
     this.#announcer = new ReadinessAnnouncer({
       clock: context.clock,
@@ -124,7 +121,7 @@ export class HealthReporter {
   }
 
   stop(): void {
-    this.#eventLoop?.stop();
+    this.#options.context.eventLoop?.stop();
     this.#announcer?.stop();
     this.#announcer = null;
   }
@@ -185,6 +182,7 @@ export class HealthReporter {
               status,
               isCaughtUp: data.freshness.isCaughtUp,
               leaderlessMs: status.leaderId === null ? (data.freshness.leaderlessMs ?? 0) : null,
+              isOverloaded: (context.eventLoop?.overloadMs(node?.members.count ?? 0) ?? 0) > 0,
             },
       // Nothing repairs the log of a spare, and nothing relies on it. It catches up like an empty one when the spare is promoted.
       corruption:
@@ -201,7 +199,7 @@ export class HealthReporter {
       recovery,
       isInMemory,
       needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
-      eventLoopProblem: this.#eventLoop?.problem() ?? undefined,
+      eventLoopProblem: context.eventLoop?.problem() ?? undefined,
       recordsProblem: components?.coordination?.problem() ?? components?.foundingProblem() ?? lostGroup,
       stuckMs: node === null ? 0 : (loadOf(database, context.logger)?.stuckMs ?? 0),
       participantProblems: node?.transactions?.problems(),

@@ -5,6 +5,8 @@ import { managerError } from '../errors.ts';
 
 /** Waits that begin within this time share their pings and their signal, which cost more than a message. */
 const sharedMs = 50;
+/** A ping waits behind the message, which both event loops handle in several iterations. */
+const stallsPerPing = 20;
 
 /** The waits for one node that began at about the same time. */
 interface Waits {
@@ -18,11 +20,21 @@ export class Silence {
   readonly #clock: Clock;
   readonly #messenger: Pick<MessengerComponent, 'ping'>;
   readonly #halfMs: number;
+  readonly #overloadMs: () => number;
   readonly #controllers = new ControllerPool();
   readonly #latest = new Map<string, Waits>();
 
-  /** @param limitMs how long a node may be unresponsive: it is pinged after half of it, and has the other half to respond. */
-  constructor(clock: Clock, messenger: Pick<MessengerComponent, 'ping'>, limitMs = 2000) {
+  /**
+   * @param limitMs how long a node may be unresponsive: it is pinged after half of it, and has the other half to respond.
+   * @param overloadMs how late any response may be on this host.
+   */
+  constructor(
+    clock: Clock,
+    messenger: Pick<MessengerComponent, 'ping'>,
+    limitMs = 2000,
+    overloadMs: () => number = () => 0,
+  ) {
+    this.#overloadMs = overloadMs;
     this.#halfMs = limitMs / 2;
     this.#clock = clock;
     this.#messenger = messenger;
@@ -70,7 +82,9 @@ export class Silence {
   #pingLater(nodeId: string, waits: Waits, graceMs = 0): void {
     const ping = async (): Promise<void> => {
       try {
-        await this.#messenger.ping(nodeId, { timeoutMs: Math.ceil(this.#halfMs) });
+        await this.#messenger.ping(nodeId, {
+          timeoutMs: Math.ceil(this.#halfMs + stallsPerPing * this.#overloadMs()),
+        });
         if (waits.count > 0) this.#pingLater(nodeId, waits);
       } catch (error) {
         if (waits.count > 0) waits.silent.abort(error);

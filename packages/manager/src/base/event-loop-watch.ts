@@ -1,11 +1,14 @@
-/** Detects event loop stalls, so that `healthCheck()` can name them as the cause of lost locks and elections. */
+/** Detects event loop stalls, so that `healthCheck()` can name them as the cause of lost locks and elections, and timeouts can allow for them. */
 import type { Clock, TimerHandle } from '@cluster/core';
+import { smallClusterNodesMax } from './cluster-size.ts';
 
 const tickMs = 250;
 /** Shorter stalls cost at most an election, even with the default timeouts. */
 const harmlessMs = 1500;
 /** How long a stall is reported. */
 const reportedMs = 30_000;
+/** An overloaded host stalls again and again, so a stall is forgotten slowly. The maximum limits the delay of a failover. */
+const overload = { halfLifeMs: 15_000, msMin: 50, msMax: 400 };
 
 export class EventLoopWatch {
   readonly #clock: Clock;
@@ -13,11 +16,25 @@ export class EventLoopWatch {
   #timer: TimerHandle | null = null;
   #dueMs = Infinity;
   #last: { readonly delayMs: number; readonly atMs: number } | null = null;
+  #peak = { delayMs: 0, atMs: 0 };
 
   constructor(clock: Clock, toleranceMs = 0) {
     this.#clock = clock;
     this.#toleranceMs = toleranceMs;
+  }
+
+  start(): void {
     this.#tick();
+  }
+
+  /**
+   * How late any response may be, judged by the recent stalls of this process. It is 0 in a small cluster. A large one can overload its
+   * hosts by itself, with joins and handshakes, and each false timeout would add to that.
+   */
+  overloadMs(nodes: number): number {
+    if (nodes <= smallClusterNodesMax) return 0;
+    const ms = this.#peakMs(this.#measure());
+    return ms < overload.msMin ? 0 : ms;
   }
 
   /** Describes the latest stall beyond the tolerance. Null if there was none recently. */
@@ -42,6 +59,11 @@ export class EventLoopWatch {
     const atMs = this.#clock.nowMs();
     const delayMs = atMs - this.#dueMs;
     if (delayMs > Math.max(harmlessMs, this.#toleranceMs)) this.#last = { delayMs, atMs };
+    if (delayMs > this.#peakMs(atMs)) this.#peak = { delayMs: Math.min(overload.msMax, delayMs), atMs };
     return atMs;
+  }
+
+  #peakMs(nowMs: number): number {
+    return this.#peak.delayMs * 0.5 ** ((nowMs - this.#peak.atMs) / overload.halfLifeMs);
   }
 }
