@@ -1,4 +1,5 @@
 /** The other nodes and their claims, according to gossip. */
+import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import type { NodeContext } from '../context.ts';
 import { isManager, tagNames } from '../membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../membership/ports.ts';
@@ -24,6 +25,14 @@ interface Answer {
 }
 
 const isUp = ({ state }: MemberView): boolean => state === 'Alive' || state === 'Suspect';
+
+/** A restarting node gossips before it has a claim. If every spare of a large cluster then asked it, each would have to connect to it. */
+const isLargeAndFormed = (members: readonly MemberView[]): boolean =>
+  members.length > smallClusterNodesMax &&
+  members.some((member) => {
+    const claim = isUp(member) ? decodeClaim(member.tags[tagNames.log]) : null;
+    return claim?.type === 'kept' && claim.log !== null;
+  });
 
 export class GossipPeers {
   readonly #options: GossipPeersOptions;
@@ -70,7 +79,9 @@ export class GossipPeers {
           const isInferred = claim === null && state === 'alive';
           if (isInferred) {
             mustInfer ??=
-              localLogs.inspect()?.content === 'none' && (context.config.voters?.length ?? 1) === 1;
+              localLogs.inspect()?.content === 'none' &&
+              (context.config.voters?.length ?? 1) === 1 &&
+              !isLargeAndFormed(members);
             claim = mustInfer ? this.#inferClaim(member) : { type: 'none' };
           }
           entry = { peer: { id, state, incarnation, expect, claim }, tags: isInferred ? null : tags };
