@@ -24,6 +24,7 @@ export interface NodeComponents extends Required<
     | 'raftChannel'
     | 'release'
     | 'serveBackups'
+    | 'tombstones'
   >
 > {
   readonly membership: MembershipPort;
@@ -80,6 +81,7 @@ export const completeMembership = (membership: MembershipComponent): MembershipP
     vouch: ignore,
     probeNext: ignore,
     forget: ignore,
+    hide: ignore,
     setTag: ignore,
     onKnownElsewhere: ignore,
     ping: async () => ({ sent: 0, roundTripsMs: [] }),
@@ -152,6 +154,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
   quorum: given.quorum,
   coordination: given.coordination ? completeCoordination(given.coordination) : null,
   revocations: given.revocations ?? null,
+  tombstones: given.tombstones ?? { stored: null, store: async () => undefined },
   datacenterOf: given.datacenterOf ?? (() => ''),
   foundingProblem: () => given.foundingProblem?.() ?? null,
   raftChannel: (groupId) =>

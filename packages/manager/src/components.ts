@@ -12,6 +12,7 @@ import type { BackupOptions } from './replication/backup/backup.ts';
 import type { LogComponent } from './replication/ports.ts';
 
 export type TakeBackup = (options: BackupOptions) => AsyncIterable<Uint8Array>;
+import type { TombstoneFile } from './removals/tombstone-file.ts';
 
 /** All parts of a running manager. */
 export interface Components {
@@ -31,6 +32,8 @@ export interface Components {
   readonly coordination?: CoordinationComponent | null;
   /** Absent or null where `coordination` is false. */
   readonly revocations?: RevocationsComponent | null;
+  /** Absent: tombstones are kept in memory only. */
+  readonly tombstones?: TombstoneFile;
   /** The datacenter of a node, by gossip. `''`: not known. */
   readonly datacenterOf?: (nodeId: string) => string;
   /** The channel of a Raft group that the application runs itself. */

@@ -15,6 +15,7 @@ export { foundingMachine } from './replication/founding/founding.machine.ts';
 export { leaderBalanceMachine } from './replication/leader-balance/leader-balance.machine.ts';
 export { replicaProgressMachine } from './replication/progress/progress.machine.ts';
 export { bootstrapMachine } from './bootstrap/bootstrap.machine.ts';
+export { tombstonesMachine } from './removals/tombstones.machine.ts';
 export { autopilotMachine } from './voters/autopilot.machine.ts';
 export { lifecycleMachine } from './lifecycle/lifecycle.machine.ts';
 export { rollingRestartMachine } from './restart/rolling-restart.machine.ts';

@@ -698,8 +698,8 @@ export class PortableManager implements AsyncDisposable {
 
   /**
    * Removes a node, which may be the leader, from the Raft groups. The other members then have all its data, and
-   * `leave()` migrates its sessions. Until then it serves as a gateway, and may be added again. A node that is dead or
-   * has left is also removed from every member list. With `voters.expect`, a spare is promoted first, if there is one.
+   * `leave()` migrates its sessions. Until then it serves as a gateway, and may be added again. It is dropped from every
+   * member list when it stops, or immediately with `bar`. With `voters.expect`, a spare is promoted first, if there is one.
    * A removal that would cost the quorum is refused immediately. Call it on any node. Idempotent. Default timeout:
    * `membershipTimeoutMs`.
    * @param options `bar` also revokes the node's certificates. `mustExist` rejects a name that the cluster does not

@@ -58,6 +58,7 @@ import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
 import { PausedLeader } from './replication/paused-leader.ts';
 import { EventLoopWatch } from './base/event-loop-watch.ts';
+import { openTombstoneFile } from './removals/tombstone-file.ts';
 import { raftChannel, withOverload } from './replication/raft-channel.ts';
 import { openRevocations } from './coordination/revocations.ts';
 import { Relays } from './health/relays.ts';
@@ -285,6 +286,8 @@ async function openNode(
         onError,
       }));
 
+    const tombstones = await openTombstoneFile(disk, logger);
+
     let takeBackup: TakeBackup = () => {
       throw managerError('MANAGER_BACKUP_FAILED', 'This node is still starting.');
     };
@@ -332,6 +335,7 @@ async function openNode(
       quorum,
       coordination,
       revocations,
+      tombstones,
       balancer: balancerComponent(balancer, paths, clock),
       paths,
       datacenterOf,

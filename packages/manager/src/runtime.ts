@@ -30,6 +30,7 @@ import { ClientGuard } from './queries/client-permissions.ts';
 import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWritesByGroup } from './queries/own-writes.ts';
 import { GatewayChannel, SqlStreamChannel } from './queries/sql-streams.ts';
+import { Removals } from './removals/removals.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
 import { Backups } from './replication/backup/backup.ts';
 import { CommandVersions } from './replication/command-version.ts';
@@ -58,6 +59,7 @@ export interface RunningNode {
   readonly reports: VoterReports;
   readonly divergence: Divergence;
   readonly bootstrap: Bootstrap;
+  readonly removals: Removals;
   /** Null unless `voters` is `{ expect }`. */
   readonly autopilot: Autopilot | null;
   readonly reconfiguration: Reconfiguration;
@@ -323,6 +325,20 @@ export class Runtime {
         onDiscard: () => this.events.noLeader(replicas.mainLog),
       }),
     );
+    const { revocations, tombstones: file } = components;
+    const removals = this.#own(
+      new Removals({
+        context,
+        membership,
+        messenger,
+        members,
+        replicas,
+        bootstrap,
+        revocations,
+        file,
+        onBug,
+      }),
+    );
     const changes = this.#own(new NodeChanges({ context, dispatcher, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
     this.gatewayChannel.open(messenger, context.nodeId, replicas.dataLocator);
@@ -449,7 +465,8 @@ export class Runtime {
       membership,
       messenger,
       quorum,
-      revocations: components.revocations,
+      revocations,
+      removals,
       members,
       knownVoters,
       replicas,
@@ -458,7 +475,7 @@ export class Runtime {
       bootstrap,
       snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(monitored, {})),
     });
-    return { ...monitored, changes, backups, queries, reconfiguration };
+    return { ...monitored, changes, backups, queries, reconfiguration, removals };
   }
 
   /** Starts the background work, and passes the events of the components to the features. */
@@ -539,6 +556,7 @@ export class Runtime {
       events.logChanged(change, coordination?.coordination.isInUse !== true);
     });
     bootstrap.start();
+    node.removals.start();
     autopilot?.observe();
     // A restarted node may have found its peers before the listener was added.
     if (members.othersAlive().length > 0) lifecycle.memberSeen();
@@ -567,7 +585,7 @@ export class Runtime {
   async #closeNode(): Promise<void> {
     const { logger, shards = [] } = this.#environment;
     for (const feature of this.#features.splice(0).toReversed()) feature.stop();
-    await this.node?.bootstrap.replaced;
+    await Promise.all([this.node?.bootstrap.replaced, this.node?.removals.written]);
     const failures = await this.#closeComponents();
     // Databases open with their Raft log, so they may be open although the start has failed.
     const releases = shards.map(async ({ database }) => database.released?.());

@@ -18,6 +18,7 @@ const layers: readonly (readonly string[])[] = [
   ['coordination/'],
   ['quorum/'],
   ['bootstrap/'],
+  ['removals/'],
   ['reconfiguration/', 'voters/'],
   ['changes/'],
   ['queries/'],

@@ -1,10 +1,12 @@
 /** The files that bootstrap keeps in the data directory, and the deletion of empty Raft logs. */
-import { decodeJson, type Disk, type DiskFile, encodeJson, toPromise } from '@cluster/core';
+import { decodeJson, type Disk, encodeJson, toPromise } from '@cluster/core';
 import * as z from 'zod';
+import { readStateFile, replaceStateFile, withFile } from '../base/state-file.ts';
 import { managerError } from '../errors.ts';
+import { storageSchema } from '../messaging/removal-schemas.ts';
 import { raftGroups } from '../replication/durable-state.ts';
 import { deleteLogsIn, namesIn } from '../replication/log-directories.ts';
-import type { BootstrapState } from './survey.ts';
+import type { StoredState } from './storage-memory.ts';
 
 /** Marks a node without a list of voters that has discarded its log, so that it does not start alone again. */
 const joinedFile = 'joined';
@@ -20,6 +22,7 @@ const stateSchema = z.object({
   voters: ids.optional(),
   hasServed: z.boolean().optional(),
   addresses: z.record(z.string(), z.string()).optional(),
+  storages: z.record(z.string(), storageSchema).optional(),
 });
 
 const markerOf = (hasVoterList: boolean): string => (hasVoterList ? yieldedFile : joinedFile);
@@ -30,15 +33,6 @@ export const hasJoinedOthers = async (disk: Disk, hasVoterList: boolean): Promis
 
 /** Whether there are files of a Raft log, which may still be blank. */
 export const holdsLog = async (disk: Disk): Promise<boolean> => (await namesIn(disk, 'wal')).length > 0;
-
-async function withFile<T>(disk: Disk, path: string, use: (file: DiskFile) => Promise<T>): Promise<T> {
-  const file = await toPromise<DiskFile>((done) => disk.open(path, { create: true }, done));
-  try {
-    return await use(file);
-  } finally {
-    await toPromise<void>((done) => file.close(done));
-  }
-}
 
 export async function markJoined(disk: Disk, hasVoterList: boolean): Promise<void> {
   await withFile(disk, markerOf(hasVoterList), async () => undefined);
@@ -57,12 +51,9 @@ export async function deleteLogs(disk: Disk, hasJoined: boolean, hasVoterList: b
 }
 
 /** @throws ClusterError `MANAGER_LOG_FAILED` if the file is corrupt: to ignore it could lift a fence. */
-export async function loadState(disk: Disk): Promise<BootstrapState> {
-  if (!(await namesIn(disk, '')).includes(stateFile)) return { holders: [], fencedBy: [], term: 0 };
-  const bytes = await withFile(disk, stateFile, async (file) => {
-    const size = await toPromise<number>((done) => file.size(done));
-    return toPromise<Uint8Array>((done) => file.read(0, size, done));
-  });
+export async function loadState(disk: Disk): Promise<StoredState> {
+  const bytes = await readStateFile(disk, stateFile);
+  if (bytes === null) return { holders: [], fencedBy: [], term: 0 };
   try {
     return decodeJson(stateSchema, bytes, { expected: 'bootstrap state', bytesMax: Infinity });
   } catch (cause) {
@@ -73,14 +64,6 @@ export async function loadState(disk: Disk): Promise<BootstrapState> {
   }
 }
 
-/** Replaces the file atomically. Calls must not overlap. */
-export async function storeState(disk: Disk, state: BootstrapState): Promise<void> {
-  const next = `${stateFile}.new`;
-  await withFile(disk, next, async (file) => {
-    await toPromise<void>((done) => file.truncate(0, done));
-    await toPromise<void>((done) => file.write(0, encodeJson(state), done));
-    await toPromise<void>((done) => file.sync(done));
-  });
-  await toPromise<void>((done) => disk.rename(next, stateFile, done));
-  await toPromise<void>((done) => disk.syncDirectory('', done));
-}
+/** Calls must not overlap. */
+export const storeState = (disk: Disk, state: StoredState): Promise<void> =>
+  replaceStateFile(disk, stateFile, encodeJson(state));

@@ -1,5 +1,5 @@
 /** Bootstrap at a running node: binds the engine to gossip, the transport and the Raft groups. */
-import { complete, describeError, formatAddress, toPromise } from '@cluster/core';
+import { complete, describeError, type Done, formatAddress, toPromise } from '@cluster/core';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';
@@ -9,6 +9,7 @@ import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { EncodedLogReport } from '../messaging/control-schemas.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
+import type { Storage } from '../messaging/removal-schemas.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
 import { BootstrapEngine } from './bootstrap-engine.ts';
 import { CallGate, type CallGateOptions } from './call-gate.ts';
@@ -22,6 +23,7 @@ import { isForeign, logIdOf, type LogReport } from './precedence.ts';
 import { Rejoin, type RejoinOptions } from './rejoin.ts';
 import type { ReplaceableQuorum } from './replaceable-quorum.ts';
 import { isIn, type StateName } from './states.ts';
+import { StorageMemory } from './storage-memory.ts';
 import {
   foreignPeers,
   hasForeignLog,
@@ -70,6 +72,11 @@ const decodeReport = (report: EncodedLogReport): LogReport => ({
   claim: decodeClaim(report.claim) ?? { type: 'opening' },
 });
 
+function followedLogId(situation: Situation, voters = votersOf(situation)): string | null {
+  const claim = situation.peers.find(({ id }) => id === voters[0])?.claim;
+  return claim ? logIdOf(claim) : null;
+}
+
 export type Bootstrap = Omit<NodeBootstrap, 'health'> & { readonly health: BootstrapHealth | null };
 
 /** Without `localLogs`, the Raft groups are fixed, and bootstrap does not run. */
@@ -93,6 +100,10 @@ export function openBootstrap(
     isForeign: () => false,
     isRunningForeign: async () => false,
     mayForget: async () => false,
+    awaited: new Map(),
+    logId: null,
+    forget: ignore,
+    onSurveyed: ignore,
     health: null,
     join: (request) => options.members.join(request),
   };
@@ -105,6 +116,10 @@ export class NodeBootstrap {
   readonly #engine: BootstrapEngine;
   readonly #rejoin: Rejoin;
   readonly #census: CensusPoll;
+  readonly #storages: StorageMemory;
+  /** The node whose request for a promise is being handled. */
+  #proposer: string | null = null;
+  #onSurveyed: () => void = () => undefined;
   /** Replaced together with the Raft log. */
   #usage: ClusterUsage;
   /** The gossip addresses at which other nodes have reported a cluster. */
@@ -128,6 +143,7 @@ export class NodeBootstrap {
     this.#isAlone = this.#hasAskedSeeds = (context.config.join ?? []).length === 0;
     this.#usage = new ClusterUsage(options, () => this.reconsider());
     this.#peers = new GossipPeers(options, () => this.reconsider());
+    this.#storages = new StorageMemory(options.membership, options.localLogs.stored);
     const engine = (this.#engine = this.#createEngine());
     const isUsed = (): boolean => this.#usage.isUsed(engine.situation.stored);
     this.gate = new CallGate(options, engine);
@@ -148,10 +164,18 @@ export class NodeBootstrap {
     });
     members.onForgotten((nodeId) => engine.forget(nodeId));
     handleControl(messenger, controlMessages.bootstrap, async ({ report, participants }, { from }) => {
-      const request = { report: decodeReport(report), participants };
       if (report.nodeId !== from)
         throw managerError('MANAGER_MESSAGE_REFUSED', `${from} sent a bootstrap report of ${report.nodeId}.`);
-      const response = await toPromise<BootstrapResponse>((done) => engine.respond(request, done));
+      const theirs = decodeReport(report);
+      const request = {
+        report: theirs.missing.length === 0 ? theirs : await this.#withStorages(theirs),
+        participants,
+      };
+      const response = await toPromise<BootstrapResponse>((done) => {
+        this.#proposer = participants === undefined ? null : from;
+        engine.respond(request, done);
+        this.#proposer = null;
+      });
       return {
         ...response,
         report: encodeReport(response.report),
@@ -225,6 +249,27 @@ export class NodeBootstrap {
     return false;
   }
 
+  /** The nodes whose data this node waits for, or would wait for if they were down. Their storage is null if it is unknown. */
+  get awaited(): ReadonlyMap<string, Storage | null> {
+    return this.#storages.awaited(this.#engine.situation.awaitedElsewhere);
+  }
+
+  /** The ID of the Raft log that this node has or follows. */
+  get logId(): string | null {
+    const { situation } = this.#engine;
+    return logIdOf(situation.claim) ?? followedLogId(situation);
+  }
+
+  /** Stops waiting for a node that an operator has removed. */
+  forget(nodeId: string): void {
+    this.#engine.forget(nodeId);
+  }
+
+  /** Sets the listener that is called after each survey. */
+  onSurveyed(listener: () => void): void {
+    this.#onSurveyed = listener;
+  }
+
   get health(): BootstrapHealth {
     const { situation, survey } = this.#engine;
     if (this.#findings?.situation !== situation)
@@ -280,7 +325,7 @@ export class NodeBootstrap {
 
   #createEngine(): BootstrapEngine {
     const { context, localLogs, onBug } = this.#options;
-    const { clock, config, logger, nodeId, tracer } = context;
+    const { clock, config, nodeId, tracer } = context;
     const { autopilot, bootstrap = 'auto', voters } = config;
     // With `never`, the cluster may be a recovered one, which must accept writes before it has grown again.
     const expect = bootstrap === 'auto' ? (autopilot?.expect ?? 0) : 0;
@@ -303,7 +348,7 @@ export class NodeBootstrap {
       mustDiscover: localLogs.mustDiscover,
       isNew: localLogs.isNew,
       knownPeers: Object.keys(config.peers).filter((id) => id !== nodeId),
-      stored: localLogs.stored,
+      stored: this.#storages.state,
       peers: () => this.#peers.list(),
       log: () => this.#usage.localLog(autopilot !== undefined),
       hasJoined: () => this.#hasJoined,
@@ -312,15 +357,10 @@ export class NodeBootstrap {
       hasAskedSeeds: () => this.#hasAskedSeeds,
       announce: (claim) => this.#setTag(tagNames.log, encodeClaim(claim)),
       request: (to, request, done) => void complete(() => this.#request(to, request), done),
-      store: (state, done) =>
-        void complete(
-          () => localLogs.store(state),
-          (outcome) => {
-            if (!outcome.ok)
-              logger.log('warn', 'cannot store the bootstrap state', { error: outcome.error.line });
-            done(outcome);
-          },
-        ),
+      store: (state, done) => {
+        this.#storages.update(state, this.#proposer);
+        this.#store(done);
+      },
       replaceLog: (as, term, done) =>
         void complete(() => (this.#replacing = this.#replaceLog(as, term)), done),
       announceStartOver: () => this.#census.announce(),
@@ -328,6 +368,34 @@ export class NodeBootstrap {
       isAwaited: () => this.gate.isAwaited,
       onSurveyed: () => this.#surveyed(),
     });
+  }
+
+  #store(done: Done<void>): void {
+    const { context, localLogs } = this.#options;
+    void complete(
+      () => localLogs.store(this.#storages.stored),
+      (outcome) => {
+        if (!outcome.ok)
+          context.logger.log('warn', 'cannot store the bootstrap state', { error: outcome.error.line });
+        done(outcome);
+      },
+    );
+  }
+
+  /** A report has only the names of the nodes that a peer waits for. Some of them may have been removed by the time it names their storages. */
+  async #withStorages(report: LogReport): Promise<LogReport> {
+    const { nodeId, missing } = report;
+    const call = { timeoutMs: requestTimeoutMs / 2, failFast: true, priority: 'High' } as const;
+    const reply = await tryControl(
+      this.#options.messenger,
+      nodeId,
+      controlMessages.knownNodes,
+      missing,
+      call,
+    );
+    if (reply.type !== 'response') return report;
+    this.#storages.reported(reply.value);
+    return { ...report, missing: missing.filter((id) => reply.value.some((known) => known.nodeId === id)) };
   }
 
   async #request(to: string, request: BootstrapRequest): Promise<BootstrapResponse | null> {
@@ -338,9 +406,10 @@ export class NodeBootstrap {
     const reply = await tryControl(messenger, to, controlMessages.bootstrap, body, options);
     if (reply.type === 'undetermined') return null;
     const response = orThrow(reply);
-    const report = decodeReport(response.report);
+    const theirs = { ...decodeReport(response.report), nodeId: to };
+    const report = theirs.missing.length === 0 ? theirs : await this.#withStorages(theirs);
     if (report.claim.type === 'kept' || report.missing.length > 0) this.#addresses.set(to, response.gossip);
-    return { isPromised: response.isPromised, report: { ...report, nodeId: to } };
+    return { isPromised: response.isPromised, report };
   }
 
   async #replaceLog(as: NewLog, term: number): Promise<void> {
@@ -364,6 +433,8 @@ export class NodeBootstrap {
     const { admission, situation, state } = this.#engine;
     const { context, localLogs, replicas } = this.#options;
     const { config, logger, nodeId } = context;
+    if (this.#storages.update(this.#storages.state)) this.#store(() => undefined);
+    this.#onSurveyed();
     this.#shareVoters();
     replicas.refresh();
     if (admission !== null) localLogs.admit(admission);
@@ -388,8 +459,7 @@ export class NodeBootstrap {
   #shareVoters(): void {
     const { situation } = this.#engine;
     const voters = votersOf(situation);
-    const claim = situation.peers.find(({ id }) => id === voters[0])?.claim;
-    this.#options.knownVoters.surveyed(voters, claim ? logIdOf(claim) : null);
+    this.#options.knownVoters.surveyed(voters, followedLogId(situation, voters));
   }
 
   #setTag(name: string, value: string): void {

@@ -1,12 +1,13 @@
 /** The port through which bootstrap inspects, gates and replaces the Raft groups of a node. */
 import type { NewLog } from './inputs-and-effects.ts';
 import type { Admission } from './states.ts';
-import type { BootstrapState, LocalLog } from './survey.ts';
+import type { StoredState } from './storage-memory.ts';
+import type { LocalLog } from './survey.ts';
 
 /** The Raft groups of a node, and what bootstrap stores beside them. */
 export interface LocalLogsComponent {
   /** The bootstrap state as it was read at the start. */
-  readonly stored: BootstrapState;
+  readonly stored: StoredState;
   /** Whether this node has joined an existing cluster, perhaps in an earlier process. */
   readonly hasJoined: boolean;
   /** Whether the data directory had no log at the start. */
@@ -15,7 +16,7 @@ export interface LocalLogsComponent {
   readonly mustDiscover: boolean;
   /** Null on a gateway. Unlike the status of the logs, it is not masked by the admission. */
   inspect(): LocalLog | null;
-  store(state: BootstrapState): Promise<void>;
+  store(state: StoredState): Promise<void>;
   /** Deletes the empty logs. */
   replace(as: NewLog, term: number): Promise<void>;
   /** Reports the node as outside the Raft configuration, until it hears from a leader again. */

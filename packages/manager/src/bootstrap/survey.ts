@@ -152,9 +152,12 @@ function lostVoters({ stored, peers }: Pick<Situation, 'stored' | 'peers'>): rea
   return (stored.voters ?? []).filter((id) => !peers.some((peer) => peer.id === id && isBack(peer)));
 }
 
-/** The holders, by gossip or by memory, that are down or have lost their log. */
+/** The holders, by gossip or by memory, that are down or have lost their log. Those of other clusters count only once this one's are down. */
 export function awaitedHolders(situation: Pick<Situation, 'stored' | 'peers'>): readonly string[] {
-  const down = situation.peers.filter((peer) => peer.state !== 'alive' && holdsLog(peer));
+  const { peers, stored } = situation;
+  const ours = peers.find((peer) => stored.voters?.includes(peer.id) === true && isLiveHolder(peer))?.claim;
+  const isOurs = ({ claim }: Peer): boolean => !ours || claim === null || !isForeign(ours, claim);
+  const down = peers.filter((peer) => peer.state !== 'alive' && holdsLog(peer) && isOurs(peer));
   return [...new Set([...idsOf(down), ...missingHolders(situation), ...lostVoters(situation)])];
 }
 

@@ -45,4 +45,6 @@ export interface CoordinationPort extends Required<CoordinationComponent> {
 export interface RevocationsComponent {
   names(): readonly string[];
   change(name: string, isRevoked: boolean, deadline: Deadline): Promise<void>;
+  /** Sets the listener for changes of `names()`. */
+  onChange?(listener: () => void): void;
 }

@@ -27,6 +27,7 @@ export async function openRevocations(options: RevocationsOptions): Promise<Revo
   const { controlStore, records } = coordination;
   const files = await toPromise<readonly string[]>((done) => disk.list(directory, done)).catch(() => []);
   let names: ReadonlySet<string> = new Set(files.map((file) => file.replace('~', '/')));
+  let onChange = (): void => undefined;
   let storing = Promise.resolve();
   const store = async (from: ReadonlySet<string>, to: ReadonlySet<string>): Promise<void> => {
     await toPromise<void>((done) => disk.makeDirectory(directory, done));
@@ -46,6 +47,7 @@ export async function openRevocations(options: RevocationsOptions): Promise<Revo
     names = now;
     refuse(names);
     storing = storing.then(() => store(before, now)).catch(onError);
+    onChange();
   });
   refuse(names);
   if (names.size > 0) records.start();
@@ -68,5 +70,5 @@ export async function openRevocations(options: RevocationsOptions): Promise<Revo
       }
     }
   };
-  return { names: () => [...names].sort(), change };
+  return { names: () => [...names].sort(), change, onChange: (listener) => void (onChange = listener) };
 }

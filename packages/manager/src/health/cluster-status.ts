@@ -34,7 +34,7 @@ export interface ClusterStatus {
   /** The queried node. */
   readonly nodeId: string;
   readonly leaderId: string | null;
-  /** Sorted by name. Includes voters that are no longer in the member list. */
+  /** Sorted by name. Includes voters and learners that are no longer in the member list. */
   readonly nodes: readonly NodeStatus[];
   /** The failure tolerance of the voters. Absent in a response from an older release. */
   readonly survives?: Survival;
@@ -61,6 +61,8 @@ export interface StatusSurvey {
   readonly nodeId: string;
   readonly leaderId: string | null;
   readonly voters: Promise<readonly string[]>;
+  /** @param responsive the voters that have responded, which a node without a replica can ask. */
+  readonly learners: (responsive: readonly string[]) => Promise<readonly string[]>;
   readonly members: readonly NodeInfo[];
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly pace: Pace;
@@ -76,6 +78,7 @@ export async function surveyStatus(
     nodeId,
     leaderId,
     voters: reportedVoters,
+    learners,
     members,
     messenger,
     pace,
@@ -118,10 +121,14 @@ export async function surveyStatus(
       };
     }),
   );
-  const lost = (await reportedVoters).filter((voter) => !members.some(({ id }) => id === voter));
+  const voters = await reportedVoters;
+  const responsive = known.flatMap(({ id, votes, health }) => (votes && health !== null ? id : []));
+  const lost = [...new Set([...voters, ...(await learners(responsive))])].filter(
+    (replica) => !members.some(({ id }) => id === replica),
+  );
   const nodes = [
     ...known,
-    ...lost.map((id) => ({ id, addr: '', state: 'Dead' as const, votes: true, health: null })),
+    ...lost.map((id) => ({ id, addr: '', state: 'Dead' as const, votes: voters.includes(id), health: null })),
   ];
   // A gateway has no Raft log from which to learn the leader.
   const leader = leaderId ?? known.find(({ health }) => health?.role === 'leader')?.id ?? null;

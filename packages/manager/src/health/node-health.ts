@@ -16,6 +16,7 @@ import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { NodeHealth } from '../messaging/health-schemas.ts';
+import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { BalancerPort } from '../queries/ports.ts';
@@ -36,7 +37,7 @@ import { surveyPaths } from './path-survey.ts';
 import type { PathsPort } from './ports.ts';
 import { type Readiness, ReadinessAnnouncer } from './readiness-announcer.ts';
 import { contactOf, type Contacts } from './link-diagnosis.ts';
-import { surveyPace } from './survey-pace.ts';
+import { surveyPace, surveyTimeoutMs } from './survey-pace.ts';
 import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 
 /** What health reporting reads of a running node. */
@@ -116,6 +117,7 @@ export class HealthReporter {
         .finally(() => (survey = null));
       return survey;
     });
+    handleControl(messenger, controlMessages.learners, () => this.#learners(node, [], {}));
     handleControl(messenger, controlMessages.nodeHealth, () => this.#summary(node));
     handleControl(messenger, controlMessages.nodeActivity, () => activitiesOf(node.replicas, context.logger));
   }
@@ -224,6 +226,7 @@ export class HealthReporter {
       nodeId: this.#options.context.nodeId,
       leaderId: this.#options.leadership().leaderId,
       voters: reports.exchanged().then(voters),
+      learners: (responsive: readonly string[]) => this.#learners(node, responsive, options),
       members: node.members.nodes(),
       messenger: node.components.messenger,
       pace: surveyPace(this.#options.context.clock),
@@ -292,6 +295,17 @@ export class HealthReporter {
       .map(({ id }) => id);
     const { clock, nodeId } = this.#options.context;
     return surveyPaths({ nodeId, nodes, paths: components.paths, pace: surveyPace(clock) }, options);
+  }
+
+  async #learners(
+    { components, replicas }: MonitoredNode,
+    [voter]: readonly string[],
+    { signal, timeoutMs = surveyTimeoutMs(1) }: CallOptions,
+  ): Promise<readonly string[]> {
+    if (replicas.data !== null || voter === undefined) return replicas.data?.log.status().learners ?? [];
+    const call = { signal, timeoutMs, failFast: true };
+    const reply = await tryControl(components.messenger, voter, controlMessages.learners, undefined, call);
+    return reply.type === 'response' ? reply.value : [];
   }
 
   /** Gossip shows which nodes have automatic voters, but only a node itself knows that an operator has removed it. */

@@ -14,6 +14,7 @@ export const tagNames = {
   log: '~log',
   expectedVoters: '~voters',
   unready: '~unready',
+  storage: '~st',
 } as const;
 
 const own: ReadonlySet<string> = new Set([
@@ -24,6 +25,7 @@ const own: ReadonlySet<string> = new Set([
   tagNames.log,
   tagNames.expectedVoters,
   tagNames.unready,
+  tagNames.storage,
 ]);
 
 export function toNodeInfo(member: MemberView, state: NodeState, wallNowMs: number): NodeInfo {

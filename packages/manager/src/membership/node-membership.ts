@@ -40,7 +40,7 @@ export class NodeMembership {
     const { context, isOpen, membership, messenger, metrics, onNameLost } = options;
     const others = (): readonly string[] => this.othersAlive();
     const isOther = (nodeId: string): boolean => this.isOtherAlive(nodeId);
-    this.#removed = new RemovedMembers({ membership, messenger, others });
+    this.#removed = new RemovedMembers({ membership, messenger, nodeId: context.nodeId });
     this.#introductions = new Introductions({ membership, messenger, others, isOther, onNameLost });
     this.#partitions = new PartitionWatch(() => membership.members());
     membership.onEvent((change) => {
@@ -101,14 +101,18 @@ export class NodeMembership {
     return state === 'Dead' || state === 'Left';
   }
 
-  /** Removes a node that is gone from the member list of every node. If it is a seed, they no longer redial it. */
-  forget(nodeId: string): Promise<void> {
-    return this.#removed.forget(nodeId);
+  /** Removes a node that is gone from the member lists of these nodes. If it is a seed, they no longer redial it. */
+  forget(nodeId: string, at: readonly string[]): Promise<void> {
+    return this.#removed.forget(nodeId, at);
   }
 
-  /** As `forget`, but only from the member lists, or only from the seeds that are redialed. */
-  drop(nodeId: string, from: 'members' | 'seeds'): Promise<void> {
-    return this.#removed.drop(nodeId, from);
+  /** As `forget`, but only from the member lists, or only from the seeds that are redialed. @param at default: all live nodes. */
+  drop(
+    nodeId: string,
+    from: 'members' | 'seeds',
+    at: readonly string[] = [...this.othersAlive(), this.#options.context.nodeId],
+  ): Promise<void> {
+    return this.#removed.drop(nodeId, from, at);
   }
 
   /** Calls the listener when an operator, at any node, has removed a node that is gone. */

@@ -59,6 +59,8 @@ export interface MembershipComponent {
   probeNext?(nodeId: string): void;
   /** Forgets a member that is dead or has left, because it will not come back. A seed is no longer redialed, unless `redial` is set. */
   forget?(nodeId: string, options?: { readonly redial: boolean }): void;
+  /** Leaves these members out of the list and of the events, as if they had been reaped. Replaces the previous set. */
+  hide?(nodeIds: readonly string[]): void;
   /** Replaces one tag of this node, and gossips the change. Null removes it. */
   setTag?(name: string, value: string | null): void;
   /** Calls the listener when other nodes know this node at another address. */

@@ -1,6 +1,6 @@
 /**
- * Removes a node that will not return from every member list. Otherwise it would stay listed as dead for a day, and
- * block rolling restarts.
+ * Drops a node from member lists by its name, once and at the nodes that can be reached. That suffices for a voter that was replaced
+ * automatically. An operator's removal is a tombstone instead (`removals/`), and comes here only for nodes that do not know its storage.
  */
 import type { MembershipPort } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -13,8 +13,7 @@ const call = { timeoutMs: 2000 };
 export interface RemovedMembersParts {
   readonly membership: Pick<MembershipPort, 'forget'>;
   readonly messenger: Pick<MessengerComponent, 'handle' | 'request'>;
-  /** The other nodes that are alive. */
-  readonly others: () => readonly string[];
+  readonly nodeId: string;
 }
 
 export class RemovedMembers {
@@ -29,28 +28,35 @@ export class RemovedMembers {
     );
   }
 
-  /**
-   * A node that knows the member to be alive keeps it. One that cannot be reached, or runs a release before 0.3, forgets it after a day.
-   */
-  async forget(nodeId: string): Promise<void> {
-    await Promise.allSettled(this.#parts.others().map((to) => this.#forgetAt(to, nodeId)));
-    this.#forgetHere(nodeId);
+  /** A node that knows the member to be alive keeps it. @param at may include this node. */
+  async forget(nodeId: string, at: readonly string[]): Promise<void> {
+    await Promise.allSettled(this.#othersIn(at).map((to) => this.#forgetAt(to, nodeId)));
+    if (at.includes(this.#parts.nodeId)) this.#forgetHere(nodeId);
   }
 
   /** A voter that was replaced automatically is welcome back as a spare. One that is removed while it runs stays listed until it stops. */
-  async drop(nodeId: string, from: 'members' | 'seeds'): Promise<void> {
-    const { messenger, others } = this.#parts;
+  async drop(nodeId: string, from: 'members' | 'seeds', at: readonly string[]): Promise<void> {
     const dropAt = async (to: string): Promise<void> => {
-      const reply = await tryControl(messenger, to, controlMessages.dropMember, { nodeId, from }, call);
+      const reply = await tryControl(
+        this.#parts.messenger,
+        to,
+        controlMessages.dropMember,
+        { nodeId, from },
+        call,
+      );
       // A node before 0.5 redials no seeds.
       if (reply.type === 'unsupported' && from === 'members') await this.#forgetAt(to, nodeId);
     };
-    await Promise.allSettled(others().map(dropAt));
-    this.#dropHere(nodeId, from);
+    await Promise.allSettled(this.#othersIn(at).map(dropAt));
+    if (at.includes(this.#parts.nodeId)) this.#dropHere(nodeId, from);
   }
 
   onForgotten(listener: (nodeId: string) => void): void {
     this.#listeners.push(listener);
+  }
+
+  #othersIn(nodeIds: readonly string[]): readonly string[] {
+    return nodeIds.filter((id) => id !== this.#parts.nodeId);
   }
 
   #forgetAt(to: string, forget: string): Promise<unknown> {

@@ -12,6 +12,12 @@ export function membershipComponent(
 ): MembershipPort {
   const listeners: ((change: MembershipChange) => void)[] = [];
   const { name: ownName } = swim.self;
+  let hidden: ReadonlySet<string> = new Set();
+  const listed = (): readonly Member[] =>
+    hidden.size === 0 ? swim.members() : swim.members().filter(({ name }) => !hidden.has(name));
+  const publish = (change: MembershipChange): void => {
+    for (const listener of listeners) listener(change);
+  };
   const view = (member: Member): MemberView => ({
     id: member.name,
     address: member.address,
@@ -25,11 +31,8 @@ export function membershipComponent(
     (event) => {
       // Name conflicts, user events and partitions do not change a member.
       if (event.type === 'Conflict' || (event.type !== 'Overflow' && event.member === null)) return;
-      const change: MembershipChange =
-        event.type === 'Overflow'
-          ? { type: 'Overflow', member: null }
-          : { type: event.type, member: view(event.member) };
-      for (const listener of listeners) listener(change);
+      if (event.type === 'Overflow') publish({ type: 'Overflow', member: null });
+      else if (!hidden.has(event.member.name)) publish({ type: event.type, member: view(event.member) });
     },
     onError,
   );
@@ -57,15 +60,25 @@ export function membershipComponent(
     },
     address: swim.self.address,
     self: () => view(swim.self),
-    members: () => swim.members().map(view),
+    members: () => listed().map(view),
     member: (id) => {
-      const member = swim.member(id);
+      const member = hidden.has(id) ? undefined : swim.member(id);
       return member && view(member);
     },
     join: (seeds, signal) => swim.join(seeds, { signal }),
     vouch: (id, address) => swim.vouch(id, address),
     probeNext: (id) => swim.probeNext(id),
     forget: (id, options) => swim.forget(id, options),
+    hide: (ids) => {
+      const before = hidden;
+      hidden = new Set(ids);
+      for (const id of new Set([...before, ...hidden])) {
+        const member = before.has(id) === hidden.has(id) ? undefined : swim.member(id);
+        if (member === undefined) continue;
+        if (hidden.has(id)) publish({ type: 'Reaped', member: { ...view(member), state: 'Left' } });
+        else publish({ type: member.state === 'Alive' ? 'Joined' : member.state, member: view(member) });
+      }
+    },
     setTag: (name, value) => {
       const tags = { ...swim.self.tags };
       if (value === null) delete tags[name];
@@ -79,7 +92,7 @@ export function membershipComponent(
     leave: () => swim.leave(),
     stop: () => swim.stop(),
     metrics: () => {
-      const members = swim.members();
+      const members = listed();
       const count = (state: Member['state']): number =>
         members.filter((member) => member.state === state).length;
       const value = (name: string): number => registry.value(name, scope);

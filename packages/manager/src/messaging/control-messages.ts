@@ -25,6 +25,7 @@ import { extended } from './extended-types.ts';
 import * as health from './health-schemas.ts';
 import { sessionSchema } from './messages.ts';
 import { rowsPage, rowsRequest, workRequest, workResponse } from './query-wire.ts';
+import { knownNodesSchema, nodeIdsSchema, tombstonesSchema } from './removal-schemas.ts';
 import { clientId, sessionOwner } from './writer-wire.ts';
 
 const nodes = ['node'] as const;
@@ -374,6 +375,27 @@ export const controlMessages = {
   }),
   /** Only a node whose replicas release results knows this message. */
   releaseSupport: since('0.7', { id: extended(31), from: nodes, request: empty, response: empty }),
+  /** What a node knows by these names: `removals/removals.ts`. It omits a name that it neither lists nor waits for. */
+  knownNodes: since('0.7', {
+    id: extended(32),
+    from: nodes,
+    request: json('node IDs', nodeIdsSchema, kibi * kibi),
+    response: json('known nodes', knownNodesSchema, kibi * kibi),
+  }),
+  /** Tombstones of removed nodes, which the receiver keeps and passes on. */
+  tombstones: since('0.7', {
+    id: extended(33),
+    from: nodes,
+    request: json('tombstones', tombstonesSchema, kibi * kibi),
+    response: empty,
+  }),
+  /** The learners of the main group, which gossip does not show. */
+  learners: since('0.7', {
+    id: extended(34),
+    from: nodes,
+    request: empty,
+    response: json('node IDs', nodeIdsSchema, kibi * kibi),
+  }),
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

@@ -13,6 +13,7 @@ import { handleControl, orFailure } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
+import type { Removals } from '../removals/removals.ts';
 import { mainGroupName, marginOf, replicaIn, type VoterSet } from '../replication/fault-tolerance.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Replicas } from '../replication/replicas.ts';
@@ -25,7 +26,7 @@ import { whileProgressing } from './while-progressing.ts';
 export interface ReconfigurationOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
-  readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'mayForget'>;
+  readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'logId' | 'mayForget'>;
   readonly members: NodeMembership;
   readonly membership: MembershipPort;
   readonly replicas: Replicas;
@@ -34,6 +35,7 @@ export interface ReconfigurationOptions {
   readonly reports: VoterReports;
   readonly quorum: QuorumComponent | null;
   readonly revocations: RevocationsComponent | null;
+  readonly removals: Pick<Removals, 'known' | 'record'>;
   /** Describes the snapshots that a node is being sent, with their progress; empty if there are none. */
   readonly snapshotsTo: (nodeId: string) => Promise<string>;
 }
@@ -119,11 +121,26 @@ export class Reconfiguration {
 
   /** Completes a removal that needs no leader. @returns false if the change needs one. */
   async #forgotLostNode(change: NodeChange): Promise<boolean> {
-    const { bootstrap, members } = this.#options;
-    if (change.call !== 'removeNode' || change.bar || !(await bootstrap.mayForget(change.nodeId)))
+    const { bootstrap, removals } = this.#options;
+    if (change.call !== 'removeNode' || change.bar) return false;
+    if (!(await bootstrap.mayForget(change.nodeId)) && !this.#isOutsiderWithoutLeader(change.nodeId))
       return false;
-    await members.forget(change.nodeId);
+    await removals.record(change.nodeId, true);
     return true;
+  }
+
+  /** Whether this replica has no leader, and the node is gone and was a member neither by this log nor by its own last gossip. */
+  #isOutsiderWithoutLeader(nodeId: string): boolean {
+    const { bootstrap, members, quorum, removals, replicas } = this.#options;
+    const status = replicas.data?.log.status();
+    if (status?.leaderId !== null || bootstrap.isFenced || !members.isGone(nodeId)) return false;
+    const { voters, learners, outgoing = [] } = status;
+    const known = removals.known(nodeId);
+    return (
+      ![...voters, ...outgoing, ...learners, ...(quorum?.view.missing ?? [])].includes(nodeId) &&
+      known?.hasUnknown === false &&
+      known.storages.every(({ log }) => log === null || log !== bootstrap.logId)
+    );
   }
 
   async #change(change: NodeChange, deadline: Deadline): Promise<void> {
@@ -153,7 +170,7 @@ export class Reconfiguration {
     { nodeId, bar, mustExist }: Extract<NodeChange, { call: 'removeNode' }>,
     deadline: Deadline,
   ): Promise<void> {
-    const { context, knownVoters, members, replicas, revocations } = this.#options;
+    const { context, knownVoters, members, removals, replicas, revocations } = this.#options;
     const known = this.#knownNames();
     if (!known.has(nodeId) && !this.#removed.has(nodeId)) {
       if (mustExist) throw unknownNode(nodeId, known);
@@ -167,7 +184,7 @@ export class Reconfiguration {
     if (replicas.data !== null || !isGone || votesElsewhere) await this.#removeMember(nodeId, deadline);
     if (bar)
       await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
-    await (isGone ? members.forget(nodeId) : members.drop(nodeId, 'seeds'));
+    await removals.record(nodeId, isGone);
   }
 
   async #removeMember(nodeId: string, deadline: Deadline): Promise<void> {

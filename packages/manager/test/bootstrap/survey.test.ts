@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { LogClaim } from '../../src/bootstrap/log-claim.ts';
-import { type Peer, removalOf, secondCluster, type Situation } from '../../src/bootstrap/survey.ts';
+import {
+  awaitedHolders,
+  type Peer,
+  removalOf,
+  secondCluster,
+  type Situation,
+} from '../../src/bootstrap/survey.ts';
 
 const kept = (log: string): LogClaim => ({ type: 'kept', log, isStored: true });
 const peer = (id: string, claim: LogClaim, state: Peer['state'] = 'alive'): Peer => ({
@@ -73,4 +79,13 @@ describe('a join that meets a second cluster', () => {
     expect(secondCluster(voter([...peers, peer('y', kept('b'))]), false)).toEqual(['x', 'y']);
     expect(secondCluster(voter(peers), true)).toEqual(['x']);
   });
+});
+
+it('a node without a log waits for the departed voter of another cluster only while its own voters are down', () => {
+  const awaited = (state: Peer['state']) =>
+    awaitedHolders({
+      peers: [peer('n2', kept('a'), state), peer('s1', kept('b'), 'left')],
+      stored: { holders: [], fencedBy: [], term: 0, voters: ['n2'] },
+    });
+  expect([awaited('alive'), awaited('dead')]).toEqual([[], ['n2', 's1']]);
 });

@@ -43,6 +43,7 @@ const routine: Readonly<Record<string, string>> = {
   // PROMISE_REFUSED: contention during an ordinary start.
   'manager.bootstrap':
     'SURVEYED, PEER_REPORTED, after discoveryTimeout, PROMISE_REQUESTED, after settleTime, PROMISE_REFUSED, PROMISES_GRANTED, LOG_REPLACED, after pollInterval, after announcementTime, after gracePeriod',
+  'manager.tombstones': 'OUTDATED, ACKNOWLEDGED, after backoff',
   'manager.autopilot': 'OBSERVED, CHANGE_COMMITTED, after backoff',
   'manager.lifecycle': 'START, JOIN, LEAVE, STOP, OPENED, MEMBER_SEEN, JOINED, LEFT, CLOSED',
   'manager.rollingRestart': 'BEGUN, RESUMED, READY, DRAINED, RESTARTED, RETURNED, HEALTHY, after pause',

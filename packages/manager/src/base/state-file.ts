@@ -1,0 +1,33 @@
+/** Small files in the data directory that are read and replaced whole. */
+import { type Disk, type DiskFile, toPromise } from '@cluster/core';
+
+export async function withFile<T>(disk: Disk, path: string, use: (file: DiskFile) => Promise<T>): Promise<T> {
+  const file = await toPromise<DiskFile>((done) => disk.open(path, { create: true }, done));
+  try {
+    return await use(file);
+  } finally {
+    await toPromise<void>((done) => file.close(done));
+  }
+}
+
+/** @returns null if there is no such file. */
+export async function readStateFile(disk: Disk, name: string): Promise<Uint8Array | null> {
+  const names = await toPromise<readonly string[]>((done) => disk.list('', done)).catch((): string[] => []);
+  if (!names.includes(name)) return null;
+  return withFile(disk, name, async (file) => {
+    const size = await toPromise<number>((done) => file.size(done));
+    return toPromise<Uint8Array>((done) => file.read(0, size, done));
+  });
+}
+
+/** Replaces the file atomically. Calls for one file must not overlap. */
+export async function replaceStateFile(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
+  const next = `${name}.new`;
+  await withFile(disk, next, async (file) => {
+    await toPromise<void>((done) => file.truncate(0, done));
+    await toPromise<void>((done) => file.write(0, bytes, done));
+    await toPromise<void>((done) => file.sync(done));
+  });
+  await toPromise<void>((done) => disk.rename(next, name, done));
+  await toPromise<void>((done) => disk.syncDirectory('', done));
+}

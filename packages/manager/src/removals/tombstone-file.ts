@@ -1,0 +1,36 @@
+/** `tombstones.json` in the data directory: the ID of this node's storage, and the tombstones that it keeps. Releases before 0.7 ignore it. */
+import { decodeJson, describeError, type Disk, encodeJson, type Logger } from '@cluster/core';
+import * as z from 'zod';
+import { readStateFile, replaceStateFile } from '../base/state-file.ts';
+import { storageIdSchema, tombstonesSchema } from '../messaging/removal-schemas.ts';
+
+const fileName = 'tombstones.json';
+const schema = z.object({ storageId: storageIdSchema, tombstones: tombstonesSchema });
+type Content = Readonly<z.output<typeof schema>>;
+
+/** The stored tombstones of a node. */
+export interface TombstoneFile {
+  /** As read at the start; null if there was none. */
+  readonly stored: Content | null;
+  /** Writes complete in the order of the calls. */
+  store(content: Content): Promise<void>;
+}
+
+/** A corrupt file is replaced. That is safe: no tombstone names the new storage ID, and the peers send their tombstones again. */
+export async function openTombstoneFile(disk: Disk, logger: Logger): Promise<TombstoneFile> {
+  let stored: Content | null = null;
+  try {
+    const bytes = await readStateFile(disk, fileName);
+    stored = bytes && decodeJson(schema, bytes, { expected: 'tombstones', bytesMax: Infinity });
+  } catch (error) {
+    logger.log('warn', `cannot read ${fileName}, replacing it`, { error: describeError(error) });
+  }
+  let storing = Promise.resolve();
+  return {
+    stored,
+    store: (content) =>
+      (storing = storing
+        .catch(() => undefined)
+        .then(() => replaceStateFile(disk, fileName, encodeJson(content)))),
+  };
+}
