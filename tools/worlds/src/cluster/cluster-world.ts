@@ -22,6 +22,7 @@ const mustHappen = [
   ['fillDisks', 'failDisks', 'corruptLog', 'corruptDatabase', 'backup', 'restore', 'restoreWrongBackup'],
   ['restoreStaging', 'startEmptyCluster', 'wipeQuorum'],
   ['putBackColdCopies', 'bootstrapAgain', 'reuseSessionIds', 'wipeFormerVoter'],
+  ['removeRunning', 'removeCrashed', 'removePaused', 'removePartitioned', 'removeRevoked'],
   ['redeploySeed', 'redeployStateless', 'loseUnusedMajority', 'loseUsedMajority'],
 ].flat();
 

@@ -26,6 +26,7 @@ export const invariants = {
   linkHarmless: 'one broken link blocks no other node',
   strangerHarmless: 'another cluster does not harm this one',
   votersRestored: 'the expected voters are up, and spread over the datacenters',
+  membersAgree: 'after a removal, all nodes agree on the members',
   noStorm: 'the nodes cause no retry storm',
   noErrors: 'without disk faults or strangers, no error is logged',
   noUnhandledRejection: 'no promise rejection is unhandled',

@@ -7,6 +7,7 @@ import { incidents, loseVoterDuringElections } from './incidents.ts';
 import { drawMix, drawStatelessPlan, type Mix, pick, sample, widenMix } from './mix.ts';
 import { type Procedure, procedures, revoke } from './procedures.ts';
 import { foundings } from './raft-groups.ts';
+import { removals } from './removals.ts';
 import { historyReplacements } from './replaced-history.ts';
 
 const planned = { ...procedures, backup };
@@ -18,6 +19,7 @@ export const actions = {
   ...further,
   ...historyReplacements,
   loseVoterDuringElections,
+  ...removals,
   revoke,
 };
 export type Action = keyof typeof actions;
@@ -64,6 +66,12 @@ function drawLastRound(seed: number, { form, nodes, replaceAfterMs, voters }: Mi
   return [{ actions: [action], test: null }];
 }
 
+/** It is drawn last, and only for seeds without another last round, so that no other schedule depends on it. */
+function drawRemoval(seed: number): Round[] {
+  const prng = Prng.fromSeed(seed, 'removal');
+  return prng.chance(0.6) ? [{ actions: [pick(prng, Object.keys(removals) as Action[])], test: null }] : [];
+}
+
 export function drawPlan(seed: number): Plan {
   const prng = Prng.fromSeed(seed, 'wider plan');
   const basic = drawBasicPlan(seed);
@@ -81,6 +89,7 @@ export function drawPlan(seed: number): Plan {
   if (action !== null) rounds[prng.below(rounds.length)] = { actions: [action], test: null };
   const [first] = rounds as [Round];
   if (prng.chance(0.15)) rounds[0] = { ...first, actions: ['revoke', ...first.actions] };
-  rounds.push(...drawLastRound(seed, basic));
+  const last = drawLastRound(seed, basic);
+  rounds.push(...(last.length > 0 ? last : drawRemoval(seed)));
   return { ...widenMix(prng, basic), startsCoordinated: action !== 'enableCoordination', rounds };
 }

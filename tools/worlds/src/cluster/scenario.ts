@@ -185,7 +185,7 @@ async function checkRecords(operator: Operator): Promise<void> {
     );
   for (const machine of revoked.size > 0 ? deployment.members : [])
     await operator.expectCall(invariants.revocationsKept, machine, 'revoked()', async (manager) => {
-      if (manager.revoked().join() !== [...revoked].join())
+      if (manager.revoked().join() !== [...revoked].toSorted().join())
         throw new Error(`it returns [${manager.revoked().join()}]`);
     });
 }
