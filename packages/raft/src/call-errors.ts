@@ -22,17 +22,18 @@ export function answerError(
 ): ClusterError {
   const retry = answer.submitted && !hasSession ? 'unsafe' : 'safe';
   const undecided = (error: ClusterError): ClusterError => (answer.submitted ? asInDoubt(error) : error);
+  const refused = (error: ClusterError): ClusterError => (answer.isRetried ? asInDoubt(error) : error);
   switch (answer.status) {
     case 'busy':
-      return tooMuchUncommitted(groupId);
+      return refused(tooMuchUncommitted(groupId));
     case 'tooManyPending':
       return tooManyPending(groupId);
     case 'corrupt':
       return undecided(stateCorrupt(groupId));
     case 'sessionExpired':
-      return sessionExpired(groupId);
+      return refused(sessionExpired(groupId));
     case 'sequenceTooOld':
-      return sequenceTooOld(groupId);
+      return refused(sequenceTooOld(groupId));
     case 'unknown':
       return undecided(outcomeUnknown(groupId, retry));
     case 'timeout':

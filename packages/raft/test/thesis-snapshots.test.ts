@@ -349,7 +349,28 @@ describe('a follower that needs compacted entries (thesis 5.1)', () => {
     group.clock.advanceUntil(() => handed && group.leader?.name === late);
     const call = group.propose(late, 'too late', { session: { clientId: ids[0] ?? 0, sequence: 1 } });
     group.clock.advanceUntil(() => call.outcome !== undefined);
-    expect(errorOf(call).code).toBe('RAFT_SESSION_EXPIRED');
+    expect(errorOf(call)).toMatchObject({ code: 'RAFT_SESSION_EXPIRED', stateChanged: false });
+  });
+
+  it('6.3: reports a state change if a session expires before an applied command is proposed again', () => {
+    const group = new TestGroup(three, { config: { ...config, sessionsMax: 1 } });
+    const leader = group.electLeader();
+    const open = (): number => {
+      let id = 0;
+      leader.replica.openSession((outcome) => (id = valueOf({ outcome })));
+      group.clock.advanceUntil(() => id > 0);
+      return id;
+    };
+    const session = { clientId: open(), sequence: 1 };
+    const origin = group.followers[0]?.name ?? '';
+    group.network.filter = (_from, to) => to !== origin;
+    const call = group.propose(origin, 'once', { session, timeoutMs: 60_000 });
+    group.clock.advanceUntil(() => leader.ledger.lines.includes('once'));
+    open();
+    group.network.cut(leader.name);
+    group.network.filter = (from) => from !== leader.name;
+    group.clock.advanceUntil(() => call.outcome !== undefined);
+    expect(errorOf(call)).toMatchObject({ code: 'RAFT_SESSION_EXPIRED', stateChanged: true });
   });
 
   it('6.3: reports an unknown outcome for a proposal whose entry a snapshot has skipped', () => {

@@ -183,7 +183,7 @@ export class Proposer {
     for (;;) {
       if (last.code === 'RAFT_STOPPED' && (mayBeInLog || !isOfCaller)) throw stoppedMeanwhile(last);
       if (isFinal(last)) throw mayBeInLog ? afterDoubt(last) : last;
-      mayBeInLog ||= !refusedBeforeLog.has(last.code);
+      mayBeInLog ||= last.stateChanged || !refusedBeforeLog.has(last.code);
       await deadline.sleep(pauseMs);
       if (mayBeInLog && deadline.leftMs <= 0) deadline = this.#renew(deadline) ?? deadline;
       const { leftMs: timeoutMs, signal } = deadline;
@@ -292,7 +292,7 @@ function sessionFailure(error: unknown, isFirstAttempt: boolean): ClusterError {
   if (failure.code !== 'RAFT_SESSION_EXPIRED' && failure.code !== 'MANAGER_SESSION_EXPIRED') return failure;
   return managerError('MANAGER_SESSION_EXPIRED', 'The client session has expired.', {
     cause: failure,
-    // Only after the first attempt is it certain that the command is not in the log.
-    retry: isFirstAttempt ? 'safe' : 'unsafe',
+    // The command is certainly not in the log only after a first attempt that Raft has not retried itself.
+    retry: isFirstAttempt && !failure.stateChanged ? 'safe' : 'unsafe',
   });
 }

@@ -1,4 +1,4 @@
-import { TokenBuckets } from '@cluster/core';
+import { ClusterError, TokenBuckets } from '@cluster/core';
 import { encode, failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { RetryBudget } from '../../src/queries/retry-budget.ts';
@@ -114,6 +114,23 @@ describe('a proposal', () => {
       retry: 'unsafe',
     });
     expect(attempts).toBe(2);
+  });
+
+  it('is not retried in a new session if Raft has retried it before the old one expired', async () => {
+    const { log, proposer, deadline } = setUp();
+    const expired = {
+      code: 'RAFT_SESSION_EXPIRED',
+      fault: 'caller',
+      message: 'Expired.',
+      advice: '',
+    } as const;
+    log.plan = () => Promise.reject(new ClusterError({ ...expired, stateChanged: true }));
+    expect(await rejection(proposer.propose(encode('a'), deadline))).toMatchObject({
+      code: 'MANAGER_SESSION_EXPIRED',
+      retry: 'unsafe',
+      stateChanged: true,
+    });
+    expect(log.proposed).toHaveLength(1);
   });
 
   it('is aborted by its signal', async () => {

@@ -26,6 +26,8 @@ interface Pending extends Draft {
   /** `orphaned`: forwarded to a leader that has been replaced. `agreed`: a barrier whose index is known, but not applied here yet. */
   at: 'waiting' | 'forwarded' | 'orphaned' | 'logged' | 'agreed';
   submitted: boolean;
+  /** A session's command was proposed again after a leader change. No later refusal says anything about its first attempt. */
+  isRetried?: true;
   term: number;
   index: number;
   sentMs: number;
@@ -141,6 +143,7 @@ export class Proposals {
     for (const pending of this.#pending.values()) {
       if (pending.at === 'waiting') again.push(pending);
       else if (pending.at === 'forwarded' && pending.term !== term) {
+        if (pending.kind === 'command' && pending.session !== null) pending.isRetried = true;
         if (isSafeToRetry(pending)) again.push(pending);
         else this.#orphan(pending, nowMs, out);
       }
@@ -445,7 +448,12 @@ export class Proposals {
   #answer(pending: Pending, answer: Answer, out: Out): void {
     this.#pending.take(pending.ref);
     if (pending.at === 'agreed') this.#agreed.delete(pending);
-    out.emit({ type: 'respond', ref: pending.ref, answer });
+    const isInDoubt = answer.status !== 'applied' && pending.isRetried === true;
+    out.emit({
+      type: 'respond',
+      ref: pending.ref,
+      answer: isInDoubt ? { status: answer.status, submitted: true, isRetried: true } : answer,
+    });
   }
 
   #sendVerdict(to: string, boot: number, ref: number, asked: number, verdict: Verdict, out: Out): void {

@@ -177,6 +177,8 @@ export type Answer =
         | 'abandoned';
       /** Whether the proposal was ever given to a leader. */
       readonly submitted: boolean;
+      /** Set if the command was proposed again after a leader change, so its first attempt may have been applied. */
+      readonly isRetried?: true;
     };
 
 /** How a leadership transfer ended. `failed`: another node leads, no node leads, or this node still leads. */
