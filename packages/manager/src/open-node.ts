@@ -5,6 +5,7 @@
 import { Balancer } from '@cluster/balancer';
 import {
   type Address,
+  askUser,
   callUser,
   ClusterError,
   describeError,
@@ -33,6 +34,7 @@ import type { LogPort } from './replication/ports.ts';
 import type { Shard } from './replication/shard.ts';
 import { isWildcard, type ManagerConfig } from './config.ts';
 import { FairScheduler, withFairScheduling } from './messaging/fair-scheduler.ts';
+import { guardedTracing } from './tracing/guarded-tracing.ts';
 import { tracedMessenger } from './tracing/tracing.ts';
 import { tagNames } from './membership/node-info.ts';
 import { messageCodecHash } from './messaging/codec.ts';
@@ -92,7 +94,8 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'>
 
 /** The part of a manager's environment that is the same everywhere. */
 export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environment, 'utilization'> {
-  const { nodeId, config, database = null, shards, participants, logger, metrics, tracer, tracing } = parts;
+  const { nodeId, config, database = null, shards, participants, logger, metrics, tracer } = parts;
+  const tracing = parts.tracing && guardedTracing(parts.tracing, logger);
   const { clock, wallClock } = ports;
   warnOfShardCount(shards, config.raft, logger);
   const diskProblems = new DiskProblems(clock, logger, metrics);
@@ -116,7 +119,9 @@ export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environmen
     hasStateMachine: parts.stateMachine !== undefined,
     open: (signal, onFailed) => {
       const stopListening = onAbort(signal, () => abortInstalls(parts));
-      return openNode({ ...parts, diskProblems, eventLoop }, ports, signal, onFailed).finally(stopListening);
+      return openNode({ ...parts, tracing, diskProblems, eventLoop }, ports, signal, onFailed).finally(
+        stopListening,
+      );
     },
   };
 }
@@ -248,7 +253,7 @@ async function openNode(
       config,
       clock,
       wallClock,
-      commandVersion: () => parts.database?.rules?.current() ?? 0,
+      commandVersion: () => askUser(logger, 'rules.current()', () => parts.database?.rules?.current()) ?? 0,
       randomId: ports.randomId,
       logger,
       tracer,

@@ -27,6 +27,7 @@ import { inMemoryDirectory } from './replication/open-in-memory.ts';
 import { parseManagerConfig } from './config.ts';
 import type { ManagerConfigInput } from './generated/options.ts';
 import { PortableManager } from './manager.ts';
+import type { Tracing } from './tracing/tracing.ts';
 import type { ReplicaMap } from './types.ts';
 
 /** The ports of a process in a simulated world: `NodePorts` of `@cluster/sim`. */
@@ -54,6 +55,8 @@ export interface SimulatedOptions extends DatabasesInput {
   readonly inMemory?: boolean;
   /** Maps keys to replicas. */
   readonly replicas?: ReplicaMap;
+  /** As for `create()`. */
+  readonly tracing?: Tracing;
   /** Stores what `backup(path)` produces. Without it, that call fails. */
   readonly writeBackup?: (path: string, chunks: AsyncIterable<Uint8Array>) => Promise<void>;
   /** @deprecated It has no effect: nodes exchange their names on connecting. */
@@ -78,6 +81,7 @@ export function simulatedManager(ports: SimulatedPorts, options: SimulatedOption
     participants,
     replicas,
     stateMachine,
+    tracing,
     writeBackup,
   } = options;
   const given = parseManagerConfig({
@@ -92,7 +96,7 @@ export function simulatedManager(ports: SimulatedPorts, options: SimulatedOption
   const config = checkSections(given, logger);
   const shards = checkDatabases(options, clock);
   const metrics = new MetricsRegistry();
-  const parts = { nodeId, config, database, shards, participants, stateMachine, replicas };
+  const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
   return new PortableManager({
     ...composeNode({ ...parts, logger, metrics, tracer }, nodePorts(ports, inMemory)),
     utilization: () => 0,

@@ -10,7 +10,7 @@ import { type Clock, type ClusterError, type Due, DueTimes, notBegun, onAbort } 
 import type { WriteSharing } from '@cluster/transactions';
 import type { Committed } from './ports.ts';
 import { Deadline } from '../deadline.ts';
-import { asClusterError } from '../errors.ts';
+import { asClusterError, resultUndeliverable } from '../errors.ts';
 
 export interface EntryBatcherOptions {
   readonly clock: Clock;
@@ -146,10 +146,10 @@ export class EntryBatcher {
         sharing.join(writes.map(({ command }) => command)),
         deadline,
       );
-      const results = sharing.split(result);
+      const results = splitResult(sharing, result, writes.length);
       writes.forEach((write, at) => {
         this.#stopWatching(write);
-        this.#results.push(() => write.resolve({ index, term, result: results[at] ?? new Uint8Array(0) }));
+        this.#results.push(() => write.resolve({ index, term, result: results[at] as Uint8Array }));
       });
       if (!this.#isNextTurnDue) this.#deliverResults();
     } catch (error) {
@@ -163,6 +163,17 @@ export class EntryBatcher {
           write.reject(failure);
         }
     }
+  }
+}
+
+/** The entry has been applied, so an error must report a state change. */
+function splitResult(sharing: WriteSharing, result: Uint8Array, count: number): readonly Uint8Array[] {
+  try {
+    const results = sharing.split(result);
+    if (results.length === count) return results;
+    throw new Error(`sharing.split() returned ${results.length} results for ${count} writes`);
+  } catch (error) {
+    throw resultUndeliverable(asClusterError(error));
   }
 }
 

@@ -60,7 +60,9 @@ export class CommandVersions {
     messenger.onPeer(({ up }) => {
       if (up) this.#check();
     });
-    this.#tick();
+    // An error here fails the start.
+    for (const upgrade of this.#upgrades) upgrade.check();
+    this.#timer = clock.setTimer(pollMs, this.#tick);
   }
 
   stop(): void {
@@ -74,7 +76,12 @@ export class CommandVersions {
   };
 
   #check(): void {
-    for (const upgrade of this.#upgrades) upgrade.check();
+    try {
+      for (const upgrade of this.#upgrades) upgrade.check();
+    } catch (error) {
+      // It comes from the database, and would end the process in a timer.
+      this.#options.onBug(error);
+    }
   }
 
   #members(group: number): readonly string[] | null {

@@ -3,7 +3,7 @@
  * A member sends its report to the connected nodes whenever it changes, so an idle cluster sends none,
  * and `survives()` and `healthCheck()` need no request. A report counts while its node is connected.
  */
-import type { ClusterError, TimerHandle } from '@cluster/core';
+import { askUser, type ClusterError, type TimerHandle } from '@cluster/core';
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import { isPause } from '../base/disk-problem.ts';
 import type { NodeContext } from '../context.ts';
@@ -268,7 +268,8 @@ export class VoterReports {
       const local = replicas.of(group);
       const replica = of(groupName(group), one.status(), local?.freshness.isCaughtUp === true);
       if (replica.state === 'none' || replica.state === 'wiped') return replica;
-      return local?.shard?.database.checksums?.isUnverified?.() === true
+      const checksums = local?.shard?.database.checksums;
+      return askUser(context.logger, 'checksums.isUnverified()', () => checksums?.isUnverified?.()) === true
         ? { ...replica, state: 'unverified' }
         : replica;
     });

@@ -1,6 +1,7 @@
 /** Listeners and other functions that a program passes as options. */
 import { setImmediate } from 'node:timers/promises';
 import { silentLogger } from '@cluster/core';
+import { startTrace } from '@cluster/core/node';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, onTestFinished } from 'vitest';
 import type { ReplicaMap, RollingRestartOptions } from '../../src/index.ts';
@@ -13,7 +14,7 @@ const withDatabase = () => ({ database: new KvDatabase() });
 /** A callback that is not awaited, on a real node. */
 function listenerRow(
   call: string,
-  optionsOf: (listener: () => unknown) => CreateOptions,
+  optionsOf: (listener: () => unknown) => CreateOptions | Promise<CreateOptions>,
   register?: (node: ClusterNetworkManager, listener: () => unknown) => unknown,
 ): Row {
   const run = async (misbehave: () => unknown): Promise<void> => {
@@ -22,7 +23,7 @@ function listenerRow(
     const node = await ClusterNetworkManager.create({
       logger: silentLogger,
       ...withDatabase(),
-      ...optionsOf(listener),
+      ...(await optionsOf(listener)),
     });
     onTestFinished(() => node.stop());
     register?.(node, listener);
@@ -79,6 +80,25 @@ export const hookRows: readonly Row[] = [
     () => ({}),
     (node, listener) => node.onEvent(listener),
   ),
+  listenerRow('onStep() of a shared trace', async (onStep) => {
+    const trace = await startTrace({ onStep, logger: silentLogger });
+    onTestFinished(() => trace.stop());
+    return { trace };
+  }),
+  {
+    call: 'the callback of forClient()',
+    throws: outcome('the caller gets the error', async () => {
+      const nodes = await new Nodes(['a']).ready({ coordination: false });
+      await expect(async () => nodes.a.forClient('web', fail)).rejects.toThrow('store is down');
+    }),
+    hangs: outcome('only its own caller waits, and the node can leave', async () => {
+      const nodes = await new Nodes(['a']).ready({ coordination: false });
+      expect(await nodes.isPending(nodes.a.forClient('web', hang), 1000)).toBe(true);
+      await nodes.world.settle(nodes.a.leave());
+    }),
+    returnsLate: { impossible: 'it has no timeout' },
+    returnsTooMuch: { impossible: 'its result goes to its caller in the same process, unread' },
+  },
   {
     call: 'a replica map',
     throws: outcome('it is logged, and any replica serves the read', async () => {

@@ -287,6 +287,37 @@ export const stateMachineRows: readonly Row[] = [
     }),
   },
   {
+    ...compactionRow('snapshots.flush()', ({ bugs }, before) => {
+      bugs.images = () => ({ flush: (done) => then(before, () => done(ok(undefined))) as never });
+    }),
+    // The counters are volatile, so unlike a real state machine with `flush` they cannot restart.
+    returnsLate: outcome('writes continue meanwhile, and the `snapshots` check recovers', async () => {
+      const { nodes, bugs, add, problem, sums } = await counters();
+      bugs.images = () => ({ flush: (done) => void nodes.after(70_000, () => done(ok(undefined))) });
+      await add(6);
+      await nodes.world.pass(65_000);
+      expect([await problem(), sums.get('a')]).toEqual([expect.stringContaining('snapshots.flush()'), 6]);
+      bugs.images = () => ({ flush: (done) => done(ok(undefined)) });
+      await nodes.world.pass(10_000);
+      expect(await problem()).toBeUndefined();
+    }),
+    returnsTooMuch: resultIgnored,
+  },
+  {
+    call: 'abortInstall()',
+    throws: outcome('it is logged, and stop() completes', async () => {
+      const { nodes, bugs } = await counters();
+      bugs.port = () => ({ restore: () => undefined, abortInstall: fail });
+      nodes.world.crash('a');
+      nodes.world.restart('a');
+      expect(await nodes.isPending(nodes.a.start(), 1000)).toBe(true);
+      await nodes.world.settle(nodes.a.stop());
+      expect(nodes.log).toContain('abortInstall() threw');
+    }),
+    ...synchronous,
+    returnsTooMuch: resultIgnored,
+  },
+  {
     call: 'close() of a snapshot',
     throws: outcome('it is logged, and the snapshot counts', async () => {
       const { nodes, bugs, add, problem } = await counters();

@@ -3,6 +3,7 @@
  * A new callback or port method needs a row. Vitest fails the run on an unhandled rejection, so each test also shows that there is none.
  */
 import { describe, expect, it } from 'vitest';
+import { databaseOptionRows } from './database-options.ts';
 import { databaseRows } from './databases.ts';
 import { engineRows } from './engines.ts';
 import { handlerRows } from './handlers.ts';
@@ -10,14 +11,17 @@ import { hookRows } from './hooks.ts';
 import { participantRows } from './participants.ts';
 import { stateMachineRows } from './state-machines.ts';
 import type { Row } from './table.ts';
+import { tracingRows } from './tracing.ts';
 
 const table: Readonly<Record<string, readonly Row[]>> = {
   'a state machine': stateMachineRows,
   'a storage engine': engineRows,
   'a database': databaseRows,
+  'an optional part of a database': databaseOptionRows,
   'a transaction': participantRows,
   'a handler': handlerRows,
   'a hook': hookRows,
+  tracing: tracingRows,
 };
 
 const behaviours: Readonly<Record<Exclude<keyof Row, 'call'>, string>> = {

@@ -3,7 +3,14 @@
  *
  * The watch wraps the state machine of the database to notice when entries have been applied. It passes all calls on unchanged.
  */
-import { callRestore, type Clock, type Done, snapshotsOf, type TimerHandle } from '@cluster/core';
+import {
+  asClusterError,
+  callRestore,
+  type Clock,
+  type Done,
+  snapshotsOf,
+  type TimerHandle,
+} from '@cluster/core';
 import { transactionsError } from '../errors.ts';
 import { transactionOfTurn } from '../outcome/transaction-id.ts';
 import type { AppliedEntry, StateMachine } from '../ports/database.ts';
@@ -24,7 +31,9 @@ export class HolderWatch {
   readonly #renewalListeners = new Set<() => void>();
   #waitingWriters = 0;
   #renewal: { readonly id: string | null; readonly atMs: number } | null = null;
-  #last: string | null = null;
+  /** The holder after the last batch. */
+  #last: ReturnType<Holding> = null;
+  #lastId: string | null = null;
   #appliedIndex = 0;
   #appliedEntries = 0;
 
@@ -34,7 +43,12 @@ export class HolderWatch {
   }
 
   get holder(): ReturnType<Holding> {
-    return this.#holder();
+    try {
+      return this.#holder();
+    } catch {
+      // Timers ask too, and must not throw. If it still throws after the next batch, the replica stops with that error.
+      return this.#last;
+    }
   }
 
   get holderId(): string | null {
@@ -103,7 +117,11 @@ export class HolderWatch {
     const recordApplied =
       <T>(done: Done<T>, index: (value: T) => number, entries: number): Done<T> =>
       (outcome) => {
-        if (outcome.ok) this.#applied(index(outcome.value), entries);
+        try {
+          if (outcome.ok) this.#applied(index(outcome.value), entries);
+        } catch (error) {
+          return done({ ok: false, error: asClusterError(error) });
+        }
         done(outcome);
       };
     const images = snapshotsOf(inner);
@@ -116,10 +134,14 @@ export class HolderWatch {
         ),
       apply: (batch, done) =>
         inner.apply(batch, (outcome) => {
-          if (outcome.ok) {
-            const wereRefused = this.#last !== null && this.#last === this.holderId;
+          if (!outcome.ok) return done(outcome);
+          try {
+            const wereRefused = this.#lastId !== null && this.#lastId === this.holderId;
             for (const listener of this.#entryListeners) listener(batch.entries, wereRefused);
             this.#applied(batch.lastIndex, batch.entries.length);
+          } catch (error) {
+            // `holder()` or `lockOutcomes()` has thrown. Without this, the error would go to the database's own callback.
+            return done({ ok: false, error: asClusterError(error) });
           }
           done(outcome);
         }),
@@ -186,9 +208,11 @@ export class HolderWatch {
   #applied(index: number, entries: number): void {
     this.#appliedIndex = Math.max(this.#appliedIndex, index);
     this.#appliedEntries += entries;
-    const before = this.#last;
-    this.#last = this.holderId;
-    if (this.#last !== before) for (const listener of this.#listeners) listener(this.#last, before);
+    const holder = this.#holder();
+    const before = this.#lastId;
+    this.#last = holder;
+    this.#lastId = holder?.id ?? null;
+    if (this.#lastId !== before) for (const listener of this.#listeners) listener(this.#lastId, before);
     for (const check of this.#waiting) check();
   }
 

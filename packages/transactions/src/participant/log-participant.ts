@@ -153,10 +153,20 @@ export class LogParticipant implements Participant {
     const statements = [...work.statements, transactions.accept?.(statement) ?? statement];
     const results = yield* wait<readonly StatementResult[]>((done) =>
       transactions.rehearse(statements, (outcome) => {
-        work.isRolledBack ||= !outcome.ok && transactions.isRollback?.(outcome.error) === true;
+        try {
+          work.isRolledBack ||= !outcome.ok && transactions.isRollback?.(outcome.error) === true;
+        } catch {
+          // The earlier statements may be lost, so the transaction must not commit. The caller gets the statement's error.
+          work.isRolledBack = true;
+        }
         done(outcome);
       }),
     );
+    if (results.length > statements.length)
+      throw transactionsError(
+        'MANAGER_PARTICIPANT_FAILED',
+        `transactions.rehearse() returned ${results.length} results for ${statements.length} statements.`,
+      );
     // A database that has not run the earlier statements again returns their result objects.
     const digests = results.map(
       (result, i) => (result === work.results[i] && work.digests[i]) || digestOf(result),

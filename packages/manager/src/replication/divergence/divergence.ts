@@ -74,8 +74,9 @@ export class Divergence {
       if (checksums !== undefined) this.#watched.set(shard.group, this.#watch(shard, checksums));
     }
     if (this.#watched.size === 0) return;
-    reports.onReport(() => this.#checkUnverified());
+    reports.onReport(() => this.#guarded(() => this.#checkUnverified()));
     this.#poll(1);
+    this.#schedule(2);
   }
 
   /** The databases whose replica differs from so many others that no majority can confirm it. */
@@ -155,9 +156,9 @@ export class Divergence {
         this.#withVersions(
           group,
           () =>
-            void tryControl(messenger, to, controlMessages.checksum, { group, ...request }, call).then(
-              (reply) => (reply.type === 'response' ? respond(reply.value.checksum) : undefined),
-            ),
+            void tryControl(messenger, to, controlMessages.checksum, { group, ...request }, call)
+              .then((reply) => (reply.type === 'response' ? respond(reply.value.checksum) : undefined))
+              .catch(onBug),
         ),
     });
     replicas.groups
@@ -180,9 +181,24 @@ export class Divergence {
     };
   }
 
+  /** An error of the database fails the node, instead of ending the process. */
+  #guarded(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#options.onBug(error);
+    }
+  }
+
+  #schedule(count: number): void {
+    this.#timer = this.#options.context.clock.setTimer(pollMs, () => {
+      this.#schedule(count + 1);
+      this.#guarded(() => this.#poll(count));
+    });
+  }
+
   #poll(count: number): void {
     const { context, onBug } = this.#options;
-    this.#timer = context.clock.setTimer(pollMs, () => this.#poll(count + 1));
     this.#checkUnverified();
     this.#reportUnconfirmed();
     const isSampleDue = count % pollsPerSample === 0;
