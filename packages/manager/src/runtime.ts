@@ -274,7 +274,7 @@ export class Runtime {
     dispatcher.bind(
       messenger,
       components.paths.beginCall,
-      () => context.eventLoop?.overloadMs(members.count) ?? 0,
+      () => (context.eventLoop?.overloadMs(members.count) ?? 0) > 0,
     );
 
     const members = new NodeMembership({

@@ -169,9 +169,9 @@ export class Dispatcher {
    * Registers every kind; a client's certificate allows only the client kinds.
    * @param beginCall called for every call. It returns a function that records whether the peer succeeded.
    */
-  bind(messenger: MessengerComponent, beginCall?: BeginCall, overloadMs?: () => number): void {
+  bind(messenger: MessengerComponent, beginCall?: BeginCall, isOverloaded?: () => boolean): void {
     this.#messenger = messenger;
-    this.#silence = new Silence(this.#clock, messenger, undefined, overloadMs);
+    this.#silence = new Silence(this.#clock, messenger, undefined, isOverloaded);
     this.#beginCall = beginCall;
     for (const kind of messageKinds) {
       if (kind === 'Custom' && messenger.direct !== undefined) {

@@ -5,8 +5,6 @@ import { managerError } from '../errors.ts';
 
 /** Waits that begin within this time share their pings and their signal, which cost more than a message. */
 const sharedMs = 50;
-/** A ping waits behind the message, which both event loops handle in several iterations. */
-const stallsPerPing = 20;
 
 /** The waits for one node that began at about the same time. */
 interface Waits {
@@ -20,21 +18,21 @@ export class Silence {
   readonly #clock: Clock;
   readonly #messenger: Pick<MessengerComponent, 'ping'>;
   readonly #halfMs: number;
-  readonly #overloadMs: () => number;
+  readonly #isOverloaded: () => boolean;
   readonly #controllers = new ControllerPool();
   readonly #latest = new Map<string, Waits>();
 
   /**
    * @param limitMs how long a node may be unresponsive: it is pinged after half of it, and has the other half to respond.
-   * @param overloadMs how late any response may be on this host.
+   * @param isOverloaded a late ping then says nothing about the node, and only the timeout of the call ends the wait.
    */
   constructor(
     clock: Clock,
     messenger: Pick<MessengerComponent, 'ping'>,
     limitMs = 2000,
-    overloadMs: () => number = () => 0,
+    isOverloaded: () => boolean = () => false,
   ) {
-    this.#overloadMs = overloadMs;
+    this.#isOverloaded = isOverloaded;
     this.#halfMs = limitMs / 2;
     this.#clock = clock;
     this.#messenger = messenger;
@@ -82,12 +80,12 @@ export class Silence {
   #pingLater(nodeId: string, waits: Waits, graceMs = 0): void {
     const ping = async (): Promise<void> => {
       try {
-        await this.#messenger.ping(nodeId, {
-          timeoutMs: Math.ceil(this.#halfMs + stallsPerPing * this.#overloadMs()),
-        });
+        await this.#messenger.ping(nodeId, { timeoutMs: Math.ceil(this.#halfMs) });
         if (waits.count > 0) this.#pingLater(nodeId, waits);
       } catch (error) {
-        if (waits.count > 0) waits.silent.abort(error);
+        if (waits.count === 0) return;
+        if (this.#isOverloaded()) this.#pingLater(nodeId, waits);
+        else waits.silent.abort(error);
       }
     };
     waits.timer = this.#clock.setTimer(this.#halfMs + graceMs, () => void ping());

@@ -41,7 +41,7 @@ export const idle: Phase = async (fleet, { seconds }) => {
 export const broadcast: Phase = async (fleet, { broadcastBytes }) => {
   const from = fleet.ids.at(-1) as string;
   const rows: BenchRow[] = [];
-  let isDelivered = true;
+  const errors: string[] = [];
   // The first one has to open the connections.
   for (const [i, bytes] of [1024, ...broadcastBytes].entries()) {
     const figures = await fleet.remoteOf(from).call<BroadcastFigures>('broadcast', [from, bytes]);
@@ -49,12 +49,18 @@ export const broadcast: Phase = async (fleet, { broadcastBytes }) => {
     rows.push(plainRow(`\`broadcastMessage\`: ${name}`, 'ms', figures.tookMs));
     if (i === broadcastBytes.length)
       rows.push(plainRow(`\`broadcastMessage\`: ${name}, longest event loop stall`, 'ms', figures.stalledMs));
-    isDelivered &&= figures.delivered === fleet.size - 1;
+    errors.push(...figures.errors);
   }
   const received = await fleet.ofEach<number>('receivedBytes');
   const complete = received.filter((bytes) => bytes === 1024 + sum(broadcastBytes)).length;
-  const held = isDelivered && complete === fleet.size - 1;
-  return { rows, expectations: [{ what: 'all other nodes receive each broadcast once', held }] };
+  const held = complete === fleet.size - 1;
+  return {
+    rows,
+    expectations: [
+      none('a broadcast fails at a node', errors),
+      { what: 'all other nodes receive each broadcast once', held },
+    ],
+  };
 };
 
 export const routing: Phase = async (fleet) => {

@@ -46,7 +46,7 @@ export interface ProcessLog {
 
 export interface BroadcastFigures {
   readonly tookMs: number;
-  readonly delivered: number;
+  readonly errors: readonly string[];
   /** The longest stall of the sender's event loop. */
   readonly stalledMs: number;
 }
@@ -177,13 +177,13 @@ async function broadcast([from, bytes]: readonly [string, number]): Promise<Broa
   const delay = monitorEventLoopDelay({ resolution: 1 });
   delay.enable();
   const startedMs = performance.now();
-  const { delivered } = await nodeOf(from).manager.broadcastMessage(
+  const { failed } = await nodeOf(from).manager.broadcastMessage(
     { kind: 'Custom', topic: 'bench', body: new Uint8Array(bytes) },
     patient,
   );
   const tookMs = performance.now() - startedMs;
   delay.disable();
-  return { tookMs, delivered: delivered.length, stalledMs: delay.max / 1e6 };
+  return { tookMs, errors: failed.map(({ error }) => error.line), stalledMs: delay.max / 1e6 };
 }
 
 /** @returns the node that each query was routed to. */
