@@ -8,6 +8,8 @@ import type { Clock, TimerHandle } from '@cluster/core';
 const inFlightPerCluster = 3;
 /** An unreachable peer must not hold up the connections to the others for long. */
 const pauseMsMax = 10_000;
+/** Several times what a handshake costs the replica. */
+const staggerMs = 100;
 
 export class ConnectPacer {
   readonly #clock: Clock;
@@ -34,6 +36,11 @@ export class ConnectPacer {
       this.#pauseFor(Math.min(pauseMsMax, (tookMs * nodes) / inFlightPerCluster) - tookMs);
     };
     connecting.then(settled, settled);
+  }
+
+  /** All nodes learn of a new replica at the same time. They spread their connections to it, in the order of their ranks. */
+  stagger(rank: number, nodes: number): void {
+    this.#pauseFor(rank * Math.min(staggerMs, pauseMsMax / nodes));
   }
 
   stop(): void {

@@ -30,6 +30,8 @@ export class PeerWatch {
   #watched: ReadonlySet<string> = new Set();
   /** The number of live nodes at the last update. */
   #nodes = 0;
+  /** At the last update, this node had a replica to use, and none left to connect to. */
+  #isConnected = false;
 
   constructor(options: PeerWatchOptions) {
     this.#options = options;
@@ -107,6 +109,8 @@ export class PeerWatch {
     const { context, messenger } = this.#options;
     const due = [...measured].filter((peer) => !this.#watched.has(peer) && !messenger.isConnected(peer));
     const rank = nodes.filter((node) => node < context.nodeId).length;
+    if (this.#isConnected && due.length > 0 && !this.#pacer.isPaused) this.#pacer.stagger(rank, nodes.length);
+    this.#isConnected = due.length === 0 && [...measured].some((peer) => messenger.isConnected(peer));
     const next = this.#pacer.isPaused ? undefined : due.toSorted()[rank % due.length];
     for (const peer of due) if (peer !== next) measured.delete(peer);
     if (next !== undefined) this.#pacer.pause(messenger.ping(next, {}), nodes.length);

@@ -48,3 +48,25 @@ it('a node of a large cluster starts with no more scans, tag changes, connection
   expect(large.connections).toBeLessThanOrEqual(12);
   expect(large.messages).toBeLessThan(small.messages);
 });
+
+it('the spares of a large cluster do not connect to a node that restarts, nor all at once to a new voter', async () => {
+  const names = Array.from({ length: 30 }, (_, at) => `n${100 + at}`);
+  const cluster = new SimulatedCluster(...names);
+  cluster.hasDatabase = false;
+  const config = { voters: { expect: 3 }, join: cluster.seeds(...names.slice(0, 3)) };
+  for (const name of names) await cluster.start(name, config);
+  await cluster.world.pass(15_000);
+  const connections = (name: string) => cluster.at(name).getAllMetrics().communication['peers_connected'];
+
+  // Its Raft log takes a while to open, so it gossips without a claim.
+  Object.assign(cluster.world.diskOf('n129').options, { accessMs: 50 });
+  await cluster.start('n129');
+  await cluster.world.pass(5000);
+  expect(connections('n129')).toBeLessThanOrEqual(5);
+
+  await cluster.world.settle(cluster.at('n100').addNode({ id: 'n120' }));
+  await cluster.world.pass(1500);
+  expect(connections('n120')).toBeLessThan(22);
+  await cluster.world.pass(4000);
+  expect(connections('n120')).toBe(29);
+});
