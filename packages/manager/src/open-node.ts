@@ -223,6 +223,7 @@ async function openNode(
     announceAddresses(transport, membership, clock);
     throwIfAborted(signal);
 
+    const overloadMs = (): number => parts.eventLoop.overloadMs(directory.size);
     const { disk } = folder;
     parts.diskProblems.watch(databases);
     closers.push(() => parts.diskProblems.stop());
@@ -233,7 +234,7 @@ async function openNode(
       ports,
       folder,
       foundings,
-      channel: withOverload(raftChannel(transport, isFar), () => parts.eventLoop.overloadMs(directory.size)),
+      channel: withOverload(raftChannel(transport, isFar), overloadMs),
       beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
       onError,
     });
@@ -264,6 +265,7 @@ async function openNode(
       data: log,
       messenger,
       membership,
+      overloadMs,
       mayBeVoter: ({ tags }) => (decodeClaim(tags[tagNames.log])?.type ?? 'kept') === 'kept',
       onError,
     });

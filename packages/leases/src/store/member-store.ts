@@ -48,6 +48,8 @@ export interface MemberStoreOptions {
   readonly members: () => readonly string[];
   /** A watch ends with `reset` when no replica responds. They may all return with older data, which only a read reveals. */
   readonly resetsWatches?: boolean;
+  /** How long a watch through another node pauses after an event, so that it gets the next ones together. Default: 0. */
+  readonly watchPauseMs?: () => number;
 }
 
 /** Allowance for the round trip to another node, added to the time that the node itself may take. */
@@ -120,8 +122,11 @@ export class MemberStore implements ControlStore {
           );
           return;
         }
-        if (outcome.value !== null) deliver(outcome.value);
-        poll();
+        if (outcome.value === null) return poll();
+        deliver(outcome.value);
+        const waitMs = this.#options.watchPauseMs?.() ?? 0;
+        if (waitMs === 0) poll();
+        else if (!isCancelled()) timer = clock.setTimer(waitMs, poll);
       });
     };
     const watch: Cancellable = {

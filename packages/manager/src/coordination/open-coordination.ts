@@ -63,6 +63,8 @@ export interface OpenCoordinationInput {
    * used only if the locator names it. Default: any member may be a voter.
    */
   readonly mayBeVoter?: (member: MemberView) => boolean;
+  /** How late responses may be on this host. Default: 0. */
+  readonly overloadMs?: () => number;
   readonly onError: (error: unknown) => void;
 }
 
@@ -129,6 +131,8 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
   };
   const replica = (): LogStore | null =>
     isIsolated() || locator?.isDetached === true ? null : (group?.store() ?? null);
+  // Each commit costs one call for every node that is watching.
+  const watchPauseMs = (): number => Math.min(timings.heartbeatMs, 10 * (input.overloadMs?.() ?? 0));
   const etcdStore = etcd === undefined ? null : await input.openEtcd(etcd, timings);
   const coordination: Coordination = new Coordination({
     nodeId,
@@ -149,7 +153,16 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     onControllerUnable: () => candidacy.controllerIsUnable(),
     controlStore:
       etcdStore ??
-      new MemberStore({ nodeId, clock, timings, ask, members, local: replica, resetsWatches: true }),
+      new MemberStore({
+        nodeId,
+        clock,
+        timings,
+        ask,
+        members,
+        local: replica,
+        resetsWatches: true,
+        watchPauseMs,
+      }),
     followsRollback: etcd === undefined,
     onBug: onError,
   });

@@ -1,6 +1,7 @@
 /** Health reporting: collects the state of a node's features for `healthCheck()`, and that of all nodes for `status()` and `paths()`. */
 import { askUser, type CallOptions } from '@cluster/core';
 import { coordinationSettings } from '@cluster/leases';
+import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import { loadOf } from '../base/database-load.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { NodeContext } from '../context.ts';
@@ -100,7 +101,11 @@ export class HealthReporter {
     });
     this.#announcer.refresh();
     const changed = (): void => this.#announcer?.changed();
-    membership.onEvent(changed);
+    membership.onEvent(({ member }) => {
+      // Each node of a large cluster would otherwise assess itself for seconds after any other has changed.
+      const isSmall = node.members.count <= smallClusterNodesMax;
+      if (isSmall || member === null || node.knownVoters.all().includes(member.id)) changed();
+    });
     messenger.onPeer(changed);
     node.reports.onReport(changed);
     node.replicas.openLog?.onEvent(changed);
