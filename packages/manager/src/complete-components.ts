@@ -154,7 +154,11 @@ export const completeComponents = (given: Components): NodeComponents => ({
   quorum: given.quorum,
   coordination: given.coordination ? completeCoordination(given.coordination) : null,
   revocations: given.revocations ?? null,
-  tombstones: given.tombstones ?? { stored: null, store: async () => undefined },
+  tombstones: given.tombstones ?? {
+    initial: { storageId: '', tombstones: [] },
+    isStored: true,
+    store: async () => undefined,
+  },
   datacenterOf: given.datacenterOf ?? (() => ''),
   foundingProblem: () => given.foundingProblem?.() ?? null,
   raftChannel: (groupId) =>

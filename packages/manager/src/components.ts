@@ -32,7 +32,7 @@ export interface Components {
   readonly coordination?: CoordinationComponent | null;
   /** Absent or null where `coordination` is false. */
   readonly revocations?: RevocationsComponent | null;
-  /** Absent: tombstones are kept in memory only. */
+  /** Absent: this node announces no storage ID, and keeps tombstones in memory only. */
   readonly tombstones?: TombstoneFile;
   /** The datacenter of a node, by gossip. `''`: not known. */
   readonly datacenterOf?: (nodeId: string) => string;

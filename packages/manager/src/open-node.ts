@@ -9,6 +9,7 @@ import {
   callUser,
   ClusterError,
   describeError,
+  encodeJson,
   formatAddress,
   type Logger,
   type MetricsRegistry,
@@ -208,8 +209,9 @@ async function openNode(
     closers.push(() => foundings.stop());
     throwIfAborted(signal);
 
+    const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
     const swim = await ports.startSwim(
-      membershipSettings(parts, bootId, transport.local),
+      membershipSettings(parts, tagsOf(config, bootId, tombstones.initial.storageId, transport.local)),
       protocol(scopes.gossip),
     );
     closers.push(() => swim.stop());
@@ -292,8 +294,6 @@ async function openNode(
         refuse: (names) => transport.revoke(names),
         onError,
       }));
-
-    const tombstones = await openTombstoneFile(disk, logger);
 
     let takeBackup: TakeBackup = () => {
       throw managerError('MANAGER_BACKUP_FAILED', 'This node is still starting.');
@@ -417,11 +417,7 @@ function openPaths(
   return paths;
 }
 
-function membershipSettings(
-  { config, nodeId }: NodeParts,
-  bootId: string,
-  transportLocal: Address,
-): SwimConfigInput {
+function membershipSettings({ config, nodeId }: NodeParts, tags: Record<string, string>): SwimConfigInput {
   const { advertise, bind, dataDir } = config;
   return {
     // The label keeps the members of other clusters out, which may be reached by mistake.
@@ -432,13 +428,21 @@ function membershipSettings(
     name: nodeId,
     // Gossip only binds to addresses; only seeds may be names.
     bind: bind.host === 'localhost' ? { host: '127.0.0.1', port: bind.port } : bind,
-    tags: tagsOf(config, bootId, transportLocal),
+    tags,
     ...(advertise === undefined ? {} : { advertise }),
     ...(dataDir === undefined ? {} : { dataDir }),
   };
 }
 
-function tagsOf(config: ManagerConfig, bootId: string, local: Address): Record<string, string> {
+/** Of the 512 bytes for tags. Beyond it, the storage ID is added later, so that it cannot make the start fail. */
+const roomyTagBytes = 400;
+
+function tagsOf(
+  config: ManagerConfig,
+  bootId: string,
+  storageId: string,
+  local: Address,
+): Record<string, string> {
   const { advertise } = config;
   const host = isWildcard(local.host) ? (advertise?.host ?? local.host) : local.host;
   const tags: Record<string, string> = {
@@ -450,5 +454,6 @@ function tagsOf(config: ManagerConfig, bootId: string, local: Address): Record<s
   if (config.rack !== '') tags[tagNames.rack] = config.rack;
   if (config.capacity !== 1) tags[tagNames.capacity] = String(config.capacity);
   if (config.version !== '') tags[tagNames.version] = config.version;
+  if (encodeJson(tags).length <= roomyTagBytes) tags[tagNames.storage] = storageId;
   return tags;
 }

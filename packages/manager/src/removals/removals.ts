@@ -47,7 +47,6 @@ export class Removals {
     const { members, membership, messenger } = options;
     this.#store = new TombstoneStore({
       ...options,
-      newStorageId: () => options.context.uniqueId?.() ?? `${options.context.wallClock.nowMs()}`,
       peers: () =>
         membership
           .members()
@@ -197,7 +196,7 @@ export class Removals {
     try {
       await replicas.data?.log.barrier({ timeoutMs });
       if (!isDue()) return;
-      this.#store.renewStorageId();
+      this.#store.setStorageId(context.uniqueId?.() ?? String(context.wallClock.nowMs()));
       this.#announce();
     } catch {
       this.#applyAfter(timeoutMs);
@@ -208,8 +207,10 @@ export class Removals {
 
   #announce(): void {
     const { context, membership } = this.#options;
+    const { storageId } = this.#store;
+    if (storageId === (membership.self().tags[tagNames.storage] ?? '')) return;
     try {
-      membership.setTag(tagNames.storage, this.#store.storageId);
+      membership.setTag(tagNames.storage, storageId);
     } catch (error) {
       // The application's metadata fills the packet. The node is then removed by name, as one of an older release is.
       context.logger.log('warn', 'cannot announce the storage ID in gossip', { error: describeError(error) });

@@ -10,14 +10,19 @@ type Content = Readonly<z.output<typeof schema>>;
 
 /** The stored tombstones of a node. */
 export interface TombstoneFile {
-  /** As read at the start; null if there was none. */
-  readonly stored: Content | null;
+  readonly initial: Content;
+  /** False if there was no file to read `initial` from. */
+  readonly isStored: boolean;
   /** Writes complete in the order of the calls. */
   store(content: Content): Promise<void>;
 }
 
 /** A corrupt file is replaced. That is safe: no tombstone names the new storage ID, and the peers send their tombstones again. */
-export async function openTombstoneFile(disk: Disk, logger: Logger): Promise<TombstoneFile> {
+export async function openTombstoneFile(
+  disk: Disk,
+  logger: Logger,
+  newStorageId: string,
+): Promise<TombstoneFile> {
   let stored: Content | null = null;
   try {
     const bytes = await readStateFile(disk, fileName);
@@ -27,7 +32,8 @@ export async function openTombstoneFile(disk: Disk, logger: Logger): Promise<Tom
   }
   let storing = Promise.resolve();
   return {
-    stored,
+    initial: stored ?? { storageId: newStorageId, tombstones: [] },
+    isStored: stored !== null,
     store: (content) =>
       (storing = storing
         .catch(() => undefined)

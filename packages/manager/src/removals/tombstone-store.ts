@@ -14,7 +14,6 @@ export interface TombstoneStoreOptions {
   readonly context: Pick<NodeContext, 'clock' | 'logger' | 'nodeId' | 'tracer' | 'wallClock'>;
   readonly messenger: Pick<MessengerComponent, 'handle' | 'isConnected' | 'onPeer' | 'request'>;
   readonly file: TombstoneFile;
-  readonly newStorageId: () => string;
   /** The other nodes that are connected now. */
   readonly peers: () => readonly string[];
   readonly isInUse: (tombstone: Tombstone) => boolean;
@@ -42,10 +41,10 @@ export class TombstoneStore {
 
   constructor(options: TombstoneStoreOptions) {
     this.#options = options;
-    const { context, file, messenger, newStorageId, onBug } = options;
-    this.#storageId = file.stored?.storageId ?? newStorageId();
-    this.#all = file.stored?.tombstones ?? [];
-    this.#isStored = file.stored !== null;
+    const { context, file, messenger, onBug } = options;
+    this.#storageId = file.initial.storageId;
+    this.#all = file.initial.tombstones;
+    this.#isStored = file.isStored;
     const core = new MachineCore(tombstonesMachine, undefined);
     this.#driver = new Driver({
       node: context.nodeId,
@@ -89,8 +88,8 @@ export class TombstoneStore {
     return this.#storageId;
   }
 
-  renewStorageId(): void {
-    this.#storageId = this.#options.newStorageId();
+  setStorageId(id: string): void {
+    this.#storageId = id;
     this.#isStored = false;
     void this.#outdated();
   }
