@@ -15,7 +15,7 @@ class Cluster extends SimulatedCluster {
     await cluster.untilReady(...voters);
     for (const name of spares) await cluster.start(name, { ...settings, bootstrap: 'never' });
     await cluster.untilReady(...spares);
-    expect(await cluster.query('a', 'SET key 1')).toBe('ok');
+    await cluster.world.settle(cluster.at('a').query('SET key 1'));
     await cluster.world.pass(2000);
     return cluster;
   }

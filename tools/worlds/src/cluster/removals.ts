@@ -28,7 +28,7 @@ function takeAway(
       world.cut(node, other);
       world.cut(other, node);
     }
-  return () => void world.perform({ type: 'calm' });
+  return () => world.perform({ type: 'calm' });
 }
 
 const remove =
