@@ -58,7 +58,7 @@ it('a voter whose log has failed does not count, although it still gossips', asy
   await cluster.world.pass(500);
   expect(cluster.at('n1').survives()).toMatchObject({
     nodes: 0,
-    advice: expect.stringContaining('n3 cannot vote'),
+    advice: expect.stringContaining('Raft group data has stopped on n3'),
   });
 });
 
@@ -136,6 +136,6 @@ it('a voter whose control store has failed is not ready and does not count, alth
   ]);
   expect(cluster.at('n2').survives()).toMatchObject({
     nodes: 0,
-    advice: expect.stringContaining('n3 cannot vote in the control store'),
+    advice: expect.stringContaining('The control store has stopped on n3'),
   });
 });
