@@ -48,6 +48,8 @@ export class LocalLogs {
   #isReplica = false;
   #isReplaying: boolean;
   #isRemoved = false;
+  /** The last index when the node stood aside although it knew a leader. Only a longer log shows that a leader has added it again. */
+  #removedAtIndex: number | null = null;
   #refresh = (): void => undefined;
   #onApply = (): void => undefined;
 
@@ -122,7 +124,7 @@ export class LocalLogs {
     const [data] = all;
     if (data === undefined) return null;
     const { standing, voters, learners, term, leaderId, lastIndex } = data;
-    this.#isRemoved &&= leaderId === null;
+    this.#isRemoved &&= leaderId === null || lastIndex === this.#removedAtIndex;
     this.#isReplaying &&= all.some((log) => log.appliedIndex < log.lastIndex);
     // While it catches up, a former founder reads the entries from the time when it was the only voter.
     this.#isReplica ||=
@@ -143,7 +145,10 @@ export class LocalLogs {
   }
 
   standAside(): void {
+    const [data] = this.#logs.values();
+    const status = data?.status();
     this.#isRemoved = true;
+    this.#removedAtIndex = status?.leaderId == null ? null : status.lastIndex;
   }
 
   onFirstWrite(refresh: () => void): void {

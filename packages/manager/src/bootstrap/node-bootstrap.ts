@@ -19,9 +19,10 @@ import { logTransition, obstacleOf, riskySetting, stillRunning, twoClusters } fr
 import { GossipPeers, type GossipPeersOptions } from './gossip-peers.ts';
 import type { BootstrapRequest, BootstrapResponse, NewLog } from './inputs-and-effects.ts';
 import { decodeClaim, encodeClaim } from './log-claim.ts';
-import { isForeign, logIdOf, type LogReport } from './precedence.ts';
+import { isForeign, logIdOf, type LogReport, wasRemoved } from './precedence.ts';
 import { Rejoin, type RejoinOptions } from './rejoin.ts';
 import type { ReplaceableQuorum } from './replaceable-quorum.ts';
+import { reportOf } from './reports.ts';
 import { isIn, type StateName } from './states.ts';
 import { StorageMemory } from './storage-memory.ts';
 import {
@@ -103,6 +104,7 @@ export function openBootstrap(
     awaited: new Map(),
     logId: null,
     forget: ignore,
+    confirmRemoval: ignore,
     onSurveyed: ignore,
     health: null,
     join: (request) => options.members.join(request),
@@ -263,6 +265,22 @@ export class NodeBootstrap {
   /** Stops waiting for a node that an operator has removed. */
   forget(nodeId: string): void {
     this.#engine.forget(nodeId);
+  }
+
+  /**
+   * Stands aside if the leader confirms that this node was removed. A learner has no election timeout, so one late message from before its
+   * removal would make it wait for that leader forever.
+   */
+  confirmRemoval(leaderId: string): void {
+    const engine = this.#engine;
+    engine.probe(leaderId, (theirs) => {
+      const { situation } = engine;
+      const ours = { ...reportOf({ situation, stored: situation.stored }), hasLeader: false };
+      if (!engine.isRunning || theirs === null || situation.log?.standing !== 'learner') return;
+      if (!wasRemoved(ours, theirs, situation.log.id)) return;
+      this.#options.localLogs.standAside();
+      engine.refresh();
+    });
   }
 
   /** Sets the listener that is called after each survey. */

@@ -26,7 +26,7 @@ export interface RemovalsOptions {
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
-  readonly bootstrap: Pick<Bootstrap, 'awaited' | 'forget' | 'logId' | 'onSurveyed'>;
+  readonly bootstrap: Pick<Bootstrap, 'awaited' | 'confirmRemoval' | 'forget' | 'logId' | 'onSurveyed'>;
   readonly revocations: RevocationsComponent | null;
   readonly file: TombstoneFile;
   readonly onBug: (error: unknown) => void;
@@ -186,7 +186,7 @@ export class Removals {
    * index tells it from a node that has yet to learn of its removal.
    */
   async #renewIfMember(): Promise<void> {
-    const { context, replicas } = this.#options;
+    const { bootstrap, context, replicas } = this.#options;
     const isDue = (): boolean =>
       !this.#isStopped &&
       this.#isMember(context.nodeId) &&
@@ -199,6 +199,8 @@ export class Removals {
       this.#store.setStorageId(context.uniqueId?.() ?? String(context.wallClock.nowMs()));
       this.#announce();
     } catch {
+      const status = replicas.data?.log.status();
+      if (isDue() && status?.standing === 'learner') bootstrap.confirmRemoval(status.leaderId as string);
       this.#applyAfter(timeoutMs);
     } finally {
       this.#isConfirming = false;

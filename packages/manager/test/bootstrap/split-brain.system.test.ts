@@ -143,6 +143,7 @@ describe('nodes with default settings', () => {
   async function joined(): Promise<SimulatedCluster> {
     const cluster = new SimulatedCluster('z', 'b', 'c', 'a');
     for (const name of ['z', 'b', 'c']) await cluster.start(name, {});
+    await cluster.until('b has elected itself', () => cluster.at('b').leadership.isLeader);
     for (const name of ['b', 'c']) await cluster.join(name, 'z');
     await cluster.world.pass(2000);
     return cluster;
