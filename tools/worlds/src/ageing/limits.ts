@@ -48,6 +48,7 @@ export const limits: readonly Limit[] = [
   limit('transport/src/logs.ts', 'unreachableMax =', 1024, 4),
   limit('engine/path-pings.ts', 'membersMax =', 4096, 4),
   limit('core/storage-identity.ts', 'heardMax =', 256, 6),
+  limit('participant/participation-engine.ts', 'rolledBackMax =', 10_000, 2),
 ];
 
 /** The limits that are settings. */
