@@ -29,6 +29,7 @@ const recordedSeeds: Readonly<Record<string, number>> = {
   lockOutlivesVoters: 20,
   formerVoterBlocks: 58,
   electionsResetDowntime: 44_017,
+  revokedNodeListed: 1979,
 };
 const runsMax = 40;
 

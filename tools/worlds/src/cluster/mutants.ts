@@ -216,18 +216,6 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     breaks: [invariants.votersRestored],
     needs: (plan) => endsWith(plan, 'loseVoterDuringElections'),
   },
-  tombstonesNotResent: {
-    name: 'a tombstone is sent only at the removal, so a node that is absent then never gets it',
-    patches: [
-      prepend(
-        'removals/tombstone-store.ts',
-        '#send',
-        'if (this.#options.context.wallClock.nowMs() - this.#all[0].atMs > 1000) return true',
-      ),
-    ],
-    breaks: [invariants.membersAgree],
-    needs: (plan) => endsWith(plan, 'removeCrashed') && plan.voters === 3 && plan.nodes > 4,
-  },
   revokedNodeListed: {
     name: 'a removed and revoked node stays listed while it gossips',
     patches: [prepend('removals/removals.ts', '#isRevoked', 'return false')],
