@@ -1,4 +1,5 @@
 /** The calls of a storage engine behind `engineDatabase()`. The nodes are simulated, but the adapter locks a real directory. */
+import { createHook } from 'node:async_hooks';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,11 +17,18 @@ const stepMs = 50;
 
 /** Virtual time stands still while a real file operation is in flight. */
 class WorldWithFiles extends World {
+  readonly #inFlight = new Set<number>();
+  /** `process.getActiveResourcesInfo()` omits some file operations on Node 26. */
+  readonly hook = createHook({
+    init: (id, type) => void (/^(FSREQ|FILEHANDLECLOSEREQ)/.test(type) && this.#inFlight.add(id)),
+    after: (id) => void this.#inFlight.delete(id),
+  }).enable();
+
   override async pass(durationMs: number): Promise<void> {
     for (let leftMs = durationMs; leftMs > 0; leftMs -= stepMs) {
-      do await setImmediate();
-      while (process.getActiveResourcesInfo().some((name) => /^(FS|Close|FileHandleClose)Req/.test(name)));
       await super.pass(Math.min(stepMs, leftMs));
+      do await setImmediate();
+      while (this.#inFlight.size > 0);
     }
   }
 
@@ -60,7 +68,10 @@ class EngineNode extends Nodes {
       }),
     });
     onTestFinished(async () => {
-      await this.stop().finally(() => timers.mockRestore());
+      await this.stop().finally(() => {
+        timers.mockRestore();
+        (this.world as WorldWithFiles).hook.disable();
+      });
       rmSync(dir, { recursive: true });
     });
   }
