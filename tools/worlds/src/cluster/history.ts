@@ -12,8 +12,8 @@ export interface Pending {
   status: Transaction['status'];
   /** Only for a single statement: whether its caller is still waiting, and so may retry it. */
   isInFlight?: () => boolean;
-  /** The same for a command, which may be for a shard, and so is not expected in a change feed. */
-  isCommandInFlight?: () => boolean;
+  /** For a command or a transaction, which are not expected in a change feed: whether the next cluster could still run all of it. */
+  mayRunInNextCluster?: () => boolean;
 }
 
 const elementsOf = ({ steps }: Pending): string[] =>
@@ -28,7 +28,8 @@ export class History {
   #isInitialKnown = true;
 
   /**
-   * Ends this history. A statement that is in flight may take effect here, in the next cluster, or in both.
+   * Ends this history. A statement that is in flight may take effect here, in the next cluster, or in both. A transaction that has no
+   * result yet may begin in either.
    * @returns the next cluster's history.
    */
   next(): History {
@@ -36,7 +37,7 @@ export class History {
     next.#clock = this.#clock;
     next.#isInitialKnown = false;
     next.#transactions = this.#transactions.filter(
-      (one) => (one.isInFlight ?? one.isCommandInFlight)?.() === true,
+      (one) => (one.isInFlight ?? one.mayRunInNextCluster)?.() === true,
     );
     this.#transactions = this.#transactions.map((one) =>
       next.#transactions.includes(one) ? { ...one } : one,

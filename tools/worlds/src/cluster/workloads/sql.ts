@@ -134,7 +134,7 @@ export async function readList({ api }: Operation, key: number, options: QueryOp
 export async function command(operation: NodeOperation, appends: boolean): Promise<void> {
   const { api, deployment, history, id, prng } = operation;
   const pending = history().begin(id);
-  pending.isCommandInFlight = () => operation.process.isAlive;
+  pending.mayRunInNextCluster = () => operation.process.isAlive;
   await runStep(
     operation,
     pending,
@@ -147,15 +147,22 @@ export async function command(operation: NodeOperation, appends: boolean): Promi
       // This throws the statement's error.
       return database.decodeResult(result);
     },
-  ).finally(() => (pending.isCommandInFlight = () => false));
+  ).finally(() => (pending.mayRunInNextCluster = () => false));
   history().end(pending, 'ok');
+}
+
+/** On a node that outlives its cluster, a transaction may wait for the next one. Its first result binds it to the cluster that gave it. */
+function beginTransaction({ history, id, process }: NodeOperation): Pending {
+  const pending = history().begin(id);
+  pending.mayRunInNextCluster = () => process.isAlive && pending.return === null;
+  return pending;
 }
 
 /** An interactive transaction of the libSQL client, which commits or rolls back. */
 export async function interactive(operation: NodeOperation): Promise<void> {
-  const { api: manager, id, prng } = operation;
-  const history = operation.history();
-  const pending = history.begin(id);
+  const { api: manager, prng } = operation;
+  const pending = beginTransaction(operation);
+  let history = operation.history();
   let isCommitting = false;
   try {
     const transaction = await libsqlClient(manager).transaction(pick(prng, ['write', 'deferred'] as const));
@@ -164,6 +171,8 @@ export async function interactive(operation: NodeOperation): Promise<void> {
         await runStep(operation, pending, mainOf(operation), prng.chance(0.5), (sql, args) =>
           transaction.execute({ sql, args }),
         );
+        if (pending.mayRunInNextCluster !== undefined) history = operation.history();
+        delete pending.mayRunInNextCluster;
         await think(operation);
       }
     } catch (error) {
@@ -182,9 +191,9 @@ export async function interactive(operation: NodeOperation): Promise<void> {
 
 /** A transaction over all databases, by two-phase commit. */
 export async function distributed(operation: NodeOperation): Promise<void> {
-  const { api: manager, id, prng } = operation;
+  const { api: manager, prng } = operation;
   const [{ databases }, history] = [operation.deployment, operation.history()];
-  const pending = history.begin(id);
+  const pending = beginTransaction(operation);
   let isCommitting = false;
   try {
     const transaction = await manager.transactions.begin();
@@ -193,6 +202,7 @@ export async function distributed(operation: NodeOperation): Promise<void> {
         await runStep(operation, pending, database, prng.chance(0.7), (sql, params, { name }) =>
           transaction.query(sql, { params, participant: name }),
         );
+        delete pending.mayRunInNextCluster;
         await think(operation);
       }
     } catch (error) {
