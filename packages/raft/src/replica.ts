@@ -152,6 +152,8 @@ export class RaftReplica {
     const rests = mayRest && preVote && !leaseReads && ports.channel.onPeerLost !== undefined;
     const snapshotEntriesMax = config.snapshotEntries ?? defaultSnapshotEntriesMax;
     const takesSnapshots = this.#snapshots !== null;
+    const adaptsTimeouts =
+      config.electionTimeoutMinMs === undefined && config.electionTimeoutMaxMs === undefined;
     const coreConfig = {
       ...this.config,
       takesSnapshots,
@@ -163,6 +165,7 @@ export class RaftReplica {
       rests,
       asksForAll: true,
       awaitsFormerLeader: true,
+      backsOff: adaptsTimeouts,
     };
     this.core = new RaftCore(coreConfig, ports.seed, rules);
     this.#linkMonitor =
@@ -171,8 +174,7 @@ export class RaftReplica {
         links: channel.links,
         core: this.core,
         clock,
-        adaptsTimeouts:
-          config.electionTimeoutMinMs === undefined && config.electionTimeoutMaxMs === undefined,
+        adaptsTimeouts,
         dispatch: (input) => this.#dispatch(input),
       });
     this.#calls = new Calls({

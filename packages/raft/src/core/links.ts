@@ -18,7 +18,7 @@ export const heartbeatRound = 0;
 /** A pre-vote, a vote and a leadership transfer each take up to two round trips. The third is the margin. */
 const roundTripsPerTimeout = 3;
 /** Limits the failover time after a wrong measurement. */
-const timeoutMsMax = 5000;
+export const timeoutMsMax = 5000;
 /** No response is awaited for this long, so an older backlog is forgotten. */
 const idleMsMax = 3_600_000;
 

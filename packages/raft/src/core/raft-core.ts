@@ -239,7 +239,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     this.#parts.indexJump.advance(nowMs, out);
     this.#parts.snapshots.advance(nowMs, out);
     this.#parts.changes.advance(nowMs, out);
-    // The voters may have changed.
+    if (this.#parts.shared.leaderId !== null) this.#parts.shared.leaderlessTerms = 0;
+    // The voters may have changed, or another election may have failed.
     if (input.type === 'TIMER') this.#adjustTimeouts(nowMs, out);
     if (this.#parts.shared.isLeader) {
       this.#parts.registration.advance(nowMs, out);

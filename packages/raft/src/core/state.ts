@@ -5,7 +5,7 @@
 import { assert } from '@cluster/core';
 import { Durability, type DurabilityCheckpoint } from './durability.ts';
 import { jumpMin, targetOf, termBeforeForgoneJump } from './jump-entries.ts';
-import { Links, type LinksCheckpoint } from './links.ts';
+import { Links, type LinksCheckpoint, timeoutMsMax } from './links.ts';
 import { type LogCheckpoint, RaftLog } from './log.ts';
 import { Membership, type MembershipCheckpoint } from './membership.ts';
 import type { RoleTimeouts } from './role.machine.ts';
@@ -64,7 +64,12 @@ export interface CoreConfig {
   readonly asksForAll?: boolean;
   /** After a leader change, a forwarded proposal waits for the former leader's verdict. Not in older traces either. */
   readonly awaitsFormerLeader?: boolean;
+  /** Election timeouts grow while elections keep failing. Not in older traces either. */
+  readonly backsOff?: boolean;
 }
+
+/** A split vote is ordinary, so the backoff begins after this many terms without a leader. */
+const termsWithoutBackoff = 2;
 
 /** The configuration and storage identities at the log's base. Their entries have been compacted. */
 type Covered = Pick<SnapshotMeta, 'configuration' | 'storages'>;
@@ -82,6 +87,7 @@ export interface SharedCheckpoint {
   readonly flushes?: true;
   readonly corruption?: Corruption;
   readonly links?: LinksCheckpoint;
+  readonly leaderlessTerms?: number;
   readonly log: LogCheckpoint;
   readonly durability: DurabilityCheckpoint;
   readonly membership: MembershipCheckpoint;
@@ -106,6 +112,8 @@ export class Shared {
   leaderId: string | null = null;
   /** When this node last heard from the leader of this term. */
   leaderContactMs: number | null = null;
+  /** How often the term has changed since this node last knew a leader. Counted only with `backsOff`. */
+  leaderlessTerms = 0;
   /** A caller has asked for a leadership transfer, which is in progress. */
   isTransferring = false;
   /** The log is compacted by flushing the state machine, without a snapshot. */
@@ -158,13 +166,20 @@ export class Shared {
     return this.config.rests === true && !this.staysAwake;
   }
 
-  /** The election timeouts, and the time between two candidates, stretched to the round-trip time between the voters. */
+  /**
+   * The election timeouts, and the time between two candidates, stretched to the round-trip time between the voters.
+   *
+   * An election also needs two writes in sequence, of the candidate and of a voter. If they take longer than the timeout, every election
+   * is abandoned for the next. So the timeouts double with each term that has no leader.
+   */
   get timeouts(): RoleTimeouts {
     const { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatMs } = this.config;
     const scale = this.links.electionScale(this.membership.electorate);
+    const backoff = 2 ** Math.max(0, this.leaderlessTerms - termsWithoutBackoff);
+    const timeoutScale = Math.max(scale, Math.min(scale * backoff, timeoutMsMax / electionTimeoutMinMs));
     return {
-      electionTimeoutMinMs: Math.round(electionTimeoutMinMs * scale),
-      electionTimeoutMaxMs: Math.round(electionTimeoutMaxMs * scale),
+      electionTimeoutMinMs: Math.round(electionTimeoutMinMs * timeoutScale),
+      electionTimeoutMaxMs: Math.round(electionTimeoutMaxMs * timeoutScale),
       turnMs: Math.round(heartbeatMs * scale),
     };
   }
@@ -230,6 +245,7 @@ export class Shared {
     assert(term >= this.term, 'the term never decreases', { from: this.term, to: term });
     const cast = term > this.term ? null : this.vote;
     assert(cast === null || vote === cast, 'a node votes once in a term', { term, cast, vote });
+    if (term > this.term && this.config.backsOff === true) this.leaderlessTerms++;
     this.term = term;
     this.vote = vote;
     this.#hardStateIsNew = true;
@@ -333,6 +349,7 @@ export class Shared {
       ...(this.flushes && { flushes: true }),
       ...(corruption && { corruption }),
       ...(links && { links }),
+      ...(this.leaderlessTerms > 0 && { leaderlessTerms: this.leaderlessTerms }),
       log: this.log.checkpoint(hasCommands),
       durability: this.durability.checkpoint(),
       membership: this.membership.checkpoint(),
@@ -353,6 +370,7 @@ export class Shared {
     this.holdsApplying = from.holdsApplying;
     this.staysAwake = from.staysAwake === true;
     this.links.restore(from.links);
+    this.leaderlessTerms = from.leaderlessTerms ?? 0;
     this.log.restore(from.log);
     this.durability.restore(from.durability);
     this.membership.restore(from.membership);
