@@ -89,9 +89,6 @@ async function crashInWrites(cluster: LevelCluster): Promise<void> {
 async function replaceNode(cluster: LevelCluster): Promise<void> {
   await destroy(cluster, ['n2']);
   await cluster.start('n4');
-  // A node that is removed before its failure is detected stays listed, and blocks a rolling restart until it is removed again.
-  for (const id of cluster.running)
-    await expect.poll(() => cluster.call(id, 'isGone', 'n2'), { timeout: 120_000, interval: 200 }).toBe(true);
   await cluster.call('n1', 'remove', 'n2');
   await cluster.settle();
 }

@@ -64,8 +64,6 @@ process.once('SIGTERM', async () => {
 const methods = {
   arm: (point) => void (armed = point),
   status: () => node.status(),
-  isGone: (nodeId) =>
-    node.getClusterMembers().every(({ id, state }) => id !== nodeId || state === 'Dead' || state === 'Left'),
   health: () => node.healthCheck(),
   barrier: () => node.barrier({ timeoutMs }),
   remove: (nodeId) => node.removeNode(nodeId, { timeoutMs }),
