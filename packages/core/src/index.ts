@@ -82,6 +82,16 @@ export {
   type StepAction,
   Stepper,
 } from './stepper.ts';
+export type {
+  AppliedEntry,
+  ApplyBatch,
+  ByteSource,
+  InstallMeta,
+  SessionChange,
+  SessionRecord,
+  SnapshotPort,
+  StateMachinePort,
+} from './state-machine-port.ts';
 export type { TelemetryOptions } from './start-options.ts';
 export { runTask, type Task, toPromise, wait } from './task.ts';
 export type { RateLimit } from './token-buckets.ts';

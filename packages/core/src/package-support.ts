@@ -1,4 +1,4 @@
-/** Helpers for the other @cluster packages. The main entry exports them, but the users' reference omits them. */
+/** Helpers for the other @cluster packages. The main entry exports them, but the users' reference omits them. New ones go into `support.ts`. */
 export { abortable, interruptible, onAbort, withFirstAbort } from './abort.ts';
 export { resolveAliases, settingAliases, snapshotsOf, withAliases } from './aliases.ts';
 export { callRestore } from './call-restore.ts';

@@ -2,7 +2,8 @@
  * The Raft groups of a node under the control of bootstrap: tracks whether they have data, gates writes, and replaces them while they are
  * empty.
  */
-import { callRestore, type Clock, snapshotsOf } from '@cluster/core';
+import type { Clock } from '@cluster/core';
+import { wrapStateMachine } from '@cluster/core/support';
 import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
@@ -85,38 +86,29 @@ export class LocalLogs {
    * @param mayBeDiscarded the database is not told of the log before that, so that a discarded log leaves no trace in it.
    */
   watching(inner: StateMachine, mayBeDiscarded: boolean): StateMachine {
-    const images = snapshotsOf(inner);
-    return {
-      plainCommands: inner.plainCommands,
-      restore: (done) =>
-        callRestore(inner, (outcome) => {
+    return wrapStateMachine(inner, {
+      restore: (done, next) =>
+        next((outcome) => {
           if (outcome.ok && outcome.value.appliedIndex > 0) this.#hasContent = true;
           done(outcome);
         }),
-      apply: (batch, done) => {
+      apply: (batch, done, next) => {
         this.#onApply();
         this.#hasContent ||= batch.entries.length > 0 || batch.sessions.length > 0;
-        // Returned, so that Raft sees the rejection of an `async` method.
-        if (this.#hasContent || !mayBeDiscarded) return inner.apply(batch, done);
+        if (this.#hasContent || !mayBeDiscarded) return next(batch, done);
         done({ ok: true, value: [] });
       },
-      images: images && {
-        take: (done) => images.take(done),
-        install: (meta, image, done) => {
-          this.#hasContent = true;
-          return images.install(meta, image, done);
-        },
-        get flush() {
-          return images.flush?.bind(images);
-        },
+      install: (meta, image, done, next) => {
+        this.#hasContent = true;
+        return next(meta, image, done);
       },
-      onCorruption: (listener) =>
-        inner.onCorruption?.((reason) => {
+      onCorruption: (listener, next) =>
+        next((reason) => {
           // A corrupt database reports no applied index, but its log must not be discarded as empty.
           this.#hasContent = true;
           listener(reason);
         }),
-    };
+    });
   }
 
   inspect(): LocalLog | null {

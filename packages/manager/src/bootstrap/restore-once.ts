@@ -4,6 +4,7 @@
  * Bootstrap discards a log only before anything has been applied, so the next log starts from the same state. Rejected:
  * `released()` and a second `restore()`. A plain state machine has no `released()`, and a database may be unusable after it.
  */
+import { wrapStateMachine } from '@cluster/core/support';
 import type { StateMachine } from '@cluster/transactions';
 
 type Restored = Parameters<Parameters<StateMachine['restore']>[0]>[0];
@@ -13,15 +14,13 @@ export function restoreOnce(inner: StateMachine): StateMachine {
   let restored: Restored | null = null;
   let corruption: string | null = null;
   let current: ((reason: string) => void) | null = null;
-  return {
-    ...inner,
-    restore: (done) =>
-      restored === null ? inner.restore((outcome) => done((restored = outcome))) : done(restored),
-    onCorruption: (listener) => {
+  return wrapStateMachine(inner, {
+    restore: (done, next) => (restored === null ? next((outcome) => done((restored = outcome))) : done(restored)),
+    onCorruption: (listener, next) => {
       const isFirst = current === null;
       current = listener;
-      if (isFirst) inner.onCorruption?.((reason) => current?.((corruption = reason)));
+      if (isFirst) next((reason) => current?.((corruption = reason)));
       else if (corruption !== null) listener(corruption);
     },
-  };
+  });
 }

@@ -1,5 +1,6 @@
 /** A replicated database at this node: the main one or a further shard. */
 import { type CallOptions, type Clock, complete, type Done, toPromise } from '@cluster/core';
+import { wrapStateMachine } from '@cluster/core/support';
 import {
   type Database,
   HolderWatch,
@@ -56,14 +57,12 @@ export class Shard {
     this.gate = new WriteGate(clock);
     // The backup's own node may learn of the release much later, because it applies nothing while it takes a snapshot.
     this.watch.onChange((_id, before) => before !== null && this.gate.open(before));
-    const watched = this.watch.watching(database.stateMachine);
-    this.stateMachine = {
-      ...watched,
-      apply: (batch, done) => {
+    this.stateMachine = wrapStateMachine(this.watch.watching(database.stateMachine), {
+      apply: (batch, done, next) => {
         this.longWrites?.progress.watch();
-        return watched.apply(batch, done);
+        return next(batch, done);
       },
-    };
+    });
   }
 
   /** Waits until the transaction that now holds the write lock has ended, so that others may write. @returns whether there was one. */

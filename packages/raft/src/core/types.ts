@@ -1,7 +1,10 @@
 /** Types of the protocol. All of them are plain data. */
+import type { AppliedEntry, SessionChange, SessionRecord } from '@cluster/core';
 import type { Configuration } from './configuration.ts';
 import type { ChangeProblem } from './configuration-changes.ts';
 import type { Storages } from './storages.ts';
+
+export type { AppliedEntry, SessionChange, SessionRecord };
 
 /**
  * What an entry of the log is for.
@@ -74,19 +77,6 @@ export const refusalStatuses = [
 ] as const;
 export type RefusalStatus = (typeof refusalStatuses)[number];
 
-/** What the state machine stores for a session. */
-export interface SessionRecord {
-  readonly clientId: number;
-  /**
-   * Index of the session's last applied command. Before the first command it is the index of the entry that opened the
-   * session.
-   */
-  readonly lastIndex: number;
-  /** The owner that was named when the session was opened. */
-  readonly owner?: string | undefined;
-  readonly results: readonly { readonly sequence: number; readonly result: Uint8Array }[];
-}
-
 /** Identifies one snapshot file. Two nodes that take a snapshot at the same index get different bytes. */
 export interface SnapshotId {
   /** Index of the last entry that the snapshot covers. */
@@ -107,26 +97,9 @@ export interface SnapshotMeta extends LogBase {
   readonly storages?: Storages;
 }
 
-/** A client session that is opened or closed by the next batch. */
-export interface SessionChange {
-  readonly type: 'open' | 'close';
-  readonly clientId: number;
-  readonly index: number;
-  /** Only for `open`, and only if the client named an owner. The state machine stores it with the session. */
-  readonly owner?: string;
-}
-
 /** The results of a session that its client has acknowledged. */
 export interface ReleasedResults extends Pick<SessionRecord, 'clientId' | 'lastIndex'> {
   readonly sequences: readonly number[];
-}
-
-/** A committed command for the state machine to apply. */
-export interface AppliedEntry {
-  readonly index: number;
-  readonly term: number;
-  readonly command: Uint8Array;
-  readonly session: SessionKey | null;
 }
 
 export interface Proposal extends Draft {

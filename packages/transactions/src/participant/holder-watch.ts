@@ -3,14 +3,8 @@
  *
  * The watch wraps the state machine of the database to notice when entries have been applied. It passes all calls on unchanged.
  */
-import {
-  asClusterError,
-  callRestore,
-  type Clock,
-  type Done,
-  snapshotsOf,
-  type TimerHandle,
-} from '@cluster/core';
+import { asClusterError, type Clock, type Done, type TimerHandle } from '@cluster/core';
+import { wrapStateMachine } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
 import { transactionOfTurn } from '../outcome/transaction-id.ts';
 import type { AppliedEntry, StateMachine } from '../ports/database.ts';
@@ -124,16 +118,10 @@ export class HolderWatch {
         }
         done(outcome);
       };
-    const images = snapshotsOf(inner);
-    return {
-      plainCommands: inner.plainCommands,
-      restore: (done) =>
-        callRestore(
-          inner,
-          recordApplied(done, ({ appliedIndex }) => appliedIndex, 0),
-        ),
-      apply: (batch, done) =>
-        inner.apply(batch, (outcome) => {
+    return wrapStateMachine(inner, {
+      restore: (done, next) => next(recordApplied(done, ({ appliedIndex }) => appliedIndex, 0)),
+      apply: (batch, done, next) =>
+        next(batch, (outcome) => {
           if (!outcome.ok) return done(outcome);
           try {
             const wereRefused = this.#lastId !== null && this.#lastId === this.holderId;
@@ -145,21 +133,9 @@ export class HolderWatch {
           }
           done(outcome);
         }),
-      images: images && {
-        take: (done) => images.take(done),
-        // Counts as three entries, because a snapshot may change everything, and a vote expects up to two of its own.
-        install: (meta, image, done) =>
-          images.install(
-            meta,
-            image,
-            recordApplied(done, () => meta.index, 3),
-          ),
-        get flush() {
-          return images.flush?.bind(images);
-        },
-      },
-      onCorruption: (listener) => inner.onCorruption?.(listener),
-    };
+      // Counts as three entries, because a snapshot may change everything, and a vote expects up to two of its own.
+      install: (meta, image, done, next) => next(meta, image, recordApplied(done, () => meta.index, 3)),
+    });
   }
 
   /** Completes when this replica has applied the log up to `index`. */

@@ -4,7 +4,7 @@
  * The manager never inspects SQL or commands. The database classifies statements, encodes a write as a deterministic command, and applies
  * commands in log order.
  */
-import type { ClusterError, Done, Logger } from '@cluster/core';
+import type { ClusterError, Logger, SnapshotPort, StateMachinePort } from '@cluster/core';
 import type { QueryRows, SqlValue, StatementResult } from '../sql/sql.ts';
 import type { DatabaseHost } from './database-host.ts';
 import type { DatabaseTransactions } from './held-data.ts';
@@ -15,103 +15,16 @@ export interface SessionMark {
   readonly sequence: number;
 }
 
-/** A command in the Raft log. */
-export interface AppliedEntry {
-  readonly index: number;
-  readonly term: number;
-  readonly command: Uint8Array;
-  readonly session: SessionMark | null;
-}
-
-/** A client's session, and the last results of its commands. */
-export interface SessionRecord {
-  readonly clientId: number;
-  readonly lastIndex: number;
-  /** The owner, who alone may use the session. */
-  readonly owner?: string | undefined;
-  readonly results: readonly { readonly sequence: number; readonly result: Uint8Array }[];
-}
-
-/** The opening or closing of a client's session, which is applied with the next batch. */
-export interface SessionChange {
-  readonly type: 'open' | 'close';
-  readonly clientId: number;
-  readonly index: number;
-  /**
-   * The owner of a session that opens. Store it with the session and return it from `restore`, or no client can use the session after a
-   * restart.
-   */
-  readonly owner?: string;
-}
+export type { AppliedEntry, ByteSource, SessionChange, SessionRecord } from '@cluster/core';
 
 /**
- * Applies the Raft log in order, one batch at a time. The applied index, the sessions and the data must become durable atomically, or all
- * be volatile: the log resumes where `restore` says.
+ * Applies the Raft log in order, one batch at a time: `StateMachinePort` of `@cluster/core`. The applied index, the sessions and the data
+ * must become durable atomically, or all be volatile: the log resumes where `restore` says.
  */
-export interface StateMachine {
-  /** Reports what the state machine holds when the node starts. */
-  restore(done: Done<{ readonly appliedIndex: number; readonly sessions: readonly SessionRecord[] }>): void;
-  /** One result per entry, in order. A statement that fails is a result, not an error: an error here stops the replica. */
-  apply(
-    batch: {
-      readonly entries: readonly AppliedEntry[];
-      readonly sessions: readonly SessionChange[];
-      /**
-       * Stored results that their clients have acknowledged. After the entries, overwrite each with the short placeholder given here, and
-       * keep its sequence. A state machine that ignores this stays correct, but stores the results until the session is closed.
-       */
-      readonly released?: readonly SessionRecord[] | undefined;
-      /** The applied index after this batch; may be beyond the last entry (entries that carry no command). */
-      readonly lastIndex: number;
-    },
-    done: Done<readonly Uint8Array[]>,
-  ): void;
-  /**
-   * Passes every command as a plain `Uint8Array`, as a Raft group with several members always does. By default, a sole member
-   * passes a proposed `Buffer` as a `Buffer`, and warns once, because a replay does not.
-   */
-  readonly plainCommands?: boolean | undefined;
-  /** Snapshots. Without them the Raft log is never compacted. */
-  readonly snapshots?: StateImages | undefined;
-  /** The former name of `snapshots`. If both are set, this one is used. */
-  readonly images?: StateImages | undefined;
-  /**
-   * Registers the listener to call when the stored state is found corrupt; called once, before `restore`. The replica then stops applying
-   * and serving, gives up leadership, and installs a snapshot from a healthy replica.
-   */
-  onCorruption?(listener: (reason: string) => void): void;
-  /** Called if the node is stopped while it starts. A snapshot install in flight should then fail soon, because the shutdown waits for it. */
-  abortInstall?(): void;
-}
+export type StateMachine = StateMachinePort;
 
-/** A stream of bytes, read one chunk at a time. */
-export interface ByteSource {
-  /** The total size, if it is known. A snapshot is then refused if it would take the disk space that writes need. */
-  readonly sizeBytes?: number;
-  /** A counter that rises while a chunk is being prepared. A snapshot is reported as stalled after a minute without a chunk or a rise. */
-  readonly progress?: number;
-  /** The next chunk; null at the end. An error also invalidates the earlier chunks. */
-  next(done: Done<Uint8Array | null>): void;
-  /** The remaining chunks are not needed. Called once, also after the end and after an error. */
-  close(): void;
-}
-
-/** Takes and installs snapshots of the whole state, for log compaction. */
-export interface StateImages {
-  /** Completes as soon as a further batch cannot change the snapshot. No batch is applied until then. */
-  take(done: Done<ByteSource>): void;
-  /** Atomically replaces the whole state with a snapshot. `meta.index` becomes the applied index. */
-  install(
-    meta: { readonly index: number; readonly sessions: readonly SessionRecord[] },
-    image: ByteSource,
-    done: Done<void>,
-  ): void;
-  /**
-   * Makes every batch applied so far durable. With it, log compaction copies nothing, and snapshots are taken only for followers and
-   * backups.
-   */
-  readonly flush?: ((done: Done<void>) => void) | undefined;
-}
+/** Takes and installs snapshots of the whole state, for log compaction: `SnapshotPort` of `@cluster/core`. */
+export type StateImages = SnapshotPort;
 
 /**
  * Command versions, which let several releases apply one log identically. Each command states its version: an integer that rises whenever a

@@ -38,8 +38,8 @@ async function reportOf(
   member: WorkspacePackage,
   machines: readonly AnyStateMachine[],
 ): Promise<string> {
-  // `/internal` is for the tools of this repository, and may change with each release.
-  const entries = entryPoints(member).filter(({ path }) => path !== './internal');
+  // `/internal` is for the tools of this repository, and `/support` for its packages. Both may change with each release.
+  const entries = entryPoints(member).filter(({ path }) => path !== './internal' && path !== './support');
   const declarations = declarationsPart(member.folder, entries);
   const options = new Set(declarations.match(/\w+(?=\?:)/g));
   const parts = [

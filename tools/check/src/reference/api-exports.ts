@@ -41,7 +41,7 @@ export interface ApiEntry {
 }
 
 /** Machines have their diagrams, and threads their programs. The others are parts of the manager, for those who put one together. */
-const leftOut = /\/(machines|worker|internal|coordination|transactions|sessions|restart)$/;
+const leftOut = /\/(machines|worker|internal|support|coordination|transactions|sessions|restart)$/;
 
 /** @param withAll also of the entries that a reference leaves out. */
 export function apiEntries(member: WorkspacePackage, withAll = false): readonly ApiEntry[] {
