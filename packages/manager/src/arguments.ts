@@ -73,6 +73,7 @@ const routing = {
   sessionId: rules.text,
   key: rules.text,
   group,
+  params: rules.any,
   readOnly: rules.flag,
 };
 const isNodeAddress = (one: { readonly nodeId?: unknown; readonly address?: unknown } | null): boolean =>

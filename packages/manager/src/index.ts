@@ -98,9 +98,15 @@ export {
   messageSchemas,
   type QueryEnvelope,
 } from './messaging/messages.ts';
-export type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from './queries/options.ts';
-export type { Consistency, QueryOptions } from './queries/query-service.ts';
-export type { RowsOptions } from './queries/row-streams.ts';
+export type {
+  Consistency,
+  ProposeOptions,
+  ProposeResult,
+  QueryOptions,
+  ReadOptions,
+  RouteOptions,
+} from './queries/options.ts';
+export type { RowsOptions } from './queries/reads/row-streams.ts';
 export type { RollingRestartOptions } from './restart/service.ts';
 export type {
   ClusterEvent,

@@ -37,13 +37,18 @@ import {
 } from './messaging/dispatcher.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageKind } from './messaging/messages.ts';
 import { openEnvelope } from './messaging/query-envelope.ts';
-import type { ProposeOptions, ProposeResult, ReadOptions, RouteOptions } from './queries/options.ts';
+import type {
+  ProposeOptions,
+  ProposeResult,
+  QueryOptions,
+  ReadOptions,
+  RouteOptions,
+} from './queries/options.ts';
 import type { Route } from './queries/ports.ts';
-import type { QueryOptions } from './queries/query-service.ts';
 import { SiblingOptions } from './queries/sibling-options.ts';
 import type { SqlStreams } from './queries/sql-streams.ts';
-import { endingPromptly } from './queries/row-iterator.ts';
-import type { RowsOptions } from './queries/row-streams.ts';
+import { endingPromptly } from './queries/reads/row-iterator.ts';
+import type { RowsOptions } from './queries/reads/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';
 import type { RaftChannel } from './replication/application-channel-adapter.ts';
 import type { BackupOptions } from './replication/backup/backup.ts';
@@ -246,9 +251,7 @@ export class PortableManager implements AsyncDisposable {
     this.#siblingOptions.check('routeQuery', options);
     const { queries } = this.#runtime.running('routeQuery');
     throwIfAborted(options.signal);
-    return (
-      queries.routing.of(options.group ?? mainGroup).pick(queries.routeRequest(sql, options)) ?? noEndpoint()
-    );
+    return queries.route(sql, options) ?? noEndpoint();
   }
 
   /**
@@ -261,12 +264,7 @@ export class PortableManager implements AsyncDisposable {
     calls.check('explainRoute', { sql }, options);
     const { queries } = this.#runtime.running('explainRoute');
     throwIfAborted(options.signal);
-    const { group = mainGroup } = options;
-    return (
-      (await queries.routing
-        .of(group)
-        .explain(queries.routeRequest(sql, options), this.#runtime.own.of(group))) ?? noEndpoint()
-    );
+    return (await queries.explain(sql, options)) ?? noEndpoint();
   }
 
   /**
@@ -395,7 +393,7 @@ export class PortableManager implements AsyncDisposable {
             return dispatcher.send(nodeId, message, options, true, this.#sendRejected);
           const sent = openEnvelope(message, options);
           return inFlight
-            .during(() => queries.routing.sendMessage(nodeId, sent.message, sent.options))
+            .during(() => queries.sendMessage(nodeId, sent.message, sent.options))
             .then(sent.correlate, (error: unknown) => {
               this.#sendRejected(error);
               throw error;

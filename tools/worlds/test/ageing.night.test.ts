@@ -13,7 +13,7 @@ test(
   async () => {
     const patches = [
       { file: 'store/ended-leases.ts', find: 'old.length < removedMin', replace: 'true' },
-      { file: 'queries/heartbeats.ts', find: 'this.#nextMs.delete(id)', replace: 'continue' },
+      { file: 'queries/reads/heartbeats.ts', find: 'this.#nextMs.delete(id)', replace: 'continue' },
     ];
     const { grown } = await runAgeing({ rounds: 4, patches });
     expect(Object.keys(grown)).toEqual(expect.arrayContaining(['control store life/', 'Heartbeats.#nextMs']));

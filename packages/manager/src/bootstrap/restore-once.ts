@@ -15,7 +15,8 @@ export function restoreOnce(inner: StateMachine): StateMachine {
   let corruption: string | null = null;
   let current: ((reason: string) => void) | null = null;
   return wrapStateMachine(inner, {
-    restore: (done, next) => (restored === null ? next((outcome) => done((restored = outcome))) : done(restored)),
+    restore: (done, next) =>
+      restored === null ? next((outcome) => done((restored = outcome))) : done(restored),
     onCorruption: (listener, next) => {
       const isFirst = current === null;
       current = listener;

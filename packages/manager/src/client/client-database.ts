@@ -6,7 +6,7 @@ import { inGroup, requestQuery } from '../messaging/group-calls.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { OwnWrites, OwnWritesByGroup, ReadNeeds } from '../queries/own-writes.ts';
-import { type RemotePort, RemoteQueries } from '../queries/remote.ts';
+import { type RemotePort, RemoteQueries } from '../queries/writes/remote.ts';
 import { Failover } from '../replication/failover.ts';
 import { remoteRelease } from '../replication/result-release.ts';
 import type { ClientReads, ReadPath } from './client-reads.ts';

@@ -6,10 +6,10 @@ import { Semaphore } from '../base/semaphore.ts';
 import type { Deadline } from '../deadline.ts';
 import { type BalancerSettings, clientBalancer } from '../queries/balancer-adapter.ts';
 import type { BalancerPort } from '../queries/ports.ts';
-import { type ReadRequest, ReadRouter } from '../queries/read-router.ts';
-import type { RemotePort } from '../queries/remote.ts';
-import { ReplicaChoice, type RouteRequest } from '../queries/replica-choice.ts';
-import { RetryBudget } from '../queries/retry-budget.ts';
+import { type ReadRequest, ReadRouter } from '../queries/reads/read-router.ts';
+import type { RemotePort } from '../queries/writes/remote.ts';
+import { ReplicaChoice, type RouteRequest } from '../queries/reads/replica-choice.ts';
+import { RetryBudget } from '../queries/reads/retry-budget.ts';
 import { ClusterView, type ClusterViewOptions } from './cluster-view.ts';
 
 /** The share of one client in the default `maxPendingQueries`. */

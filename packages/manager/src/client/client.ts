@@ -15,11 +15,11 @@ import { asClusterError, managerError, remotePermissionError } from '../errors.t
 import { MessageCodec } from '../messaging/codec.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { messageTypeIds } from '../messaging/messages.ts';
-import { joinIdempotencyKey } from '../queries/idempotency-key.ts';
+import { joinIdempotencyKey } from '../queries/statement.ts';
 import { OwnWritesByGroup } from '../queries/own-writes.ts';
-import type { QueryOptions } from '../queries/query-service.ts';
-import { endingPromptly } from '../queries/row-iterator.ts';
-import { type RowsOptions, rowsOfNodes } from '../queries/row-streams.ts';
+import type { QueryOptions } from '../queries/options.ts';
+import { endingPromptly } from '../queries/reads/row-iterator.ts';
+import { type RowsOptions, rowsOfNodes } from '../queries/reads/row-streams.ts';
 import { SiblingOptions } from '../queries/sibling-options.ts';
 import type { PathMatrix, RoutingStrategy } from '../types.ts';
 import type { MetricValues } from '../base/metrics.ts';

@@ -139,7 +139,7 @@ export const controlMessages = {
   }),
   /** The leader of the sender's database. */
   leader: since('0.3', { id: 50, from: all, request: empty, response: optionalName }),
-  /** One page of a streamed result: `queries/row-streams.ts`. */
+  /** One page of a streamed result: `queries/reads/row-streams.ts`. */
   rows: since('0.3', { id: 51, from: all, request: rowsRequest, response: rowsPage }),
   /** For `status()`: `health/node-activity.ts`. */
   nodeActivity: since('0.4', {

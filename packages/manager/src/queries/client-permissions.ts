@@ -5,7 +5,7 @@ import { mainParticipant } from '@cluster/transactions/database';
 import type { PeerContext } from '../messaging/ports.ts';
 import type { ClusterMessage, MessageOf } from '../messaging/messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
-import { splitIdempotencyKey } from './idempotency-key.ts';
+import { isWrite } from './statement.ts';
 
 type Sender = Pick<PeerContext, 'role' | 'from'>;
 
@@ -43,7 +43,9 @@ export class ClientGuard {
   refusalOfStatement(context: Sender, message: MessageOf<'Query'>, database?: string): ClusterError | null {
     if (this.#clients === undefined || context.role === 'node') return null;
     const name = database ?? this.databaseOf(identityOf(context.role, context.from));
-    return this.refusal(context, { to: this.#isRead(name, message) ? 'read' : 'write', database: name });
+    const named = this.#databaseNamed(name);
+    const to = named === null || isWrite(named, message.sql, message.params) ? 'write' : 'read';
+    return this.refusal(context, { to, database: name });
   }
 
   /** @param database default: that of the sender. */
@@ -52,14 +54,5 @@ export class ClientGuard {
     database = this.databaseOf(identityOf(context.role, context.from)),
   ): ClusterError | null {
     return this.refusal(context, { to: 'read', database });
-  }
-
-  #isRead(database: string, { sql, params }: MessageOf<'Query'>): boolean {
-    try {
-      return this.#databaseNamed(database)?.classify(splitIdempotencyKey(sql).sql, params).readOnly === true;
-    } catch {
-      // The statement cannot be parsed, and its error says why.
-      return true;
-    }
   }
 }

@@ -1,9 +1,15 @@
 /** Errors and results of a user's `Database`, which may throw whatever its driver throws. */
 import { ClusterError, describeError } from '@cluster/core';
-import type { QueryRows, SqlValue } from '@cluster/transactions';
+import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
+import { managerError } from '../errors.ts';
 
 const codeLengthMax = 128;
+
+export function requireDatabase(database: Database | null, use: 'query' | 'read'): Database {
+  if (database !== null) return database;
+  throw managerError('MANAGER_DATABASE_REQUIRED', `This node has no database to ${use}.`);
+}
 
 /**
  * Converts an error of the database. It keeps its `code`, and is final unless it has `retryable: true`: a bad statement fails on

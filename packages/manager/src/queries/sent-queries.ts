@@ -10,6 +10,7 @@ import type { ClusterMessage, ClusterMessageInput } from '../messaging/messages.
 import { markFields } from '../messaging/session-owner.ts';
 import { isSessionLost, sessionLost } from '../replication/writer.ts';
 import type { OwnWrites } from './own-writes.ts';
+import { isWrite } from './statement.ts';
 
 type QueryMessage = Extract<ClusterMessageInput, { kind: 'Query' }>;
 
@@ -46,7 +47,7 @@ export class SentQueries {
     options: SendMessageOptions,
     deadline: Deadline,
   ): Promise<ClusterMessage | undefined> {
-    const { holdsData, own, send, withMark } = this.#options;
+    const { database, holdsData, own, send, withMark } = this.#options;
     const routed = message.routed ?? holdsData(to);
     const timeoutMs = message.timeoutMs ?? Math.min(3_600_000, Math.max(1, Math.ceil(deadline.leftMs)));
     const query = { ...message, routed, timeoutMs };
@@ -54,7 +55,7 @@ export class SentQueries {
       const answer = await send(to, { ...query, ...more }, options);
       return { answer, index: answer?.kind === 'QueryResult' ? answer.index : null };
     };
-    if (!this.#isWrite(message)) {
+    if (database === null || !isWrite(database, message.sql, message.params ?? [])) {
       const hasNoRequirements = message.consistency === undefined && message.minIndex === undefined;
       return (await (hasNoRequirements ? own.read(0, ask) : ask({}))).answer;
     }
@@ -70,14 +71,5 @@ export class SentQueries {
       }),
     );
     return written.answer;
-  }
-
-  #isWrite({ sql, params = [] }: QueryMessage): boolean {
-    try {
-      return this.#options.database?.classify(sql, params).readOnly === false;
-    } catch {
-      // The statement is invalid: the receiving node reports that.
-      return false;
-    }
   }
 }

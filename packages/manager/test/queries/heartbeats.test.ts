@@ -4,7 +4,7 @@ import { RemoteHandlerError } from '@cluster/transport';
 import { describe, expect, it } from 'vitest';
 import { controlMessages } from '../../src/messaging/control-messages.ts';
 import type { Heartbeat } from '../../src/messaging/control-schemas.ts';
-import { Heartbeats } from '../../src/queries/heartbeats.ts';
+import { Heartbeats } from '../../src/queries/reads/heartbeats.ts';
 import { FakeMessenger } from '../fakes.ts';
 
 const { request: body } = controlMessages.heartbeat;

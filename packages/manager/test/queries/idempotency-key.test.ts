@@ -1,8 +1,8 @@
 import type { Database } from '@cluster/transactions';
 import { expect, test } from 'vitest';
 import { ClientGuard } from '../../src/queries/client-permissions.ts';
-import { joinIdempotencyKey } from '../../src/queries/idempotency-key.ts';
-import { queryMessage } from '../../src/queries/remote.ts';
+import { joinIdempotencyKey } from '../../src/queries/statement.ts';
+import { queryMessage } from '../../src/queries/writes/remote.ts';
 
 test('an idempotency key does not let a read-only client write', () => {
   const classify = (sql: string): { readOnly: boolean } => {

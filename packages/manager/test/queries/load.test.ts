@@ -1,17 +1,15 @@
 import type { Database } from '@cluster/transactions';
 import { expect, it } from 'vitest';
-import { LoadMeter } from '../../src/queries/load.ts';
+import { LoadMeter } from '../../src/queries/reads/load.ts';
 
 const meter = (load?: Database['load']) =>
   new LoadMeter((load === undefined ? {} : { load }) as Database, () => 0.25);
 
-it('reports the operations in flight when the database reports no queue length', async () => {
+it('reports the operations in flight when the database reports no queue length', () => {
   const load = meter();
-  let finish: () => void = () => undefined;
-  const operation = load.count(() => new Promise<void>((resolve) => (finish = resolve)));
+  load.inFlight++;
   expect(load.report()).toEqual({ queueDepth: 1, inFlight: 1, utilization: 0.25 });
-  finish();
-  await operation;
+  load.inFlight--;
   expect(load.report()).toEqual({ queueDepth: 0, inFlight: 0, utilization: 0.25 });
 });
 

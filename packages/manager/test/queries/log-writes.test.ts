@@ -2,7 +2,7 @@ import type { Done } from '@cluster/core';
 import { encode, ManualClock } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import type { Committed } from '../../src/replication/ports.ts';
-import { LogWrites, type LogWritesOptions } from '../../src/queries/log-writes.ts';
+import { LogWrites, type LogWritesOptions } from '../../src/queries/writes/log-writes.ts';
 import { InFlightCalls } from '../../src/messaging/in-flight-calls.ts';
 import { OwnWritesByGroup } from '../../src/queries/own-writes.ts';
 import { FakeLog } from '../fakes.ts';

@@ -3,10 +3,10 @@ import { failure, ManualClock, rejection } from '@cluster/sim/testing';
 import type { SqlValue } from '@cluster/transactions';
 import { describe, expect, it } from 'vitest';
 import type { PeerContext } from '../../src/messaging/ports.ts';
-import { RetryBudget } from '../../src/queries/retry-budget.ts';
+import { RetryBudget } from '../../src/queries/reads/retry-budget.ts';
 import { Deadline } from '../../src/deadline.ts';
 import { askAnother, managerError } from '../../src/errors.ts';
-import { LoadMeter } from '../../src/queries/load.ts';
+import { LoadMeter } from '../../src/queries/reads/load.ts';
 import { ManagerMetrics } from '../../src/base/metrics.ts';
 import { MessageCodec } from '../../src/messaging/codec.ts';
 import {
@@ -20,8 +20,9 @@ import { Failover } from '../../src/replication/failover.ts';
 import { Replica } from '../../src/replication/replica.ts';
 import { ClientTargets } from '../../src/client/client-targets.ts';
 import { completeBalancer } from '../../src/complete-components.ts';
-import { QueryService } from '../../src/queries/query-service.ts';
-import { RemoteQueries } from '../../src/queries/remote.ts';
+import { GroupQueries } from '../../src/queries/group-queries.ts';
+import { serveQuery } from '../../src/queries/query-server.ts';
+import { RemoteQueries } from '../../src/queries/writes/remote.ts';
 import { FakeBalancer, FakeDatabase, FakeLog } from '../fakes.ts';
 
 const context: PeerContext = { from: 'n2', role: 'node', signal: new AbortController().signal };
@@ -81,7 +82,7 @@ function setUp(
     maxStalenessMs: 0,
   });
   Object.defineProperty(replica.freshness, 'isFresh', { get: () => state.fresh });
-  const service = new QueryService({
+  const service = new GroupQueries({
     nodeId: 'n1',
     clock,
     group: options.group ?? 0,
@@ -279,7 +280,7 @@ describe('a lagging replica', () => {
     balancer.nodes = ['n1', 'n2'];
     state.fresh = false;
     expect((await service.query('read a')).nodeId).toBe('n2');
-    expect(await service.serve(query({ sql: 'read a', routed: true }), context)).toMatchObject({
+    expect(await serveQuery(service, query({ sql: 'read a', routed: true }), context)).toMatchObject({
       failure: { code: 'MANAGER_REPLICA_BEHIND', fault: 'environment', retry: 'safe' },
     });
     expect([database?.reads, metrics.value('reads_behind')]).toEqual([0, 1]);
@@ -290,7 +291,8 @@ describe('a lagging replica', () => {
   it('still serves linearizable reads, and refuses reads that name a log index', async () => {
     const { service, state, log, query } = setUp();
     state.fresh = false;
-    const ask = (more: object) => service.serve(query({ sql: 'read a', routed: true, ...more }), context);
+    const ask = (more: object) =>
+      serveQuery(service, query({ sql: 'read a', routed: true, ...more }), context);
     expect(await ask({ consistency: 'linearizable' })).toMatchObject({ rows: [['read a']] });
     expect(log.barriers).toBe(1);
     expect(await ask({ minIndex: 1 })).toMatchObject({ failure: { code: 'MANAGER_REPLICA_BEHIND' } });
@@ -526,7 +528,7 @@ describe('the query service', () => {
   it('serves another node locally, regardless of the balancer, and reports its load and log position', async () => {
     const { service, sent, query, log } = setUp();
     log.state = { ...log.state, appliedIndex: 7 };
-    const answer = await service.serve(query({ sql: 'read a', routed: true }), context);
+    const answer = await serveQuery(service, query({ sql: 'read a', routed: true }), context);
     expect(answer).toMatchObject({
       nodeId: 'n1',
       rows: [['read a']],
@@ -543,18 +545,20 @@ describe('the query service', () => {
     const error = new ClusterError({ code: 'KV_SYNTAX', fault: 'caller', message, advice: 'Write another.' });
     database.read = () => Promise.reject(error);
     const codec = new MessageCodec();
-    const answer = codec.encode(await service.serve(query({ sql: 'read a', routed: true }), context));
+    const answer = codec.encode(await serveQuery(service, query({ sql: 'read a', routed: true }), context));
     expect(codec.decode('QueryResult', answer).failure).toMatchObject({ code: 'KV_SYNTAX' });
   });
 
   it('is a gateway for a client', async () => {
     const { service, sent, log, query } = setUp();
-    expect(await service.serve(query({ sql: 'read a' }), { ...context, role: 'client' })).toMatchObject({
-      nodeId: 'n2',
-    });
+    expect(await serveQuery(service, query({ sql: 'read a' }), { ...context, role: 'client' })).toMatchObject(
+      {
+        nodeId: 'n2',
+      },
+    );
     expect(sent).toHaveLength(1);
     log.owners.set(3, 'node/n2');
-    await service.serve(query({ sql: 'write a', session: { clientId: 3, sequence: 1 } }), context);
+    await serveQuery(service, query({ sql: 'write a', session: { clientId: 3, sequence: 1 } }), context);
     expect(log.proposed).toEqual([{ text: 'write a', session: { clientId: 3, sequence: 1 } }]);
   });
 
@@ -563,7 +567,7 @@ describe('the query service', () => {
     log.owners.set(3, 'client/app');
     const ask = async (from: string, role: 'node' | 'client', more: object = {}): Promise<unknown> => {
       const session = { clientId: 3, sequence: 1 };
-      const answer = await service.serve(query({ sql: 'write a', session, ...more }), {
+      const answer = await serveQuery(service, query({ sql: 'write a', session, ...more }), {
         ...context,
         from,
         role,
@@ -592,7 +596,7 @@ describe('the query service', () => {
     const read = database.read.bind(database);
     database.read = async (...statement) => held.then(() => read(...statement));
     const ask = async (from: string): Promise<unknown> => {
-      const answer = await service.serve(query({ sql: 'read a', routed: true }), {
+      const answer = await serveQuery(service, query({ sql: 'read a', routed: true }), {
         ...context,
         from,
         role: 'client',
@@ -608,7 +612,7 @@ describe('the query service', () => {
   it("as a gateway, forwards the caller's identity, and uses its own session under its own identity", async () => {
     const { service, asked, query } = setUp({ voting: false });
     const client: PeerContext = { ...context, from: 'app', role: 'client' };
-    await service.serve(query({ sql: 'write a', session: { clientId: 3, sequence: 1 } }), client);
+    await serveQuery(service, query({ sql: 'write a', session: { clientId: 3, sequence: 1 } }), client);
     await service.query('write b');
     expect(asked.map(({ message }) => message.actor)).toEqual(['client/app', null]);
   });
@@ -616,7 +620,7 @@ describe('the query service', () => {
   it('accepts no remote write without a session mark: the sender could not retry it safely', async () => {
     const { service, log, query } = setUp();
     for (const routed of [true, false]) {
-      const answer = await service.serve(query({ sql: 'write a', routed }), context);
+      const answer = await serveQuery(service, query({ sql: 'write a', routed }), context);
       expect(answer).toMatchObject({ failure: { code: 'MANAGER_SESSION_REQUIRED' } });
     }
     expect(log.proposed).toHaveLength(0);
@@ -627,7 +631,7 @@ describe('the query service', () => {
     async (code) => {
       const { service, database, query } = setUp();
       if (database !== null) database.readPlan = () => Promise.reject(failure(code, 'safe', 'caller'));
-      expect(await service.serve(query({ sql: 'read a', routed: true }), context)).toMatchObject({
+      expect(await serveQuery(service, query({ sql: 'read a', routed: true }), context)).toMatchObject({
         failure: { code: 'MANAGER_LEFT', fault: 'environment', retry: 'safe' },
       });
     },
@@ -635,7 +639,7 @@ describe('the query service', () => {
 
   it('returns a failed statement as a response, with its fault', async () => {
     const { service, query } = setUp();
-    const answer = await service.serve(query({ sql: 'read nothing', routed: true }), context);
+    const answer = await serveQuery(service, query({ sql: 'read nothing', routed: true }), context);
     expect(answer).toMatchObject({
       failure: { code: 'SQL_NO_SUCH_TABLE', fault: 'caller', retry: 'useless' },
     });

@@ -2,7 +2,7 @@ import { ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { completeBalancer } from '../../src/complete-components.ts';
 import type { PickRequest } from '../../src/queries/ports.ts';
-import { ReplicaChoice, type ReplicaChoiceOptions } from '../../src/queries/replica-choice.ts';
+import { ReplicaChoice, type ReplicaChoiceOptions } from '../../src/queries/reads/replica-choice.ts';
 import { FakeBalancer, FakeLog } from '../fakes.ts';
 
 /** Node n1 of three replicas, led by n2, beside n4, which has no data. */

@@ -1,6 +1,6 @@
 import { settle } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
-import { endingPromptly } from '../../src/queries/row-iterator.ts';
+import { endingPromptly } from '../../src/queries/reads/row-iterator.ts';
 
 /** Yields one row, and then waits for a fetch. */
 function slowRows(signal?: AbortSignal) {

@@ -4,7 +4,7 @@ import type { SqlValue } from '@cluster/transactions';
 import { beforeEach, expect, it } from 'vitest';
 import { managerError } from '../../src/errors.ts';
 import { rowsPage, rowsRequest } from '../../src/messaging/query-wire.ts';
-import { rowsOfNodes, RowStreams } from '../../src/queries/row-streams.ts';
+import { rowsOfNodes, RowStreams } from '../../src/queries/reads/row-streams.ts';
 
 const clock = new ManualClock();
 let closed = 0;

@@ -1,7 +1,7 @@
 import { ManualClock, rejection } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import { Deadline } from '../../src/deadline.ts';
-import { WriteQueue } from '../../src/queries/write-queue.ts';
+import { WriteQueue } from '../../src/queries/writes/write-queue.ts';
 import { FakeLog } from '../fakes.ts';
 
 /** A log that commits each write immediately, and a database that takes `applyMs` to apply it. */

@@ -1,7 +1,7 @@
 import { ClusterError, TokenBuckets } from '@cluster/core';
 import { encode, failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import { RetryBudget } from '../../src/queries/retry-budget.ts';
+import { RetryBudget } from '../../src/queries/reads/retry-budget.ts';
 import { Sequencer } from '../../src/replication/sequencer.ts';
 import { Deadline } from '../../src/deadline.ts';
 import { Proposer } from '../../src/replication/proposer.ts';

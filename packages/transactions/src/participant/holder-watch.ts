@@ -134,7 +134,12 @@ export class HolderWatch {
           done(outcome);
         }),
       // Counts as three entries, because a snapshot may change everything, and a vote expects up to two of its own.
-      install: (meta, image, done, next) => next(meta, image, recordApplied(done, () => meta.index, 3)),
+      install: (meta, image, done, next) =>
+        next(
+          meta,
+          image,
+          recordApplied(done, () => meta.index, 3),
+        ),
     });
   }
 

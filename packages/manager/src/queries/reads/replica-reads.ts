@@ -1,23 +1,24 @@
 /** `read()` and `rows()`: on the local replica, or on that of another member. */
 import { throwIfAborted } from '@cluster/core';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
-import { type NodeContext, queryDeadline } from '../context.ts';
-import { Deadline } from '../deadline.ts';
-import { logMissing, managerError } from '../errors.ts';
-import { MessageCodec } from '../messaging/codec.ts';
-import { handleControl, settled, unwrap } from '../messaging/control.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import { inGroup } from '../messaging/group-calls.ts';
-import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import { Silence } from '../messaging/silence.ts';
-import { mainGroup } from '../replication/durable-state.ts';
-import type { Replica } from '../replication/replica.ts';
-import type { Replicas } from '../replication/replicas.ts';
-import { databaseError, rowsToSend } from './database-error.ts';
-import type { ReadOptions } from './options.ts';
+import { type NodeContext, queryDeadline } from '../../context.ts';
+import { Deadline } from '../../deadline.ts';
+import { logMissing, managerError } from '../../errors.ts';
+import { MessageCodec } from '../../messaging/codec.ts';
+import { handleControl, settled, unwrap } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import { inGroup } from '../../messaging/group-calls.ts';
+import { orThrow, tryControl } from '../../messaging/peer-support.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { Silence } from '../../messaging/silence.ts';
+import { mainGroup } from '../../replication/durable-state.ts';
+import type { Replica } from '../../replication/replica.ts';
+import type { Replicas } from '../../replication/replicas.ts';
+import { databaseError, requireDatabase, rowsToSend } from '../database-error.ts';
+import type { ReadOptions } from '../options.ts';
 import { type RowsOptions, rowsOfNodes } from './row-streams.ts';
-import { shortRead } from './short-read.ts';
+import { executeRead, rejectAsBehind } from './local-reads.ts';
+import { classifyStatement } from '../statement.ts';
 
 type Params = readonly SqlValue[];
 type Rows = AsyncGenerator<readonly SqlValue[]>;
@@ -65,7 +66,7 @@ export class ReplicaReads {
     replicas.locate(group);
     const database = this.#database(group);
     const deadline = queryDeadline(context, options).ofRead();
-    if (!database.classify(sql, params).readOnly) {
+    if (!classifyStatement(database, sql, params).readOnly) {
       const advice = 'Use query() for statements that write.';
       throw managerError('MANAGER_MESSAGE_INVALID', 'read() accepts read-only statements only.', { advice });
     }
@@ -113,9 +114,7 @@ export class ReplicaReads {
   }
 
   #database(group: number): Database {
-    const database = this.#options.replicas.databaseOf(group);
-    if (database !== null) return database;
-    throw managerError('MANAGER_DATABASE_REQUIRED', 'This node has no database to read.');
+    return requireDatabase(this.#options.replicas.databaseOf(group), 'read');
   }
 
   async #readHere(
@@ -127,17 +126,8 @@ export class ReplicaReads {
     if (consistency !== 'stale') {
       await replica.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
       await replica.shard?.decided(deadline);
-    } else if (!replica.freshness.isFresh) {
-      await replica.rejectIfFenced();
-      throw managerError(
-        'MANAGER_REPLICA_BEHIND',
-        'The replication lag of this replica exceeds maxStalenessMs.',
-      );
-    }
-    return (
-      (await shortRead(database, sql, params, deadline)) ??
-      deadline.run((signal) => database.read(sql, params, signal), 'MANAGER_QUERY_TIMEOUT')
-    );
+    } else if (!replica.freshness.isFresh) await rejectAsBehind(replica);
+    return executeRead(database, { sql, params }, deadline);
   }
 
   /** An attempt has no timeout of its own, so that a long query is not restarted. It ends when its node stops responding to pings. */

@@ -6,9 +6,9 @@
  */
 import { type Clock, notBegun, type TimerHandle } from '@cluster/core';
 import type { Database, SessionMark, SqlValue, WriteAdmission } from '@cluster/transactions';
-import { type Deadline, renewed } from '../deadline.ts';
-import { managerError } from '../errors.ts';
-import type { LogPort } from '../replication/ports.ts';
+import { type Deadline, renewed } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import type { LogPort } from '../../replication/ports.ts';
 
 export interface AdmissionsOptions {
   readonly clock: Clock;

@@ -11,11 +11,11 @@ import {
   type TimerHandle,
 } from '@cluster/core';
 import type { SqlParams, SqlValue } from '@cluster/transactions';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import { asClusterError, managerError } from '../errors.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import type { RowsPage, RowsRequest } from '../messaging/query-wire.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { asClusterError, managerError } from '../../errors.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../../messaging/peer-support.ts';
+import type { RowsPage, RowsRequest } from '../../messaging/query-wire.ts';
 
 /** Options of `rows()`. */
 export interface RowsOptions extends Pick<CallOptions, 'signal'> {

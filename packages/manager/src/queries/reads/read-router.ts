@@ -7,18 +7,18 @@
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
-import type { ManagerMetrics } from '../base/metrics.ts';
-import { type Deadline, retryPauseMs } from '../deadline.ts';
-import { codeOf, managerError, stoppedMeanwhile } from '../errors.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import { Silence } from '../messaging/silence.ts';
-import type { LoadReport, Priority } from '../types.ts';
-import { databaseError } from './database-error.ts';
-import type { ReadNeeds } from './own-writes.ts';
-import type { BalancerPort, Route } from './ports.ts';
-import { queryMessage, type RemotePort } from './remote.ts';
+import type { ManagerMetrics } from '../../base/metrics.ts';
+import { type Deadline, retryPauseMs } from '../../deadline.ts';
+import { codeOf, managerError, stoppedMeanwhile } from '../../errors.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { Silence } from '../../messaging/silence.ts';
+import type { LoadReport, Priority } from '../../types.ts';
+import { databaseError } from '../database-error.ts';
+import type { ReadNeeds } from '../own-writes.ts';
+import type { BalancerPort, Route } from '../ports.ts';
+import { queryMessage, type RemotePort } from '../writes/remote.ts';
 import type { ReplicaChoice, RouteRequest } from './replica-choice.ts';
-import type { OwnWrites } from './own-writes.ts';
+import type { OwnWrites } from '../own-writes.ts';
 import type { RetryBudget } from './retry-budget.ts';
 
 export interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'ownerId' | 'key'> {

@@ -7,9 +7,9 @@
  * while others wait. A slow disk or network does not lower it, since then the log itself is the bottleneck.
  */
 import { type Clock, notBegun } from '@cluster/core';
-import { Semaphore } from '../base/semaphore.ts';
-import type { Deadline } from '../deadline.ts';
-import type { LogPort } from '../replication/ports.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import type { Deadline } from '../../deadline.ts';
+import type { LogPort } from '../../replication/ports.ts';
 
 /** The database lags if it takes longer than this to apply a committed entry. */
 const lagMs = 50;

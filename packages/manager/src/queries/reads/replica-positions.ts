@@ -5,7 +5,7 @@
  * the leader: no other replica has reported the write yet, although most have it within a millisecond. So a replica also counts as
  * up to date when it keeps up, and the index has been known for longer than reads have recently had to wait at that replica.
  */
-import type { ReplicaReport } from '../messaging/control-schemas.ts';
+import type { ReplicaReport } from '../../messaging/control-schemas.ts';
 
 /** Used until a replica has reported how long reads wait there. */
 const waitMsDefault = 5;

@@ -12,9 +12,10 @@
  * Without a database, only the replicas of a key have its data. The owner and the leader then get a keyed query only if they are among them.
  */
 import type { Clock } from '@cluster/core';
-import type { BalancerPort, PickRequest, Route } from './ports.ts';
-import type { LogPort } from '../replication/ports.ts';
-import type { ReplicaReport } from '../messaging/control-schemas.ts';
+import type { SqlValue } from '@cluster/transactions';
+import type { BalancerPort, PickRequest, Route } from '../ports.ts';
+import type { LogPort } from '../../replication/ports.ts';
+import type { ReplicaReport } from '../../messaging/control-schemas.ts';
 import { ReplicaPositions } from './replica-positions.ts';
 
 export interface ReplicaChoiceOptions {
@@ -37,6 +38,7 @@ export interface RouteRequest {
   readonly readOnly: boolean;
   /** The SQL statement of a read. */
   readonly sql?: string | undefined;
+  readonly params?: readonly SqlValue[];
   readonly key?: string | undefined;
   readonly sessionId?: string | undefined;
   /** The node that serves the session; null: none is known. */

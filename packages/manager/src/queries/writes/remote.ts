@@ -6,15 +6,15 @@
  */
 import { type Clock, ClusterError, describeError } from '@cluster/core';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
-import type { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
-import type { MessageOf } from '../messaging/messages.ts';
-import { orThrow, type Reply } from '../messaging/peer-support.ts';
-import { type BoundMark, type BoundSession, plainMark } from '../messaging/session-owner.ts';
-import type { Priority } from '../types.ts';
-import type { Failover } from '../replication/failover.ts';
-import { rejectedAt } from '../replication/write-outcome.ts';
-import { isSessionLost, type Release, sessionLost, Writer } from '../replication/writer.ts';
+import type { Deadline } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import type { MessageOf } from '../../messaging/messages.ts';
+import { orThrow, type Reply } from '../../messaging/peer-support.ts';
+import { type BoundMark, type BoundSession, plainMark } from '../../messaging/session-owner.ts';
+import type { Priority } from '../../types.ts';
+import type { Failover } from '../../replication/failover.ts';
+import { rejectedAt } from '../../replication/write-outcome.ts';
+import { isSessionLost, type Release, sessionLost, Writer } from '../../replication/writer.ts';
 
 export interface RemoteCall {
   readonly priority?: Priority | undefined;

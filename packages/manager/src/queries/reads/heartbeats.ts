@@ -4,11 +4,11 @@
  * an idle cluster stays idle.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import { asClusterError } from '../errors.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import type { Heartbeat } from '../messaging/control-schemas.ts';
-import { orThrow, tryControl } from '../messaging/peer-support.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { asClusterError } from '../../errors.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import type { Heartbeat } from '../../messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 
 const intervalMs = 1000;
 /** A node that has sent a heartbeat within this time is not asked. */

@@ -1,13 +1,13 @@
 /** `manager.propose()`: commands that the application appends to a Raft log. */
 import type { Done } from '@cluster/core';
-import { type NodeContext, queryDeadline } from '../context.ts';
-import { logMissing } from '../errors.ts';
-import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
-import { mainGroup } from '../replication/durable-state.ts';
-import type { RemoteLog } from '../replication/remote-log.ts';
-import type { Replicas } from '../replication/replicas.ts';
-import type { ProposeOptions, ProposeResult } from './options.ts';
-import type { OwnWritesByGroup } from './own-writes.ts';
+import { type NodeContext, queryDeadline } from '../../context.ts';
+import { logMissing } from '../../errors.ts';
+import type { InFlightCalls } from '../../messaging/in-flight-calls.ts';
+import { mainGroup } from '../../replication/durable-state.ts';
+import type { RemoteLog } from '../../replication/remote-log.ts';
+import type { Replicas } from '../../replication/replicas.ts';
+import type { ProposeOptions, ProposeResult } from '../options.ts';
+import type { OwnWritesByGroup } from '../own-writes.ts';
 
 export interface LogWritesOptions {
   readonly context: NodeContext;

@@ -9,18 +9,18 @@
  * 5. `Replica.proposeFor` waits for the write lock, and *batches*, *numbers* and *proposes* it. `manager.propose()` enters there.
  */
 import { type Clock, ClusterError, notBegun } from '@cluster/core';
-import type { Database, QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
-import type { ManagerMetrics } from '../base/metrics.ts';
-import { type Deadline, renewed } from '../deadline.ts';
-import { managerError } from '../errors.ts';
-import { identityOf } from '../messaging/writer-wire.ts';
-import type { Committed } from '../replication/ports.ts';
-import type { CommandSource } from '../replication/proposer.ts';
-import type { Replica } from '../replication/replica.ts';
-import { rejectedAt } from '../replication/write-outcome.ts';
-import type { Priority } from '../types.ts';
+import type { Database, QueryResult, SessionMark } from '@cluster/transactions';
+import type { ManagerMetrics } from '../../base/metrics.ts';
+import { type Deadline, renewed } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import { identityOf } from '../../messaging/writer-wire.ts';
+import type { Committed } from '../../replication/ports.ts';
+import type { CommandSource } from '../../replication/proposer.ts';
+import type { Replica } from '../../replication/replica.ts';
+import { rejectedAt } from '../../replication/write-outcome.ts';
+import type { Priority } from '../../types.ts';
 import { Admissions } from './admissions.ts';
-import { joinIdempotencyKey, type KeyedStatement } from './idempotency-key.ts';
+import { joinIdempotencyKey, type Statement } from '../statement.ts';
 import type { RemoteQueries } from './remote.ts';
 import { WriteQueue } from './write-queue.ts';
 
@@ -38,9 +38,8 @@ export interface WritePipelineOptions {
   readonly noVoters: (what: string) => ClusterError;
 }
 
-export interface Write extends KeyedStatement {
+export interface Write extends Omit<Statement, 'readOnly'> {
   readonly database: Database;
-  readonly params: readonly SqlValue[];
   readonly session: SessionMark | undefined;
   readonly priority?: Priority | undefined;
   /** The identity for which it is executed. */

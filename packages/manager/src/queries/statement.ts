@@ -1,0 +1,46 @@
+/**
+ * The text of a query, and whether it writes.
+ *
+ * The released `Query` message has no field for the idempotency key of a write, so the key precedes the statement as a PRAGMA. A node before
+ * 0.4 rejects that PRAGMA, and so never applies the write without its key.
+ */
+import type { Database, SqlValue } from '@cluster/transactions';
+
+const prefix = "PRAGMA idempotency_key = '";
+const suffix = "';\n";
+
+export type Classifier = Pick<Database, 'classify'>;
+
+export interface Statement {
+  readonly sql: string;
+  readonly params: readonly SqlValue[];
+  readonly idempotencyKey: string | undefined;
+  readonly readOnly: boolean;
+}
+
+const escaped = (key: string): string => key.replaceAll('%', '%25').replaceAll("'", '%27');
+const unescaped = (key: string): string => key.replaceAll('%27', "'").replaceAll('%25', '%');
+
+export const joinIdempotencyKey = (sql: string, key: string | undefined): string =>
+  key === undefined ? sql : `${prefix}${escaped(key)}${suffix}${sql}`;
+
+/** The only caller of `classify`. @throws the database's error for an invalid statement. */
+export function classifyStatement(
+  database: Classifier,
+  text: string,
+  params: readonly SqlValue[],
+): Statement {
+  const end = text.startsWith(prefix) ? text.indexOf(suffix, prefix.length) : -1;
+  const sql = end < 0 ? text : text.slice(end + suffix.length);
+  const idempotencyKey = end < 0 ? undefined : unescaped(text.slice(prefix.length, end));
+  return { sql, params, idempotencyKey, readOnly: database.classify(sql, params).readOnly };
+}
+
+/** False for an invalid statement: the node that executes it reports the error. */
+export function isWrite(database: Classifier, text: string, params: readonly SqlValue[]): boolean {
+  try {
+    return !classifyStatement(database, text, params).readOnly;
+  } catch {
+    return false;
+  }
+}
