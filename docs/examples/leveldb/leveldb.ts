@@ -48,7 +48,7 @@ export async function open(path: string): Promise<QueryEngine<[Data, Data]>> {
   };
 }
 
-function classify({ statement, params }: EngineRequest) {
+export function classify({ statement, params }: EngineRequest) {
   const count = { GET: 1, SCAN: 1, DEL: 1, PUT: 2, APPEND: 2 }[statement];
   if (params.length !== count || params.some((one) => typeof one !== 'string'))
     throw new Error(`Unknown command ${statement}, or wrong parameters.`);

@@ -156,6 +156,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       rack: rules.text,
       strategy,
       balancer: rules.any,
+      classify: rules.callable,
       connectTimeoutMs: rules.timeoutMs,
       queryTimeoutMs: rules.timeoutMs,
       attemptTimeoutMs: rules.timeoutMs,

@@ -5,11 +5,13 @@ import { ManagerMetrics, type MetricValues } from '../base/metrics.ts';
 import { Semaphore } from '../base/semaphore.ts';
 import type { Deadline } from '../deadline.ts';
 import { type BalancerSettings, clientBalancer } from '../queries/balancer-adapter.ts';
+import { databaseError } from '../queries/database-error.ts';
 import type { BalancerPort } from '../queries/ports.ts';
 import { type ReadRequest, ReadRouter } from '../queries/reads/read-router.ts';
 import type { RemotePort } from '../queries/writes/remote.ts';
 import { ReplicaChoice, type RouteRequest } from '../queries/reads/replica-choice.ts';
 import { RetryBudget } from '../queries/reads/retry-budget.ts';
+import { type Classifier, classifyStatement } from '../queries/statement.ts';
 import { ClusterView, type ClusterViewOptions } from './cluster-view.ts';
 
 /** The share of one client in the default `maxPendingQueries`. */
@@ -25,6 +27,8 @@ export interface ClientRouting {
   readonly seed: number;
   readonly logger?: Logger | undefined;
   readonly metrics?: MetricsRegistry | undefined;
+  /** Classifies statements as the nodes do. */
+  readonly classifier?: Classifier | undefined;
 }
 
 export interface ClientReadsOptions extends Omit<ClusterViewOptions, 'balancer'>, ClientRouting {
@@ -112,7 +116,7 @@ export class ClientReads {
     deadline: Deadline,
   ): Promise<QueryResult | null> {
     const { key, priority, sql } = request;
-    if (!this.#mayBeRead(sql)) return null;
+    if (!this.#mayBeRead(request)) return null;
     this.view.refresh();
     const ofRead = deadline.ofRead();
     const permits = priority === 'High' || priority === 'Critical' ? null : this.#inFlight;
@@ -140,7 +144,13 @@ export class ClientReads {
    * Recognizing an obvious write here only saves that round trip. An application's own query handler does not reject writes, so it gets
    * only obvious reads without a mark.
    */
-  #mayBeRead(sql: string): boolean {
+  #mayBeRead({ params, sql }: Pick<ReadRequest, 'params' | 'sql'>): boolean {
+    const { classifier } = this.#options;
+    try {
+      if (classifier !== undefined) return classifyStatement(classifier, sql, params).readOnly;
+    } catch (error) {
+      throw databaseError(error);
+    }
     if (this.#knownWrites.has(sql)) return false;
     return this.view.knowsReplicas
       ? !/^\s*(insert|update|delete)\s/i.test(sql)

@@ -23,6 +23,7 @@ import { asClusterError, managerError } from '../errors.ts';
 import type { BalancerSettings } from '../queries/balancer-adapter.ts';
 import type { RoutingStrategy } from '../types.ts';
 import { discoverNodes } from './discover.ts';
+import { classifierOf, type EngineDatabaseOptions } from './engine-database.ts';
 import { checkParts } from './given-parts.ts';
 import { CertificateRenewal } from './renewal.ts';
 import { hasFiles, identityIn, type LoadedTls, loadTls, type TlsInput } from './tls.ts';
@@ -47,6 +48,11 @@ export interface ConnectOptions {
   readonly strategy?: RoutingStrategy;
   /** Further settings of `@cluster/balancer`, such as `ejection` and `hedging`. */
   readonly balancer?: BalancerSettings;
+  /**
+   * The `classify` of the nodes' `engineDatabase()`. With it, the client sends each write directly to the leader, and balances every read.
+   * Without it, the client learns from a node's rejection which statements write. It applies to the queries of all groups.
+   */
+  readonly classify?: EngineDatabaseOptions['classify'];
   /** Timeout of the initial connection. Default 5,000 ms. */
   readonly connectTimeoutMs?: number;
   /** Default timeout of a query. Default 10,000 ms. */
@@ -189,7 +195,13 @@ export class ClusterClient extends PortableClient {
       },
       queryTimeoutMs,
       attemptTimeoutMs,
-      routing: { settings, seed: randomInt(2 ** 32), logger, metrics: registry },
+      routing: {
+        settings,
+        seed: randomInt(2 ** 32),
+        logger,
+        metrics: registry,
+        classifier: options.classify && classifierOf(options.classify),
+      },
     });
     client.#renewal = renewal;
     await client.connected(firstNode);

@@ -8,6 +8,7 @@ import {
   type StorageEngine,
 } from '@cluster/raft/node';
 import type { Database, QueryRows } from '@cluster/transactions';
+import type { Classifier } from '../queries/statement.ts';
 import {
   completeResult,
   EngineCodec,
@@ -66,15 +67,7 @@ export function engineDatabase<Record extends SnapshotRecord>(
     stateMachine,
     logDir: stateMachine.logDir,
     released: () => stateMachine.close(),
-    classify: (statement, params) => {
-      const kind: unknown = classify(requestOf(statement, params));
-      if (kind === 'read' || kind === 'write') return { readOnly: kind === 'read' };
-      throw argumentError(
-        'MANAGER_ARGUMENT_INVALID',
-        "classify() of this request must be 'read' or 'write'",
-        kind,
-      );
-    },
+    ...classifierOf(classify),
     read: async (statement, params, signal) => {
       const { columns, rows } = completeResult(
         await stateMachine.read((engine) => engine.read(requestOf(statement, params), signal)),
@@ -85,6 +78,19 @@ export function engineDatabase<Record extends SnapshotRecord>(
     decodeResult: (bytes) => codec.decodeResult(bytes),
   };
 }
+
+/** Adapts an engine's `classify` to that of a `Database`. */
+export const classifierOf = (classify: EngineDatabaseOptions['classify']): Classifier => ({
+  classify: (statement, params) => {
+    const kind: unknown = classify(requestOf(statement, params));
+    if (kind === 'read' || kind === 'write') return { readOnly: kind === 'read' };
+    throw argumentError(
+      'MANAGER_ARGUMENT_INVALID',
+      "classify() of this request must be 'read' or 'write'",
+      kind,
+    );
+  },
+});
 
 async function withEncodedCommands(
   engine: QueryEngine,

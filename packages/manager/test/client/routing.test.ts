@@ -9,6 +9,7 @@ import type { SendOptions } from '../../src/messaging/ports.ts';
 import { clientId } from '../../src/messaging/writer-wire.ts';
 import type { BalancerSettings } from '../../src/queries/balancer-adapter.ts';
 import { databaseError, rowsToSend } from '../../src/queries/database-error.ts';
+import type { Classifier } from '../../src/queries/statement.ts';
 
 interface Node {
   roundTripMs: number;
@@ -22,7 +23,8 @@ interface Node {
 async function setUp({
   settings = {},
   hasTopology = true,
-}: { settings?: BalancerSettings; hasTopology?: boolean } = {}) {
+  classifier,
+}: { settings?: BalancerSettings; hasTopology?: boolean; classifier?: Classifier } = {}) {
   const clock = new ManualClock();
   const codec = new MessageCodec();
   const node = (datacenter: string): Node => ({ roundTripMs: 1, queryMs: 1, isFrozen: false, datacenter });
@@ -74,16 +76,16 @@ async function setUp({
     nodes: Object.keys(nodes),
     queryTimeoutMs: 12_000,
     attemptTimeoutMs: 2000,
-    routing: { settings, seed: 1 },
+    routing: { settings, seed: 1, classifier },
     messenger: {
       request,
       ping: (to, options) => wait(to, 0, options).then(() => 1),
       close: async () => undefined,
     },
   });
-  const run = async (sql: string) => {
+  const run = async (sql: string, ...params: string[]) => {
     const outcome: { value?: string } = {};
-    void client.query(sql).then(
+    void client.query(sql, { params }).then(
       ({ nodeId }) => (outcome.value = nodeId),
       ({ code }) => (outcome.value = code),
     );
@@ -222,6 +224,34 @@ it('a write that does not look like one is sent again with a session mark, and r
   const { queries, run } = await setUp();
   for (let i = 0; i < 2; i++) await run('/* audit */ INSERT INTO t VALUES (1)');
   expect(queries.map(({ session }) => session?.sequence)).toEqual([undefined, 1, 2]);
+});
+
+describe('a client with classify', () => {
+  const classifier: Classifier = {
+    classify: (sql, params) => {
+      if (sql === 'NONSENSE') throw Object.assign(new Error('unknown command'), { code: 'KV_SYNTAX' });
+      return { readOnly: params.length < 2 };
+    },
+  };
+
+  it('sends a write once, and still balances the reads of the same statement', async () => {
+    const { queries, run } = await setUp({ classifier, settings: { strategy: 'round-robin' } });
+    await run('KEY', 'k', 'new value');
+    const readers = [await run('KEY', 'k'), await run('KEY', 'k'), await run('KEY', 'k')];
+    expect(queries.map(({ session }) => session?.sequence)).toEqual([1, undefined, undefined, undefined]);
+    expect(readers.sort()).toEqual(['a', 'b', 'c']);
+  });
+
+  it('rejects an invalid statement with its code, and sends nothing', async () => {
+    const { queries, run } = await setUp({ classifier });
+    expect([await run('NONSENSE'), queries.length]).toEqual(['KV_SYNTAX', 0]);
+  });
+
+  it('resends a write that it took for a read', async () => {
+    const { queries, run } = await setUp({ classifier });
+    await run('INSERT');
+    expect(queries.map(({ session }) => session?.sequence)).toEqual([undefined, 1]);
+  });
 });
 
 describe('a database error', () => {

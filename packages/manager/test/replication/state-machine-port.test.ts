@@ -1,0 +1,93 @@
+import type { ApplyBatch, Done, StateMachinePort } from '@cluster/core';
+import { chunkSource } from '@cluster/core';
+import { KvDatabase } from '@cluster/transactions/testing';
+import { expect, it } from 'vitest';
+import { SimulatedCluster } from '../simulated-cluster.ts';
+
+const succeed = (done: Done<void>): void => done({ ok: true, value: undefined });
+
+/** A class with private state, whose methods fail without their receiver. A new member of the port does not compile until it is here. */
+class Recorder implements Record<Exclude<keyof StateMachinePort, 'images'>, unknown> {
+  readonly sharedCommands = true;
+  readonly plainCommands = true;
+  readonly commands: Uint8Array[] = [];
+  readonly #calls = new Set<string>();
+  canFlush = false;
+  reportCorruption = (_reason: string): void => undefined;
+  readonly snapshots: NonNullable<StateMachinePort['snapshots']> = {
+    take: (done) => {
+      this.#calls.add('take');
+      done({ ok: true, value: chunkSource([Uint8Array.of(1)]) });
+    },
+    install: (_meta, image, done) => {
+      this.#calls.add('install');
+      image.close();
+      succeed(done);
+    },
+  };
+
+  constructor() {
+    const flush = (done: Done<void>): void => {
+      this.#calls.add('flush');
+      succeed(done);
+    };
+    Object.defineProperty(this.snapshots, 'flush', { get: () => (this.canFlush ? flush : undefined) });
+  }
+
+  get calls(): readonly string[] {
+    return [...this.#calls];
+  }
+
+  restore(done: Parameters<StateMachinePort['restore']>[0]): void {
+    this.#calls.add('restore');
+    done({ ok: true, value: { appliedIndex: 0, sessions: [] } });
+  }
+
+  apply({ entries }: ApplyBatch, done: Done<readonly Uint8Array[]>): void {
+    this.commands.push(...entries.map(({ command }) => command));
+    done({ ok: true, value: entries.map(() => Uint8Array.of(48)) });
+  }
+
+  onCorruption(listener: (reason: string) => void): void {
+    this.reportCorruption = listener;
+  }
+
+  abortInstall(): void {
+    this.#calls.add('abortInstall');
+  }
+}
+
+async function start(...names: readonly string[]) {
+  const cluster = new SimulatedCluster(...names);
+  const recorders = new Map(names.map((name) => [name, new Recorder()]));
+  cluster.hasShard = false;
+  cluster.createDatabase = (name) => Object.assign(new KvDatabase(), { stateMachine: recorders.get(name) });
+  await cluster.startAll(names, { voters: [...names], raft: { snapshotEntries: 2 } });
+  await cluster.untilReady(...names);
+  return { cluster, of: (name: string) => recorders.get(name) as Recorder };
+}
+
+it('a manager passes the flags of a state machine on to Raft', async () => {
+  const { cluster, of } = await start('a');
+  const propose = () => cluster.at('a').propose(Buffer.from('SET k 1'));
+  await cluster.world.settle(Promise.all([propose(), propose()]));
+  const [first, second] = of('a').commands;
+  expect(first?.constructor).toBe(Uint8Array);
+  // Without sharedCommands, each has its own.
+  expect(first?.buffer).toBe(second?.buffer);
+});
+
+it('a manager passes the methods of a state machine on to Raft', async () => {
+  const { cluster, of } = await start('a', 'b', 'c');
+  const write = async (): Promise<void> => {
+    for (let value = 0; value < 4; value++) await cluster.query('a', `SET k ${value}`);
+    await cluster.world.pass(2000);
+  };
+  await write();
+  expect(of('b').calls).toEqual(['restore', 'take']);
+  of('b').canFlush = true;
+  await write();
+  expect(of('b').calls).toContain('flush');
+  of('b').reportCorruption('a page is unreadable');
+  await cluster.until('b installs a snapshot', () => of('b').calls.includes('install'));
+});
