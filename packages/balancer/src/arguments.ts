@@ -19,7 +19,12 @@ export const calls = new CallChecks('BALANCER_ARGUMENT_INVALID', {
   },
   options: {
     coalesce: { signal: rules.signal },
-    hedge: { signal: rules.signal, stuckMs: rules.timeoutMs, reuseSignals: rules.flag },
+    hedge: {
+      signal: rules.signal,
+      stuckMs: rules.timeoutMs,
+      reuseSignals: rules.flag,
+      lazySignals: rules.flag,
+    },
     run: {
       attempts: rules.whole(1),
       attemptTimeoutMs: {

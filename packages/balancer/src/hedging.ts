@@ -10,6 +10,7 @@
  * hangs.
  */
 import { type Clock, ClusterError, ControllerPool, onAbort, type TimerHandle } from '@cluster/core';
+import { LazySignal } from '@cluster/core/support';
 import { LatencyHistogram } from './latency-histogram.ts';
 
 /** When a request is hedged, and how many may be. */
@@ -35,6 +36,8 @@ export interface HedgeOptions {
   readonly stuckMs?: number | undefined;
   /** Reuses the signal of a request once it has responded, which is faster. Set it only if nothing keeps the signal longer. */
   readonly reuseSignals?: boolean | undefined;
+  /** The requests get a `LazySignal`. @internal */
+  readonly lazySignals?: boolean | undefined;
 }
 
 /** The burst of hedged requests that is allowed after a quiet period. */
@@ -121,64 +124,126 @@ export function hedge<T>(
   ask: Ask<T>,
   askAnother: () => Ask<T> | null,
   nodeId?: string,
-  { reuseSignals, signal, stuckMs }: HedgeOptions = {},
+  options: HedgeOptions = {},
 ): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const open = new Set<AbortController>();
-    let timer: TimerHandle | null = null;
-    let firstError: unknown;
-    const end = (): void => {
-      timer?.cancel();
-      removeListener();
-      for (const stop of open) {
-        open.delete(stop);
-        stop.abort();
-      }
-    };
-    const removeListener = onAbort(signal, end);
-    const start = async (work: Ask<T>): Promise<void> => {
-      const stop = reuseSignals === true ? hedging.controllers.take() : new AbortController();
-      const startMs = clock.nowMs();
-      open.add(stop);
-      try {
-        const answer = await work(stop.signal);
-        if (!open.delete(stop)) return;
-        if (reuseSignals === true) hedging.controllers.release(stop);
-        const nowMs = clock.nowMs();
-        hedging.observe(nowMs - startMs);
-        const isFirstGivenUp = work !== ask && open.size > 0;
-        end();
-        resolve(answer);
-        if (work === ask) hedging.answered(nodeId, nowMs - startMs);
-        else if (isFirstGivenUp) hedging.givenUp(nodeId, nowMs - beganMs);
-      } catch (error) {
-        if (!open.delete(stop)) return;
-        const isAnswer = ClusterError.is(error) && error.fault === 'caller';
-        firstError ??= error;
-        if (open.size > 0 && !isAnswer) return;
-        end();
-        reject(isAnswer ? error : firstError);
-      }
-    };
-    const beganMs = clock.nowMs();
-    hedging.deposit();
-    const delayMs = hedging.delayMs(nodeId);
-    void start(ask);
+  return new Promise((resolve, reject) =>
+    new HedgedRequest(hedging, clock, askAnother, nodeId, options, resolve, reject).start(ask),
+  );
+}
+
+type Controller = AbortController | LazySignal;
+
+/** The original request, and the hedged one if the response is late. */
+class HedgedRequest<T> {
+  readonly #hedging: Hedging;
+  readonly #clock: Clock;
+  readonly #askAnother: () => Ask<T> | null;
+  readonly #nodeId: string | undefined;
+  readonly #options: HedgeOptions;
+  readonly #resolve: (answer: T) => void;
+  readonly #reject: (error: unknown) => void;
+  readonly #beganMs: number;
+  /** The controllers of the requests in flight. */
+  #original: Controller | null = null;
+  #hedged: Controller | null = null;
+  #timer: TimerHandle | null = null;
+  #removeListener: (() => void) | null = null;
+  #firstError: unknown;
+
+  constructor(
+    hedging: Hedging,
+    clock: Clock,
+    askAnother: () => Ask<T> | null,
+    nodeId: string | undefined,
+    options: HedgeOptions,
+    resolve: (answer: T) => void,
+    reject: (error: unknown) => void,
+  ) {
+    this.#hedging = hedging;
+    this.#clock = clock;
+    this.#askAnother = askAnother;
+    this.#nodeId = nodeId;
+    this.#options = options;
+    this.#resolve = resolve;
+    this.#reject = reject;
+    this.#beganMs = clock.nowMs();
+  }
+
+  start(ask: Ask<T>): void {
+    const { signal } = this.#options;
+    if (signal !== undefined) this.#removeListener = onAbort(signal, () => this.#end());
+    this.#hedging.deposit();
+    const delayMs = this.#hedging.delayMs(this.#nodeId);
+    void this.#send(ask, (this.#original = this.#controller()), this.#beganMs);
     // A request that throws synchronously has ended already.
-    if (open.size === 0) return;
-    const hedgeIfStuck = (afterMs: number): void => {
-      if (stuckMs === undefined) return;
-      timer = clock.setTimer(Math.max(0, stuckMs - afterMs), () => {
-        const another = askAnother();
-        if (another !== null) void start(another);
-      });
-    };
-    if (delayMs === null) return hedgeIfStuck(0);
-    timer = clock.setTimer(delayMs, () => {
-      const another = hedging.hasBudget ? askAnother() : null;
-      if (another === null) return hedgeIfStuck(delayMs);
-      hedging.withdraw();
-      void start(another);
-    });
-  });
+    if (this.#original === null) return;
+    if (delayMs === null) this.#hedgeIfStuck(0);
+    else this.#timer = this.#clock.setTimer(delayMs, () => this.#late(delayMs));
+  }
+
+  #late(afterMs: number): void {
+    const another = this.#hedging.hasBudget ? this.#askAnother() : null;
+    if (another === null) return this.#hedgeIfStuck(afterMs);
+    this.#hedging.withdraw();
+    this.#hedge(another);
+  }
+
+  #hedgeIfStuck(afterMs: number): void {
+    const { stuckMs } = this.#options;
+    if (stuckMs === undefined) return;
+    this.#timer = this.#clock.setTimer(Math.max(0, stuckMs - afterMs), () => this.#hedge(this.#askAnother()));
+  }
+
+  #hedge(another: Ask<T> | null): void {
+    if (another !== null) void this.#send(another, (this.#hedged = this.#controller()), this.#clock.nowMs());
+  }
+
+  #controller(): Controller {
+    const { lazySignals, reuseSignals } = this.#options;
+    if (lazySignals === true) return new LazySignal();
+    return reuseSignals === true ? this.#hedging.controllers.take() : new AbortController();
+  }
+
+  async #send(ask: Ask<T>, controller: Controller, startMs: number): Promise<void> {
+    const hedging = this.#hedging;
+    const isOriginal = controller === this.#original;
+    const isLazy = controller instanceof LazySignal;
+    try {
+      const answer = await ask(isLazy ? controller : controller.signal);
+      if (!this.#settle(controller)) return;
+      if (!isLazy && this.#options.reuseSignals === true) hedging.controllers.release(controller);
+      const nowMs = this.#clock.nowMs();
+      hedging.observe(nowMs - startMs);
+      const cancelsOriginal = this.#original !== null;
+      this.#end();
+      this.#resolve(answer);
+      if (isOriginal) hedging.answered(this.#nodeId, nowMs - startMs);
+      else if (cancelsOriginal) hedging.givenUp(this.#nodeId, nowMs - this.#beganMs);
+    } catch (error) {
+      if (!this.#settle(controller)) return;
+      const isAnswer = ClusterError.is(error) && error.fault === 'caller';
+      this.#firstError ??= error;
+      if ((this.#original ?? this.#hedged) !== null && !isAnswer) return;
+      this.#end();
+      this.#reject(isAnswer ? error : this.#firstError);
+    }
+  }
+
+  /** False: the request was cancelled before. */
+  #settle(controller: Controller): boolean {
+    if (controller === this.#original) this.#original = null;
+    else if (controller === this.#hedged) this.#hedged = null;
+    else return false;
+    return true;
+  }
+
+  #end(): void {
+    const original = this.#original;
+    const hedged = this.#hedged;
+    this.#original = this.#hedged = null;
+    this.#timer?.cancel();
+    this.#removeListener?.();
+    original?.abort();
+    hedged?.abort();
+  }
 }

@@ -18,6 +18,8 @@ export function onAbort(signal: AbortSignal | undefined, run: () => void): () =>
     run();
     return nothing;
   }
+  const lazy: AbortSignal & { addAbortCallback?(run: () => void): () => void } = signal;
+  if (lazy.addAbortCallback !== undefined) return lazy.addAbortCallback(run);
   const callbacks = callbacksOf.get(signal) ?? new CallbackList();
   if (callbacks.isEmpty) {
     callbacksOf.set(signal, callbacks);

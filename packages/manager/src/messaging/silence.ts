@@ -1,15 +1,16 @@
 /** Stops waiting for a node that is frozen or partitioned. Such a node does not respond to pings, whereas a slow one does. */
-import { type Clock, ControllerPool, type TimerHandle, withFirstAbort } from '@cluster/core';
+import type { Clock, TimerHandle } from '@cluster/core';
+import { LazySignal } from '@cluster/core/support';
 import type { MessengerComponent } from './ports.ts';
 import { managerError } from '../errors.ts';
 
-/** Waits that begin within this time share their pings and their signal, which cost more than a message. */
+/** Waits that begin within this time share their timer and their pings. */
 const sharedMs = 50;
 
 /** The waits for one node that began at about the same time. */
 interface Waits {
   readonly beganMs: number;
-  readonly silent: AbortController;
+  readonly silent: LazySignal;
   count: number;
   timer?: TimerHandle;
 }
@@ -19,7 +20,6 @@ export class Silence {
   readonly #messenger: Pick<MessengerComponent, 'ping'>;
   readonly #halfMs: number;
   readonly #isOverloaded: () => boolean;
-  readonly #controllers = new ControllerPool();
   readonly #latest = new Map<string, Waits>();
 
   /**
@@ -51,17 +51,21 @@ export class Silence {
   ): Promise<T> {
     const waits = this.#waitsFor(nodeId, graceMs);
     waits.count++;
+    const either = new LazySignal();
+    const unfollowCaller = either.follow(signal);
+    const unfollowSilence = either.follow(waits.silent);
     try {
-      return await withFirstAbort([signal, waits.silent.signal], work, this.#controllers);
+      return await work(either);
     } catch (error) {
-      if (!waits.silent.signal.aborted || signal?.aborted === true) throw error;
+      if (!waits.silent.aborted || signal?.aborted === true) throw error;
       throw managerError('MANAGER_PEER_LOST', `${nodeId} did not respond to the message or to a ping.`, {
         cause: error,
       });
     } finally {
+      unfollowCaller();
+      unfollowSilence();
       if (--waits.count === 0) {
         waits.timer?.cancel();
-        this.#controllers.release(waits.silent);
         if (this.#latest.get(nodeId) === waits) this.#latest.delete(nodeId);
       }
     }
@@ -71,7 +75,7 @@ export class Silence {
     const nowMs = this.#clock.nowMs();
     const latest = this.#latest.get(nodeId);
     if (latest !== undefined && nowMs - latest.beganMs < sharedMs) return latest;
-    const waits = { beganMs: nowMs, silent: this.#controllers.take(), count: 0 };
+    const waits = { beganMs: nowMs, silent: new LazySignal(), count: 0 };
     this.#latest.set(nodeId, waits);
     this.#pingLater(nodeId, waits, graceMs);
     return waits;

@@ -6,9 +6,10 @@
  * attempt wins, or at the caller's deadline. Retries and hedges draw on one budget.
  */
 import { type Clock, ClusterError } from '@cluster/core';
+import { LazySignal } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../base/metrics.ts';
-import { type Deadline, retryPauseMs } from '../../deadline.ts';
+import { Deadline, retryPauseMs } from '../../deadline.ts';
 import { codeOf, managerError, stoppedMeanwhile } from '../../errors.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { Silence } from '../../messaging/silence.ts';
@@ -160,7 +161,7 @@ export class ReadRouter {
     const at =
       (to: Route) =>
       (lost: AbortSignal): Promise<QueryResult> =>
-        deadline.until(lost, (both) => this.#attempt(to, request, both, lost));
+        this.#attempt(to, request, deadline, lost);
     const atAnother = (): ReturnType<typeof at> | null => {
       const another = pick({ ...request, readOnly: true, exclude: [...failed, route.nodeId] });
       if (another === null || budget.withdraw(clock.nowMs())) return another && at(another);
@@ -169,7 +170,7 @@ export class ReadRouter {
     };
     return balancer.hedge(at(route), atAnother, route.nodeId, request.sql, {
       stuckMs: attemptTimeoutMs,
-      reuseSignals: true,
+      lazySignals: true,
     });
   }
 
@@ -178,29 +179,36 @@ export class ReadRouter {
     route: Route,
     request: ReadRequest,
     deadline: Deadline,
-    lost?: AbortSignal,
+    lost: AbortSignal,
   ): Promise<QueryResult> {
     const { choice, clock, local, onUnreachable, send } = this.#options;
     const { nodeId } = route;
     const startMs = clock.nowMs();
     const done = (ok: boolean | null, load: LoadReport | null): void =>
-      route.done({ ok, latencyMs: clock.nowMs() - startMs, ...(load === null ? {} : { load }) });
+      route.done({ ok, latencyMs: clock.nowMs() - startMs, load: load ?? undefined });
+    const either = deadline.signal && new LazySignal();
+    const unfollowCaller = either?.follow(deadline.signal);
+    either?.follow(lost);
+    const signal = either ?? lost;
     try {
       if (nodeId === local?.nodeId) {
-        const result = await local.read(request, deadline);
+        const result = await local.read(
+          request,
+          new Deadline(clock, deadline.dueMs - startMs, signal).ofRead(),
+        );
         done(true, local.load());
         return result;
       }
       const { sql, params, consistency, minIndex, key = null, priority, caller: actor = null } = request;
-      const timeoutMs = Math.max(1, Math.ceil(deadline.leftMs));
+      const timeoutMs = Math.max(1, Math.ceil(deadline.dueMs - startMs));
       const routed = request.isFinalHop?.(nodeId) ?? true;
       const message = queryMessage(
         { sql, params, consistency, minIndex, key, routed, actor },
         null,
         timeoutMs,
       );
-      const response = await this.#silence.unlessSilent(nodeId, deadline.signal, (signal) =>
-        send(nodeId, message, { priority, signal, timeoutMs }),
+      const response = await this.#silence.unlessSilent(nodeId, signal, (orSilent) =>
+        send(nodeId, message, { priority, signal: orSilent, timeoutMs }),
       );
       const { failure, load, columns, rows, rowsAffected, lastInsertRowid, index } = response;
       // Neither a bad statement nor replication lag says anything about the speed of the node.
@@ -221,7 +229,7 @@ export class ReadRouter {
     } catch (thrown) {
       const error = databaseError(thrown);
       // Only the first outcome of a route counts, so this has no effect after a response.
-      if (lost?.aborted === true) done(null, null);
+      if (lost.aborted) done(null, null);
       else if (error.code === 'MANAGER_REPLICA_BEHIND' || error.code === 'MANAGER_GROUP_UNAVAILABLE')
         route[Symbol.dispose]();
       else {
@@ -229,6 +237,8 @@ export class ReadRouter {
         if (error.fault !== 'caller' && deadline.leftMs > 0 && isUnreachable(error)) onUnreachable?.(nodeId);
       }
       throw error;
+    } finally {
+      unfollowCaller?.();
     }
   }
 }
