@@ -63,7 +63,9 @@ export const withFairScheduling = (
         const turn = context.role === 'client' ? scheduler.next(context.from) : null;
         if (turn === null) return handler(bytes, context);
         // Its sender may have disconnected meanwhile.
-        return turn.then(() => (context.signal.aborted ? undefined : handler(bytes, context)));
+        return turn.then(() =>
+          (context.lazySignal ?? context.signal).aborted ? undefined : handler(bytes, context),
+        );
       },
       options,
     ),

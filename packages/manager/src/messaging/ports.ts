@@ -7,6 +7,8 @@ export interface PeerContext {
   readonly from: string;
   readonly role: 'node' | 'client';
   readonly signal: AbortSignal;
+  /** The same as a `LazySignal`, which is cheaper, but must not reach user code. @internal */
+  readonly lazySignal?: AbortSignal;
   /** The caller's W3C trace context. */
   readonly traceparent?: string | undefined;
 }

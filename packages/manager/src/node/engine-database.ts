@@ -8,6 +8,7 @@ import {
   type StorageEngine,
 } from '@cluster/raft/node';
 import type { Database, QueryRows } from '@cluster/transactions';
+import { forwardingSignal, takesSignal } from '../base/takes-signal.ts';
 import type { Classifier } from '../queries/statement.ts';
 import {
   completeResult,
@@ -59,21 +60,24 @@ export function engineDatabase<Record extends SnapshotRecord>(
   const { dir, open, classify } = options ?? {};
   calls.check('engineDatabase', { dir, open, classify });
   const codec = new EngineCodec();
+  let opened: QueryEngine | undefined;
   const stateMachine = new EngineStateMachine({
     dir,
-    open: async (path) => withEncodedCommands(await open(path), codec),
+    open: async (path) => withEncodedCommands((opened = await open(path)), codec),
   });
+  const read: Database['read'] = async (statement, params, signal) => {
+    const { columns, rows } = completeResult(
+      await stateMachine.read((engine) => engine.read(requestOf(statement, params), signal)),
+    );
+    return { columns, rows };
+  };
   return {
     stateMachine,
     logDir: stateMachine.logDir,
     released: () => stateMachine.close(),
     ...classifierOf(classify),
-    read: async (statement, params, signal) => {
-      const { columns, rows } = completeResult(
-        await stateMachine.read((engine) => engine.read(requestOf(statement, params), signal)),
-      );
-      return { columns, rows };
-    },
+    // oxlint-disable-next-line typescript/unbound-method -- it is inspected, not called
+    read: forwardingSignal(read, () => typeof opened?.read !== 'function' || takesSignal(opened.read, 2)),
     encodeWrite: (statement, params) => codec.encodeCommand(statement, params),
     decodeResult: (bytes) => codec.decodeResult(bytes),
   };

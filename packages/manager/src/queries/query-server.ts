@@ -60,7 +60,7 @@ export async function serveQuery(
         queries,
         message,
         actor,
-        new Deadline(clock, message.timeoutMs, () => peer.signal),
+        new Deadline(clock, message.timeoutMs, peer.lazySignal ?? peer.signal),
       );
     } finally {
       if (peer.role === 'client') queries.leave(actor);

@@ -1,5 +1,6 @@
 /** Passes messages and requests of one peer to their handlers, and tracks them until the handlers have finished. */
 import { type ClusterError, describeError, type Done, NumberedTable, type Outcome } from '@cluster/core';
+import { LazySignal } from '@cluster/core/support';
 import { handlerError } from '../errors.ts';
 import {
   type EngineContext,
@@ -45,8 +46,8 @@ class InboundMessage implements EngineContext, InboundRequest {
   readonly credit: ReceiveCredit;
   readonly answer: Done<Answer>;
   readonly #closing: AbortSignal;
-  /** Created when the handler of a request first reads `signal`. */
-  #cancelled: AbortController | null = null;
+  /** Created when the handler of a request first asks for a signal. */
+  #cancelled: LazySignal | null = null;
 
   /** @param closing aborts when the transport closes. */
   constructor(
@@ -72,15 +73,22 @@ class InboundMessage implements EngineContext, InboundRequest {
   }
 
   get signal(): AbortSignal {
-    if (this.request === null) return this.#closing;
+    return this.request === null ? this.#closing : this.#cancellation().native;
+  }
+
+  get lazySignal(): AbortSignal {
+    return this.request === null ? this.#closing : this.#cancellation();
+  }
+
+  #cancellation(): LazySignal {
     if (this.#cancelled === null) {
-      const cancelled = new AbortController();
+      const cancelled = new LazySignal();
       this.#cancelled = cancelled;
       // If the request is already completed or cancelled, a handler that reads the signal late sees that immediately.
       if (this.live) this.onCancel = () => cancelled.abort();
       else cancelled.abort();
     }
-    return this.#cancelled.signal;
+    return this.#cancelled;
   }
 }
 

@@ -1,7 +1,9 @@
 /** Executes reads on this node's replica of one database, once that is as fresh as each read requires. */
 import { type Clock, isPromise } from '@cluster/core';
+import { LazySignal } from '@cluster/core/support';
 import type { Database, QueryResult, QueryRows } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../base/metrics.ts';
+import { takesSignal } from '../../base/takes-signal.ts';
 import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import type { ReplicaReport } from '../../messaging/control-schemas.ts';
@@ -50,13 +52,22 @@ function shortRead(
 
 /** Reads the data as it is now. */
 export async function executeRead(database: Database, read: Read, deadline: Deadline): Promise<QueryRows> {
-  return (
-    (await shortRead(database, read, deadline)) ??
-    deadline.run(
-      (signal) => database.read(read.sql, read.params, signal, read.caller),
+  const short = shortRead(database, read, deadline);
+  const found = isPromise(short) ? await short : short;
+  if (found) return found;
+  deadline.check('MANAGER_QUERY_TIMEOUT');
+  const stop = new LazySignal();
+  try {
+    // oxlint-disable-next-line typescript/unbound-method -- it is inspected, not called
+    const signal = takesSignal(database.read, 3) ? stop.native : stop;
+    return await deadline.limit(
+      database.read(read.sql, read.params, signal, read.caller),
       'MANAGER_QUERY_TIMEOUT',
-    )
-  );
+    );
+  } catch (error) {
+    stop.abort(error);
+    throw error;
+  }
 }
 
 /** Rejects a stale read on a replica that is not fresh enough. */
