@@ -88,16 +88,14 @@ export class ClientReads {
       budget: this.#budget,
       metrics: this.#metrics,
       choice,
-      pick: ({ only, ...request }) => {
+      pick: ({ key, only, sessionId, sql }, exclude) => {
         if (only !== undefined)
-          return balancer.pick({
-            candidates: only.filter((id) => !request.exclude?.includes(id)).slice(0, 1),
-          });
+          return balancer.pick({ candidates: only.filter((id) => !exclude.includes(id)).slice(0, 1) });
         this.view.refresh();
         // A client gets no heartbeats with log positions. A lagging replica waits instead, which its latency then shows.
-        const route = choice.pick({ ...request, minIndex: 0 });
+        const route = choice.pick({ readOnly: true, sql, key, sessionId, exclude });
         if (route !== null || !triesAll) return route;
-        return balancer.pick({ candidates: this.view.untried(), exclude: request.exclude ?? [] });
+        return balancer.pick({ candidates: this.view.untried(), exclude });
       },
       ping: (to, call) => messenger.ping(to, call),
       onUnreachable: (nodeId) => this.view.unreachable(nodeId),
@@ -107,7 +105,7 @@ export class ClientReads {
 
   /**
    * @param isLocal the first configured node that responds executes the read, whether or not it is known to be a replica.
-   * @returns null if the statement is a write or may be one; it has not been executed.
+   * @returns null if a node has rejected the statement as a write.
    */
   async read(
     { router }: ReadPath,
@@ -115,8 +113,7 @@ export class ClientReads {
     isLocal: boolean,
     deadline: Deadline,
   ): Promise<QueryResult | null> {
-    const { key, priority, sql } = request;
-    if (!this.#mayBeRead(request)) return null;
+    const { consistency, key, minIndex, own, params, priority, sessionId, sql } = request;
     this.view.refresh();
     const ofRead = deadline.ofRead();
     const permits = priority === 'High' || priority === 'Critical' ? null : this.#inFlight;
@@ -125,10 +122,21 @@ export class ClientReads {
     const isFinalHop = (nodeId: string): boolean =>
       isLocal || (key === undefined && this.view.isReplica(nodeId));
     try {
-      return await router.read(
-        { ...request, caller: undefined, isFinalHop, only: isLocal ? this.view.inOrder() : undefined },
-        ofRead,
-      );
+      const only = isLocal ? this.view.inOrder() : undefined;
+      const read = {
+        sql,
+        params,
+        consistency,
+        minIndex,
+        key,
+        priority,
+        sessionId,
+        own,
+        caller: undefined,
+        isFinalHop,
+        only,
+      };
+      return await router.read(read, ofRead);
     } catch (error) {
       if (!ClusterError.is(error) || error.code !== 'MANAGER_SESSION_REQUIRED') throw error;
       if (this.#knownWrites.size >= knownWritesMax) this.#knownWrites.clear();
@@ -144,7 +152,7 @@ export class ClientReads {
    * Recognizing an obvious write here only saves that round trip. An application's own query handler does not reject writes, so it gets
    * only obvious reads without a mark.
    */
-  #mayBeRead({ params, sql }: Pick<ReadRequest, 'params' | 'sql'>): boolean {
+  mayBeRead(sql: string, params: ReadRequest['params']): boolean {
     const { classifier } = this.#options;
     try {
       if (classifier !== undefined) return classifyStatement(classifier, sql, params).readOnly;

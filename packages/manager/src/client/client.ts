@@ -123,46 +123,40 @@ export class PortableClient implements AsyncDisposable {
   /** Without `rows: 'objects'`, each row is an array. */
   query<_Row = unknown>(sql: string, options?: ClientQueryOptions): Promise<QueryResult>;
   /* oxlint-enable no-unused-vars */
-  async query(sql: string, options: ClientQueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
-    calls.check('client.query', { sql }, options);
+  async query(text: string, options: ClientQueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
+    calls.check('client.query', { sql: text }, options);
     this.#siblingOptions.check('client.query', options);
-    return withRowsAs(options, await this.#query(sql, options));
-  }
-
-  async #query(text: string, options: ClientQueryOptions): Promise<QueryResult> {
     const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
-    const { consistency = 'read-your-writes', key, minIndex = 0, local = false } = options;
+    const { consistency: level = 'read-your-writes', key, minIndex: required = 0, local = false } = options;
     const { idempotencyKey, session, sessionId, priority } = options;
     const deadline = this.#deadline(options);
     const database = this.#database(options.group);
-    const needs = consistency === 'read-your-writes' ? database.needs(minIndex) : { consistency, minIndex };
-    const read = {
-      sql,
-      params,
-      key,
-      ...needs,
-      priority,
-      sessionId,
-      own: minIndex === 0 ? database.own : undefined,
-    };
-    const mayBeRead = session === undefined && idempotencyKey === undefined;
-    const result = mayBeRead ? await this.#reads.read(database.readPath, read, local, deadline) : null;
-    if (result === null) {
-      const write = {
-        sql: joinIdempotencyKey(sql, idempotencyKey),
-        params,
-        key: key ?? null,
-        ...needs,
-        routed: local,
-        actor: null,
-      };
-      const before = database.own.index;
-      const written = await database.remote.write(write, session, priority, deadline);
-      // `own` is read again, because the response may have shown that the group is the default database.
-      database.own.written(written, before);
-      return written;
+    const { consistency, minIndex } =
+      level === 'read-your-writes' ? database.needs(required) : { consistency: level, minIndex: required };
+    if (session === undefined && idempotencyKey === undefined && this.#reads.mayBeRead(sql, params)) {
+      const own = required === 0 ? database.own : undefined;
+      const read = { sql, params, key, consistency, minIndex, priority, sessionId, own };
+      const result = await this.#reads.read(database.readPath, read, local, deadline);
+      if (result !== null)
+        return withRowsAs(
+          options,
+          level === 'read-your-writes' && required === 0 ? { ...result, index: null } : result,
+        );
     }
-    return consistency === 'read-your-writes' && minIndex === 0 ? { ...result, index: null } : result;
+    const write = {
+      sql: joinIdempotencyKey(sql, idempotencyKey),
+      params,
+      key: key ?? null,
+      consistency,
+      minIndex,
+      routed: local,
+      actor: null,
+    };
+    const before = database.own.index;
+    const written = await database.remote.write(write, session, priority, deadline);
+    // `own` is read again, because the response may have shown that the group is the default database.
+    database.own.written(written, before);
+    return withRowsAs(options, written);
   }
 
   /**

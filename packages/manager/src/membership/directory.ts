@@ -15,6 +15,8 @@ export class MemberDirectory {
   #configured: Readonly<Record<string, Address>>;
   readonly #prefersConfigured: boolean;
   readonly #learned = new Map<string, Address>();
+  /** The cached result of `nodes`. */
+  #nodes: readonly string[] | null = null;
   readonly #datacenters = new Map<string, string>();
   /** Nodes that were unreachable at their preferred address, and are dialled at the other one. */
   readonly #atOther = new Set<string>();
@@ -34,7 +36,7 @@ export class MemberDirectory {
 
   /** All nodes with an address, those of the configuration first. */
   get nodes(): readonly string[] {
-    return [...new Set([...Object.keys(this.#configured), ...this.#learned.keys()])];
+    return (this.#nodes ??= [...new Set([...Object.keys(this.#configured), ...this.#learned.keys()])]);
   }
 
   /** The number of nodes whose address gossip has brought. */
@@ -45,6 +47,7 @@ export class MemberDirectory {
   /** Adds a node that was found at a configured address. */
   configure(nodeId: string, address: Address): void {
     this.#configured = { ...this.#configured, [nodeId]: address };
+    this.#nodes = null;
     this.#atOther.delete(nodeId);
   }
 
@@ -79,6 +82,7 @@ export class MemberDirectory {
   /** A dead member keeps its address: gossip may be wrong, and a voter must stay reachable. */
   learn({ type, member }: MembershipChange): void {
     if (member === null) return;
+    this.#nodes = null;
     if (type === 'Reaped') this.#datacenters.delete(member.id);
     if (type === 'Left' || type === 'Reaped') this.#learned.delete(member.id);
     else this.#learnMember(member);
@@ -94,6 +98,7 @@ export class MemberDirectory {
    * may only be down.
    */
   learnAddresses(addresses: ReadonlyMap<string, Address>): void {
+    this.#nodes = null;
     for (const nodeId of this.#learned.keys()) {
       const isConfigured = Object.hasOwn(this.#configured, nodeId);
       if (!isConfigured && !addresses.has(nodeId)) this.#learned.delete(nodeId);
@@ -109,6 +114,7 @@ export class MemberDirectory {
     // The node has moved, so the failure of its old address says nothing about the new one.
     if (known?.host !== address.host || known.port !== address.port) this.#atOther.delete(id);
     this.#learned.set(id, address);
+    this.#nodes = null;
   }
 }
 

@@ -52,7 +52,8 @@ export async function requestQuery(
   message: ClusterMessageInput,
   options: SendOptions,
 ): Promise<MessageOf<'QueryResult'>> {
-  const call = { failFast: true, ...options };
+  const { failFast = true, priority, signal, timeoutMs, traceparent } = options;
+  const call = { failFast, priority, signal, timeoutMs, traceparent };
   const response = await messenger.request(to, messageTypeIds.Query, codec.pack(message), call);
   if (response[0] === messageTypeIds.QueryResult) return codec.decode('QueryResult', response, 1);
   throw managerError(

@@ -186,12 +186,15 @@ export class ClusterClient extends PortableClient {
     }
     // Clients with the same list should not all send their first write or session call to the same node.
     const first = randomInt(directory.nodes.length);
+    let rotated = { of: [] as readonly string[], nodes: [] as readonly string[] };
     const client = new ClusterClient({
       clock: systemClock,
       messenger: { ...messenger, close },
       get nodes() {
         const { nodes } = directory;
-        return [...nodes.slice(first), ...nodes.slice(0, first)];
+        if (nodes !== rotated.of)
+          rotated = { of: nodes, nodes: [...nodes.slice(first), ...nodes.slice(0, first)] };
+        return rotated.nodes;
       },
       queryTimeoutMs,
       attemptTimeoutMs,

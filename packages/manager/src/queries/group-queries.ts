@@ -73,7 +73,8 @@ export class GroupQueries {
     this.#router = new ReadRouter({
       ...options,
       choice: this.choice,
-      pick: (request) => this.pick(request),
+      pick: ({ key, minIndex, ownerId, sessionId, sql }, exclude) =>
+        this.pick({ readOnly: true, sql, key, sessionId, ownerId, minIndex, exclude }),
       local: {
         nodeId,
         read: (request, deadline) => this.local.read(request, deadline),

@@ -30,18 +30,18 @@ export interface Demand {
 
 /** The query that a node is chosen for. */
 export interface PickRequest {
-  readonly key?: string;
+  readonly key?: string | undefined;
   /** Nodes that are not replicas of the key can serve it too, but less well. */
-  readonly prefersReplicas?: boolean;
-  readonly readOnly?: boolean;
-  readonly candidates?: readonly string[];
+  readonly prefersReplicas?: boolean | undefined;
+  readonly readOnly?: boolean | undefined;
+  readonly candidates?: readonly string[] | undefined;
   /** Preferred nodes. Others are chosen when these are far busier. */
-  readonly preferred?: readonly string[];
-  readonly exclude?: readonly string[];
+  readonly preferred?: readonly string[] | undefined;
+  readonly exclude?: readonly string[] | undefined;
   /** Queries of one session go to one node. */
-  readonly sessionId?: string;
+  readonly sessionId?: string | undefined;
   /** The SQL statement. The balancer may choose by its cost on each node. */
-  readonly statement?: string;
+  readonly statement?: string | undefined;
 }
 
 /** The balancer, as the manager uses it. */

@@ -99,8 +99,13 @@ export class QueryPaths {
   }
 
   /** Sends a query without a group, so it runs on the default database of its actor. */
-  readonly send: RemotePort['query'] = async (to, message, call) => {
-    const response = await this.#options.dispatcher.send(to, message, { failFast: true, ...call });
+  readonly send: RemotePort['query'] = async (to, message, { priority, signal, timeoutMs }) => {
+    const response = await this.#options.dispatcher.send(to, message, {
+      failFast: true,
+      priority,
+      signal,
+      timeoutMs,
+    });
     if (response?.kind === 'QueryResult') return response;
     throw managerError(
       'MANAGER_MESSAGE_REFUSED',

@@ -77,7 +77,7 @@ describe('a read that requires a log index', () => {
   it('stays on the node of its session', () => {
     const { to, asked } = setUp();
     to({ minIndex: 9, sessionId: 's' });
-    expect(asked[0]).not.toHaveProperty('preferred');
+    expect(asked).toMatchObject([{ sessionId: 's', preferred: undefined }]);
   });
 });
 

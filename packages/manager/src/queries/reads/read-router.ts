@@ -15,11 +15,10 @@ import type { MessengerComponent } from '../../messaging/ports.ts';
 import { Silence } from '../../messaging/silence.ts';
 import type { LoadReport, Priority } from '../../types.ts';
 import { databaseError } from '../database-error.ts';
-import type { ReadNeeds } from '../own-writes.ts';
+import type { OwnWrites, ReadNeeds } from '../own-writes.ts';
 import type { BalancerPort, Route } from '../ports.ts';
 import { queryMessage, type RemotePort } from '../writes/remote.ts';
 import type { ReplicaChoice, RouteRequest } from './replica-choice.ts';
-import type { OwnWrites } from '../own-writes.ts';
 import type { RetryBudget } from './retry-budget.ts';
 
 export interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'ownerId' | 'key'> {
@@ -44,7 +43,7 @@ export interface ReadRouterOptions {
   readonly budget: RetryBudget;
   readonly metrics: Pick<ManagerMetrics, 'add'>;
   readonly choice: Pick<ReplicaChoice, 'answered' | 'refused'>;
-  readonly pick: (request: RouteRequest & Pick<ReadRequest, 'only'>) => Route | null;
+  readonly pick: (request: ReadRequest, exclude: readonly string[]) => Route | null;
   readonly send: RemotePort['query'];
   readonly ping: MessengerComponent['ping'];
   /** Whether this node has stopped, so that no replica will become available. */
@@ -95,7 +94,7 @@ export class ReadRouter {
     let fallback: 'unused' | 'next' | 'used' = 'unused';
     for (;;) {
       deadline.check('MANAGER_QUERY_TIMEOUT', last);
-      const route = pick({ readOnly: true, exclude: failed, ...request });
+      const route = pick(request, failed);
       if (route === null) {
         if (!isFree || this.#options.isStopped?.() === true)
           throw last ?? managerError('MANAGER_NO_ENDPOINT', 'No replica is alive and connected.');
@@ -163,7 +162,7 @@ export class ReadRouter {
       (lost: AbortSignal): Promise<QueryResult> =>
         this.#attempt(to, request, deadline, lost);
     const atAnother = (): ReturnType<typeof at> | null => {
-      const another = pick({ ...request, readOnly: true, exclude: [...failed, route.nodeId] });
+      const another = pick(request, [...failed, route.nodeId]);
       if (another === null || budget.withdraw(clock.nowMs())) return another && at(another);
       another[Symbol.dispose]();
       return null;

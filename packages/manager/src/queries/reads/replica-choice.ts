@@ -85,12 +85,13 @@ export class ReplicaChoice {
       ask({
         readOnly,
         exclude,
-        ...(sql === undefined || !readOnly ? {} : { statement: sql }),
+        statement: readOnly ? sql : undefined,
+        key: isKeyed ? key : undefined,
         // With a database, every replica has the data of every key. The replica map only says which have it at hand.
-        ...(isKeyed && key !== undefined ? { key, prefersReplicas: holders !== undefined } : {}),
-        ...(preferred === undefined ? {} : { preferred }),
-        ...(candidates === undefined ? {} : { candidates }),
-        ...(sessionId === undefined || candidates?.[0] === ownerId ? {} : { sessionId }),
+        prefersReplicas: isKeyed && key !== undefined ? hasDatabase : undefined,
+        preferred,
+        candidates,
+        sessionId: candidates?.[0] === ownerId ? undefined : sessionId,
       });
     if (ownerId !== null && holders?.includes(ownerId) !== false && hasKey(ownerId)) {
       const route = choose([ownerId], false);
@@ -101,22 +102,11 @@ export class ReplicaChoice {
       : (log?.status() ?? { leaderId: this.#options.leader?.() ?? null }).leaderId;
     if (!readOnly && sessionId === undefined && leaderId !== null && hasKey(leaderId))
       return choose([leaderId], false);
-    // The best candidates come first.
-    const groups: (readonly string[] | undefined)[] = [holders];
-    if (readOnly && holders !== undefined) {
-      const fresh = holders.filter((id) => !this.#isBehind(id));
-      if (fresh.length < holders.length) groups.unshift(fresh);
-      // A session's read stays on the session's node, and waits there.
-      if (minIndex > 0 && sessionId === undefined) {
-        const route = choose(fresh, true, this.#withIndex(fresh, minIndex));
-        if (route !== null) return route;
-      }
-    }
-    for (const group of groups) {
-      const route = choose(group, true);
-      if (route !== null) return route;
-    }
-    return null;
+    if (!readOnly || holders === undefined) return choose(holders, true);
+    const fresh = holders.filter((id) => !this.#isBehind(id));
+    // A session's read stays on the session's node, and waits there.
+    const preferred = minIndex > 0 && sessionId === undefined ? this.#withIndex(fresh, minIndex) : undefined;
+    return choose(fresh, true, preferred) ?? (fresh.length < holders.length ? choose(holders, true) : null);
   }
 
   /** Records the applied index from a node's response. */
