@@ -45,6 +45,20 @@ export async function inRounds<Sample>(
   return samples;
 }
 
+/**
+ * Warms a load up in slices of a second, until the last three were at most 3% faster than the three before, or for `limitMs`.
+ * @param run runs the load for this long, and resolves to its rate.
+ */
+export async function untilSteady(run: (runMs: number) => Promise<number>, limitMs: number): Promise<void> {
+  const [sliceMs, window, gainMax] = [1000, 3, 1.03];
+  const rates: number[] = [];
+  const sum = (from: number, to?: number): number => rates.slice(from, to).reduce((all, one) => all + one, 0);
+  while (rates.length * sliceMs < limitMs) {
+    rates.push(await run(sliceMs));
+    if (rates.length >= 2 * window && sum(-window) <= gainMax * sum(-2 * window, -window)) return;
+  }
+}
+
 export interface Throughput {
   readonly done: number;
   readonly perSecond: number;

@@ -25,6 +25,7 @@ it('bench raft loads our default configuration, the baseline and etcd, in every 
     ...cases('puts'),
     'puts, 32 clients, first 100 ms of new servers',
     ...cases('linearizable reads'),
+    'linearizable reads, 32 clients, first 100 ms of new servers',
   ];
   expect(rows.map((row) => row.case)).toEqual([
     ...ofEachStore,

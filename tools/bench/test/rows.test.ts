@@ -23,8 +23,8 @@ describe('the rows of bench raft', () => {
       ['ours put 8', [result(100), result(300), result(200)]],
       ['bare put 8', [result(200), result(600), result(400)]],
       ['etcd put 8', [result(50), result(50), result(50)]],
-      ['ours first', [result(30)]],
-      ['bare first', [result(60)]],
+      ['ours put first', [result(30)]],
+      ['bare put first', [result(60)]],
       ['ours read 8', [result(10)]],
       ['etcd read 8', [result(20)]],
     ]);
@@ -34,7 +34,7 @@ describe('the rows of bench raft', () => {
       'puts, 8 clients, p50',
       'puts, 8 clients, p99',
       'puts, 8 clients, CPU of all servers',
-      'new servers',
+      'puts, new servers',
       'linearizable reads, 8 clients',
       'linearizable reads, 8 clients, p50',
       'linearizable reads, 8 clients, p99',
@@ -78,7 +78,7 @@ describe('the rows of bench raft', () => {
     const samples: RaftSamples = new Map([
       ['ours put 1', [result(1)]],
       ['bare put 1', [result(1)]],
-      ['ours first', [result(1)]],
+      ['ours put first', [result(1)]],
       ['ours read 1', [result(1)]],
     ]);
     expect(

@@ -8,7 +8,7 @@ import type { Network } from '@cluster/nemesis';
 import { hasCommand } from '@cluster/programs';
 import { raftConfigSchema } from '@cluster/raft';
 import { machine } from '../machine.ts';
-import { inTurn, type Say } from '../measure.ts';
+import { inTurn, type Say, untilSteady } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
 import { profiled } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
@@ -127,7 +127,7 @@ class RaftBench {
   async #loads(): Promise<Measured> {
     const { rounds, clients, runMs, beside } = this.#options;
     for (let round = 0; round < rounds; round++) await this.#round(round);
-    const first = `puts, ${Math.max(...clients, warmUpClients.many)} clients, first ${runMs} ms of new servers`;
+    const first = `${Math.max(...clients, warmUpClients.many)} clients, first ${runMs} ms of new servers`;
     return {
       rows: loadRows(this.#samples, clients, first, beside === undefined ? 'bare' : 'before'),
       expectations: loadExpectations(this.#samples),
@@ -145,7 +145,7 @@ class RaftBench {
   }
 
   async #round(round: number): Promise<void> {
-    const { clients, rounds, settings, profile } = this.#options;
+    const { clients, rounds, settings, settleMsMax, profile } = this.#options;
     const [site, { bare, before }] = [this.#site, this.#programs];
     const ours = await this.#startOurStores();
     const clusters = new Map<StoreName, Cluster>(ours);
@@ -162,6 +162,10 @@ class RaftBench {
         for (const [name, cluster] of inTurn([...clusters], round)) {
           if (kind === 'read' && !takesReads(name)) continue;
           const load = this.#loadOf(name, await cluster.leader(), kind, count);
+          await untilSteady(
+            async (runMs) => (await client.run({ ...load, warmMs: 0, warmOperations: 0, runMs })).perSecond,
+            settleMsMax,
+          );
           await this.#measure(client, cluster, load, `${name} ${kind} ${count}`);
         }
       }
@@ -220,13 +224,14 @@ class RaftBench {
     return result;
   }
 
-  /** Measures the first puts of new servers, and then warms them up. */
+  /** Measures the first puts and reads of new servers, and then warms them up. */
   async #warmUp(client: RaftClient, name: StoreName, cluster: Cluster): Promise<void> {
     const { clients, compileMs, valueBytes, runMs } = this.#options;
     const many = Math.max(...clients, warmUpClients.many);
     const load = { store: name, server: await cluster.leader(), clients: many, valueBytes, runMs };
-    await this.#measure(client, cluster, { ...load, kind: 'put' }, `${name} first`);
-    if (takesReads(name)) await client.run({ ...load, kind: 'read' });
+    await this.#measure(client, cluster, { ...load, kind: 'put' }, `${name} put first`);
+    if (takesReads(name))
+      await this.#measure(client, cluster, { ...load, kind: 'read' }, `${name} read first`);
     // Code that runs once for each flush is only compiled when there are many flushes.
     for (const count of compileMs > 0 && compiles(name) ? [many, warmUpClients.few] : [])
       await client.run({ ...load, kind: 'put', clients: count, runMs: compileMs });

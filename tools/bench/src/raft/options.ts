@@ -14,6 +14,8 @@ export interface RaftBenchOptions {
   readonly runMs: number;
   /** How long new servers get many puts, and then few, before they count as warm. Only for servers with a JIT. */
   readonly compileMs: number;
+  /** Before it is measured, each load runs on each contender until its rate is steady, for at most this long. */
+  readonly settleMsMax: number;
   /** Leaders killed per contender. */
   readonly failover: number;
   /** Minutes of full load on ours alone, during which no election may start; 0: none. */
@@ -45,6 +47,7 @@ export const raftDefaults: RaftBenchOptions = {
   warmOperations: 2000,
   runMs: 2000,
   compileMs: 15_000,
+  settleMsMax: 20_000,
   failover: 0,
   steady: 0,
   away: 0,
@@ -65,4 +68,5 @@ export const raftQuick: RaftBenchOptions = {
   warmOperations: 0,
   runMs: 600,
   compileMs: 0,
+  settleMsMax: 0,
 };

@@ -20,7 +20,7 @@ export interface RaftRunResult extends RaftLoadResult {
 /** `before`: our servers from another checkout. */
 export type StoreName = 'ours' | 'leveldb' | 'bare' | 'etcd' | 'before' | PutPeerName;
 
-/** By `store kind clients`, or `store first` for new servers: the results of the rounds. */
+/** By `store kind clients`, or `store kind first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
 
 /** `killed`: its process is killed. `silent`: its network drops all traffic, including the client's. */
@@ -38,7 +38,7 @@ const figures = (name: string, unit: string): readonly Figure<RaftRunResult>[] =
 ];
 
 /**
- * @param firstCase the name of the row of new servers.
+ * @param firstCase the end of the names of the rows of new servers.
  * @param limitName what ours is compared with, run by run.
  */
 export function loadRows(
@@ -53,12 +53,13 @@ export function loadRows(
       const byStore = { ours: of(ours), ...Object.fromEntries(others.map((store) => [store, of(store)])) };
       return byStore.ours.length === 0 ? [] : comparedRows(byStore, limitName, shown);
     };
-    const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] =>
-      clients.flatMap((count) =>
+    const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] => [
+      ...clients.flatMap((count) =>
         rows(`${kind} ${count}`, figures(`${prefix}${what}, ${clientsOf(count)}`, `${kind}s`)),
-      );
-    const first = rows('first', [throughput(prefix + firstCase, 'puts')]);
-    return [...rowsOf('put', 'puts'), ...first, ...rowsOf('read', 'linearizable reads')];
+      ),
+      ...rows(`${kind} first`, [throughput(`${prefix}${what}, ${firstCase}`, `${kind}s`)]),
+    ];
+    return [...rowsOf('put', 'puts'), ...rowsOf('read', 'linearizable reads')];
   };
   return [
     ...compare('ours', '', [limitName, 'etcd', ...putPeerNames]),
