@@ -6,4 +6,6 @@ export const loadOf = (
   database: Database | null,
   logger?: Logger,
 ): ReturnType<NonNullable<Database['load']>> | undefined =>
-  askUser(logger, 'database.load()', () => database?.load?.());
+  database !== null && 'load' in database
+    ? askUser(logger, 'database.load()', () => database.load?.())
+    : undefined;

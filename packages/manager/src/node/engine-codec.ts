@@ -45,9 +45,12 @@ export const requestOf = (statement: string, params: readonly SqlValue[]): Engin
   params: params.map((value) => (value instanceof Uint8Array ? new Uint8Array(value) : value)),
 });
 
+/** Compiled at its first use. */
+let compiledResult: typeof resultSchema | undefined;
+
 /** @throws TypeError that names the invalid field. */
 export function completeResult(result: unknown): StatementResult {
-  const parsed = resultSchema.safeParse(result ?? {});
+  const parsed = (compiledResult ??= z.compile(resultSchema)).safeParse(result ?? {});
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
   throw new TypeError(

@@ -24,6 +24,7 @@ export class ClientGuard {
    * @param identity as in a certificate: `client/app` or `node/a`.
    */
   databaseOf(identity: string): string {
+    if (this.#clients === undefined) return mainParticipant;
     const [role, name = ''] = identity.split('/');
     return role === 'client' ? usualDatabase(this.#clients, name) : mainParticipant;
   }

@@ -9,8 +9,11 @@ export const sqlValueTypes = 'a string, a number, a boolean, a Uint8Array or nul
 /** Whether this is a valid SQL parameter. */
 export const isSqlValue = (value: unknown): value is SqlValue =>
   value === null ||
-  value instanceof Uint8Array ||
-  ['number', 'bigint', 'string', 'boolean'].includes(typeof value);
+  typeof value === 'string' ||
+  typeof value === 'number' ||
+  typeof value === 'bigint' ||
+  typeof value === 'boolean' ||
+  value instanceof Uint8Array;
 
 /** @throws ClusterError `MANAGER_ARGUMENT_INVALID` for a value that cannot hold parameters. */
 export function checkParams(params: unknown, name: string): asserts params is SqlParams {

@@ -153,7 +153,10 @@ export class LongWrites {
     const { own, reports, isStopped } = this.progress;
     if (isStopped) return null;
     // Every write calls this, and the Raft status costs as much as the rest of the write path.
-    if (own.applying === null && ![...reports.values()].some(({ applying }) => applying !== null))
+    if (
+      own.applying === null &&
+      (reports.size === 0 || ![...reports.values()].some(({ applying }) => applying !== null))
+    )
       return null;
     const leader = reports.get(this.#options.log.status().leaderId ?? '');
     if (leader === undefined) return own.applying;
