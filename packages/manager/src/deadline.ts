@@ -28,6 +28,10 @@ export const renewed = (clock: Clock, { renewalMs, signal }: Deadline): Deadline
     ? null
     : renewableDeadline(clock, renewalMs, { signal });
 
+/** The time that is left, within the range of `Query.timeoutMs`. */
+export const messageTimeoutMs = (leftMs: number): number =>
+  Math.min(3_600_000, Math.max(1, Math.ceil(leftMs)));
+
 /**
  * The pause before a call tries all nodes again. It grows with the age of the call, so that a long outage causes few attempts, and the end
  * of a short one is noticed soon.

@@ -4,7 +4,7 @@
  */
 import { ClusterError } from '@cluster/core';
 import type { Database, SessionMark } from '@cluster/transactions';
-import type { Deadline } from '../deadline.ts';
+import { type Deadline, messageTimeoutMs } from '../deadline.ts';
 import type { SendMessageOptions } from '../messaging/dispatcher.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../messaging/messages.ts';
 import { markFields } from '../messaging/session-owner.ts';
@@ -49,7 +49,7 @@ export class SentQueries {
   ): Promise<ClusterMessage | undefined> {
     const { database, holdsData, own, send, withMark } = this.#options;
     const routed = message.routed ?? holdsData(to);
-    const timeoutMs = message.timeoutMs ?? Math.min(3_600_000, Math.max(1, Math.ceil(deadline.leftMs)));
+    const timeoutMs = message.timeoutMs ?? messageTimeoutMs(deadline.leftMs);
     const query = { ...message, routed, timeoutMs };
     const ask = async (more: Partial<QueryMessage>): Promise<Answered> => {
       const answer = await send(to, { ...query, ...more }, options);

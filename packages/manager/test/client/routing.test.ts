@@ -1,5 +1,5 @@
 import { ClusterError, failureOf } from '@cluster/core';
-import { ManualClock } from '@cluster/sim/testing';
+import { ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { PortableClient } from '../../src/client/client.ts';
 import { MessageCodec } from '../../src/messaging/codec.ts';
@@ -185,6 +185,27 @@ describe('client reads', () => {
     const servedBy = await run('WITH report AS (SELECT 1) SELECT * FROM report');
     expect(queries.map(({ to }) => to)).toEqual([servedBy, ...cancelled]);
     expect(cancelled).toHaveLength(1);
+  });
+
+  it.each([2 ** 32, Infinity])('accept a timeout of %d ms', async (timeoutMs) => {
+    const { client, clock, queries } = await setUp();
+    const read = client.query('SELECT 1', { timeoutMs });
+    await clock.advance(20);
+    await read;
+    expect(queries).toMatchObject([{ timeoutMs: 3_600_000 }]);
+  });
+
+  it('cancel both attempts of a hedged read when the caller aborts, and send no more', async () => {
+    const { client, clock, nodes, queries, cancelled } = await setUp();
+    for (const one of Object.values(nodes)) one.queryMs = 7000;
+    const controller = new AbortController();
+    const read = rejection(client.query('SELECT 1', { signal: controller.signal }));
+    await clock.advance(2500);
+    controller.abort();
+    await clock.advance(10_000);
+    expect(await read).toMatchObject({ code: 'MANAGER_ABORTED' });
+    expect(queries).toHaveLength(2);
+    expect(cancelled).toEqual(queries.map(({ to }) => to));
   });
 
   it('use a gateway while no replica is reachable', async () => {

@@ -9,7 +9,7 @@ import { type Clock, ClusterError } from '@cluster/core';
 import { LazySignal } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../base/metrics.ts';
-import { Deadline, retryPauseMs } from '../../deadline.ts';
+import { Deadline, messageTimeoutMs, retryPauseMs } from '../../deadline.ts';
 import { codeOf, managerError, stoppedMeanwhile } from '../../errors.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { Silence } from '../../messaging/silence.ts';
@@ -199,7 +199,7 @@ export class ReadRouter {
         return result;
       }
       const { sql, params, consistency, minIndex, key = null, priority, caller: actor = null } = request;
-      const timeoutMs = Math.max(1, Math.ceil(deadline.dueMs - startMs));
+      const timeoutMs = messageTimeoutMs(deadline.dueMs - startMs);
       const routed = request.isFinalHop?.(nodeId) ?? true;
       const message = queryMessage(
         { sql, params, consistency, minIndex, key, routed, actor },

@@ -2,7 +2,7 @@
 import { throwIfAborted } from '@cluster/core';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
 import { type NodeContext, queryDeadline } from '../../context.ts';
-import { Deadline } from '../../deadline.ts';
+import { Deadline, messageTimeoutMs } from '../../deadline.ts';
 import { logMissing, managerError } from '../../errors.ts';
 import { MessageCodec } from '../../messaging/codec.ts';
 import { handleControl, settled, unwrap } from '../../messaging/control.ts';
@@ -140,7 +140,7 @@ export class ReplicaReads {
     return replicas
       .requireRemote(group, 'read')
       .failover.call(deadline, consistency !== 'stale', async (to) => {
-        const timeoutMs = Math.min(3_600_000, Math.max(1, Math.ceil(deadline.leftMs)));
+        const timeoutMs = messageTimeoutMs(deadline.leftMs);
         const payload = this.#codec.encode({ kind: 'Query', sql, params: [...params], timeoutMs });
         const response = await this.#silence.unlessSilent(to, deadline.signal, (signal) =>
           tryControl(
