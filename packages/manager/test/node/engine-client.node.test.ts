@@ -1,0 +1,91 @@
+/** A client of a storage engine, over a real connection. */
+import { randomBytes } from 'node:crypto';
+import { getEventListeners } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { silentLogger } from '@cluster/core';
+import { expect, it, onTestFinished } from 'vitest';
+import {
+  ClusterClient,
+  ClusterNetworkManager,
+  engineDatabase,
+  type EngineRequest,
+  type QueryEngine,
+} from '../../src/node.ts';
+import { createAuthority, issueClientCertificate, issueNodeCertificate } from '../../src/node/authority.ts';
+
+const wait = { timeoutMs: 30_000 };
+
+/** `KEY k` reads, and `KEY k value` writes. */
+function classify({ params }: EngineRequest): 'read' | 'write' {
+  if (params.length === 0) throw new Error('KEY needs a key.');
+  return params.length === 1 ? 'read' : 'write';
+}
+
+async function start(read: QueryEngine['read']) {
+  const dir = mkdtempSync(join(tmpdir(), 'engine-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const metadata = new Map<string, Uint8Array | null>();
+  const open = (): QueryEngine => ({
+    apply(batch) {
+      for (const change of batch.complete(batch.entries.map(() => ({ rowsAffected: 1 }))))
+        metadata.set(...change);
+    },
+    read,
+    metadata: () => [...metadata.values()].filter((value) => value !== null),
+    snapshot: () => [],
+    install: () => undefined,
+    flush: () => undefined,
+    close: () => undefined,
+  });
+  const [authority, clusterName] = [await createAuthority(), 'engines'];
+  const node = await ClusterNetworkManager.create({
+    clusterName,
+    tls: await issueNodeCertificate(authority, { clusterName, nodeId: 'a' }),
+    gossipKeys: [randomBytes(32).toString('base64')],
+    database: engineDatabase({ dir, open, classify }),
+    logger: silentLogger,
+  });
+  onTestFinished(() => node.stop());
+  await node.start();
+  const client = await ClusterClient.connect({
+    clusterName,
+    tls: await issueClientCertificate(authority, { clusterName, clientId: 'app' }),
+    nodes: [{ nodeId: 'a', address: node.transportAddress }],
+    classify,
+    connectTimeoutMs: wait.timeoutMs,
+  });
+  onTestFinished(() => client.stop());
+  expect(await client.query('KEY', { ...wait, params: ['k', 'v'] })).toMatchObject({ rowsAffected: 1 });
+  return { node, client };
+}
+
+it('nodes and clients classify a request by its parameters', async () => {
+  const { node, client } = await start(({ params }) => ({ columns: ['key'], rows: [params] }));
+  expect(client.getAllMetrics().loadBalancer['queries_routed']).toBe(0);
+  const { signal } = new AbortController();
+  const reads = Array.from({ length: 50 }, (_, key) =>
+    client.query('KEY', { ...wait, params: [key], signal }),
+  );
+  expect((await Promise.all(reads))[49]?.rows).toEqual([[49]]);
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+  await expect(client.query('KEY', wait)).rejects.toMatchObject({ message: 'KEY needs a key.' });
+  expect(await node.explainRoute('KEY', { params: ['k'] })).toMatch(/^a:/);
+  using route = await node.routeQuery('KEY', { params: ['k', 'v'] });
+  expect(route.nodeId).toBe('a');
+  await expect(node.explainRoute('KEY')).rejects.toThrow('KEY needs a key.');
+});
+
+it("an engine that takes the signal gets a real one, which aborts with the client's", async () => {
+  const signals: AbortSignal[] = [];
+  const { client } = await start((_request, signal) => new Promise(() => void signals.push(signal)));
+  const caller = new AbortController();
+  const read = client.query('KEY', { ...wait, params: ['k'], signal: caller.signal });
+  await expect.poll(() => signals.length).toBe(1);
+  expect(signals[0]).toBeInstanceOf(AbortSignal);
+  expect(signals[0]?.aborted).toBe(false);
+  caller.abort();
+  await expect(read).rejects.toMatchObject({ name: 'AbortError' });
+  await expect.poll(() => signals[0]?.aborted).toBe(true);
+});
