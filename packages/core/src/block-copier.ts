@@ -8,12 +8,18 @@ export class BlockCopier {
   copy(bytes: Uint8Array): Uint8Array {
     const { length } = bytes;
     if (length > BlockCopier.blockBytes / 8) return new Uint8Array(bytes);
+    const copy = this.allocate(length);
+    copy.set(bytes);
+    return copy;
+  }
+
+  /** Zeroed bytes, in a shared block if they are few. @internal */
+  allocate(length: number): Uint8Array {
+    if (length > BlockCopier.blockBytes / 8) return new Uint8Array(length);
     if (this.#at + length > this.#block.length) {
       this.#block = new Uint8Array(BlockCopier.blockBytes);
       this.#at = 0;
     }
-    const copy = this.#block.subarray(this.#at, (this.#at += length));
-    copy.set(bytes);
-    return copy;
+    return this.#block.subarray(this.#at, (this.#at += length));
   }
 }

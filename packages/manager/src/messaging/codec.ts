@@ -20,8 +20,8 @@ import { codecHashOf, RecordPacker } from './record-codec.ts';
 const codecVersion = 1;
 
 const nested = { session: sessionSchema, load: loadSchema, failure: failureSchema } as const;
-const isNested = (field: string): field is keyof typeof nested => field in nested;
 const fieldsOf = (schema: z.ZodObject): string[] => Object.keys(schema.shape);
+const nestedFields = new Map(Object.entries(nested).map(([name, schema]) => [name, fieldsOf(schema)]));
 
 /** The fixed list: the kinds, then what they contain. The position is the number on the wire. */
 const structureNames = [...Object.keys(messageSchemas), ...Object.keys(nested)];
@@ -134,17 +134,21 @@ function parsed(schema: z.ZodObject, message: ClusterMessageInput): object {
   throw managerError('MANAGER_MESSAGE_INVALID', `Invalid ${message.kind} message: ${problems}`);
 }
 
-/** Fields whose values have structures of their own, or names. */
-const hasParts = (field: string): boolean => isNested(field) || field === 'statements' || field === 'entries';
+/** Whether the value of this field has to be converted. */
+function needsConversion(field: string, value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return value === undefined;
+  if (field === 'statements' || field === 'entries') return true;
+  const fields = nestedFields.get(field);
+  return fields !== undefined && !isRecord(value, fields);
+}
 
-/** A message whose fields are in the order of its structure, and without parts, is a record already. */
+/** A message whose fields are in the order of its structure, as are those of its parts, is a record already. */
 function isRecord(value: object, fields: readonly string[]): boolean {
   if (value.constructor !== Object) return false;
   let at = 0;
-  for (const field in value) {
-    const inner = (value as Record<string, unknown>)[field];
-    if (field !== fields[at++] || inner === undefined || (inner !== null && hasParts(field))) return false;
-  }
+  for (const field in value)
+    if (field !== fields[at++] || needsConversion(field, (value as Record<string, unknown>)[field]))
+      return false;
   return at === fields.length;
 }
 
@@ -154,7 +158,8 @@ function toRecord(value: object, name: string, defaults?: Kind['defaults']): obj
   const record: Record<string, unknown> = {};
   for (const field of fields) {
     const inner = (value as Record<string, unknown>)[field] ?? defaults?.[field] ?? null;
-    record[field] = isNested(field) && inner !== null ? toRecord(inner, field) : withNames(field, inner);
+    record[field] =
+      nestedFields.has(field) && inner !== null ? toRecord(inner, field) : withNames(field, inner);
   }
   return record;
 }

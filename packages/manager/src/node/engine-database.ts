@@ -65,6 +65,8 @@ export function engineDatabase<Record extends SnapshotRecord>(
     dir,
     open: async (path) => withEncodedCommands((opened = await open(path)), codec),
   });
+  // `decodeBatch` copies what it keeps of a command.
+  Object.assign(stateMachine, { sharedCommands: true });
   const read: Database['read'] = async (statement, params, signal) => {
     const { columns, rows } = completeResult(
       await stateMachine.read((engine) => engine.read(requestOf(statement, params), signal)),

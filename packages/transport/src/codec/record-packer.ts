@@ -57,7 +57,7 @@ export class RecordPacker {
     const packed = packValue(this.#packr, value, this.#options);
     if (!isBorrowed && headBytes === 0) return this.#copier.copy(packed);
     const length = headBytes + packed.length;
-    const bytes = isBorrowed ? this.#borrow(length) : new Uint8Array(length);
+    const bytes = isBorrowed ? this.#borrow(length) : this.#copier.allocate(length);
     bytes.set(packed, headBytes);
     return bytes;
   }
