@@ -52,8 +52,8 @@ export async function requestQuery(
   message: ClusterMessageInput,
   options: SendOptions,
 ): Promise<MessageOf<'QueryResult'>> {
-  const { failFast = true, priority, signal, timeoutMs, traceparent } = options;
-  const call = { failFast, priority, signal, timeoutMs, traceparent };
+  const { failFast, priority, signal, timeoutMs, traceparent } = options;
+  const call = { failFast: failFast !== false, priority, signal, timeoutMs, traceparent };
   const response = await messenger.request(to, messageTypeIds.Query, codec.pack(message), call);
   if (response[0] === messageTypeIds.QueryResult) return codec.decode('QueryResult', response, 1);
   throw managerError(
