@@ -211,3 +211,20 @@ describe('spans', () => {
     expect(await spansOf(overSocket)).toMatchObject([{ parent }, { name: 'SELECT t' }]);
   });
 });
+
+it('the trace has the error codes that the clients of the SQL port received, and none of their data', async () => {
+  const { manager } = await started();
+  const server = await serveSql(manager, { bind: '127.0.0.1:0' });
+  onTestFinished(() => server.close());
+  const post = async (body: object): Promise<string> =>
+    (await fetch(`${server.url}/v2/pipeline`, { method: 'POST', body: JSON.stringify(body) })).text();
+  const statements = ["INSERT INTO t VALUES ('Ada'), ('Ada')", 'SELECT * FROM lovelace'];
+  const received = [
+    await post({ requests: statements.map((sql) => ({ type: 'execute', stmt: { sql } })) }),
+    await post({ requests: 'none' }),
+  ].flatMap((text) => text.match(/"code":"\w+"/g) ?? []);
+  expect(received).toHaveLength(3);
+  const trace = await manager.dumpTrace();
+  for (const code of received) expect(trace).toContain(code);
+  expect(trace).not.toMatch(/lovelace|'Ada'/);
+});

@@ -24,6 +24,7 @@ import type { Batch, Condition, HranaRequest, HranaStatement, HranaValue } from 
 import { LazyList } from './json-output.ts';
 import { isQuery, type ResponseLimit, valueOverheadBytes } from './response-limit.ts';
 import { SqliteError } from '../clients/sqlite-error.ts';
+import type { OnRejected } from './rejections.ts';
 import type { StoredSql } from './stored-sql.ts';
 
 type Answer =
@@ -54,6 +55,7 @@ export class HranaStream {
   readonly #valueOf: (given: HranaValue) => GivenValue;
   /** An error of a statement, as the client gets it. */
   readonly #reported: (error: unknown) => unknown;
+  readonly #onRejected: OnRejected;
   #isClosed = false;
 
   constructor(
@@ -63,7 +65,9 @@ export class HranaStream {
       integralFloatsAsIntegers: bindsIntegers = serverDefaults.integralFloatsAsIntegers,
       extendedErrorCodes = serverDefaults.extendedErrorCodes,
     }: HranaOptions = {},
+    onRejected: OnRejected = () => undefined,
   ) {
+    this.#onRejected = onRejected;
     this.#valueOf = (given) => (bindsIntegers && given.type === 'float' ? given.value : valueOf(given));
     this.#reported = extendedErrorCodes ? withExtendedCode : (error) => error;
     this.connection = connection;
@@ -75,8 +79,18 @@ export class HranaStream {
     try {
       return { type: 'ok', response: { type: given.type, ...(await this.execute(given, limit)) } };
     } catch (error) {
-      return { type: 'error', error: countedError(error, limit) };
+      return { type: 'error', error: this.#counted(error, limit) };
     }
+  }
+
+  /** A message can quote SQL of any length. */
+  #counted(cause: unknown, limit: ResponseLimit): ReturnType<typeof errorOf> {
+    const error = errorOf(cause);
+    this.#onRejected(error.code, cause);
+    if (limit.isReached && error.message.length > messageLengthMax)
+      return { ...error, message: 'the error message exceeds the limit of the response' };
+    limit.add(error.message.length);
+    return error;
   }
 
   /** @returns the fields of the response. @throws SqliteError */
@@ -121,6 +135,7 @@ export class HranaStream {
     const last = given.steps.at(-1);
     const isLarge = last !== undefined && results.step_errors.at(-1)?.code === 'SQL_RESULT_TOO_LARGE';
     return entriesOf(
+      this.#onRejected,
       results,
       isLarge ? await this.connection.stream(this.#bound(last.stmt)).catch(() => null) : null,
     );
@@ -148,7 +163,7 @@ export class HranaStream {
       try {
         results.step_results[at] = await this.#run(stmt, limit);
       } catch (error) {
-        results.step_errors[at] = countedError(error, limit);
+        results.step_errors[at] = this.#counted(error, limit);
       }
     }
     return results;
@@ -206,7 +221,7 @@ export class HranaStream {
     for (const [at, result] of results.entries())
       into.step_results[begin + 1 + at] = resultOf(result, steps[begin + 1 + at]?.stmt.want_rows);
     if (failure !== undefined)
-      into.step_errors[begin + 1 + failure.at] = countedError(this.#reported(failure.error), limit);
+      into.step_errors[begin + 1 + failure.at] = this.#counted(this.#reported(failure.error), limit);
     into.step_results[failure === undefined ? commit : commit + 1] = resultOf(noRows);
     return commit + 1;
   }
@@ -283,6 +298,7 @@ function isReadOnly(control: ControlStatement | null, columns: number): boolean 
 
 /** @param streamed replaces the result of the last step. */
 async function* entriesOf(
+  onRejected: OnRejected,
   { step_results: results, step_errors: errors }: BatchResult,
   streamed: Awaited<ReturnType<Connection['stream']>>,
 ): AsyncGenerator<object> {
@@ -298,7 +314,9 @@ async function* entriesOf(
         for await (const row of streamed.rows) yield { type: 'row', row: hranaRow(row) };
         yield { type: 'step_end', affected_row_count: 0, last_insert_rowid: null };
       } catch (cause) {
-        yield { type: 'step_error', step, error: errorOf(cause) };
+        const failure = errorOf(cause);
+        onRejected(failure.code, cause);
+        yield { type: 'step_error', step, error: failure };
       }
     } else if (error !== null) yield { type: 'step_error', step, error };
     else if (result !== null) {
@@ -322,15 +340,6 @@ export function errorOf(
 function withExtendedCode(error: unknown): unknown {
   if (!(error instanceof SqliteError) || error.extendedCode === undefined) return error;
   return new SqliteError(error.extendedCode, error.reason, { cause: error });
-}
-
-/** A message can quote SQL of any length. */
-function countedError(cause: unknown, limit: ResponseLimit): ReturnType<typeof errorOf> {
-  const error = errorOf(cause);
-  if (limit.isReached && error.message.length > messageLengthMax)
-    return { ...error, message: 'the error message exceeds the limit of the response' };
-  limit.add(error.message.length);
-  return error;
 }
 
 function valueOf(given: HranaValue): GivenValue {

@@ -113,7 +113,7 @@ export class HttpRequests {
         );
       }
     } catch (error) {
-      answer = failure(error);
+      answer = failure(error, streams);
     }
     try {
       // The rest of a rejected body is not read.

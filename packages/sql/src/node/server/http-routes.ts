@@ -3,7 +3,7 @@ import { ClusterError } from '@cluster/core';
 import * as z from 'zod';
 import type { SqlCluster } from '../clients/cluster.ts';
 import { onlyRollsBack } from './expired-streams.ts';
-import { errorOf, type HranaStream } from './hrana.ts';
+import type { HranaStream } from './hrana.ts';
 import {
   batchRequest,
   cursorRequest,
@@ -44,10 +44,10 @@ export function checkRoute(route: string): void {
     throw new HttpError(404, 'NOT_FOUND', 'This server supports Hrana 1, 2 and 3, in JSON.');
 }
 
-export const failure = (error: unknown): Response =>
-  error instanceof HttpError
-    ? { status: error.status, lines: [{ message: error.message, code: error.code }] }
-    : { status: 500, lines: [errorOf(error)] };
+export const failure = (error: unknown, streams: Streams): Response => ({
+  status: error instanceof HttpError ? error.status : 500,
+  lines: [streams.rejection(error)],
+});
 
 export class Routes {
   readonly #cluster: SqlCluster;
@@ -64,7 +64,7 @@ export class Routes {
       const limit = new ResponseLimit(responses.lease(otherNodes, forwarded.client));
       return this.#atOwner(forwarded, limit)
         .then(encoded)
-        .catch((error: unknown) => encoded(failure(error)))
+        .catch((error: unknown) => encoded(failure(error, streams)))
         .finally(() => limit.lease.release());
     });
   }

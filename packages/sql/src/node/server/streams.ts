@@ -20,9 +20,10 @@ import {
   newConnectionState,
 } from '../clients/connection.ts';
 import { LostConnection } from './expired-streams.ts';
-import { type HranaOptions, HranaStream } from './hrana.ts';
+import { errorOf, type HranaOptions, HranaStream } from './hrana.ts';
 import { HttpError } from './http-error.ts';
 import type { Flag } from '../clients/pragmas.ts';
+import { type OnRejected, rejectionRecorder } from './rejections.ts';
 import { StoredSql } from './stored-sql.ts';
 
 /** How long a stream may wait for its next request. */
@@ -78,6 +79,7 @@ type StreamOptions = ConnectionOptions & HranaOptions;
 
 /** The streams of one server. */
 export class Streams {
+  readonly #onRejected: OnRejected;
   readonly #cluster: SqlCluster;
   readonly #options: StreamOptions & { readonly isStream: true };
   /** The open streams, by client. */
@@ -92,7 +94,15 @@ export class Streams {
 
   constructor(cluster: SqlCluster, options: StreamOptions) {
     this.#cluster = cluster;
+    this.#onRejected = rejectionRecorder(cluster);
     this.#options = { ...options, isStream: true };
+  }
+
+  /** The error of a whole request, as the client gets it. */
+  rejection(cause: unknown): { readonly message: string; readonly code: string } {
+    const error = cause instanceof HttpError ? { message: cause.message, code: cause.code } : errorOf(cause);
+    this.#onRejected(error.code, cause);
+    return error;
   }
 
   /** Runs work that counts against the client's fair share. */
@@ -165,6 +175,7 @@ export class Streams {
       new Kind(this.#cluster, this.#options, client, state),
       store,
       this.#options,
+      this.#onRejected,
     );
     this.#open.add(stream);
     return stream;

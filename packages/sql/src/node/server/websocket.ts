@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { Fifo } from '@cluster/core';
 import type { WebSocket, WebSocketServer } from 'ws';
 import * as z from 'zod';
-import { errorOf, type HranaStream } from './hrana.ts';
+import type { HranaStream } from './hrana.ts';
 import { cursorRequest, storeRequest, streamRequest } from './hrana-requests.ts';
 import { HttpError, invalidRequest } from './http-error.ts';
 import { parsed, parseJson } from './json-input.ts';
@@ -176,7 +176,7 @@ class Session {
       this.#login ??= { client, store: streams.newStore(client) };
       void this.#channel.send({ type: 'hello_ok' }).then(this.#channel.hold(0));
     } catch (error) {
-      void this.#channel.send({ type: 'hello_error', error: protocolErrorOf(error) });
+      void this.#channel.send({ type: 'hello_error', error: streams.rejection(error) });
       this.#channel.close();
     }
   }
@@ -192,7 +192,7 @@ class Session {
       );
       response = { type: 'response_ok', request_id: requestId, response: { type: request.type, ...fields } };
     } catch (cause) {
-      const error = protocolErrorOf(cause);
+      const error = this.#options.streams.rejection(cause);
       limit.add(error.message.length);
       response = { type: 'response_error', request_id: requestId, error };
     }
@@ -332,6 +332,3 @@ async function fetched(cursor: AsyncIterator<object>, count: number, limit: Resp
   }
   return { entries, done: false };
 }
-
-const protocolErrorOf = (error: unknown): { readonly message: string; readonly code: string } =>
-  error instanceof HttpError ? { message: error.message, code: error.code } : errorOf(error);
