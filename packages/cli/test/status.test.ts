@@ -57,3 +57,22 @@ it.each([
   const [, , row] = statusText({ nodeId: 'a', leaderId: 'a', nodes: [node] }).split('\n');
   expect(row?.split(/ {2,}/)).toEqual(['d', 'alive', 'spare', 'yes', '0', text, 'd:1']);
 });
+
+it('`status` names a slow resource, and still shows its node as ready', () => {
+  const health = {
+    ready: true,
+    reasons: [],
+    role: 'follower' as const,
+    term: 1,
+    commitIndex: 1,
+    appliedIndex: 1,
+    certificateExpiresSeconds: null,
+  };
+  const slow = [
+    { resource: 'disk', latencyMs: 700, durationMs: 12_300, detail: 'slow disk: 700 ms' },
+  ] as const;
+  const nodes = [{ id: 'a', addr: '', state: 'Alive', votes: true, health, slow }] as const;
+  expect(statusText({ nodeId: 'a', leaderId: null, nodes })).toMatch(
+    / yes .*\na: slow disk: 700 ms \(for the last 12 s\)\n$/,
+  );
+});

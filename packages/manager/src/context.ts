@@ -14,6 +14,7 @@ import type { ManagerConfig } from './config.ts';
 import { Deadline } from './deadline.ts';
 import type { DiskProblem } from './base/disk-problem.ts';
 import type { EventLoopWatch } from './base/event-loop-watch.ts';
+import type { LatencyWatch } from './base/latency-watch.ts';
 
 export interface NodeContext {
   readonly nodeId: string;
@@ -44,6 +45,7 @@ export interface NodeContext {
   /** Whether other code can block the event loop. False in virtual time. */
   readonly canStall?: boolean | undefined;
   readonly eventLoop?: EventLoopWatch | undefined;
+  readonly latency?: LatencyWatch | undefined;
   /** Defers a function to the end of this event loop iteration. Absent: it runs immediately. */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
   /** Defers a function until the current callback and its microtasks have run. */

@@ -79,6 +79,7 @@ export type { DatacenterSurvival, Survival } from './health/survival.ts';
 export type { HealthCheck, HealthCheckName, HealthReport } from './health/health-check.ts';
 export type { AllMetrics, MetricValues } from './base/metrics.ts';
 export { ClusterMetadata } from './membership/cluster-metadata.ts';
+export type { SlowResource } from './base/latency-watch.ts';
 export type { NodeActivity, NodeHealth } from './messaging/health-schemas.ts';
 export type { Leadership, LeadershipStatus } from './replication/leadership.ts';
 export type {

@@ -60,7 +60,9 @@ import { warnOfShardCount } from './replication/databases.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
 import { PausedLeader } from './replication/paused-leader.ts';
+import { queuedMsOf } from './base/database-load.ts';
 import { EventLoopWatch } from './base/event-loop-watch.ts';
+import { LatencyWatch } from './base/latency-watch.ts';
 import { openTombstoneFile } from './removals/tombstone-file.ts';
 import { raftChannel, withOverload } from './replication/raft-channel.ts';
 import { openRevocations } from './coordination/revocations.ts';
@@ -101,11 +103,23 @@ export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environmen
   warnOfShardCount(shards, config.raft, logger);
   const diskProblems = new DiskProblems(clock, logger, metrics);
   const eventLoop = new EventLoopWatch(clock, config.stallToleranceMs);
+  const latency = new LatencyWatch({
+    nodeId,
+    clock,
+    logger,
+    tracer,
+    stallToleranceMs: config.stallToleranceMs,
+    stalledMs: (nowMs) => eventLoop.stalledMs(nowMs),
+    queuedMs: () => shards.reduce((ms, shard) => Math.max(ms, queuedMsOf(shard.database)), 0),
+    isPaused: () => diskProblems.isAny,
+  });
+  diskProblems.onChange(() => latency.restartStopwatches());
   let ids = 0;
   return {
     uniqueId: () => `${ports.bootId}.${(ids++).toString(36)}`,
     diskProblems,
     eventLoop,
+    latency,
     nodeId,
     config,
     database,
@@ -120,9 +134,12 @@ export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environmen
     hasStateMachine: parts.stateMachine !== undefined,
     open: (signal, onFailed) => {
       const stopListening = onAbort(signal, () => abortInstalls(parts));
-      return openNode({ ...parts, tracing, diskProblems, eventLoop }, ports, signal, onFailed).finally(
-        stopListening,
-      );
+      return openNode(
+        { ...parts, tracing, diskProblems, eventLoop, latency },
+        ports,
+        signal,
+        onFailed,
+      ).finally(stopListening);
     },
   };
 }
@@ -145,7 +162,11 @@ function abortInstalls({ logger, shards, stateMachine }: NodeParts): void {
 }
 
 async function openNode(
-  parts: NodeParts & { readonly diskProblems: DiskProblems; readonly eventLoop: EventLoopWatch },
+  parts: NodeParts & {
+    readonly diskProblems: DiskProblems;
+    readonly eventLoop: EventLoopWatch;
+    readonly latency: LatencyWatch;
+  },
   ports: NodePorts,
   signal: AbortSignal,
   onFailed: OnComponentFailed,

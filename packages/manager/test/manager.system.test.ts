@@ -540,7 +540,8 @@ describe('create() without arguments', () => {
     expect(await a.leadership.waitForLeader({ timeoutMs: 5000 })).toBe(a.nodeId);
     expect(await b.joinCluster([formatAddress(a.gossipAddress)])).toBe(1);
     await until(() => a.getAliveMembers().length === 2 && b.getAliveMembers().length === 2, 'both see two');
-    expect(warnings).toEqual([]);
+    // A busy machine is reported as slow.
+    expect(warnings.filter((warning) => !warning.startsWith('slow '))).toEqual([]);
     const abort = { kind: 'TransactionAbort', transactionId: 'x' } as const;
     await expect(b.sendMessage(a.nodeId, abort)).rejects.toMatchObject({
       remoteCode: 'MANAGER_MESSAGE_REFUSED',

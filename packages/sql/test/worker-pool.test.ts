@@ -27,3 +27,16 @@ it("heavy work leaves a worker for the same caller's light work, and is not star
   await heavy[3];
   expect(taken.at(-1)).toBe('heavy 4');
 });
+
+it('reports how long the oldest caller has waited', async () => {
+  let nowMs = 0;
+  const clock = { nowMs: () => nowMs, setTimer: () => ({ cancel: () => undefined }) };
+  const places = new WorkerPool<ReaderCalls>(() => port, clock, 2);
+  const first = await places.take();
+  const second = places.take();
+  nowMs = 3000;
+  expect(places.queuedMs).toBe(3000);
+  first.leave();
+  await second;
+  expect(places.queuedMs).toBe(0);
+});

@@ -12,6 +12,8 @@ const packages = [...commandPackages.filter((name) => name !== 'sql'), 'lab'];
 /** The lines of an output in sorted order, without what differs from run to run. */
 const comparable = (output: string): readonly string[] =>
   output
+    // `cluster status` reports a busy machine.
+    .replaceAll(/^n\d: slow .*\n/gm, '')
     .replaceAll(/ +/g, ' ')
     .replaceAll(/-{4,}/g, '-')
     .replaceAll(/(?:leader|voter) yes \d+ (?:\d+ days|no expiry)/g, 'ready')

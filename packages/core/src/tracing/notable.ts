@@ -64,6 +64,8 @@ function inProcess(input: Fields, node: string): Notable | null {
   const { type, ms, message, code } = input;
   if (type === 'RESUMED' && typeof ms === 'number')
     return { kind: 'stall', what: 'event loop stalled', reason: `The process did not run for ${ms} ms.` };
+  if (type === 'SLOW')
+    return { kind: 'stall', what: `slow ${String(input['resource'])}`, reason: textOf(input['detail']) };
   if (type === 'FAILURE')
     return failure(String(input['what']), input, input['nodeId'] === node ? undefined : input['nodeId']);
   if (type !== 'LOGGED') return null;

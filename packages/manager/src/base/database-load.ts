@@ -1,4 +1,4 @@
-import { askUser, type Logger } from '@cluster/core';
+import { askUser, type Logger, silentLogger } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
 
 /** The load that a database reports. Undefined if it reports none, or fails to. */
@@ -9,3 +9,10 @@ export const loadOf = (
   database !== null && 'load' in database
     ? askUser(logger, 'database.load()', () => database.load?.())
     : undefined;
+
+/** How long the oldest queued query of a database has waited. Its other readers log a `load()` that fails. */
+export function queuedMsOf(database: Database): number {
+  const load = loadOf(database, silentLogger);
+  const ms = load?.queuedMs ?? load?.stuckMs ?? 0;
+  return Number.isFinite(ms) ? ms : 0;
+}

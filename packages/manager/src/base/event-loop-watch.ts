@@ -7,6 +7,8 @@ const tickMs = 250;
 const harmlessMs = 1500;
 /** How long a stall is reported. */
 const reportedMs = 30_000;
+/** A timer that is at most this late shows no stall. */
+const lateMsMax = 50;
 /** An overloaded host stalls again and again, so a stall is forgotten slowly. The maximum limits the delay of a failover. */
 const overload = { halfLifeMs: 15_000, msMin: 50, msMax: 400 };
 
@@ -17,14 +19,24 @@ export class EventLoopWatch {
   #dueMs = Infinity;
   #last: { readonly delayMs: number; readonly atMs: number } | null = null;
   #peak = { delayMs: 0, atMs: 0 };
+  #stalledMs = 0;
+  #onTick: (delayMs: number, nowMs: number) => void = () => undefined;
 
   constructor(clock: Clock, toleranceMs = 0) {
     this.#clock = clock;
     this.#toleranceMs = toleranceMs;
   }
 
-  start(): void {
+  /** @param onTick is called four times a second, with the delay of the timer. */
+  start(onTick = this.#onTick): void {
+    this.#onTick = onTick;
     this.#tick();
+  }
+
+  /** An upper bound of the total stall time: a stall may have begun a whole tick before the timer was due. */
+  stalledMs(nowMs: number): number {
+    const delayMs = nowMs - this.#dueMs;
+    return this.#stalledMs + (delayMs > lateMsMax ? delayMs + tickMs : 0);
   }
 
   /**
@@ -51,8 +63,12 @@ export class EventLoopWatch {
   }
 
   #tick(): void {
-    this.#dueMs = this.#measure() + tickMs;
+    const nowMs = this.#measure();
+    const delayMs = Math.max(0, nowMs - this.#dueMs);
+    this.#stalledMs = this.stalledMs(nowMs);
+    this.#dueMs = nowMs + tickMs;
     this.#timer = this.#clock.setTimer(tickMs, () => this.#tick());
+    this.#onTick(delayMs, nowMs);
   }
 
   #measure(): number {

@@ -7,6 +7,8 @@ import { wrapStateMachine } from '@cluster/core/support';
 import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
+import type { Stopwatch } from '../base/latency-watch.ts';
+import { timedApply } from '../replication/latency-adapter.ts';
 import type { LogPort, LogStatus } from '../replication/ports.ts';
 import { splitBrain } from './diagnostics.ts';
 import type { NewLog } from './inputs-and-effects.ts';
@@ -85,7 +87,7 @@ export class LocalLogs {
    * Notices the first write.
    * @param mayBeDiscarded the database is not told of the log before that, so that a discarded log leaves no trace in it.
    */
-  watching(inner: StateMachine, mayBeDiscarded: boolean): StateMachine {
+  watching(inner: StateMachine, mayBeDiscarded: boolean, stopwatch?: Stopwatch): StateMachine {
     return wrapStateMachine(inner, {
       restore: (done, next) =>
         next((outcome) => {
@@ -95,7 +97,7 @@ export class LocalLogs {
       apply: (batch, done, next) => {
         this.#onApply();
         this.#hasContent ||= batch.entries.length > 0 || batch.sessions.length > 0;
-        if (this.#hasContent || !mayBeDiscarded) return next(batch, done);
+        if (this.#hasContent || !mayBeDiscarded) return timedApply(stopwatch, batch, done, next);
         done({ ok: true, value: [] });
       },
       install: (meta, image, done, next) => {

@@ -89,7 +89,9 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
     channel: mutable(options.channel, local),
     machines: machines.map(({ group, stateMachine }) => ({
       group,
-      stateMachine: restoreOnce(local.watching(stateMachine, mayBeDiscarded)),
+      stateMachine: restoreOnce(
+        local.watching(stateMachine, mayBeDiscarded, options.latency?.stopwatch('apply', String(group))),
+      ),
     })),
   });
   const opened = new Map([...(await logs.open())].map(([group, log]) => [group, local.wrap(group, log)]));

@@ -5,7 +5,8 @@ import type { LeadershipStatus } from '../replication/leadership.ts';
 import type { Survival } from './survival.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { type ControlMessage } from '../messaging/control.ts';
-import type { NodeActivity, NodeHealth } from '../messaging/health-schemas.ts';
+import type { SlowResource } from '../base/latency-watch.ts';
+import type { NodeActivity, NodeHealth, NodeWork } from '../messaging/health-schemas.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 import type { HealthReport } from './health-check.ts';
@@ -25,6 +26,8 @@ export interface NodeStatus {
   readonly health: NodeHealth | null;
   /** Snapshots that it sends, and long entries that it applies. Absent if there are none, or it does not report them. */
   readonly activities?: readonly NodeActivity[];
+  /** The resources for which its requests wait far longer than normal. This is advice, and does not affect `health`. Absent if there are none. */
+  readonly slow?: readonly SlowResource[];
   /** The engine of its main database, such as `SQLite 3.53.4`. Absent if it has none, or did not respond. */
   readonly engine?: string;
 }
@@ -70,7 +73,7 @@ export interface StatusSurvey {
   readonly engineOf: (nodeId: string, hasReplica: boolean) => Promise<string | null>;
   /** Whether a node without a replica can be promoted automatically. */
   readonly isSpare: (nodeId: string, responds: boolean) => Promise<boolean>;
-  readonly own: { readonly health: NodeHealth; readonly activities: readonly NodeActivity[] };
+  readonly own: { readonly health: NodeHealth; readonly work: NodeWork };
 }
 
 export async function surveyStatus(
@@ -88,24 +91,30 @@ export async function surveyStatus(
   }: StatusSurvey,
   { timeoutMs = surveyTimeoutMs(members.length), signal }: CallOptions,
 ): Promise<ClusterStatus> {
-  const ask = async <T>(member: NodeInfo, message: ControlMessage<void, T>): Promise<T | null> => {
+  const ask = async <T>(
+    member: NodeInfo,
+    message: ControlMessage<void, T>,
+    ifUnsupported?: () => Promise<T>,
+  ): Promise<T | null> => {
     const { id, state, transportAddr } = member;
     if (state === 'Dead' || state === 'Left' || transportAddr === null) return null;
     const reply = await tryControl(messenger, id, message, undefined, { timeoutMs, signal, failFast: true });
+    if (reply.type === 'unsupported' && ifUnsupported !== undefined) return ifUnsupported();
     return reply.type === 'response' ? reply.value : null;
   };
+  // Nodes of 0.4 to 0.6 report only their activities.
+  const askWork = (member: NodeInfo): Promise<NodeWork | null> =>
+    ask(member, controlMessages.nodeWork, async () => ({
+      activities: (await ask(member, controlMessages.nodeActivity)) ?? [],
+      slow: [],
+    }));
   const known = await Promise.all(
     members.map(async (member): Promise<NodeStatus> => {
       const { id, addr, state } = member;
-      const [health, activities] =
+      const [health, work] =
         id === nodeId
-          ? [own.health, own.activities]
-          : await pace(() =>
-              Promise.all([
-                ask(member, controlMessages.nodeHealth),
-                ask(member, controlMessages.nodeActivity),
-              ]),
-            );
+          ? [own.health, own.work]
+          : await pace(() => Promise.all([ask(member, controlMessages.nodeHealth), askWork(member)]));
       const engine = health && (await engineOf(id, health.role !== 'none'));
       const votes = (await reportedVoters).includes(id);
       const hasReplica = votes || (health?.role ?? 'none') !== 'none';
@@ -116,7 +125,8 @@ export async function surveyStatus(
         votes,
         ...(!hasReplica && (await isSpare(id, health !== null)) ? { isSpare: true } : {}),
         health,
-        ...(activities?.length ? { activities } : {}),
+        ...(work?.activities.length ? { activities: work.activities } : {}),
+        ...(work?.slow.length ? { slow: work.slow } : {}),
         ...(engine === null ? {} : { engine }),
       };
     }),

@@ -16,7 +16,7 @@ import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
-import type { NodeHealth } from '../messaging/health-schemas.ts';
+import type { NodeHealth, NodeWork } from '../messaging/health-schemas.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
@@ -34,6 +34,7 @@ import { type ClusterStatus, nodeHealth, surveyStatus } from './cluster-status.t
 import { assessHealth, type HealthInput, type HealthReport } from './health-check.ts';
 import { requestEngine } from '../replication/engine-versions.ts';
 import { activitiesOf } from './node-activity.ts';
+import { OneWayWatch } from './one-way-watch.ts';
 import { surveyPaths } from './path-survey.ts';
 import type { PathsPort } from './ports.ts';
 import { type Readiness, ReadinessAnnouncer } from './readiness-announcer.ts';
@@ -87,7 +88,7 @@ export class HealthReporter {
   /** Serves the health of this node to other nodes, and the path matrix to clients. */
   serve(node: MonitoredNode): void {
     const { context, guard, lifecycle } = this.#options;
-    if (context.canStall === true) context.eventLoop?.start();
+    if (context.canStall === true) context.eventLoop?.start(this.#sampler(node));
     const { membership, messenger } = node.components;
     this.#announcer = new ReadinessAnnouncer({
       clock: context.clock,
@@ -125,6 +126,26 @@ export class HealthReporter {
     handleControl(messenger, controlMessages.learners, () => this.#learners(node, [], {}));
     handleControl(messenger, controlMessages.nodeHealth, () => this.#summary(node));
     handleControl(messenger, controlMessages.nodeActivity, () => activitiesOf(node.replicas, context.logger));
+    handleControl(messenger, controlMessages.nodeWork, () => this.#work(node));
+  }
+
+  /** Takes the samples for which a node has no timer of its own. */
+  #sampler(node: MonitoredNode): (delayMs: number, nowMs: number) => void {
+    const { clock, latency, nodeId, tracer } = this.#options.context;
+    const oneWay = tracer && new OneWayWatch({ node: nodeId, clock, tracer });
+    const contacts = this.#contacts(node, []);
+    const isLost = (id: string): boolean => id !== nodeId && !node.components.messenger.isConnected(id);
+    let ticks = 0;
+    return (delayMs, nowMs) => {
+      latency?.observe('eventLoop', delayMs, nowMs);
+      if (++ticks % 4 === 0 && node.replicas.data !== null)
+        oneWay?.check(node.knownVoters.all().filter(isLost), contacts);
+    };
+  }
+
+  #work({ replicas }: MonitoredNode): NodeWork {
+    const { latency, logger } = this.#options.context;
+    return { activities: activitiesOf(replicas, logger), slow: latency?.slow() ?? [] };
   }
 
   stop(): void {
@@ -237,10 +258,7 @@ export class HealthReporter {
       pace: surveyPace(this.#options.context.clock),
       engineOf: (id: string, hasReplica: boolean) => this.#engineOf(node, id, hasReplica, options),
       isSpare: (id: string, responds: boolean) => this.#isSpare(node, id, responds, options),
-      own: {
-        health: this.#summary(node),
-        activities: activitiesOf(node.replicas, this.#options.context.logger),
-      },
+      own: { health: this.#summary(node), work: this.#work(node) },
     };
     const linkEnds = new Set(reports.voterSets().flatMap(({ brokenLinks = [] }) => brokenLinks.flat()));
     const [status, { paths }] = await Promise.all([

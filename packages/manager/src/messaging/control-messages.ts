@@ -396,6 +396,13 @@ export const controlMessages = {
     request: empty,
     response: json('node IDs', nodeIdsSchema, kibi * kibi),
   }),
+  /** For `status()`: the response of `nodeActivity`, and the slow resources of `base/latency-watch.ts`. */
+  nodeWork: since('0.7', {
+    id: extended(35),
+    from: nodes,
+    request: empty,
+    response: json('node work report', health.nodeWorkSchema, perGroupBytesMax),
+  }),
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

@@ -81,3 +81,20 @@ export type NodeActivity = z.output<typeof activitySchema>;
 export const activitiesSchema: z.ZodType<readonly NodeActivity[]> = z
   .array(z.unknown())
   .transform((all) => all.flatMap((one) => activitySchema.safeParse(one).data ?? []));
+
+const slowResourceSchema = z.object({
+  resource: z.enum(['disk', 'apply', 'queue', 'eventLoop']),
+  latencyMs: count,
+  durationMs: count,
+  detail: z.string().max(1024),
+});
+
+/** What a node spends its time on. Resources that a later release adds are dropped. */
+export const nodeWorkSchema = z.object({
+  activities: activitiesSchema,
+  slow: z
+    .array(z.unknown())
+    .transform((all) => all.flatMap((one) => slowResourceSchema.safeParse(one).data ?? []))
+    .readonly(),
+});
+export type NodeWork = z.output<typeof nodeWorkSchema>;

@@ -40,6 +40,10 @@ export class DiskProblems {
     return [...this.#problems.values()];
   }
 
+  get isAny(): boolean {
+    return this.#problems.size > 0;
+  }
+
   /** Calls the listener when a problem begins or ends. */
   onChange(listener: () => void): void {
     this.#listeners.add(listener);

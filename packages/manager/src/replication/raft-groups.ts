@@ -15,7 +15,9 @@ import type { StateMachine } from '@cluster/transactions';
 import type { LogPort } from './ports.ts';
 import { componentDefaults } from '../defaults.ts';
 import { mainLogSettings, type ManagerConfig } from '../config.ts';
+import type { LatencyWatch } from '../base/latency-watch.ts';
 import type { DiskProblems } from './disk-problems.ts';
+import { timedStorage } from './latency-adapter.ts';
 import { mainGroup, groupNameOf, raftGroups } from './durable-state.ts';
 import { followMembers } from './follow-members.ts';
 import { awaitFounding, decideFoundings } from './founding/founding-adapter.ts';
@@ -61,6 +63,7 @@ export interface LogsOptions {
   readonly folder: Pick<NodeFolder, 'disk' | 'openLogs'>;
   readonly foundings: GroupFoundings;
   readonly diskProblems?: DiskProblems | undefined;
+  readonly latency?: LatencyWatch | undefined;
   /** The initial voters of a main log that is still empty. Empty: it waits to be added. Null: the node hosts no groups. */
   readonly voters: readonly string[] | null;
   readonly channel: RaftChannel;
@@ -284,9 +287,10 @@ export class Logs {
   }
 
   async #openDirectory(name: string, wal: WalConfigInput | undefined): Promise<LogFolder> {
-    const { diskProblems, folder } = this.#options;
+    const { diskProblems, folder, latency } = this.#options;
     const { ports, close } = await folder.openLogs(name, wal, diskProblems?.ofDirectory(name));
-    return { ports: { ...ports, storage: diskProblems?.throttled(ports.storage) ?? ports.storage }, close };
+    const storage = latency ? timedStorage(ports.storage, latency.stopwatch('disk', name)) : ports.storage;
+    return { ports: { ...ports, storage: diskProblems?.throttled(storage) ?? storage }, close };
   }
 
   /** Starts a replica in its own subdirectory. */

@@ -48,6 +48,7 @@ describe('with 256 shards and 31 voters with the longest names, a node accepts',
     const progress = { phase: 'transferring', bytes: index, totalBytes: index } as const;
     const activities = groups.flatMap(() => voters.map((to) => ({ ...snapshot, to, ...progress })));
     expectRoundTrip(controlMessages.nodeActivity.response, activities);
+    expectRoundTrip(controlMessages.nodeWork.response, { activities, slow: [] });
   });
 });
 

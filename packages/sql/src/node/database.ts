@@ -356,6 +356,7 @@ export class SqliteDatabase implements Database {
       queueDepth: Math.max(0, pending - 1) + (reading?.waiting ?? 0),
       utilization: Math.min(1, pending),
       stuckMs: reading?.stuckMs ?? 0,
+      queuedMs: reading?.queuedMs ?? 0,
       // While the entry cannot be applied, the attempts are no progress.
       ...(applying !== undefined && this.#obstacle === null && this.#pause.error === null && { applying }),
       ...(hasLongTransaction && { hasLongTransaction }),

@@ -184,6 +184,8 @@ export interface DatabaseLoad {
   readonly utilization: number;
   /** How long no query has completed while others were waiting. A node that is stuck for seconds is not ready. */
   readonly stuckMs?: number;
+  /** How long the oldest queued query has waited. `status()` reports a node at which this stays above a second. Default: `stuckMs`. */
+  readonly queuedMs?: number;
   /** The Raft log entry that is being applied, and how long its batch has taken so far. */
   readonly applying?: { readonly index: number; readonly elapsedMs: number } | undefined;
   /** Whether a transaction is busy executing long statements. Its database lock does not expire meanwhile. */

@@ -79,6 +79,9 @@ export function statusText({ nodeId, nodes, survives }: ClusterStatus): string {
     table(head, rows),
     ...engineLines(nodes),
     ...nodes.flatMap((node) => problems(node, (survives?.nodes ?? 0) >= 0)),
+    ...nodes.flatMap(({ id, slow = [] }) =>
+      slow.map(({ detail, durationMs }) => line`${id}: ${detail} (for the last ${periodText(durationMs)})`),
+    ),
     ...nodes.flatMap(({ id, activities = [] }) => activities.map((activity) => activityText(id, activity))),
     survives === undefined ? '' : survivalText(survives),
   ].join('');
@@ -91,6 +94,9 @@ function engineLines(nodes: readonly NodeStatus[]): readonly string[] {
       line`${version} runs on ${nodes.flatMap(({ id, engine }) => (engine === version ? id : [])).join(', ')}`,
   );
 }
+
+const periodText = (ms: number): string =>
+  ms < 120_000 ? `${Math.round(ms / 1000)} s` : `${Math.round(ms / 60_000)} min`;
 
 const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);
 

@@ -85,6 +85,11 @@ export class ReadDispatch {
     return this.#readers.stuckMs;
   }
 
+  /** How long the oldest query has waited for a thread or a process. */
+  get queuedMs(): number {
+    return Math.max(this.#readers.queuedMs, this.#processes?.queuedMs ?? 0);
+  }
+
   /** Runs a query in this thread, in this turn of the event loop or in the next one. Null: it has to wait for a thread, with `query`. */
   queryNow(query: Statement, resultBytesMax: number, isTyped = false): ShortResult | Promise<ShortResult> {
     return this.#short.read(query, resultBytesMax, isTyped);

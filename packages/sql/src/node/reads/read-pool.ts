@@ -11,6 +11,7 @@ import {
 } from '@cluster/core';
 import type { ReaderCalls } from '../threads/messages.ts';
 import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
+import { longestWaitMs } from '../threads/worker-pool.ts';
 
 const threadsMax = 4;
 /**
@@ -67,6 +68,11 @@ export class ReadPool {
   /** How long no query was served while others had to wait. */
   get stuckMs(): number {
     return this.#stuckSinceMs === null ? 0 : this.#clock.nowMs() - this.#stuckSinceMs;
+  }
+
+  /** How long the oldest query has waited. */
+  get queuedMs(): number {
+    return longestWaitMs(this.#clock, this.#waiting);
   }
 
   /** Waits for the running queries, and refuses new ones. */
@@ -163,8 +169,7 @@ export class ReadPool {
   readonly #grow = (): void => {
     this.#growTimer = null;
     if (this.#waiting.size === 0 || this.#all.size >= threadsMax) return;
-    const oldestMs = Math.min(...[...this.#waiting.heads()].map(({ sinceMs }) => sinceMs));
-    const waitedMs = this.#clock.nowMs() - Math.max(oldestMs, this.#readyMs);
+    const waitedMs = Math.min(this.queuedMs, this.#clock.nowMs() - this.#readyMs);
     const isDue = this.#starting === 0 && waitedMs >= growAfterMs;
     if (isDue) this.#add();
     this.#growTimer = this.#clock.setTimer(

@@ -16,7 +16,17 @@ export interface PooledWorker<C extends Calls> {
 }
 
 interface Waiting {
+  readonly sinceMs: number;
   go(): void;
+}
+
+/** How long the oldest item of a queue has waited; 0 if it is empty. */
+export function longestWaitMs<T extends { readonly sinceMs: number }>(
+  clock: Clock,
+  queue: FairQueue<T>,
+): number {
+  if (queue.size === 0) return 0;
+  return clock.nowMs() - Math.min(...[...queue.heads()].map(({ sinceMs }) => sinceMs));
 }
 
 export class WorkerPool<C extends Calls> {
@@ -41,6 +51,14 @@ export class WorkerPool<C extends Calls> {
     this.#start = start;
     this.#shares = new Shares(max);
     this.#heavyShares = new Shares(heavyMax);
+  }
+
+  /** How long the oldest caller has waited for a worker. */
+  get queuedMs(): number {
+    return Math.max(
+      longestWaitMs(this.#clock, this.#waiting),
+      longestWaitMs(this.#clock, this.#heavyWaiting),
+    );
   }
 
   /** @throws ClusterError `MANAGER_ABORTED` when the signal aborts before a worker is free. */
@@ -100,6 +118,7 @@ export class WorkerPool<C extends Calls> {
     const queue = isHeavy ? this.#heavyWaiting : this.#waiting;
     return new Promise((resolve, reject) => {
       const waiting: Waiting = {
+        sinceMs: this.#clock.nowMs(),
         go: () => {
           stopWaiting();
           this.#add(caller, isHeavy);
