@@ -846,6 +846,9 @@ importers:
       '@cluster/release':
         specifier: workspace:^
         version: link:../release
+      '@cluster/transactions':
+        specifier: workspace:^
+        version: link:../../packages/transactions
       axe-core:
         specifier: 'catalog:'
         version: 4.14.1

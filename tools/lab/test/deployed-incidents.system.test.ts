@@ -28,13 +28,6 @@ process.on('SIGHUP', async () => {
 });
 await manager.start();`;
 
-/** With the stall tolerance, a loaded machine adds no incidents of its own. */
-const environmentOf = (id: string, host: string): string =>
-  `CLUSTER_NODE_ID=${id} CLUSTER_NAME=shop CLUSTER_BIND=${host} CLUSTER_TRANSPORT_BIND=:7947 CLUSTER_DATA_DIR=shop
-  CLUSTER_JOIN=10.0.0.1,10.0.0.2,10.0.0.3 CLUSTER_VOTERS_EXPECT=3 CLUSTER_GOSSIP_KEYS_FILE=certs/gossip.key
-  CLUSTER_TLS_CA=certs/authority.crt CLUSTER_TLS_CERT=certs/${id}.crt CLUSTER_TLS_KEY=certs/${id}.key
-  CLUSTER_STALL_TOLERANCE_MS=2000`.replaceAll('\n', '');
-
 const entriesOf = (page: Page, hasText: RegExp): Locator =>
   page.getByRole('list', { name: 'What went wrong' }).getByRole('listitem').filter({ hasText });
 
@@ -55,7 +48,7 @@ describe.skipIf(executablePath === undefined || lacksNamespaces)(
       for (const id of cluster.ids) {
         cluster.copySecrets(id);
         cluster.write(id, 'faults.mjs', faults);
-        await cluster.run(id, `export ${environmentOf(id, cluster.hosts.network.host(id))}`);
+        await cluster.configure(id);
         const program = id === 'n1' ? 'application.mjs' : '../node_modules/.bin/cluster node';
         await cluster.start(id, `node --import ./faults.mjs ${program}`);
       }

@@ -8,9 +8,10 @@ import { encodeTrace } from '@cluster/core';
 import { openRun } from '@cluster/worlds/lab';
 import type Axe from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { buildPage } from '../src/index.ts';
 import { executablePath, launch } from './chromium.ts';
+import { names, SlowCluster } from './slow-cluster.ts';
 
 /** A user's machine with the ID and some names of our lock machine, and with values that JSON lacks. */
 const claimFile = `import { assign, createMachine } from 'xstate';
@@ -229,5 +230,116 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     await page.press('body', 'Escape');
     expect(await violations('transactions')).toEqual([]);
     expect(errors).toEqual([]);
+  });
+
+  describe('a deployed trace opens on the incident after a healed partition', () => {
+    let cluster: SlowCluster;
+    let [leader, follower] = ['', ''];
+
+    beforeEach(async () => {
+      cluster = await SlowCluster.start();
+      await cluster.partition((await cluster.byRole())[0], 6000);
+      [leader, follower] = await cluster.byRole();
+    });
+
+    /** The problems in the status, and what the first screen says. */
+    async function firstScreen(
+      name: string,
+    ): Promise<{ readonly status: string[]; readonly sentence: string; readonly timeline: string }> {
+      const { nodes } = await cluster.status();
+      const status = nodes.flatMap(({ id, health, slow = [] }) =>
+        [...(health?.reasons ?? []), ...slow.map(({ detail }) => detail)].map((line) => `${id}: ${line}`),
+      );
+      const files = cluster.traces().map((records, at) => ({
+        name: `${name}-${names[at]}.cltrace`,
+        mimeType: 'text/plain',
+        buffer: Buffer.from(encodeTrace(records)),
+      }));
+      await page.setInputFiles('#files', files);
+      await page.getByRole('button', { name: files[0]?.name ?? '' }).waitFor();
+      const timeline = await page.getByRole('group', { name: /^Timeline of/ }).innerText();
+      expect(await page.locator('.chart').count()).toBe(0);
+      expect(await page.innerText('.incidents')).not.toContain('network partition');
+      const screenshots = process.env['LAB_SCREENSHOTS'];
+      if (screenshots !== undefined) await page.screenshot({ path: join(screenshots, `${name}.png`) });
+      await page.getByRole('button', { name: /^Show \d+ more/ }).click();
+      expect(await page.innerText('.incidents')).toContain('cause: network partition');
+      return { status, sentence: await page.innerText('.headline p'), timeline };
+    }
+
+    test("a follower's fsync takes 700 ms", async () => {
+      cluster.at(follower).faults.fsyncMs = 700;
+      await cluster.load(20_000, [[leader, 'ADD writes 1']]);
+      const { status, sentence, timeline } = await firstScreen('slow-disk');
+      expect(status).toEqual([expect.stringMatching(`^${follower}: slow disk: an fsync .* 7\\d\\d ms$`)]);
+      expect(cluster.warnings.filter((line) => line.includes('slow'))).toHaveLength(1);
+      expect(sentence).toMatch(
+        new RegExp(
+          `^${follower} had a slow disk for at least (19|20|21)\\.\\d s: an fsync .* took 7\\d\\d ms\\.$`,
+        ),
+      );
+      await page.waitForFunction(() =>
+        [...(globalThis as unknown as { canvasTexts: Map<string, number> }).canvasTexts.keys()].some((text) =>
+          text.startsWith('slow disk, 7'),
+        ),
+      );
+      expect(timeline).toContain('slow disk');
+      expect(timeline).not.toContain('no contact');
+      expect(await violations('incident')).toEqual([]);
+
+      await page.getByRole('button', { name: 'Step through the machines' }).click();
+      await page.locator('.chart').waitFor();
+      expect(await page.innerText('.details')).toContain('slow disk');
+      await page.getByRole('button', { name: 'Show the incident' }).click();
+      await page.locator('.incident-timeline').waitFor();
+    });
+
+    test('heavy queries overload all nodes', async () => {
+      for (const name of names) cluster.at(name).faults.readMs = 1500;
+      await cluster.load(25_000, [
+        [leader, 'ADD writes 1'],
+        ...names.map((name) => [name, 'COUNT'] as const),
+      ]);
+      const { status, sentence } = await firstScreen('overload');
+      expect(status).toEqual(
+        names.map((name) => expect.stringMatching(`^${name}: overloaded: queries wait`)),
+      );
+      expect(sentence).toMatch(
+        /^n1, n2, n3 could not keep up with queries \(overloaded\) for at least 2\d\.\d s: [^,]*$/,
+      );
+      const timeouts = await page.getByRole('listitem').filter({ hasText: 'QUERY_TIMEOUT' }).allInnerTexts();
+      expect(timeouts.at(-1)).toMatch(/cause: n1, n2, n3 could not keep up/);
+    });
+
+    test('apply is slow', async () => {
+      cluster.at(follower).faults.applyMs = 400;
+      await cluster.load(15_000, [[leader, 'ADD writes 1']]);
+      const { status, sentence } = await firstScreen('slow-apply');
+      expect(status).toEqual([`${follower}: slow apply: a batch of Raft log entries takes 400 ms`]);
+      expect(sentence).toMatch(
+        new RegExp(
+          `^${follower} applied the Raft log slowly for at least 1\\d\\.\\d s: a batch of entries took 400 ms\\.$`,
+        ),
+      );
+    });
+
+    test('a participant never finishes', async () => {
+      const { faults, manager } = cluster.at(follower);
+      faults.participantHangs = true;
+      void manager.transactions
+        .run((transaction) => transaction.query('UPDATE a', { participant: 'billing' }))
+        .catch(() => undefined);
+      await cluster.world.pass(35_000);
+      const { status, sentence } = await firstScreen('participant');
+      expect(status).toEqual([
+        expect.stringMatching(`^${follower}: participants: billing cannot finish transaction`),
+      ]);
+      expect(sentence).toMatch(
+        new RegExp(
+          `^${follower}: participant cannot finish a transaction \\(.*billing\\) for \\d+\\.\\d s: `,
+        ),
+      );
+      expect(sentence).not.toMatch(/partition|slow|unknown/);
+    });
   });
 });

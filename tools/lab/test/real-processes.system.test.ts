@@ -114,6 +114,7 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
     const page = await lab.open(...traces);
     await page.getByText(/^Trace of [abc, ]{7}, recorded from \d\d:/).waitFor();
     await expectNoSimulatorControls(page);
+    await page.getByRole('button', { name: 'Step through the machines' }).click();
     await page
       .getByRole('button', { name: new RegExp(`cause unknown: the trace of ${killed} ends at`) })
       .first()

@@ -1,6 +1,8 @@
 /** What the page makes of the traces of real nodes: incidents, gaps, Raft groups, titles and the search. */
 import { redactedId, traceHeader, type TraceStep } from '@cluster/core';
 import { describe, expect, test } from 'vitest';
+import { headlineOf, sentenceOf } from '../src/page/run/incidents/headline.ts';
+import type { Incident } from '../src/page/run/incidents/incident.ts';
 import { incidentsOf } from '../src/page/run/incidents/incidents.ts';
 import { routesOf } from '../src/page/run/incidents/routing.ts';
 import { mergeLogs } from '../src/page/run/merge-logs.ts';
@@ -225,6 +227,75 @@ describe('the incidents of a trace', () => {
     expect(texts(log)).toEqual([
       [expect.stringMatching(/SWIM_KEY_MISMATCH, wrong key \[100 times on d/), undefined],
     ]);
+  });
+
+  const rejected = (ms: number, node: string, reason: string): Draft => [
+    ms,
+    node,
+    'world',
+    { type: 'FAILURE', what: 'call rejected', code: 'MANAGER_QUERY_TIMEOUT', reason, nodeId: node },
+  ];
+  /** The last sample of a resource that was slow for 10 s. */
+  const slowUntil = (ms: number, node: string, resource: string): Draft => [
+    ms + 5000,
+    node,
+    'world',
+    { type: 'SLOW', resource, latencyMs: 3000, durationMs: 10_000, agoMs: 5000, isOver: true },
+  ];
+  const sentence = (log: RunLog): string => sentenceOf(headlineOf(incidentsOf(log)) as Incident);
+
+  test('rejected calls do not get the reason of another', () => {
+    const full = 'query() failed: MANAGER_QUERY_TIMEOUT, caused by SQL_DISK_FULL';
+    const later = [9000, 9100].map((ms) => rejected(ms, 'a', 'query() failed: MANAGER_QUERY_TIMEOUT'));
+    expect(texts(logOf(leading, rejected(1000, 'a', full), ...later))).toEqual([
+      [expect.stringMatching(/SQL_DISK_FULL$/), undefined],
+      [expect.stringMatching(/MANAGER_QUERY_TIMEOUT, query\(\) failed \[2 times/), undefined],
+    ]);
+  });
+
+  test.each([
+    ['its node is overloaded', slowUntil(25_000, 'a', 'queue'), /^a could not keep up/],
+    ['its node was overloaded before', slowUntil(15_000, 'a', 'queue'), /^none$/],
+    ['the disk of one follower is slow', slowUntil(25_000, 'b', 'disk'), /^none$/],
+  ])('a timeout has only a cause that accounts for it when %s', (_, slow, cause) => {
+    const log = logOf(leading, following, raft(0, 'c', {}), slow, rejected(20_000, 'a', 'query() failed'));
+    expect(texts(log).at(-1)?.[1] ?? 'none').toMatch(cause);
+  });
+
+  test('a trace opens on the latest incident, and on the longest effect of a partition', () => {
+    const partition = [
+      ...cutOff,
+      following,
+      campaign,
+      ...campaigns('b', 'a'),
+      raft(9300, 'b', { leader: 'a' }),
+    ];
+    const aftermath = failure(9400, 'b', 'node lease lost', 'expired');
+    expect(sentence(logOf(...partition, aftermath))).toMatch(
+      /^b had no leader for 4\.0 s, because of a network partition/,
+    );
+    expect(sentence(logOf(...partition, slowUntil(30_000, 'b', 'disk')))).toBe(
+      'b had a slow disk for 10.0 s: an fsync of the Raft log took 3.0 s.',
+    );
+  });
+
+  test('the record of a one-way partition explains the verdicts of both nodes', () => {
+    const oneWay = { type: 'FAILURE', what: 'one-way partition', code: 'CODE', nodeId: 'b' };
+    const down = (node: string, peer: string): Draft => [
+      5100,
+      node,
+      'health',
+      { type: 'PROBE_DONE' },
+      { effects: [{ type: 'notify', event: { type: 'Down', peer } }] },
+    ];
+    const log = logOf(...cutOff, ...campaigns('b', 'a'), down('a', 'b'), down('b', 'a'), [
+      9000,
+      'a',
+      'world',
+      oneWay,
+    ]);
+    const cause = 'one-way partition: packets from a to b were lost, but those from b to a arrived';
+    expect(texts(log).map(([, why]) => why)).toEqual([cause, cause, cause]);
   });
 
   test('what several failure detectors say about one node is one entry', () => {

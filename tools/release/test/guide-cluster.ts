@@ -104,6 +104,15 @@ export class GuideCluster {
       this.copy('client', `certs/${file}`, id);
   }
 
+  /** Sets the environment variables of a node as the files in `deploy/` do. With the stall tolerance, a loaded machine causes no incidents. */
+  async configure(id: string): Promise<void> {
+    const variables = `CLUSTER_NODE_ID=${id} CLUSTER_NAME=shop CLUSTER_BIND=${this.hosts.network.host(id)} CLUSTER_TRANSPORT_BIND=:7947
+      CLUSTER_DATA_DIR=shop CLUSTER_JOIN=10.0.0.1,10.0.0.2,10.0.0.3 CLUSTER_VOTERS_EXPECT=3 CLUSTER_GOSSIP_KEYS_FILE=certs/gossip.key
+      CLUSTER_TLS_CA=certs/authority.crt CLUSTER_TLS_CERT=certs/${id}.crt CLUSTER_TLS_KEY=certs/${id}.key
+      CLUSTER_STALL_TOLERANCE_MS=2000`;
+    await this.run(id, `export ${variables.replaceAll('\n', '')}`);
+  }
+
   /** Follows "Deploy a cluster". @returns the status. */
   async deploy(certsFlags = ''): Promise<string> {
     const [certs, node] = commandsOf('deploy', 'With the `cluster` command');

@@ -3,8 +3,9 @@ import { type JSX, render } from 'preact';
 import { options } from './embedded.ts';
 import { keys, listenToKeys } from './keys.ts';
 import { openAsked, openFiles } from './opening.ts';
+import { shownIncident } from './report.ts';
 import { scenarios } from './scenarios.ts';
-import { beside, growth, isHelpOpen, run, startScenario } from './state.ts';
+import { beside, growth, isHelpOpen, isStepping, run, startScenario } from './state.ts';
 import { simulatorLoaded } from './simulator.ts';
 import './style.css';
 import './real-traces.css';
@@ -14,6 +15,8 @@ import { BreakpointBar } from './views/breakpoint-bar.tsx';
 import { SourceDialog } from './views/source.tsx';
 import { Controls } from './views/controls.tsx';
 import { HandEvents, isByHand } from './views/hand-events.tsx';
+import { Headline } from './views/headline.tsx';
+import { IncidentTimeline } from './views/incident-timeline.tsx';
 import { Incidents } from './views/incidents.tsx';
 import { LiveActions } from './views/live-actions.tsx';
 import { MachinePanel } from './views/machine-panel.tsx';
@@ -43,9 +46,11 @@ function Page(): JSX.Element {
 
 function Workbench(): JSX.Element {
   void growth.value;
+  const isOnIncident = !isStepping.value && shownIncident.value !== undefined;
   return (
     <>
-      <main data-toured={touredPanel()}>
+      <Headline />
+      <main data-toured={touredPanel()} class={isOnIncident ? 'on-incident' : ''}>
         <div class="run">
           <Banner />
           <Tour />
@@ -83,12 +88,12 @@ function Workbench(): JSX.Element {
             class="panel time"
             style={{ '--rows': `${30 + 30 * (run.value?.log.nodes ?? []).length}px` }}
           >
-            <SpaceTime />
+            {isOnIncident ? <IncidentTimeline /> : <SpaceTime />}
           </section>
           <BreakpointBar />
         </div>
         <Splitter label="Width beside the statechart" variable="--run" orientation="vertical" />
-        {beside.value === null ? <MachinePanel /> : <Beside />}
+        {isOnIncident ? null : beside.value === null ? <MachinePanel /> : <Beside />}
       </main>
       <section class="panel overview">
         <Overview />

@@ -2,6 +2,7 @@
 import { runOf } from './address.ts';
 import { stopAtBreakpoint } from './breakpoints.ts';
 import { fillForm, isFormAsked } from './form.ts';
+import { showIncident } from './report.ts';
 import { readTraceFile } from './run/read-trace.ts';
 import {
   begin,
@@ -12,7 +13,6 @@ import {
   notice,
   open,
   refuse,
-  reveal,
   run,
   runs,
   search,
@@ -23,7 +23,6 @@ import {
   timeMs,
 } from './state.ts';
 import { ownRuns, simulatorLoaded } from './simulator.ts';
-import { worstIncident } from './views/incidents.tsx';
 import { isByStep } from './views/space-time.tsx';
 import { mergeLogs } from './run/merge-logs.ts';
 import { OpenRun } from './run/open-run.ts';
@@ -52,7 +51,7 @@ export function showTraces(given: readonly OpenRun[]): void {
   // When messages take much less time than passes between them, their arrows would all be vertical.
   isByStep.value = log.flightMs < 4;
   speed.value = isByStep.value ? 0.01 : 0.1;
-  if (log.broke === undefined) reveal(worstIncident() ?? 0);
+  if (log.broke === undefined) showIncident();
   else seekBreak();
 }
 

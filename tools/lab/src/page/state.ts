@@ -45,6 +45,8 @@ export const isFocused = signal(false);
 export const isOnSubject = signal(false);
 export const notice = signal<{ readonly text: string; readonly isBad: boolean } | null>(null);
 export const isHelpOpen = signal(false);
+/** False: a real trace shows an incident instead of the machines. Going to a step sets it. */
+export const isStepping = signal(true);
 
 const beforeAll: Moment = { nodes: new Map(), sides: [], cuts: new Set() };
 
@@ -198,6 +200,7 @@ export function seek(to: number): void {
   const { value } = run;
   if (value === null) return;
   batch(() => {
+    isStepping.value = true;
     index.value = Math.max(-1, Math.min(to, value.log.length - 1));
     timeMs.value = value.log.timeAt(index.value);
     textMs.value = timeMs.value;

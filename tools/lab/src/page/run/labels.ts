@@ -75,3 +75,9 @@ export function colourOf(status: string): string {
   if (status.startsWith('learner')) return '--violet';
   return '--accent';
 }
+
+/** Whether a state must not be green, which would make it look healthy. @param state its name or path. */
+export const isTroubled = (state: string): boolean =>
+  /(^|\.)(down|dead|failed|failing|suspect|degraded|ejected|fenced|halted|lapsed|lost|corrupt|outvoted|diverged|expired)/i.test(
+    state,
+  );

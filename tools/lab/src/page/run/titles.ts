@@ -105,6 +105,10 @@ function noteOf(input: TraceStep['input']): string | undefined {
       return typeof ms === 'number' ? `resumes after a stall of ${duration(ms)}` : undefined;
     case 'FAILURE':
       return brief(what);
+    case 'SLOW': {
+      const { detail, isOver, resource } = input as Fields;
+      return isOver === true ? `${spaced(brief(resource))} latency is back to normal` : brief(detail, 200);
+    }
     case 'LOGGED':
       return `logs ${level === 'error' ? 'an error' : 'a warning'}: ${brief(message, 300)}`;
     default:

@@ -1,46 +1,31 @@
 /** The list on which a real trace opens: what went wrong, each entry with a link to its cause. */
-import { computed, signal } from '@preact/signals';
+import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { chosenIncident, report, shortList, shownIncident } from '../report.ts';
 import { type Cause, type Finding, type Incident, severities } from '../run/incidents/incident.ts';
-import { incidentsOf } from '../run/incidents/incidents.ts';
-import { routesOf } from '../run/incidents/routing.ts';
+import { listedMs } from '../run/incidents/incidents.ts';
 import type { RunLog } from '../run/run-log.ts';
 import { dayAndTime } from '../run/times.ts';
-import { index, reveal, run, selectedMachine, selectedNode } from '../state.ts';
+import { index, isStepping, reveal, run, selectedMachine, selectedNode } from '../state.ts';
 import { Splitter } from './splitter.tsx';
 
 const routesMax = 50;
-const isLong = signal(false);
-
-/** Null for a simulation and for live nodes. */
-const report = computed(() => {
-  const open = run.value;
-  if (open === null || !open.log.isReal || open.connections.value !== null) return null;
-  return { log: open.log, incidents: incidentsOf(open.log), routes: routesOf(open.log) };
-});
-
-/** The incidents of the highest severity that occurs, unless all are minor. */
-const shortList = computed(() => {
-  const { incidents = [] } = report.value ?? {};
-  const highest = incidents.some(({ severity }) => severity === severities.serious)
-    ? severities.serious
-    : severities.warning;
-  return incidents.filter(({ severity }) => severity === highest);
-});
-
-/** The step of the latest of the most severe incidents. */
-export const worstIncident = (): number | undefined => shortList.value.at(-1)?.index;
+/** The run whose list is expanded. */
+const expanded = signal<unknown>(null);
 
 export function Incidents(): JSX.Element | null {
   const panel = useRef<HTMLElement>(null);
   useEffect(() => {
-    panel.current?.querySelector('li:has([aria-current=true])')?.scrollIntoView({ block: 'nearest' });
-  }, [report.value]);
+    panel.current?.querySelector('li.shown')?.scrollIntoView({ block: 'center' });
+  }, [report.value, isStepping.value]);
   if (report.value === null) return null;
   const { log, incidents, routes } = report.value;
-  const major = shortList.value;
-  const shown = isLong.value ? incidents : major;
+  const current = isStepping.value ? undefined : shownIncident.value;
+  // Beside an incident, one that was over before it began would look like its cause.
+  const major = shortList.value.filter(({ toMs }) => current === undefined || toMs >= current.fromMs);
+  const isLong = expanded.value === run.value?.id;
+  const shown = isLong ? incidents : major;
   const more = incidents.length - major.length;
   return (
     <>
@@ -48,7 +33,7 @@ export function Incidents(): JSX.Element | null {
         <details open>
           <summary>
             <h2>
-              {major.length === 0
+              {shortList.value.length === 0
                 ? 'No failure, suspicion or change of leader in this trace'
                 : 'What went wrong'}
             </h2>
@@ -59,8 +44,10 @@ export function Incidents(): JSX.Element | null {
             ))}
           </ol>
           {more === 0 ? null : (
-            <button class="link" onClick={() => (isLong.value = !isLong.value)}>
-              {isLong.value ? 'Show fewer' : `Show ${more} more, less severe`}
+            <button class="link" onClick={() => (expanded.value = isLong ? null : run.value?.id)}>
+              {isLong
+                ? 'Show fewer'
+                : `Show ${more} more, ${major.length < shortList.value.length ? 'earlier or ' : ''}less severe`}
             </button>
           )}
         </details>
@@ -89,8 +76,11 @@ const prefixOf = ({ kind, text }: Cause): string =>
   `← cause${kind === 'unknown' ? ' unknown' : ''}${text === '' ? '' : ': '}`;
 
 const Entry = ({ log, incident }: { log: RunLog; incident: Incident }): JSX.Element => (
-  <li class={incident.severity === severities.serious ? 'serious' : ''}>
-    <time>{dayAndTime(log, log.timeAt(incident.index))}</time>
+  <li
+    class={`${incident.severity === severities.serious ? 'serious' : ''}${incident === shownIncident.value ? ' shown' : ''}`}
+    onClick={() => (chosenIncident.value = incident)}
+  >
+    <time>{dayAndTime(log, listedMs(incident))}</time>
     <div>
       <Link to={incident} />
       {incident.cause === undefined ? null : <Link to={incident.cause} prefix={prefixOf(incident.cause)} />}
@@ -108,7 +98,7 @@ function Link({ to, prefix = '' }: { to: Finding; prefix?: string }): JSX.Elemen
   return (
     <button
       class={prefix === '' ? 'link' : 'link cause'}
-      aria-current={index.value === to.index}
+      aria-current={isStepping.value && index.value === to.index}
       onClick={show}
     >
       {prefix}

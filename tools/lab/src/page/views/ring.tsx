@@ -14,6 +14,8 @@ import {
   textMs,
   timeMs,
 } from '../state.ts';
+import { brokenLinksAt, slowAt } from '../report.ts';
+import { slowLabel } from '../run/incidents/slowness.ts';
 import { Canvas, colour, type Surface } from './canvas.tsx';
 import { messageColour, messageVariable } from './message-colours.ts';
 import { shortNames } from './short-names.ts';
@@ -93,6 +95,27 @@ function drawCuts({ pen }: Surface, ring: Ring, now: Moment): void {
   pen.globalAlpha = 1;
 }
 
+/** Draws the links that a real trace shows to be broken. A one-way partition has an arrow in the direction whose packets are lost. */
+function drawBrokenLinks({ pen }: Surface, ring: Ring, nowMs: number): void {
+  pen.strokeStyle = colour('--bad');
+  pen.lineWidth = 2;
+  for (const { from, to, isOneWay } of brokenLinksAt(nowMs)) {
+    const [a, b] = [ring.places.get(from), ring.places.get(to)];
+    if (a === undefined || b === undefined) continue;
+    const angle = Math.atan2(b.y - a.y, b.x - a.x);
+    const back = ({ x, y }: Point, length: number, turn = 0): Point => ({
+      x: x - length * Math.cos(angle + turn),
+      y: y - length * Math.sin(angle + turn),
+    });
+    const tip = back(b, ring.nodeRadius + 3);
+    pen.setLineDash([4, 4]);
+    line(pen, a, tip);
+    pen.setLineDash([]);
+    cross(pen, { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2 }, 5);
+    if (isOneWay) for (const turn of [-0.45, 0.45]) line(pen, tip, back(tip, 10, turn));
+  }
+}
+
 function line(pen: CanvasRenderingContext2D, from: Point, to: Point): void {
   pen.beginPath();
   pen.moveTo(from.x, from.y);
@@ -118,6 +141,15 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
     pen.fillStyle = colour('--accent-soft');
     circle(pen, x, y, nodeRadius + 7);
     pen.fill();
+  }
+  const [slow] = slowAt(name, timeMs.value);
+  if (slow !== undefined) {
+    pen.fillStyle = colour('--warm-soft');
+    pen.strokeStyle = colour('--warm');
+    pen.lineWidth = 2;
+    circle(pen, x, y, nodeRadius + 7);
+    pen.fill();
+    pen.stroke();
   }
   const isFirst = status === 'leader' || status === 'steward';
   pen.fillStyle = isFirst ? paint : colour('--panel');
@@ -147,18 +179,25 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   pen.fillText(label.replace(/^…/, ''), x, subtitle === '' ? y : y - 6);
   pen.font = font(11);
   if (subtitle !== '') pen.fillText(subtitle, x, y + 8);
-  if ((nodeRadius <= 12 && !isSilent) || status === 'up') return;
+  if (slow === undefined && ((nodeRadius <= 12 && !isSilent) || status === 'up')) return;
   // The status is written outside of the ring, where there is room.
   const across = (x - ring.centre.x) / Math.max(1, Math.hypot(x - ring.centre.x, y - ring.centre.y));
   const above = y < ring.centre.y - 1 ? -1 : 1;
   pen.font = font(11, 600);
-  pen.fillStyle = isSilent ? colour('--soft') : paint;
-  const word = isSilent ? noDataSince(since) : wordFor(status);
+  pen.fillStyle = isSilent ? colour('--soft') : slow === undefined ? paint : colour('--warm');
+  const word = isSilent ? noDataSince(since) : slow === undefined ? wordFor(status) : slowLabel(slow);
   const half = pen.measureText(word).width / 2;
   const isInside = (at: number): boolean => at > half + 2 && at < width - half - 2;
   const beside = x + Math.sign(across) * (nodeRadius + 10 + half);
+  // Long labels of two neighbours would overlap.
+  const outward = Math.abs(across) > 0.2 ? Math.sign(across) * Math.max(0, half - nodeRadius) : 0;
   if (Math.abs(across) > 0.2 && isInside(beside)) pen.fillText(word, beside, y + above * 6);
-  else pen.fillText(word, Math.max(half, Math.min(width - half, x)), y + above * (nodeRadius + 14));
+  else
+    pen.fillText(
+      word,
+      Math.max(half, Math.min(width - half, x + outward)),
+      y + above * (nodeRadius + (slow === undefined ? 14 : 17)),
+    );
 }
 
 function wordFor(status: string): string {
@@ -210,6 +249,7 @@ function draw(surface: Surface): void {
     pen.stroke();
   }
   drawCuts(surface, ring, now);
+  drawBrokenLinks(surface, ring, nowMs);
   for (const sent of log.around(nowMs, nowMs)) {
     const at = positionOf(sent, nowMs, log, ring);
     if (at === null) continue;

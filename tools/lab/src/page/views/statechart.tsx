@@ -17,6 +17,7 @@ import {
   titleOfChart,
   transitionInFull,
 } from '@cluster/diagrams/chart';
+import { isTroubled } from '../run/labels.ts';
 
 export interface StatechartProps {
   readonly chart: Chart;
@@ -174,7 +175,9 @@ function State({
     ...(state.exit.length > 0 ? [`on exit: ${state.exit.join(', ')}`] : []),
   ];
   return (
-    <g class={`state ${kind}${isActive ? ' active' : ''}${isAny ? ' any' : ''}`}>
+    <g
+      class={`state ${kind}${isActive ? ' active' : ''}${isAny ? ' any' : ''}${isTroubled(title) ? ' troubled' : ''}`}
+    >
       <title>{[title, state.description, ...does].filter((line) => line !== '').join('\n')}</title>
       <rect x={x} y={y} width={width} height={height} rx={history === undefined ? 6 : width / 2} />
       {state.isFinal ? (

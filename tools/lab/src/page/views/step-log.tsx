@@ -5,7 +5,7 @@ import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { RunLog } from '../run/run-log.ts';
 import { isListed } from '../run/gaps.ts';
-import { changesOf, grouped } from '../run/labels.ts';
+import { changesOf, grouped, isTroubled } from '../run/labels.ts';
 import { matcherOf } from '../run/search.ts';
 import { timeIn } from '../run/times.ts';
 import { titleOf } from '../run/titles.ts';
@@ -180,7 +180,14 @@ function Row({ log, at, top, isCurrent }: RowProps): JSX.Element {
       <span class="what">
         {log.groups.hides(step.core) ? `[${log.groups.labelOf(step.core)}] ` : ''}
         {withShortNames(title, log.nodes)}
-        <em class={notableOf(step)?.kind === 'failure' ? 'failed' : ''}>
+        <em
+          class={
+            notableOf(step)?.kind === 'failure' ||
+            step.machines.some(({ from, to }) => from !== to && isTroubled(to))
+              ? 'failed'
+              : ''
+          }
+        >
           {withShortNames(changes, log.nodes)}
         </em>
       </span>

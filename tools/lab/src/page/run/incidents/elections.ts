@@ -98,6 +98,11 @@ function election(
       ? whyLeaderWasLost(evidence, replica, former, lostAt)
       : { kind: 'recorded', index: transfer.index, text: `${former} transferred leadership` };
   return {
+    kind: 'election',
+    nodes: [...new Set([former, leader])],
+    fromMs: log.timeAt(lostAt),
+    toMs: log.timeAt(index),
+    summary: `${leader} became leader, ${succession}, after ${duration(outageMs)} without one${inGroup(evidence, core)}`,
     index,
     text,
     severity: transfer === undefined ? severities.serious : severities.minor,
@@ -121,7 +126,16 @@ function leaderless(
   const isolation = evidence.explainIsolation(absence);
   const link = leader === undefined ? undefined : evidence.explain({ ...absence, node: leader });
   const cause = isolation.kind === 'unknown' && link?.kind === 'partition' ? link : isolation;
-  return { index: lostAt, text, severity: severities.serious, cause };
+  const period = { fromMs: log.timeAt(lostAt), toMs: log.timeAt(last) };
+  return {
+    kind: 'leaderless',
+    nodes: [node],
+    ...period,
+    index: lostAt,
+    text,
+    severity: severities.serious,
+    cause,
+  };
 }
 
 /** @param index the step in which the replica lost it. */

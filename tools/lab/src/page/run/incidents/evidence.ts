@@ -7,8 +7,9 @@ import { brief } from '../brief.ts';
 import { groupOf } from '../groups.ts';
 import type { RunLog } from '../run-log.ts';
 import { duration, timeIn } from '../times.ts';
-import { type Cause, unknownCause } from './incident.ts';
+import { type BrokenLink, type Cause, instant, overlap, unknownCause } from './incident.ts';
 import { type Outage, Outages } from './outages.ts';
+import { type Resource, slowCause, type SlowPeriod, slowPeriodsOf } from './slowness.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -57,7 +58,13 @@ const endStates = new Set([
 const fatalFailures = new Set(['start failed', 'node failed', 'uncaught exception']);
 
 export const reasonOf = ({ code, reason }: Notable): string =>
-  brief([code, reason].filter((part) => part !== undefined).join(', '), 300);
+  brief(
+    // The reason of a redacted error ends with its code.
+    [code, reason?.endsWith(`: ${code}`) ? reason.slice(0, -`: ${code}`.length) : reason]
+      .filter((part) => part !== undefined)
+      .join(', '),
+    300,
+  );
 
 /** Whether an error code only says that a peer did not respond. */
 export const isNoResponse = (code = ''): boolean =>
@@ -68,6 +75,16 @@ const originOf = ({ t, at = t }: TraceStep): number => at - t;
 
 const partitionText = (observer: string, nodes: readonly string[]): string =>
   `network partition: ${observer} heard nothing from ${nodes.join(', ')}, which kept running`;
+
+const oneWayCause = (index: number, link: BrokenLink): Cause => ({
+  kind: 'partition',
+  index,
+  text: `one-way partition: packets from ${link.from} to ${link.to} were lost, but those from ${link.to} to ${link.from} arrived`,
+  links: [link],
+});
+
+/** A node records a one-way partition when it has lasted for some seconds, and then this often. */
+const oneWayEveryMs = 10_000;
 
 /** A step in which a node or one of its replicas started or ended. */
 interface Boundary {
@@ -83,6 +100,9 @@ export class Evidence {
   readonly log: RunLog;
   readonly rare: Rare[] = [];
   readonly stalls: Stall[] = [];
+  readonly slow: readonly SlowPeriod[];
+  /** What the nodes have concluded themselves, by the rule of `cluster status`. */
+  readonly #oneWay: { readonly index: number; readonly link: BrokenLink }[] = [];
   readonly #boundaries: Boundary[] = [];
   readonly #outages: Outages;
 
@@ -107,6 +127,42 @@ export class Evidence {
       if (notable !== null)
         this.rare.push({ ...notable, subject: notable.subject ?? this.#dialled(index), index, step, atMs });
     }
+    this.slow = slowPeriodsOf(log);
+    for (const rare of this.rare) if (rare.what === 'one-way partition') this.#addOneWay(rare);
+  }
+
+  #addOneWay({ index, atMs, step: { node: from }, subject: to = '' }: Rare): void {
+    const outage = this.#outages.at(from, to, 'transport', index);
+    // The rest of a longer outage may have had another cause.
+    const fromMs = Math.max(outage?.fromMs ?? atMs - oneWayEveryMs / 2, atMs - 1.5 * oneWayEveryMs);
+    const toMs = Math.max(atMs, Math.min(outage?.toMs ?? atMs, atMs + oneWayEveryMs));
+    this.#oneWay.push({ index, link: { from, to, isOneWay: true, fromMs, toMs } });
+  }
+
+  /** The one-way partition between two nodes at a step. If each has heard the other, packets were lost in both directions. */
+  oneWayBetween(a: string, b: string, index: number): Cause | undefined {
+    const now = instant(this.log.timeAt(index));
+    const [there, back] = [
+      [a, b],
+      [b, a],
+    ].map(([from, to]) =>
+      this.#oneWay.find(
+        ({ link }) => link.from === from && link.to === to && overlap(link, now, silentMsDefault),
+      ),
+    );
+    const only = there === undefined ? back : back === undefined ? there : undefined;
+    return only && oneWayCause(only.index, only.link);
+  }
+
+  /** The periods of these resources that last at a step, with at least this latency. */
+  slowAt(index: number, resources: readonly Resource[], latencyMsMin: number): readonly SlowPeriod[] {
+    const now = instant(this.log.timeAt(index));
+    return this.slow.filter(
+      (one) =>
+        resources.includes(one.resource) &&
+        one.latencyMs >= latencyMsMin &&
+        overlap(one, now, silentMsDefault),
+    );
   }
 
   /** Why a node was not heard from. */
@@ -118,8 +174,10 @@ export class Evidence {
     const mayBeDead = unknown.text !== '' && outage?.end === Infinity;
     return (
       this.endOf(absence) ??
-      (outage && (this.#rejection(absence, outage) ?? this.#partition(absence, outage))) ??
-      (mayBeDead ? undefined : this.#stall(absence, outage)) ??
+      (outage && this.#rejection(absence, outage)) ??
+      this.oneWayBetween(observer, node, index) ??
+      (outage && this.#partition(absence, outage)) ??
+      (mayBeDead ? undefined : (this.#stall(absence, outage) ?? this.#slowness(absence))) ??
       unknown
     );
   }
@@ -138,9 +196,11 @@ export class Evidence {
     const [first] = absent;
     if (first === undefined || 2 * absent.length <= peers.length)
       return unknownCause(index, textOf(peers.filter((peer) => !absent.includes(peer))));
-    const isCutOff = absent.every(({ cause }) => cause.kind === 'partition');
+    const links = absent.flatMap(({ cause }) => cause.links ?? []);
+    const isCutOff = links.length === absent.length && !links.some(({ isOneWay }) => isOneWay);
     return {
       ...first.cause,
+      links,
       text: isCutOff
         ? partitionText(
             observer,
@@ -245,7 +305,30 @@ export class Evidence {
       return undefined;
     // The step of a failure detector names the peer.
     const shown = attemptsOf(observer).find((at) => groupOf(log.steps[at]?.core ?? '') === undefined);
-    return { kind: 'partition', index: shown ?? first, text: partitionText(observer, [node]) };
+    // A connection needs both directions, but datagrams show which one works. Those near either end may be from outside of the partition.
+    const quarterMs = (untilMs - fromMs) / 4;
+    const quartersHeard = (one: string, peer: string): number =>
+      [fromMs + quarterMs, fromMs + 2 * quarterMs].filter((ms) =>
+        this.#outages.hasHeard(one, peer, ms, ms + quarterMs),
+      ).length;
+    const lead = quartersHeard(observer, node) - quartersHeard(node, observer);
+    const [from, to] = lead === 2 ? [observer, node] : [node, observer];
+    const isOneWay = Math.abs(lead) === 2 && !this.#outages.isIncomplete(to, first);
+    const link = { from, to, isOneWay, fromMs, toMs: untilMs };
+    if (isOneWay) return oneWayCause(shown ?? first, link);
+    return { kind: 'partition', index: shown ?? first, text: partitionText(observer, [node]), links: [link] };
+  }
+
+  /** A slow event loop delays every message. A slow disk delays only those of Raft. */
+  #slowness({ node, observer, core, index, silentMs = silentMsDefault }: Absence): Cause | undefined {
+    const periods = this.slowAt(
+      index,
+      core.startsWith('raft:') ? ['eventLoop', 'disk'] : ['eventLoop'],
+      silentMs / 2,
+    );
+    return slowCause(
+      periods.filter((one) => one.node === node || (one.node === observer && one.resource === 'eventLoop')),
+    );
   }
 
   /**

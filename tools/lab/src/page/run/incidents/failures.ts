@@ -3,14 +3,25 @@
  * report it, and every failure detector notices a dead node.
  */
 import { brief } from '../brief.ts';
+import { mainGroup } from '../groups.ts';
 import { grouped } from '../labels.ts';
 import { addressText } from '../member-names.ts';
 import { packetOf } from '../message-kind.ts';
-import { dayAndTime } from '../times.ts';
+import { dayAndTime, duration } from '../times.ts';
 import { titleOf } from '../titles.ts';
 import { type Evidence, isNoResponse, type Rare, reasonOf } from './evidence.ts';
-import { type Cause, type Incident, severities, unknownCause } from './incident.ts';
+import {
+  type Cause,
+  type Incident,
+  instant,
+  listed,
+  type Period,
+  severities,
+  spanOf,
+  unknownCause,
+} from './incident.ts';
 import { isHearsay } from './outages.ts';
+import { slowCause } from './slowness.ts';
 
 /** After a longer pause, the same failure is another incident. */
 const episodeMs = 60_000;
@@ -28,8 +39,13 @@ type Episode = [first: Rare, ...later: Rare[]];
 const isLogged = ({ what }: Rare): boolean => what === 'logged';
 /** Whether it is a manager's own record of a failure, which always has the reason. */
 const isRecord = ({ step }: Rare): boolean => step.input.type === 'FAILURE';
-const isTrouble = ({ kind, what }: Rare): boolean =>
-  ['failure', 'suspicion', 'ejection'].includes(kind) && what !== 'session moved';
+/** The warning of a slow resource repeats a `SLOW` step. */
+const isSlowWarning = ({ step }: Rare): boolean =>
+  ((step.input as Fields)['fields'] as Fields | undefined)?.['event'] === 'Slow';
+const isTrouble = (rare: Rare): boolean =>
+  ['failure', 'suspicion', 'ejection'].includes(rare.kind) &&
+  rare.what !== 'session moved' &&
+  !isSlowWarning(rare);
 
 /** Whether it only says that a peer did not respond. The cause then lies with that peer, or with the network. */
 const isVerdict = (rare: Rare): boolean =>
@@ -39,6 +55,12 @@ const isVerdict = (rare: Rare): boolean =>
 const isolationFailures = new Set(['lock lost', 'node lease lapsed', 'quorum lost']);
 /** A lease outlasts a shorter silence. */
 const leaseMsMin = 2000;
+
+/** The errors of a call that has waited for too long, or that was shed. */
+const isOutOfTime = ({ code, reason }: Rare): boolean =>
+  /TIMEOUT|OVERLOADED|RAFT_BUSY/.test(`${code} ${reason}`) && !/DISK_/.test(reason ?? '');
+/** A shorter latency does not account for a timeout. */
+const timeoutMsMin = 1000;
 
 /** These are often false alarms. */
 const mildVerdicts = new Set([
@@ -60,7 +82,13 @@ const subjectOf = ({ what, subject, step }: Rare): string | undefined =>
 function nameOf(evidence: Evidence, rare: Rare): string {
   const { step, index, what, code, reason } = rare;
   const node = subjectOf(rare);
-  if (isRecord(rare)) return `${step.node} ${what} ${code} ${what === 'call rejected' ? '' : reason}`;
+  if (isRecord(rare)) {
+    // An entry shows one reason and one cause, so all its steps must have them. Only the method and the figures of a call may differ.
+    const why =
+      what === 'call rejected' ? reason?.replace(/^[\w.]+\(\) failed/, '').replaceAll(/\b\d+/g, '') : reason;
+    const cause = causeOf(evidence, rare);
+    return `${step.node} ${what} ${code} ${why} ${cause?.kind} ${cause?.kind === 'unknown' || cause?.kind === 'slow' ? '' : cause?.text}`;
+  }
   // Those from before and after the end of a node have different causes.
   if (isVerdict(rare) && node !== undefined)
     return `about ${node} ${evidence.endOf({ node, core: step.core, index })?.index}`;
@@ -71,11 +99,26 @@ function nameOf(evidence: Evidence, rare: Rare): string {
   );
 }
 
-function continues(episode: Episode, rare: Rare): boolean {
+/** Whether the node of a verdict has had contact with its subject since an earlier one. */
+const hasRecovered = ({ rare: all }: Evidence, earlier: Rare, rare: Rare): boolean =>
+  all.some(
+    ({ what, subject, index, step }) =>
+      index > earlier.index &&
+      index < rare.index &&
+      step.node === rare.step.node &&
+      subject === rare.subject &&
+      ['peer connected', 'path up', 'endpoint restored'].includes(what),
+  );
+
+function continues(evidence: Evidence, episode: Episode, rare: Rare): boolean {
+  // The steps that were not kept may bridge any pause.
+  const isBridged =
+    (rare.step.repeats ?? 0) > 0 &&
+    !(isVerdict(rare) && hasRecovered(evidence, episode.at(-1) as Rare, rare));
   return episode.slice(-comparedMax).some((earlier) => {
     const pauseMs = rare.atMs - earlier.atMs;
     if (subjectOf(earlier) === subjectOf(rare))
-      return pauseMs <= (isVerdict(rare) ? verdictEpisodeMs : episodeMs) || (rare.step.repeats ?? 0) > 0;
+      return pauseMs <= (isVerdict(rare) ? verdictEpisodeMs : episodeMs) || isBridged;
     return pauseMs <= echoMs && (earlier.step.node !== rare.step.node || isLogged(earlier) || isLogged(rare));
   });
 }
@@ -92,7 +135,7 @@ export function failureIncidents(evidence: Evidence): readonly Incident[] {
     const name = nameOf(evidence, rare);
     const episodes = byName.get(name) ?? [];
     byName.set(name, episodes);
-    const episode = episodes.findLast((one) => continues(one, rare));
+    const episode = episodes.findLast((one) => continues(evidence, one, rare));
     if (episode === undefined) episodes.push([rare]);
     else episode.push(rare);
   }
@@ -103,12 +146,17 @@ export function failureIncidents(evidence: Evidence): readonly Incident[] {
     );
 }
 
-const listed = (items: readonly string[]): string => {
-  const all = [...new Set(items)];
-  return all.length > 4 ? `${all.slice(0, 3).join(', ')} and ${all.length - 3} more` : all.join(', ');
-};
+const periodOf = (episode: Episode): Period => spanOf(episode.map(({ atMs }) => instant(atMs)));
 
-function reportOf(rare: Rare, reason = reasonOf(rare), episode: readonly Rare[] = [rare]): string {
+const forPeriod = ({ fromMs, toMs }: Period): string =>
+  toMs - fromMs < 1000 ? '' : ` for ${duration(toMs - fromMs)}`;
+
+function reportOf(
+  rare: Rare,
+  reason = reasonOf(rare),
+  episode: readonly Rare[] = [rare],
+  howLong = '',
+): string {
   const { step, what } = rare;
   // A record may also name what failed, such as a lock.
   const names = episode.flatMap((one) => [one.subject, (one.step.input as Fields)['subject']]);
@@ -121,12 +169,14 @@ function reportOf(rare: Rare, reason = reasonOf(rare), episode: readonly Rare[] 
     : subject === undefined && reason === ''
       ? `${step.core}: ${what}`
       : what;
-  return `${step.node}: ${action}${subject === undefined ? '' : ` (${subject})`}${reason === '' ? '' : `: ${reason}`}`;
+  return `${step.node}: ${action}${subject === undefined ? '' : ` (${subject})`}${howLong}${reason === '' ? '' : `: ${reason}`}`;
 }
 
 function failure(evidence: Evidence, episode: Episode): Incident {
   const first = episode.find((rare) => !isLogged(rare)) ?? episode[0];
   const { index, step, what } = first;
+  const cause = causeOf(evidence, first);
+  if (what === 'one-way partition') return oneWay(episode, cause);
   // The other side of a connection may know more.
   const other = episode.find(
     (rare) => !isLogged(rare) && rare.step.node !== step.node && /^(swim|transport)$/.test(rare.step.core),
@@ -146,20 +196,56 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     (what.endsWith(' failed') && reason === '');
   const repeats =
     times <= (other === undefined ? 1 : 2) ? '' : ` [${grouped(times)} times on ${nodes}, until ${until}]`;
+  const period = periodOf(episode);
   return {
+    kind: step.core === 'balancer' ? 'routing' : 'failure',
+    nodes: [...new Set(episode.map((rare) => rare.step.node))],
+    ...period,
+    summary: reportOf(first, reason, isRecord(first) ? episode : [first], forPeriod(period)),
     index,
     text: `${reportOf(first, reason, isRecord(first) ? episode : [first])}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined || reasonOf(other) === reason ? '' : `; ${reportOf(other)}`}${repeats}`,
     severity: isRoutine ? severities.warning : severities.serious,
-    cause: causeOf(evidence, first) ?? (reason === '' ? unknownCause(index) : undefined),
+    cause: cause ?? (reason === '' ? unknownCause(index) : undefined),
   };
 }
+
+function oneWay(episode: Episode, cause: Cause | undefined): Incident {
+  const [{ index, step, subject = '' }] = episode;
+  const period = spanOf([periodOf(episode), ...(cause?.links ?? [])]);
+  const text = `${step.node} could not reach ${brief(subject)}${forPeriod(period)}`;
+  const incident = { kind: 'failure', nodes: [step.node], ...period, index, text } as const;
+  return { ...incident, severity: severities.serious, cause: cause ?? unknownCause(index) };
+}
+
+/** A call needs its own node and a majority. The slowness of one other node does not account for its timeout. */
+function whyOutOfTime(evidence: Evidence, { index, step }: Rare): Cause | undefined {
+  const { log } = evidence;
+  const periods = evidence.slowAt(index, ['disk', 'apply', 'queue', 'eventLoop'], timeoutMsMin);
+  const leader = evidence.rare.findLast(
+    (one) => one.what === 'leader elected' && one.step.core === mainGroup && one.index < index,
+  )?.subject;
+  const isNeeded = (node: string): boolean => node === step.node || node === leader;
+  return slowCause(
+    periods.filter(({ resource }) => {
+      const nodes = periods.filter((one) => one.resource === resource).map(({ node }) => node);
+      return nodes.some(isNeeded) || 2 * nodes.length > log.nodes.length;
+    }),
+  );
+}
+
+/** Why the requests to a node fail, although it responds to probes. */
+const whyFailing = (evidence: Evidence, index: number, node: string): Cause | undefined =>
+  slowCause(evidence.slowAt(index, ['apply', 'queue'], timeoutMsMin).filter((one) => one.node === node));
 
 /** What lies behind the reason that a failure gives. The step before it is only its trigger, such as the one that set a timer. */
 function causeOf(evidence: Evidence, rare: Rare): Cause | undefined {
   const { what, subject, index, step } = rare;
   const absence = { observer: step.node, core: step.core, index, silentMs: leaseMsMin };
   if (isolationFailures.has(what)) return evidence.explainIsolation(absence);
+  if (what === 'call rejected') return isOutOfTime(rare) ? whyOutOfTime(evidence, rare) : undefined;
   if (subject === undefined) return undefined;
+  if (step.core === 'balancer') return whyFailing(evidence, index, subject);
+  if (what === 'one-way partition') return evidence.oneWayBetween(step.node, subject, index);
   if (what === 'node lease revoked') return evidence.explain({ ...absence, node: subject });
   if (what !== 'rolling restart halted') return rivalsIn(rare);
   // A shutdown is part of the restart.
@@ -188,9 +274,15 @@ function verdict(evidence: Evidence, episode: Episode): Incident {
   const witness = witnesses.find(({ what }) => !mildVerdicts.has(what)) ?? witnesses[0];
   const seriousFirst = [...episode.filter(({ what }) => !mildVerdicts.has(what)), ...episode];
   const whats = listed(seriousFirst.map(({ what }) => (what === 'logged' ? 'warning logged' : what)));
+  const observers = listed(episode.map((rare) => rare.step.node));
+  const period = periodOf(episode);
   return {
+    kind: (witness ?? episode[0]).step.core === 'balancer' ? 'routing' : 'verdict',
+    nodes: [subject],
+    ...period,
+    summary: `${brief(subject)} failed the checks of ${observers}${forPeriod(period)} (${whats})`,
     index,
-    text: `${brief(subject)}: ${whats} (on ${listed(episode.map((rare) => rare.step.node))})`,
+    text: `${brief(subject)}: ${whats} (on ${observers})`,
     severity: serious === undefined ? severities.warning : severities.serious,
     cause: witness === undefined ? unknownCause(index) : whyJudged(evidence, witness, subject),
   };
@@ -203,6 +295,8 @@ function whyJudged(evidence: Evidence, rare: Rare, node: string): Cause {
   const reason = reasonOf(rare);
   if (step.core !== 'balancer' && step.core !== 'health')
     return { ...cause, text: [reason, cause.text].filter(Boolean).join('; ') };
+  const slow = whyFailing(evidence, index, node);
+  if (slow !== undefined && rare.what !== 'path down' && rare.what !== 'path degraded') return slow;
   // These two record the errors or measurements on which they act.
   const { event } = step.machines.find(({ from, to }) => from !== to) ?? {};
   const figures = Object.entries(event ?? {}).filter(([, value]) => typeof value === 'number');

@@ -4,15 +4,61 @@ export interface Finding {
   readonly text: string;
 }
 
+/** In the time of the run. */
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+export const overlap = (a: Period, b: Period, slackMs = 0): boolean =>
+  a.fromMs <= b.toMs + slackMs && b.fromMs <= a.toMs + slackMs;
+
+export const instant = (ms: number): Period => ({ fromMs: ms, toMs: ms });
+
+/** From the earliest start to the latest end. */
+export const spanOf = (periods: readonly Period[]): Period => ({
+  fromMs: Math.min(...periods.map(({ fromMs }) => fromMs)),
+  toMs: Math.max(...periods.map(({ toMs }) => toMs)),
+});
+
+/** Packets from one node did not reach another. */
+export interface BrokenLink extends Period {
+  readonly from: string;
+  readonly to: string;
+  /** Whether those of the other direction are known to have arrived. */
+  readonly isOneWay: boolean;
+}
+
 /** Why something happened. If that is `unknown`, the text only says what was observed, and may be empty. */
 export interface Cause extends Finding {
-  readonly kind: 'recorded' | 'shutdown' | 'stall' | 'partition' | 'unknown';
+  readonly kind: 'recorded' | 'shutdown' | 'stall' | 'slow' | 'partition' | 'unknown';
+  /** Those of a partition. */
+  readonly links?: readonly BrokenLink[];
 }
 
 export const unknownCause = (index: number, text = ''): Cause => ({ kind: 'unknown', index, text });
 
+/** Of several incidents with one cause, the kind that comes first describes best what happened. */
+export const incidentKinds = [
+  'disk',
+  'apply',
+  'queue',
+  'eventLoop',
+  'leaderless',
+  'failure',
+  'election',
+  'verdict',
+  'routing',
+  'stall',
+] as const;
+
 /** Something that went wrong in a real trace. */
-export interface Incident extends Finding {
+export interface Incident extends Finding, Period {
+  readonly kind: (typeof incidentKinds)[number];
+  /** The nodes that it happened to. */
+  readonly nodes: readonly string[];
+  /** What happened to whom and for how long. Default: `text`. */
+  readonly summary?: string;
   /** Decides whether it is in the short list. */
   readonly severity: Severity;
   /** Absent if the text has the reason. */
@@ -21,3 +67,9 @@ export interface Incident extends Finding {
 
 export const severities = { minor: 0, warning: 1, serious: 2 } as const;
 export type Severity = (typeof severities)[keyof typeof severities];
+
+/** Names each item once, and only the first of many. */
+export function listed(items: readonly string[]): string {
+  const all = [...new Set(items)];
+  return all.length > 4 ? `${all.slice(0, 3).join(', ')} and ${all.length - 3} more` : all.join(', ');
+}

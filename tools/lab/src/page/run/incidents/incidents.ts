@@ -6,9 +6,13 @@ import { Evidence, type Stall } from './evidence.ts';
 import { failureIncidents } from './failures.ts';
 import { type Incident, severities } from './incident.ts';
 import { sessionMoves } from './routing.ts';
+import { slowIncidents } from './slowness.ts';
 
 /** A shorter stall is minor. */
 const longStallMs = 500;
+
+/** The time at which the list shows an incident. The text of an election is about its end. */
+export const listedMs = ({ kind, fromMs, toMs }: Incident): number => (kind === 'election' ? toMs : fromMs);
 
 /** @returns them in order of time. */
 export function incidentsOf(log: RunLog): readonly Incident[] {
@@ -20,14 +24,16 @@ export function incidentsOf(log: RunLog): readonly Incident[] {
     ...electionIncidents(evidence),
     ...failureIncidents(evidence),
     ...sessionMoves(evidence),
+    ...slowIncidents(evidence.slow),
     ...stalls.map(stallIncident),
-  ].toSorted((a, b) => a.index - b.index);
+  ].toSorted((a, b) => listedMs(a) - listedMs(b) || a.index - b.index);
 }
 
 /** @param stalls those of one node. */
 function stallIncident(stalls: readonly Stall[]): Incident {
-  const { node, index, ms } = stalls.reduce((a, b) => (b.ms > a.ms ? b : a));
+  const { node, index, fromMs, ms } = stalls.reduce((a, b) => (b.ms > a.ms ? b : a));
   const others = stalls.length === 1 ? '' : ` [the longest of ${stalls.length} stalls]`;
   const severity = ms < longStallMs ? severities.minor : severities.warning;
-  return { index, text: `${node} stalled for ${duration(ms)}${others}`, severity };
+  const text = `${node} stalled for ${duration(ms)}${others}`;
+  return { kind: 'stall', nodes: [node], fromMs, toMs: fromMs + ms, index, text, severity };
 }

@@ -1,0 +1,73 @@
+/** What went wrong in the open trace of real nodes, as signals, and the incident that the page shows. */
+import { batch, computed, signal } from '@preact/signals';
+import { headlineOf } from './run/incidents/headline.ts';
+import {
+  type BrokenLink,
+  type Incident,
+  instant,
+  overlap,
+  severities,
+  spanOf,
+} from './run/incidents/incident.ts';
+import { incidentsOf } from './run/incidents/incidents.ts';
+import { routesOf } from './run/incidents/routing.ts';
+import { type SlowPeriod, slowPeriodsOf } from './run/incidents/slowness.ts';
+import { isStepping, reveal, run, seekTime } from './state.ts';
+
+/** Null for a simulation and for live nodes. */
+export const report = computed(() => {
+  const open = run.value;
+  if (open === null || !open.log.isReal || open.connections.value !== null) return null;
+  const { log } = open;
+  const incidents = incidentsOf(log);
+  return { log, incidents, routes: routesOf(log), slow: slowPeriodsOf(log), links: linksOf(incidents) };
+});
+
+/** Several incidents prove the same link broken, each for a part of the time. */
+function linksOf(incidents: readonly Incident[]): readonly BrokenLink[] {
+  const links: BrokenLink[] = [];
+  const found = incidents.flatMap(({ cause }) => cause?.links ?? []);
+  for (const link of found.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    const ends = [link.from, link.to];
+    const at = links.findLastIndex(
+      (one) => ends.includes(one.from) && ends.includes(one.to) && overlap(one, link),
+    );
+    const known = links[at];
+    if (known === undefined) links.push(link);
+    else links[at] = { ...(link.isOneWay ? link : known), ...spanOf([known, link]) };
+  }
+  return links;
+}
+
+/** The incidents of the highest severity that occurs, unless all are minor. */
+export const shortList = computed(() => {
+  const { incidents = [] } = report.value ?? {};
+  const highest = incidents.some(({ severity }) => severity === severities.serious)
+    ? severities.serious
+    : severities.warning;
+  return incidents.filter(({ severity }) => severity === highest);
+});
+
+/** The entry that the user has clicked last. */
+export const chosenIncident = signal<Incident | null>(null);
+
+export const shownIncident = computed(
+  () => report.value?.incidents.find((one) => one === chosenIncident.value) ?? headlineOf(shortList.value),
+);
+
+/** Goes to the middle of the incident, where the ring shows it. Without one, goes to the first step. */
+export function showIncident(): void {
+  const incident = shownIncident.value;
+  batch(() => {
+    reveal(incident?.index ?? 0);
+    if (incident === undefined) return;
+    if (incident.toMs > incident.fromMs) seekTime((incident.fromMs + incident.toMs) / 2);
+    isStepping.value = false;
+  });
+}
+
+export const brokenLinksAt = (ms: number): readonly BrokenLink[] =>
+  report.value?.links.filter((link) => overlap(link, instant(ms))) ?? [];
+
+export const slowAt = (node: string, ms: number): readonly SlowPeriod[] =>
+  report.value?.slow.filter((one) => one.node === node && overlap(one, instant(ms))) ?? [];

@@ -1,0 +1,46 @@
+/** Chooses the incident on which a trace opens, and says in one sentence what happened. */
+import { type Incident, incidentKinds, overlap } from './incident.ts';
+import { isResource } from './slowness.ts';
+
+/** The effects of a fault begin and end within this time of each other. */
+const slackMs = 2000;
+/** The balancer counts a request as failed only at its timeout. */
+const routingSlackMs = 10_000;
+
+const isUnexplained = ({ cause }: Incident): boolean => cause?.kind === 'unknown' && cause.text === '';
+
+/** Whether an incident tells more of the same fault than the latest one does. This is no claim that it has caused that one. */
+function covers(other: Incident, latest: Incident): boolean {
+  const { kind, cause } = latest;
+  if (!overlap(other, latest, kind === 'routing' ? routingSlackMs : slackMs)) return false;
+  if (isResource(kind) || cause?.kind === 'slow') return isResource(other.kind);
+  // An overloaded machine stalls, and so does a synchronous `apply`.
+  if (cause?.kind === 'stall' && isResource(other.kind) && other.kind !== 'disk') return true;
+  if (kind === 'routing' || isUnexplained(latest)) return !isUnexplained(other);
+  // A node learns only after a partition that it has lost its lease.
+  if (cause === undefined && other.cause?.kind === 'partition') return latest.toMs <= other.toMs + slackMs;
+  if (cause === undefined || cause.kind !== other.cause?.kind) return false;
+  return cause.kind === 'partition' || cause.text === other.cause.text;
+}
+
+const lengthOf = ({ fromMs, toMs }: Incident): number => toMs - fromMs;
+
+/** One fault shows as several incidents. Of the latest and those that cover it, this is the most telling. */
+export function headlineOf(incidents: readonly Incident[]): Incident | undefined {
+  const latest = incidents.toSorted((a, b) => a.fromMs - b.fromMs).at(-1);
+  if (latest === undefined) return undefined;
+  const others = incidents.filter((one) => covers(one, latest));
+  return (others.length > 0 ? others : [latest]).toSorted(
+    (a, b) => incidentKinds.indexOf(a.kind) - incidentKinds.indexOf(b.kind) || lengthOf(b) - lengthOf(a),
+  )[0];
+}
+
+export function sentenceOf({ text, summary = text, cause }: Incident): string {
+  const why =
+    cause === undefined
+      ? ''
+      : cause.kind === 'unknown'
+        ? ` (cause unknown${cause.text === '' ? '' : `: ${cause.text}`})`
+        : `, because ${cause.kind === 'partition' ? 'of a ' : ''}${cause.text}`;
+  return `${summary}${why}`.replace(/\.?$/, '.');
+}

@@ -1,0 +1,21 @@
+/** The sentence on which a real trace opens, and the switch between the incident and the machines. */
+import type { JSX } from 'preact';
+import { report, showIncident, shownIncident } from '../report.ts';
+import { sentenceOf } from '../run/incidents/headline.ts';
+import { dayAndTime } from '../run/times.ts';
+import { isStepping, reveal } from '../state.ts';
+
+export function Headline(): JSX.Element | null {
+  const incident = shownIncident.value;
+  if (report.value === null || incident === undefined) return null;
+  const sentence = sentenceOf(incident);
+  return (
+    <section class={`headline${isStepping.value ? ' brief' : ''}`} aria-label="What happened">
+      <time>{dayAndTime(report.value.log, incident.fromMs)}</time>
+      <p title={sentence}>{sentence}</p>
+      <button onClick={() => (isStepping.value ? showIncident() : reveal(incident.index))}>
+        {isStepping.value ? 'Show the incident' : 'Step through the machines'}
+      </button>
+    </section>
+  );
+}
