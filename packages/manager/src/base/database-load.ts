@@ -6,9 +6,7 @@ export const loadOf = (
   database: Database | null,
   logger?: Logger,
 ): ReturnType<NonNullable<Database['load']>> | undefined =>
-  database !== null && 'load' in database
-    ? askUser(logger, 'database.load()', () => database.load?.())
-    : undefined;
+  database?.load === undefined ? undefined : askUser(logger, 'database.load()', () => database.load?.());
 
 /** How long the oldest queued query of a database has waited. Its other readers log a `load()` that fails. */
 export function queuedMsOf(database: Database): number {

@@ -60,13 +60,14 @@ export class ReplicaReads {
     );
   }
 
-  async read(sql: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
+  async read(text: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
     const { context, replicas } = this.#options;
     const { consistency: level = 'linearizable', group = mainGroup, minIndex = 0, priority } = options;
     replicas.locate(group);
     const database = this.#database(group);
     const deadline = queryDeadline(context, options).ofRead();
-    if (!classifyStatement(database, sql, params).readOnly) {
+    const { readOnly, sql } = classifyStatement(database, text, params);
+    if (!readOnly) {
       const advice = 'Use query() for statements that write.';
       throw managerError('MANAGER_MESSAGE_INVALID', 'read() accepts read-only statements only.', { advice });
     }
