@@ -45,8 +45,8 @@ import type {
   RouteOptions,
 } from './queries/options.ts';
 import type { Route } from './queries/ports.ts';
-import { SiblingOptions } from './queries/sibling-options.ts';
-import type { SqlStreams } from './queries/sql-streams.ts';
+import { SiblingOptions } from './sibling-options.ts';
+import type { SqlStreams } from './transactions/sql-streams.ts';
 import { endingPromptly } from './queries/reads/row-iterator.ts';
 import type { RowsOptions } from './queries/reads/row-streams.ts';
 import type { QuorumView } from './quorum/ports.ts';

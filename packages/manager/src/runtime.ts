@@ -29,7 +29,7 @@ import { InFlightCalls } from './messaging/in-flight-calls.ts';
 import { ClientGuard } from './queries/client-permissions.ts';
 import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWritesByGroup } from './queries/own-writes.ts';
-import { GatewayChannel, SqlStreamChannel } from './queries/sql-streams.ts';
+import { GatewayChannel, SqlStreamChannel } from './transactions/sql-streams.ts';
 import { Removals } from './removals/removals.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
 import { Backups } from './replication/backup/backup.ts';

@@ -12,7 +12,7 @@ const layers: readonly (readonly string[])[] = [
     'types.ts',
   ],
   ['messaging/'],
-  ['arguments.ts', 'tracing/'],
+  ['arguments.ts', 'sibling-options.ts', 'tracing/'],
   ['membership/'],
   ['replication/'],
   ['coordination/'],

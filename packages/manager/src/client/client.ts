@@ -20,7 +20,7 @@ import { OwnWritesByGroup } from '../queries/own-writes.ts';
 import type { QueryOptions } from '../queries/options.ts';
 import { endingPromptly } from '../queries/reads/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../queries/reads/row-streams.ts';
-import { SiblingOptions } from '../queries/sibling-options.ts';
+import { SiblingOptions } from '../sibling-options.ts';
 import type { PathMatrix, RoutingStrategy } from '../types.ts';
 import type { MetricValues } from '../base/metrics.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';

@@ -4,7 +4,7 @@
  */
 import type { Logger } from '@cluster/core';
 import { mainParticipant } from '@cluster/transactions/database';
-import { managerError } from '../errors.ts';
+import { managerError } from './errors.ts';
 
 type Call =
   | 'barrier'
