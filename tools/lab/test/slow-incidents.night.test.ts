@@ -120,7 +120,7 @@ describe.skipIf(executablePath === undefined || lacksNamespaces || lacksCompiler
       cluster.write(follower, 'fault', fault);
       await expect.poll(problems, patiently).toEqual([expect.stringMatching(`^${follower}: ${problem}: `)]);
       expect(await firstScreen(fault)).toMatch(new RegExp(`^${follower} ${sentence} for at least`));
-      expect(cluster.read(follower, 'log').split(`warn ${problem}`)).toHaveLength(2);
+      expect(cluster.read(follower, 'log').split(`${problem}: `)).toHaveLength(2);
     });
 
     test('a participant never finishes', async () => {
