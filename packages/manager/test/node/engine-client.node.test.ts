@@ -79,7 +79,13 @@ it('nodes and clients classify a request by its parameters', async () => {
 
 it("an engine that takes the signal gets a real one, which aborts with the client's", async () => {
   const signals: AbortSignal[] = [];
-  const { client } = await start((_request, signal) => new Promise(() => void signals.push(signal)));
+  const { client } = await start(
+    (_request, signal) =>
+      new Promise((_resolve, reject) => {
+        signals.push(signal);
+        signal.addEventListener('abort', reject);
+      }),
+  );
   const caller = new AbortController();
   const read = client.query('KEY', { ...wait, params: ['k'], signal: caller.signal });
   await expect.poll(() => signals.length).toBe(1);
