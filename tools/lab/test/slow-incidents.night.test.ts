@@ -64,9 +64,9 @@ describe.skipIf(executablePath === undefined || lacksNamespaces || lacksCompiler
     let cluster: GuideCluster;
     let follower = '';
 
-    const status = (): Promise<string> =>
+    const status = (id = 'n1'): Promise<string> =>
       cluster.hosts
-        .on('n1')
+        .on(id)
         .type('cluster status')
         .then(({ output }) => output);
     const problems = async (): Promise<readonly string[]> => (await status()).match(/^n\d: .*/gm) ?? [];
@@ -91,6 +91,7 @@ describe.skipIf(executablePath === undefined || lacksNamespaces || lacksCompiler
 
     async function partitionAndHeal(): Promise<void> {
       const { network } = cluster.hosts;
+      await network.heal();
       for (const id of cluster.ids) cluster.write(id, 'fault', '');
       await expect.poll(problems, patiently).toEqual([]);
       await Promise.all(['n1', 'n2'].flatMap((id) => [network.cut('n3', id), network.cut(id, 'n3')]));
@@ -137,7 +138,7 @@ describe.skipIf(executablePath === undefined || lacksNamespaces || lacksCompiler
     test('packets to a follower are lost', async () => {
       const leader = /^(n\d).* leader /m.exec(await status())?.[1] ?? '';
       await cluster.hosts.network.cut(leader, follower);
-      await expect.poll(status, patiently).toMatch(/no leader for [2-9]\d{4} ms/);
+      await expect.poll(() => status(follower), patiently).toMatch(/no leader for [2-9]\d{4} ms/);
       await cluster.hosts.network.heal();
       await cluster.untilReady();
       expect(await firstScreen('one-way')).toContain(`packets from ${leader} to ${follower} were lost`);
