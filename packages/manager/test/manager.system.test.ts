@@ -70,6 +70,8 @@ async function makeCluster(ids: readonly string[]): Promise<Node[]> {
   const seed = formatAddress(first.manager.gossipAddress);
   await Promise.all(others.map(({ manager }) => manager.joinCluster([seed])));
   await Promise.all(nodes.map(({ manager }) => manager.leadership.waitForLeader({ timeoutMs: 10_000 })));
+  // On a busy machine, the first leader may have stepped down already.
+  await until(() => nodes.some(({ manager }) => manager.leadership.isLeader), 'one leads');
   return nodes;
 }
 
