@@ -14,6 +14,7 @@ import { createTable } from './workloads/sql.ts';
 /** The new history knows nothing of the locks that spares hold, so `backups.md` demands a wait for their node leases. */
 const leaseTtlMs = 4000;
 const poolSize = 4;
+const removalAttemptsMax = 5;
 /** A new Raft log is not filled up to an index that is further ahead. */
 const fillerWritesMax = 400;
 
@@ -151,19 +152,27 @@ const bootstrapAgain: Procedure = async (operator) => {
   if (deployment.hasAutopilot || voters.length === 1)
     for (const voter of voters) await reconfigure(operator, 'remove', voter);
   // The spares would also wait for the voters of any other cluster that they have met.
-  const removeStrangers = async (at: () => Machine): Promise<void> => {
-    for (const { isStranger, name } of deployment.machines.values())
-      if (isStranger) await at().call((manager) => manager.removeNode(name, { timeoutMs: 1000 }));
+  const strangers = namesOf([...deployment.machines.values()].filter(({ isStranger }) => isStranger));
+  const remaining = new Set(strangers);
+  const removeStrangers = async (at: () => Machine, names = strangers): Promise<void> => {
+    for (const name of names)
+      if ((await at().call((manager) => manager.removeNode(name, { timeoutMs: 1000 }))).ok)
+        remaining.delete(name);
   };
   await removeStrangers(() => operator.anyMember());
   const join = [...voters, ...deployment.members].map(({ address }) => address);
   const list = deployment.hasAutopilot || deployment.form === 'unset' ? {} : { voters: namesOf(voters) };
   for (const voter of voters) voter.settings = { ...voter.settings, ...list, bootstrap: 'auto', join };
   await startAll(operator, replicas);
-  if ([...deployment.machines.values()].some(({ isStranger }) => isStranger)) {
+  if (strangers.length > 0) {
     // If a spare could not remove them without a leader, the status of the new voters asks for it.
     await operator.wait(leaseTtlMs);
     await removeStrangers(() => pick(prng, voters));
+  }
+  // A voter rejects the removal until it has heard what the spares wait for.
+  for (let attempt = 0; attempt < removalAttemptsMax && remaining.size > 0; attempt++) {
+    await operator.wait(leaseTtlMs);
+    await removeStrangers(() => pick(prng, voters), [...remaining]);
   }
   await operator.settle();
   for (const { group, name } of deployment.databases)
