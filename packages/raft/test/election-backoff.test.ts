@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { RoleTimeouts } from '../src/core/role.machine.ts';
 import { BenchCluster } from './support/bench.ts';
 
 const stepMs = 10;
@@ -42,7 +43,7 @@ describe('the backoff', () => {
       node.receive('b', { type: 'voteRequest', term, pre: false, lastIndex: 0, lastTerm: 0 });
     const timeoutMs = (): number => {
       node.passElectionTimeout();
-      return node.core.saved().role.context.electionTimeoutMinMs;
+      return (node.core.saved().role as { context: RoleTimeouts }).context.electionTimeoutMinMs;
     };
     return { node, timeoutMs };
   }
