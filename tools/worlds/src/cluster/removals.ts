@@ -9,6 +9,8 @@ type Condition = 'Running' | 'Crashed' | 'Paused' | 'Partitioned' | 'Revoked';
 
 /** Long enough for gossip to declare a node dead in a cluster that has just had faults. */
 const agreementMs = 90_000;
+/** Longer than a node lease lasts. */
+const failoverMs = 5000;
 
 /** Takes a node away in one of three ways. @returns a function that brings it back. */
 function takeAway(
@@ -76,6 +78,8 @@ const remove =
     deployment.world.perform({ type: 'calm' });
     await expectAgreement(operator, victim);
     victim.kill();
+    // The simulation has no TLS, so a revoked node has kept its lease until now. No status shows that it has crashed.
+    if (condition === 'Revoked') await operator.wait(failoverMs);
   };
 
 /** Every node must list the running ones, and none the removed one. */
