@@ -52,11 +52,11 @@ export class LazySignal implements AbortSignal {
     return this.native.onabort;
   }
 
-  addEventListener(...args: Parameters<EventTarget['addEventListener']>): void {
+  addEventListener(...args: Parameters<AbortSignal['addEventListener']>): void {
     this.native.addEventListener(...args);
   }
 
-  removeEventListener(...args: Parameters<EventTarget['removeEventListener']>): void {
+  removeEventListener(...args: Parameters<AbortSignal['removeEventListener']>): void {
     this.native.removeEventListener(...args);
   }
 
