@@ -1,6 +1,5 @@
 /** Passes messages and requests of one peer to their handlers, and tracks them until the handlers have finished. */
 import { type ClusterError, describeError, type Done, NumberedTable, type Outcome } from '@cluster/core';
-import { LazySignal } from '@cluster/core/support';
 import { handlerError } from '../errors.ts';
 import {
   type EngineContext,
@@ -46,8 +45,8 @@ class InboundMessage implements EngineContext, InboundRequest {
   readonly credit: ReceiveCredit;
   readonly answer: Done<Answer>;
   readonly #closing: AbortSignal;
-  /** Created when the handler of a request first asks for a signal. */
-  #cancelled: LazySignal | null = null;
+  /** Created when the handler of a request first reads `signal`. */
+  #cancelled: AbortController | null = null;
 
   /** @param closing aborts when the transport closes. */
   constructor(
@@ -73,22 +72,15 @@ class InboundMessage implements EngineContext, InboundRequest {
   }
 
   get signal(): AbortSignal {
-    return this.request === null ? this.#closing : this.#cancellation().native;
-  }
-
-  get lazySignal(): AbortSignal {
-    return this.request === null ? this.#closing : this.#cancellation();
-  }
-
-  #cancellation(): LazySignal {
+    if (this.request === null) return this.#closing;
     if (this.#cancelled === null) {
-      const cancelled = new LazySignal();
+      const cancelled = new AbortController();
       this.#cancelled = cancelled;
       // If the request is already completed or cancelled, a handler that reads the signal late sees that immediately.
       if (this.live) this.onCancel = () => cancelled.abort();
       else cancelled.abort();
     }
-    return this.#cancelled;
+    return this.#cancelled.signal;
   }
 }
 
