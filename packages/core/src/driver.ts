@@ -25,9 +25,9 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
   readonly clock: Clock;
   /** Executes an effect. Completions come back through `dispatch`, synchronously or later. */
   readonly execute: (effect: E) => void;
-  /** Called if the core throws, which is a bug. The driver has stopped; the owner must release its resources and report the error. */
   /** How much later than the core has asked a timer fires. It lets an overloaded process postpone periodic work. Default: 0. */
   readonly postponeMs?: (timer: string) => number;
+  /** Called if the core throws, which is a bug. The driver has stopped; the owner must release its resources and report the error. */
   readonly onBug: (error: unknown) => void;
   readonly tracer?: Tracer | undefined;
   /** Receives the warnings of failure transitions, also without a tracer. */

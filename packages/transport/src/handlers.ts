@@ -25,8 +25,6 @@ export interface MessageContext {
   readonly priority: Priority;
   /** Aborts when the caller cancels or times out, or the session ends. For one-way messages, it aborts when the transport stops. */
   readonly signal: AbortSignal;
-  /** The same as a `LazySignal`. @internal */
-  readonly lazySignal?: AbortSignal;
   /** W3C trace context, if the sender passed one. */
   readonly traceparent: string | undefined;
 }

@@ -3,6 +3,7 @@
  * client with thousands of concurrent messages starves neither other clients nor the node.
  */
 import { type Clock, FairQueue } from '@cluster/core';
+import { isCancelled } from './cancellation.ts';
 import type { MessengerComponent } from './ports.ts';
 
 /** The time slice of client messages in one event loop iteration. */
@@ -63,9 +64,7 @@ export const withFairScheduling = (
         const turn = context.role === 'client' ? scheduler.next(context.from) : null;
         if (turn === null) return handler(bytes, context);
         // Its sender may have disconnected meanwhile.
-        return turn.then(() =>
-          (context.lazySignal ?? context.signal).aborted ? undefined : handler(bytes, context),
-        );
+        return turn.then(() => (isCancelled(context) ? undefined : handler(bytes, context)));
       },
       options,
     ),

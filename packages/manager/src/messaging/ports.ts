@@ -7,8 +7,8 @@ export interface PeerContext {
   readonly from: string;
   readonly role: 'node' | 'client';
   readonly signal: AbortSignal;
-  /** The same as a `LazySignal`, which is cheaper, but must not reach user code. @internal */
-  readonly lazySignal?: AbortSignal;
+  /** The transport's record of a request, from which `signal` is derived. @internal */
+  readonly request?: { readonly live: boolean; onCancel: (() => void) | null } | null;
   /** The caller's W3C trace context. */
   readonly traceparent?: string | undefined;
 }

@@ -11,6 +11,7 @@ import { Deadline } from '../deadline.ts';
 import { asClusterError, askAnother, managerError, resultUndeliverable } from '../errors.ts';
 import { toNodeInfo } from '../membership/node-info.ts';
 import type { MembershipPort } from '../membership/ports.ts';
+import { lazySignalOf } from '../messaging/cancellation.ts';
 import { errorForSender, handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { type ClusterMessageInput, type MessageOf, messageTypeIds } from '../messaging/messages.ts';
@@ -60,7 +61,7 @@ export async function serveQuery(
         queries,
         message,
         actor,
-        new Deadline(clock, message.timeoutMs, peer.lazySignal ?? peer.signal),
+        new Deadline(clock, message.timeoutMs, lazySignalOf(peer)),
       );
     } finally {
       if (peer.role === 'client') queries.leave(actor);
