@@ -150,7 +150,10 @@ export class SwimEngine {
       clock: ports.clock,
       execute: (effect) => this.#executor.execute(effect),
       onBug: (error) => this.#failOnBug(error),
-      postponeMs: (timer) => overloadPauseMs(timer, this.#core.queues.claim, ports.lagMs?.() ?? 0),
+      postponeMs: (timer) => {
+        const { queues, counts } = this.#core;
+        return overloadPauseMs(timer, queues.claim, ports.lagMs?.() ?? 0, counts.alive + counts.suspect + 1);
+      },
       tracer: ports.tracer,
       completions: {
         EXCHANGE_ANSWERED: ['startExchange', 'exchange'],

@@ -20,8 +20,11 @@ export function pushPullPeriodMs(baseMs: number, members: number): number {
   return baseMs * (Math.ceil(Math.log2(members) - Math.log2(pushPullThreshold)) + 1);
 }
 
-// More claims than fit into one packet: every gossip round then sends full packets.
-const burstClaims = 10;
+/**
+ * Above this number of queued claims, changes come in a burst. In a small pool, they no longer fit into one packet. A large pool takes
+ * seconds to spread each, so with more than one, its gossip rounds do not pause.
+ */
+const burstClaims = (members: number): number => (members <= pushPullThreshold ? 10 : 1);
 const lagMsIgnored = 20;
 const pauseMsPerLagMs = { gossip: 2, detection: 12 };
 const pauseMsMax = 4000;
@@ -32,8 +35,13 @@ const pauseMsMax = 4000;
  * Deviation: memberlist gossips at a fixed rate, and Lifeguard slows the probes only after they have failed. When a hundred members start
  * on a few cores, each late ack causes a dozen packets of indirect probes, and each false suspicion is more to gossip.
  */
-export const overloadPauseMs = (timer: string, queuedClaims: number, lagMs: number): number =>
-  queuedClaims <= burstClaims
+export const overloadPauseMs = (
+  timer: string,
+  queuedClaims: number,
+  lagMs: number,
+  members: number,
+): number =>
+  queuedClaims <= burstClaims(members)
     ? 0
     : Math.min(
         pauseMsMax,
