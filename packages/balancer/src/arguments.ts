@@ -1,5 +1,5 @@
 /** Validates the arguments of the balancer's calls before they have any effect. */
-import { CallChecks, rules, type ValueRule } from '@cluster/core';
+import { CallChecks, rules, type ValueRule } from '@cluster/core/support';
 
 const object: ValueRule = {
   accepts: (value) => typeof value === 'object' && value !== null && !Array.isArray(value),

@@ -8,9 +8,6 @@ import { calls } from './arguments.ts';
 import { AffinityTable } from './affinity.ts';
 import type { HotKey } from './heavy-hitters.ts';
 import {
-  abortable,
-  argumentError,
-  askUser,
   type Clock,
   ClusterError,
   describeError,
@@ -18,15 +15,20 @@ import {
   type DumpTraceOptions,
   EventHub,
   type EventsOverflow,
-  guardedLogger,
   type Logger,
-  loggerWithoutCredentials,
-  metricsWithoutCredentials,
   noRecording,
-  rateLimitedLogger,
   type Recording,
   type Tracer,
 } from '@cluster/core';
+import {
+  abortable,
+  argumentError,
+  askUser,
+  guardedLogger,
+  loggerWithoutCredentials,
+  metricsWithoutCredentials,
+  rateLimitedLogger,
+} from '@cluster/core/support';
 import { type BalancerConfig, parseBalancerConfig, type StrategyName, strategyNames } from './config.ts';
 import type { BalancerConfigInput } from './generated/options.ts';
 import { BalancerCore } from './core/balancer-core.ts';

@@ -9,7 +9,8 @@
  * It is different at a node that has often been late recently. There, a request without a response at the 95th percentile probably
  * hangs.
  */
-import { type Clock, ClusterError, ControllerPool, onAbort, type TimerHandle } from '@cluster/core';
+import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
+import { ControllerPool, onAbort } from '@cluster/core/support';
 import { LazySignal } from '@cluster/core/support';
 import { LatencyHistogram } from './latency-histogram.ts';
 

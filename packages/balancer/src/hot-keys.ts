@@ -2,7 +2,8 @@
  * Hot key mitigations: its queries are spread over more replicas, identical concurrent requests are coalesced, and queries above a
  * configured rate limit are rejected. Each mitigation can be disabled, and is reported once for as long as the key is hot.
  */
-import { callUser, type Logger } from '@cluster/core';
+import type { Logger } from '@cluster/core';
+import { callUser } from '@cluster/core/support';
 import type { BalancerConfig } from './config.ts';
 import { keyOverloaded } from './errors.ts';
 import type { HotKeyRelief, HotKeyState, Hotspots } from './hotspots.ts';

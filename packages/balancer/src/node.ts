@@ -1,13 +1,7 @@
 /** @packageDocumentation The balancer on Node, with the system's clock and a random seed. */
-import {
-  nodeIdIn,
-  recordedPorts,
-  splitTelemetry,
-  startWithSignal,
-  type TelemetryOptions,
-  type TraceOptions,
-} from '@cluster/core';
+import type { TelemetryOptions, TraceOptions } from '@cluster/core';
 import { systemClock, systemRandom, withRecording } from '@cluster/core/node';
+import { nodeIdIn, recordedPorts, splitTelemetry, startWithSignal } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import { Balancer } from './balancer.ts';
 import type { EndpointInput } from './core/endpoint.ts';

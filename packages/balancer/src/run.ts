@@ -1,5 +1,6 @@
 /** `Balancer.run`: picks an endpoint, calls the user's function, reports the outcome, and retries on another endpoint. */
-import { type Clock, ClusterError, onAbort } from '@cluster/core';
+import { type Clock, ClusterError } from '@cluster/core';
+import { onAbort } from '@cluster/core/support';
 import type { LoadReport } from './core/endpoint.ts';
 import type { PickRequest } from './core/pickers.ts';
 import { aborted, attemptTimedOut, noEndpoint } from './errors.ts';

@@ -1,7 +1,6 @@
 /** @packageDocumentation What all packages share: ports, the stepper, the driver, the trace, errors, configuration, metrics. */
 export type { AnyLogger } from './any-logger.ts';
 export type { CallOptions } from './arguments.ts';
-export { CachedResults } from './cached-results.ts';
 export type { Clients } from './client-rights.ts';
 export { type ConfigEntry, type ConfigMeta, describeConfig, parseConfig } from './config.ts';
 export { type DerivedDefaults, refuseSetting } from './derived-defaults.ts';
@@ -138,6 +137,4 @@ export {
 } from './tracing/recording.ts';
 export { Workers, type WorkersOptions } from './workers.ts';
 /** @internal */
-/** @internal */
-export { ControllerPool } from './abort.ts';
 export * from './package-support.ts';

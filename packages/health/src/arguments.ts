@@ -1,5 +1,5 @@
 /** Validates the arguments of the monitor's calls before they have any effect. */
-import { CallChecks, rules, type ValueRule } from '@cluster/core';
+import { CallChecks, rules, type ValueRule } from '@cluster/core/support';
 
 const isObject = (value: unknown): boolean =>
   typeof value === 'object' && value !== null && !Array.isArray(value);

@@ -1,4 +1,5 @@
-import { ClusterError, withoutCredentials } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { withoutCredentials } from '@cluster/core/support';
 
 export const healthBroken = (cause: unknown): ClusterError =>
   new ClusterError({

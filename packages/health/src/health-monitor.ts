@@ -1,9 +1,6 @@
 /** The public health monitor: the core behind a driver, probes through a port, live traffic, events to listeners, numbers to metrics. */
 import {
-  abortable,
-  askUser,
   type CallOptions,
-  callUser,
   type Clock,
   ClusterError,
   describeError,
@@ -11,17 +8,22 @@ import {
   type DumpTraceOptions,
   EventHub,
   type EventsOverflow,
-  guardedLogger,
   type Logger,
-  loggerWithoutCredentials,
-  metricsWithoutCredentials,
   noRecording,
   type Outcome,
-  StallMeter,
-  rateLimitedLogger,
   type Recording,
   type TimerHandle,
 } from '@cluster/core';
+import {
+  abortable,
+  askUser,
+  callUser,
+  guardedLogger,
+  loggerWithoutCredentials,
+  metricsWithoutCredentials,
+  rateLimitedLogger,
+  StallMeter,
+} from '@cluster/core/support';
 import { calls, peerOf } from './arguments.ts';
 import { type HealthConfig, parseHealthConfig } from './config.ts';
 import type { HealthConfigInput } from './generated/options.ts';

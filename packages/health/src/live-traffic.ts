@@ -1,5 +1,6 @@
 /** Passive monitoring of calls to peers, without probes: response times, and which peers fail calls. */
-import type { Clock, StallMeter, TimerHandle } from '@cluster/core';
+import type { Clock, TimerHandle } from '@cluster/core';
+import type { StallMeter } from '@cluster/core/support';
 import { Observers } from './core/observers.ts';
 import type { Distribution } from './core/rolling-histogram.ts';
 import { CallTracker } from './core/call-tracker.ts';

@@ -1,14 +1,13 @@
 /** @packageDocumentation Health monitoring on Node, with TCP and HTTP probes, the system's clock and a random seed. */
+import type { TelemetryOptions, TraceOptions } from '@cluster/core';
+import { systemClock, systemRandom, withRecording } from '@cluster/core/node';
 import {
   argumentError,
   nodeIdIn,
   recordedPorts,
   splitTelemetry,
   startWithSignal,
-  type TelemetryOptions,
-  type TraceOptions,
-} from '@cluster/core';
-import { systemClock, systemRandom, withRecording } from '@cluster/core/node';
+} from '@cluster/core/support';
 import { calls, peerOf } from './arguments.ts';
 import { parseHealthConfig } from './config.ts';
 import type { HealthConfigInput } from './generated/options.ts';

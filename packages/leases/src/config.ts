@@ -1,5 +1,5 @@
 /** Coordination settings: the control store's backend, and the TTL of node leases. */
-import { resolveAliases, withAliases } from '@cluster/core';
+import { resolveAliases, withAliases } from '@cluster/core/support';
 import * as z from 'zod';
 
 const pem = z.string().min(1);

@@ -2,17 +2,8 @@
  * Coordination on one node: the control store, the node's own lease, and the lease controller, which is active only
  * while this node is elected. All I/O goes through ports, so the simulator runs the same code.
  */
-import {
-  asClusterError,
-  type Clock,
-  type ClusterError,
-  type Done,
-  guardedLogger,
-  type Logger,
-  type TimerHandle,
-  type Tracer,
-  type WallClock,
-} from '@cluster/core';
+import type { Clock, ClusterError, Done, Logger, TimerHandle, Tracer, WallClock } from '@cluster/core';
+import { asClusterError, guardedLogger } from '@cluster/core/support';
 import type { Reconciler } from './controller/reconciler.ts';
 import { endedLeaseReconciler } from './controller/ended-lease-reconciler.ts';
 import { FormatReconciler } from './controller/format-reconciler.ts';

@@ -1,4 +1,5 @@
-import { type ClusterError, type ErrorKind, errorMaker, sharedErrors } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { type ErrorKind, errorMaker, sharedErrors } from '@cluster/core/support';
 
 /** The error codes of this package, each with its fault and advice. */
 export const leasesErrors = {

@@ -9,14 +9,8 @@
  * etcd keeps every renewal until it is compacted. So a process that only waits renews at half the rate, since a late
  * renewal costs it only its position in the queue, and an idle process ends its lease.
  */
-import {
-  type AnyLogger,
-  type Clock,
-  describeError,
-  type Done,
-  guardedLogger,
-  type WallClock,
-} from '@cluster/core';
+import { type AnyLogger, type Clock, describeError, type Done, type WallClock } from '@cluster/core';
+import { guardedLogger } from '@cluster/core/support';
 import { formatVersion } from './coordination.ts';
 import { Leases } from './locks/leases.ts';
 import { randomId } from './locks/node-jobs.ts';

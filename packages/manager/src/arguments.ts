@@ -1,5 +1,5 @@
 /** Validates the arguments of manager and client calls before they have any effect. */
-import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core';
+import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core/support';
 import { routingStrategies, splitAddress } from './config.ts';
 import { messageKinds } from './messaging/messages.ts';
 

@@ -2,7 +2,7 @@
  * The released component types have optional members, because a program may implement the types of an earlier release. They are filled in
  * here, once, so that the features can rely on every member.
  */
-import { complete } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import type { LocalLogsComponent } from './bootstrap/ports.ts';
 import type { Components } from './components.ts';
 import type { CoordinationComponent, CoordinationPort, RevocationsComponent } from './coordination/ports.ts';

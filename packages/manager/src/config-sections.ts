@@ -1,6 +1,7 @@
 /** The configuration sections of the underlying packages. Each package validates its section before anything is opened. */
 import { parseBalancerConfig } from '@cluster/balancer';
-import { ClusterError, type Logger, parseConfig, resolveAliases } from '@cluster/core';
+import { ClusterError, type Logger, parseConfig } from '@cluster/core';
+import { resolveAliases } from '@cluster/core/support';
 import { parseHealthConfig } from '@cluster/health';
 import { raftConfigSchema, walConfigSchema } from '@cluster/raft';
 import { parseSwimConfig } from '@cluster/swim';

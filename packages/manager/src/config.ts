@@ -1,12 +1,6 @@
 /** The manager's configuration. Every key has a default; `create()` without arguments is a working node on loopback. */
-import {
-  type Address,
-  clientsSchema,
-  parseConfig,
-  refuseSetting,
-  resolveAliases,
-  withAliases,
-} from '@cluster/core';
+import { type Address, parseConfig, refuseSetting } from '@cluster/core';
+import { clientsSchema, resolveAliases, withAliases } from '@cluster/core/support';
 import { coordinationConfigSchema } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import * as z from 'zod';

@@ -1,4 +1,5 @@
-import { Deadline as AnyDeadline, type CallOptions, type Clock } from '@cluster/core';
+import type { CallOptions, Clock } from '@cluster/core';
+import { Deadline as AnyDeadline } from '@cluster/core/support';
 import { managerError, type ManagerErrorCode } from './errors.ts';
 
 /** Combines a deadline on the clock port with the caller's signal. It throws manager errors. */

@@ -1,13 +1,12 @@
 /** The errors of the manager. Errors from other packages keep their own codes. */
+import { ClusterError, describeError } from '@cluster/core';
 import {
-  ClusterError,
-  describeError,
   type ErrorDetails,
   type ErrorKind,
   errorMaker,
   rightErrors,
   sharedErrors,
-} from '@cluster/core';
+} from '@cluster/core/support';
 import { leasesErrors } from '@cluster/leases';
 import { sessionsErrors } from '@cluster/sessions';
 import { transactionsErrors } from '@cluster/transactions';

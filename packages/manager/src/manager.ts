@@ -1,5 +1,6 @@
 /** The public API of a node. It validates arguments and delegates to the features that `runtime.ts` connects. */
-import { type Address, type CallOptions, type Clients, rules, throwIfAborted } from '@cluster/core';
+import type { Address, CallOptions, Clients } from '@cluster/core';
+import { rules, throwIfAborted } from '@cluster/core/support';
 import type { FencingToken, Locks } from '@cluster/leases';
 import type { Sessions } from '@cluster/sessions';
 import {

@@ -5,18 +5,14 @@
 import { Balancer } from '@cluster/balancer';
 import {
   type Address,
-  askUser,
-  callUser,
   ClusterError,
   describeError,
-  encodeJson,
   formatAddress,
   type Logger,
   type MetricsRegistry,
-  onAbort,
-  throwIfAborted,
   type Tracer,
 } from '@cluster/core';
+import { askUser, callUser, encodeJson, onAbort, throwIfAborted } from '@cluster/core/support';
 import { HealthMonitor } from '@cluster/health';
 import { coordinationCodecHash, coordinationSettings } from '@cluster/leases';
 import { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from '@cluster/raft';

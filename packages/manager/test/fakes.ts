@@ -1,5 +1,6 @@
 /** Minimal fake components, for tests of the code above them. */
-import { type ClusterError, complete, type Done } from '@cluster/core';
+import type { ClusterError, Done } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import type { Database, SessionMark, SqlValue, StateMachine } from '@cluster/transactions';
 import type { BalancerComponent, PickRequest } from '../src/queries/ports.ts';

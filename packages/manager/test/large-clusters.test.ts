@@ -1,5 +1,5 @@
 /** A node's behaviour in a large cluster, where a small per-peer cost adds up. */
-import { onAbort } from '@cluster/core';
+import { onAbort } from '@cluster/core/support';
 import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import type { MessengerComponent } from '../src/messaging/ports.ts';

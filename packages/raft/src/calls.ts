@@ -9,7 +9,8 @@
  * For the same reason, several proposals in one turn are treated as the start of a larger burst, which reaches a busy node in
  * several parts. They wait for the next poll of the event loop. A single proposal does not wait.
  */
-import { type Clock, type ClusterError, type Done, NumberedTable, type TimerHandle } from '@cluster/core';
+import type { Clock, ClusterError, Done, TimerHandle } from '@cluster/core';
+import { NumberedTable } from '@cluster/core/support';
 import { copyOf } from './bytes.ts';
 import type { RaftConfig } from './config.ts';
 import type { MemberChange } from './core/configuration-changes.ts';

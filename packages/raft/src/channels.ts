@@ -5,7 +5,8 @@
  * responses. So a heartbeat lingers briefly. Any other message is sent immediately, together with the queued ones, in their original
  * order. The responses to a batch of messages are batched as well.
  */
-import { type AnyLogger, callUser, type Clock, guardedLogger, type TimerHandle } from '@cluster/core';
+import type { AnyLogger, Clock, TimerHandle } from '@cluster/core';
+import { callUser, guardedLogger } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import { guardedSend } from './guarded-ports.ts';
 import type { RaftChannel } from './ports.ts';

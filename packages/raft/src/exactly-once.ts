@@ -5,7 +5,8 @@
  * A session remembers the results of its `sessionResultsMax` highest sequences. So a command waits while it is that far ahead of the
  * oldest one in flight, whose retry would otherwise be rejected.
  */
-import { CachedResults, type Clock, type ClusterError, type Done, type Outcome } from '@cluster/core';
+import type { Clock, ClusterError, Done, Outcome } from '@cluster/core';
+import { CachedResults } from '@cluster/core/support';
 import type { ProposalResult } from './calls.ts';
 import { aborted, asUnsafe, noLeader, timedOut, tooManyPending } from './errors.ts';
 import type { RaftReplica } from './replica.ts';

@@ -1,5 +1,6 @@
 /** Wraps ports that the application may implement, so that an exception or a rejected promise never escapes. */
-import { type ClusterError, describeError, type Done, isPromise, type Logger } from '@cluster/core';
+import { type ClusterError, describeError, type Done, type Logger } from '@cluster/core';
+import { isPromise } from '@cluster/core/support';
 import { logFailed, storageFailed } from './errors.ts';
 import type { LogStorage, RaftChannel, SnapshotStorage } from './ports.ts';
 

@@ -1,13 +1,7 @@
 /** @packageDocumentation Raft on Node: a durable log in a data directory, and the system clock. */
-import {
-  type Disk,
-  runTask,
-  splitTelemetry,
-  type Task,
-  type TelemetryOptions,
-  toPromise,
-} from '@cluster/core';
+import { type Disk, runTask, type Task, type TelemetryOptions, toPromise } from '@cluster/core';
 import { checkUnlocked, fileDisk, lockFolder } from '@cluster/core/node';
+import { splitTelemetry } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { WalConfigInput } from './generated/options.ts';
 import { dataNotTaken } from './errors.ts';

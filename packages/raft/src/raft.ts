@@ -5,11 +5,11 @@ import {
   type DumpTraceOptions,
   EventHub,
   noRecording,
-  onAbort,
   type Recording,
   toPromise,
   withReason,
 } from '@cluster/core';
+import { onAbort } from '@cluster/core/support';
 import { type AppliedCommands, AppliedLog } from './applied-commands.ts';
 import { calls } from './arguments.ts';
 import type { RaftConfigInput } from './generated/options.ts';

@@ -3,13 +3,9 @@
  * production and in the simulator.
  */
 import {
-  CallbackList,
-  callUser,
-  ClockWatch,
   type ClusterError,
   type Done,
   Driver,
-  guardedLogger,
   type Logger,
   type LogLevel,
   parseConfig,
@@ -18,6 +14,7 @@ import {
   type Task,
   wait,
 } from '@cluster/core';
+import { CallbackList, callUser, ClockWatch, guardedLogger } from '@cluster/core/support';
 import { ApplyThrottle } from './apply-throttle.ts';
 import { calls } from './arguments.ts';
 import { integerMax } from './bytes.ts';

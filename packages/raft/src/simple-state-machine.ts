@@ -4,7 +4,8 @@
  * The adapter reports an empty state at every start. The replica then installs its latest snapshot, which also holds
  * the client sessions, and replays the Raft log after it. So the application stores neither an index nor sessions.
  */
-import { complete, isPromise, rules, runTask, snapshotsOf, type Task, wait } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core';
+import { complete, isPromise, rules, snapshotsOf } from '@cluster/core/support';
 import { stateMachineFailed } from './errors.ts';
 import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMachine } from './ports.ts';
 

@@ -3,20 +3,22 @@
  * error that names the state machine and the entries that it was given. A call that takes long is logged.
  */
 import {
-  askUser,
-  callRestore,
-  callUser,
   type Clock,
   ClusterError,
   describeError,
-  detached,
   type Done,
-  isPromise,
   type Logger,
-  rules,
-  snapshotsOf,
   type TimerHandle,
 } from '@cluster/core';
+import {
+  askUser,
+  callRestore,
+  callUser,
+  detached,
+  isPromise,
+  rules,
+  snapshotsOf,
+} from '@cluster/core/support';
 import type { RaftStatus } from './api.ts';
 import { copyOf, plainCopyOf } from './bytes.ts';
 import { applyCallOf, stateMachineFailed } from './errors.ts';

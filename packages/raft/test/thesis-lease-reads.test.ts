@@ -1,6 +1,6 @@
 /** Lease reads: one test per claim of thesis section 6.4.1, and per condition that revokes the lease. */
 import { describe, expect, it } from 'vitest';
-import { ClockWatch } from '@cluster/core';
+import { ClockWatch } from '@cluster/core/support';
 import { votersOnly } from '../src/core/configuration.ts';
 import { encodeConfiguration } from '../src/core/membership.ts';
 import { RaftCore, type RaftMessage } from '../src/index.ts';

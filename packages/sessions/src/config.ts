@@ -1,5 +1,5 @@
 /** Session settings: capacity per node, idle timeout and placement. */
-import { withAliases } from '@cluster/core';
+import { withAliases } from '@cluster/core/support';
 import * as z from 'zod';
 
 /** The schema of the settings. */

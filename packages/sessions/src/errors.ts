@@ -1,4 +1,5 @@
-import { type ClusterError, type ErrorKind, errorMaker } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { type ErrorKind, errorMaker } from '@cluster/core/support';
 import { leasesErrors } from '@cluster/leases';
 
 /** The error codes of this package, each with its fault and advice. */

@@ -1,4 +1,5 @@
-import { type AnyLogger, type Clock, guardedLogger, type WallClock } from '@cluster/core';
+import type { AnyLogger, Clock, WallClock } from '@cluster/core';
+import { guardedLogger } from '@cluster/core/support';
 import { localCoordination } from '@cluster/leases';
 import { sessionsConfigSchema } from './config.ts';
 import { SessionEngine } from './engine.ts';

@@ -1,5 +1,6 @@
 /** `manager.sessions`: the engine with promises, AbortSignals and checked arguments. */
-import { type CallOptions, type Clock, Deadline, type Done, toPromise } from '@cluster/core';
+import { type CallOptions, type Clock, type Done, toPromise } from '@cluster/core';
+import { Deadline } from '@cluster/core/support';
 import {
   type ControlStore,
   type Held,

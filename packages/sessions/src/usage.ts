@@ -1,5 +1,5 @@
 /** The resource usage of a node's sessions, by the client that opened them. An empty name stands for all nodes. */
-import { Shares } from '@cluster/core';
+import { Shares } from '@cluster/core/support';
 import type { SessionLimits } from './limits.ts';
 import type { Session } from './serving/session.ts';
 

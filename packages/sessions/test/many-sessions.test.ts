@@ -1,5 +1,6 @@
 /** With many sessions a node stays responsive: the work per event loop iteration is bounded, and what waits costs next to nothing. */
-import { type Done, type Due, DueTimes } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import { type Due, DueTimes } from '@cluster/core/support';
 import { CountingClock, failure, ManualClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { Caller } from '../src/calls/caller.ts';

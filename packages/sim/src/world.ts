@@ -7,7 +7,6 @@
  * the seed.
  */
 import {
-  argumentError,
   assert,
   ListRecorder,
   type Logger,
@@ -22,6 +21,7 @@ import {
   type TraceSubject,
   Tracer,
 } from '@cluster/core';
+import { argumentError } from '@cluster/core/support';
 import { hostClock, worldWallClock } from './clock.ts';
 import type { Counters } from './counters.ts';
 import { diskPort } from './disk/port.ts';

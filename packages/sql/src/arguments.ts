@@ -1,5 +1,5 @@
 /** The arguments of the public calls, checked before anything happens. */
-import { CallChecks, rules } from '@cluster/core';
+import { CallChecks, rules } from '@cluster/core/support';
 
 const hasDirectory = (value: unknown): boolean =>
   rules.name.accepts((value as { readonly dir?: unknown } | null | undefined)?.dir);

@@ -2,7 +2,7 @@
  * Converts the parameters of a statement into a form that the SQLite driver stores unchanged. This happens on the node that accepts
  * the statement. So the Raft log has them in that form, and nodes of every release bind them alike.
  */
-import { argumentError } from '@cluster/core';
+import { argumentError } from '@cluster/core/support';
 import type { Statement } from '@cluster/transactions';
 import { checkedValue, givenName, pathOf } from '@cluster/transactions/database';
 import { sqlTokens } from '@cluster/transactions/thread';

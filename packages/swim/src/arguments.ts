@@ -1,5 +1,5 @@
 /** Validates the arguments of a member's calls before they have any effect. */
-import { CallChecks, rules, type ValueRule } from '@cluster/core';
+import { CallChecks, rules, type ValueRule } from '@cluster/core/support';
 
 const payload: ValueRule = {
   accepts: (value) => rules.text.accepts(value) || rules.bytes.accepts(value),

@@ -2,7 +2,8 @@
  * Service discovery over member tags, for packages that this one does not import. Each member publishes the address of a service in a tag:
  * a port on its gossip host, `host:port`, or a URL.
  */
-import { type Address, formatAddress, toAddress } from '@cluster/core';
+import { type Address, formatAddress } from '@cluster/core';
+import { toAddress } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { Member } from './member.ts';
 import type { Swim } from './swim.ts';

@@ -4,16 +4,15 @@
  */
 import {
   type Address,
-  callUser,
   type ClusterError,
   type Done,
   Driver,
   type Logger,
-  rateLimitedLogger,
   runTask,
   type Task,
   unpackPlain,
 } from '@cluster/core';
+import { callUser, rateLimitedLogger } from '@cluster/core/support';
 import { advertised, type SwimConfig } from './config.ts';
 import type { SwimEffect, SwimInput } from './core/effects.ts';
 import { type PeerRecord, type PeerState, sameAddress } from './core/messages.ts';

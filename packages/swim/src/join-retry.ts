@@ -1,5 +1,6 @@
 /** Retries a join, so that the members of a pool can start in any order. */
-import { backoffMs, type Clock, ClusterError, type Logger, onAbort, rateLimitedLogger } from '@cluster/core';
+import { type Clock, ClusterError, type Logger } from '@cluster/core';
+import { backoffMs, onAbort, rateLimitedLogger } from '@cluster/core/support';
 
 export interface JoinRetryOptions {
   readonly clock: Clock;

@@ -1,17 +1,5 @@
 /** @packageDocumentation Membership on Node, with UDP and TCP sockets, AES-GCM encryption and a data directory. */
-import {
-  type Address,
-  type AnyLogger,
-  argumentError,
-  type Metrics,
-  recordedPorts,
-  splitTelemetry,
-  startWithSignal,
-  type TelemetryOptions,
-  toAddress,
-  type TraceOptions,
-  type Tracer,
-} from '@cluster/core';
+import type { Address, AnyLogger, Metrics, TelemetryOptions, TraceOptions, Tracer } from '@cluster/core';
 import {
   fileDisk,
   resolveAddress,
@@ -21,6 +9,13 @@ import {
   udpDatagrams,
   withRecording,
 } from '@cluster/core/node';
+import {
+  argumentError,
+  recordedPorts,
+  splitTelemetry,
+  startWithSignal,
+  toAddress,
+} from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { SwimConfigInput } from './generated/options.ts';
 import { type DatacenterConfigInput, parseDatacenterConfig } from './datacenter/config.ts';

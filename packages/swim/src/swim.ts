@@ -1,21 +1,17 @@
 /** The membership API: promises and an async event stream over the engine. */
 import {
-  abortable,
   type Address,
   type Clock,
   describeError,
   type Done,
   type DumpTraceOptions,
   EventHub,
-  fromBase64,
-  guardedLogger,
   type Logger,
   noRecording,
-  onAbort,
   type Recording,
-  withFirstAbort,
   withReason,
 } from '@cluster/core';
+import { abortable, fromBase64, guardedLogger, onAbort, withFirstAbort } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import { parseSwimConfig } from './config.ts';
 import type { SwimConfigInput } from './generated/options.ts';

@@ -1,4 +1,4 @@
-import { type ErrorKind, errorMaker } from '@cluster/core';
+import { type ErrorKind, errorMaker } from '@cluster/core/support';
 import { leasesErrors } from '@cluster/leases';
 
 /** The error codes of this package, each with its fault and advice. */

@@ -1,19 +1,16 @@
 /** `manager.transactions`: promises, deadlines and retries on top of the engines. */
+import { type CallOptions, type Clock, type ClusterError, toPromise } from '@cluster/core';
 import {
   argumentCheck,
   argumentError,
   asClusterError,
   backoffMs,
   callOptions,
-  type CallOptions,
   callOptionSchemas,
-  type Clock,
-  type ClusterError,
   Deadline,
   onAbort,
   throwIfAborted,
-  toPromise,
-} from '@cluster/core';
+} from '@cluster/core/support';
 import type { ControlStore, NodeLease } from '@cluster/leases';
 import * as z from 'zod';
 import type { TransactionEngine } from './coordinator/transaction-engine.ts';

@@ -1,4 +1,4 @@
-import { chunkSource, complete, readChunks } from '@cluster/core';
+import { chunkSource, complete, readChunks } from '@cluster/core/support';
 import { describe, expect, test } from 'vitest';
 import { databaseConformance, type DatabaseFixture } from '../src/database.ts';
 import type { SessionRecord, StateMachine } from '../src/index.ts';

@@ -1,5 +1,5 @@
 /** Validates the arguments of the transport's calls before they have any effect. */
-import { CallChecks, rules, waitRules } from '@cluster/core';
+import { CallChecks, rules, waitRules } from '@cluster/core/support';
 import { priorities } from './peer/outgoing.ts';
 
 const message = { priority: rules.oneOf(priorities), traceparent: rules.text, compress: rules.flag };

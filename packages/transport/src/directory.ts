@@ -1,4 +1,5 @@
-import { type AnyLogger, askUser, callUser } from '@cluster/core';
+import type { AnyLogger } from '@cluster/core';
+import { askUser, callUser } from '@cluster/core/support';
 import type { PeerDirectory } from './ports.ts';
 
 /** Wraps a user's directory so that its errors are logged and do not stop the transport. A failed lookup means "no address". */

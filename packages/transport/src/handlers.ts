@@ -2,7 +2,8 @@
  * The handlers of messages and streams by type. Before a handler is called, the role of the sender and its rate limit
  * are checked.
  */
-import { askUser, type Done, type Logger, type RateLimit, TokenBuckets } from '@cluster/core';
+import type { Done, Logger, RateLimit } from '@cluster/core';
+import { askUser, TokenBuckets } from '@cluster/core/support';
 import type { TransportConfig } from './config.ts';
 import { reasonLabel } from './errors.ts';
 import type { Line, PeerRole } from './peer/lifecycle/identity.ts';

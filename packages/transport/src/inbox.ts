@@ -2,7 +2,7 @@
  * Buffered bytes of a stream, waiting for its reader or for window space at the peer. Small chunks are coalesced, because a buffer
  * for each would take far more memory than its bytes.
  */
-import { Fifo } from '@cluster/core';
+import { Fifo } from '@cluster/core/support';
 
 /** Chunks smaller than half of the largest block are coalesced in blocks that grow while the data is unread. */
 const blockBytesMin = 64;

@@ -1,5 +1,5 @@
 /** What a protocol with timeouts needs to tell a slow link from a dead peer. */
-import { callUser } from '@cluster/core';
+import { callUser } from '@cluster/core/support';
 import type { LocalNode } from './local-node.ts';
 import type { Peer } from './peer/peer.ts';
 

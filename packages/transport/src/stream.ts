@@ -3,12 +3,12 @@ import {
   type Clock,
   ClusterError,
   type Done,
-  onAbort,
   type Outcome,
   type TimerHandle,
   toPromise,
   withReason,
 } from '@cluster/core';
+import { onAbort } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { Priority } from './peer/outgoing.ts';
 import type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';

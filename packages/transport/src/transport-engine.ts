@@ -6,14 +6,8 @@
  * scheduler calls `Connection.write`, which takes the next frame from the session (`PeerSession.nextFrame`). At the
  * other end the connection passes the frame to `Peer.receive`, which finds its handler.
  */
-import {
-  type Address,
-  callUser,
-  type ClusterError,
-  type Done,
-  type DuplexListener,
-  type TraceView,
-} from '@cluster/core';
+import type { Address, ClusterError, Done, DuplexListener, TraceView } from '@cluster/core';
+import { callUser } from '@cluster/core/support';
 import { BulkConnections } from './bulk-connections.ts';
 import { ClientPeers } from './client-peers.ts';
 import type { TransportConfig } from './config.ts';

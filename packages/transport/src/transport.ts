@@ -7,15 +7,13 @@ import {
   type DumpTraceOptions,
   EventHub,
   type EventsOverflow,
-  guardedLogger,
-  isPromise,
   type Logger,
   noRecording,
-  onAbort,
   type Recording,
   toPromise,
   withReason,
 } from '@cluster/core';
+import { guardedLogger, isPromise, onAbort } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { TransportConfigInput } from './generated/options.ts';
 import { type Cancellable, TransportEngine } from './transport-engine.ts';

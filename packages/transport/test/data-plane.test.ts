@@ -1,6 +1,7 @@
 import { strict as assert } from 'node:assert';
 import { describe, expect, it, vi } from 'vitest';
-import { Prng, TokenBuckets } from '@cluster/core';
+import { Prng } from '@cluster/core';
+import { TokenBuckets } from '@cluster/core/support';
 import { CountingClock } from '@cluster/sim/testing';
 import { Assembly } from '../src/peer/assembly.ts';
 import { CallTable } from '../src/peer/call-table.ts';

@@ -3,7 +3,7 @@
  * `meta.missing` lists them, and `machine.provide()` gives them their code again. What is computed, such as parameters, is
  * left out.
  */
-import { actionNames, guardName } from '@cluster/core';
+import { actionNames, guardName } from '@cluster/core/support';
 import type { AnyStateMachine } from 'xstate';
 
 /** Keys whose value may be computed from the context or the event. */

@@ -4,7 +4,7 @@
  * source's, so equal machines give equal bytes. Mermaid cannot draw an arrow from a composite state into itself: such
  * arrows start at a box named "any state".
  */
-import { actionNames, eventName, guardName } from '@cluster/core';
+import { actionNames, eventName, guardName } from '@cluster/core/support';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import type { Rename } from './chart.ts';
 

@@ -3,7 +3,7 @@
  * condition, and a delay an expression, over data of that name, which the host must provide. An action is a log entry with its name,
  * which every engine can run.
  */
-import { actionNames, guardName } from '@cluster/core';
+import { actionNames, guardName } from '@cluster/core/support';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import { escapeXml } from './xml.ts';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin, stop } from 'esbuild';
 import { exportedMachines, machineCharts, workspaceRoot } from '@cluster/check';
-import { definitionOf } from '@cluster/core';
+import { definitionOf } from '@cluster/core/support';
 import { elkWorkerPath } from '@cluster/diagrams';
 import { embedModules, pageDataMarker } from '@cluster/lab/node';
 import { machineSources } from './machine-sources.ts';

@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { exportedMachines, sourceFiles, workspaceRoot } from '@cluster/check';
-import { definitionOf, type StateDefinition } from '@cluster/core';
+import type { StateDefinition } from '@cluster/core';
+import { definitionOf } from '@cluster/core/support';
 import { displayNames, displayStep } from '@cluster/lab';
 import { standardTerms } from '@cluster/lab/testing';
 import { openRun } from '@cluster/worlds/lab';

@@ -3,12 +3,12 @@ import {
   ClusterError,
   type Disk,
   type Done,
-  FailureLog,
   RingRecorder,
   traceHeader,
   type TraceRecord,
   Tracer,
 } from '@cluster/core';
+import { FailureLog } from '@cluster/core/support';
 import { type ClusterStatus, participant } from '@cluster/manager';
 import { type SimulatedPorts, simulatedManager } from '@cluster/manager/simulated';
 import { World } from '@cluster/sim';

@@ -119,7 +119,12 @@ function importPackagesOf({ root, importer }: OtherCheckout): Plugin {
         // What those packages import themselves is found from where they are. The harness is always the current one.
         pluginData === isRedirected || from.startsWith(inside) || path.startsWith('@cluster/programs')
           ? null
-          : bundling.resolve(path, { kind, resolveDir: importer, pluginData: isRedirected }),
+          : // Releases up to 0.6 have the helpers in the main entry only, and later ones keep them there.
+            bundling.resolve(path.replace('/core/support', '/core'), {
+              kind,
+              resolveDir: importer,
+              pluginData: isRedirected,
+            }),
       );
     },
   };

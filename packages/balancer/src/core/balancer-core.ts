@@ -4,11 +4,8 @@
  */
 import {
   type ActionOf,
-  emptyView,
-  hashText,
   type MachineStep,
   MachineTable,
-  OwnValues,
   packPlain,
   Prng,
   type ProtocolCore,
@@ -19,6 +16,7 @@ import {
   unpackPlain,
   unreachable,
 } from '@cluster/core';
+import { emptyView, hashText, OwnValues } from '@cluster/core/support';
 import type { BalancerConfig, StrategyName } from '../config.ts';
 import type { Endpoint, EndpointInput, EndpointMode, LoadReport } from './endpoint.ts';
 import { type EjectionCause, type EndpointEvent, endpointMachine } from './endpoint.machine.ts';

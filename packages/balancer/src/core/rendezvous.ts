@@ -2,7 +2,7 @@
  * Weighted rendezvous hashing (Thaler and Ravishankar, 1996; Schindelhauer and Schomaker, 2005). Balancers that see the same endpoints in
  * service map a session to the same one without coordination, and each endpoint gets sessions in proportion to its weight.
  */
-import { hashText } from '@cluster/core';
+import { hashText } from '@cluster/core/support';
 import type { EndpointTable } from './endpoint-table.ts';
 import type { SlotList } from './strategy.ts';
 

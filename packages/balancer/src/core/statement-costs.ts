@@ -15,7 +15,7 @@
  * Rejected: the work that this router itself has sent to a node. It is a tenth of what ten routers send, and made no difference.
  * `bench balancer` has the scenarios.
  */
-import type { CheckpointOf } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { EndpointTable } from './endpoint-table.ts';
 import type { CostTerms } from './explanation.ts';
 import { faded } from './observations.ts';

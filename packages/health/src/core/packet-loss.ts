@@ -6,7 +6,7 @@
  * the path is stable. When the last minute differs significantly from the earlier rounds, the path has changed, and the older rounds
  * are dropped.
  */
-import type { CheckpointOf } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 
 /** Datagrams of one round. */
 export interface LossRound {

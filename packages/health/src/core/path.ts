@@ -1,5 +1,5 @@
 /** The state of one path: the window of its latest probes, smoothed statistics, packet loss and bandwidth. */
-import type { CheckpointOf } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { HealthConfig } from '../config.ts';
 import { acknowledge, noBandwidth } from './bandwidth.ts';
 import { PacketLoss } from './packet-loss.ts';

@@ -5,7 +5,7 @@
  * The cost of a path is its round trip plus the expected delay by loss, which is a retransmission. A relay is worth it where it saves a
  * share of that and some milliseconds, several times in a row; and always where the direct path is down.
  */
-import type { CheckpointOf } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { HealthConfig } from '../config.ts';
 import type { ReportedLink } from './link.ts';
 

@@ -1,7 +1,8 @@
 /** What the TCP and HTTP probers share: the DNS lookup, the timeout and the measurement. */
 import { isIP, type LookupFunction } from 'node:net';
-import { ClusterError, withoutCredentials } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
+import { withoutCredentials } from '@cluster/core/support';
 import type { Prober } from '../ports.ts';
 import { HostAddresses } from './host-addresses.ts';
 

@@ -16,7 +16,7 @@ export interface ModuleResolution {
 }
 
 /** The page's simulator provides these, because a world must use the same classes as the simulator that runs it. */
-const shared = /^(?:xstate|@cluster\/(?:manager\/)?(?:core|sim))$/;
+const shared = /^(?:xstate|@cluster\/(?:manager\/)?(?:core|core\/support|sim))$/;
 
 /**
  * Inserts source files with worlds or machines into a page.

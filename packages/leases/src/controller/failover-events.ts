@@ -1,5 +1,6 @@
 /** Derives failover events from the control store, so that every watching node reports the same events. */
-import { callUser, type Logger } from '@cluster/core';
+import type { Logger } from '@cluster/core';
+import { callUser } from '@cluster/core/support';
 import type { Cancellable } from '../store/control-store.ts';
 import { type FailoverRecord, failoverRecord, type FailoverStep, nodeOfLease } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';

@@ -3,7 +3,8 @@
  * to store the step in `failover/<lease>`. Reconcilers keep their progress in the control store, so a new controller
  * starts the machine again and quickly passes the steps that are complete.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 import type { FailoverStep } from '../store/keys.ts';
 

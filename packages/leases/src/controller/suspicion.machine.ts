@@ -1,5 +1,6 @@
 /** The lease controller's view of one node lease. See decision 0022. */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type SuspicionEvent =

@@ -2,7 +2,8 @@
  * One claim: a caller's position in the wait queue of a distributed lock. Claims are control store records, ordered by
  * revision. The first claim whose node lease is valid holds the lock.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type ClaimEvent =

@@ -10,12 +10,12 @@ import {
   type ClusterError,
   type Done,
   Driver,
-  type FailureDetails,
   type Logger,
   type MachineStep,
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
+import type { FailureDetails } from '@cluster/core/support';
 import { nodeStopped } from '../errors.ts';
 import type { LeaseNeed, NodeLease, NodeLeaseChange } from '../node-lease/node-lease.ts';
 import type { Cancellable, Commit, ControlStore } from '../store/control-store.ts';

@@ -1,5 +1,6 @@
 /** Raises the era of a control store's fencing tokens, with one conditional write. Any number of nodes may try concurrently. */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type FencingFloorEvent =

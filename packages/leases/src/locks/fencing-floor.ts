@@ -6,12 +6,12 @@ import {
   type Clock,
   type Done,
   Driver,
-  type FailureDetails,
   MachineCore,
   type MachineEffect,
   type Tracer,
   type WallClock,
 } from '@cluster/core';
+import type { FailureDetails } from '@cluster/core/support';
 import type { ControlStore, Entry } from '../store/control-store.ts';
 import { formatRecord } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';

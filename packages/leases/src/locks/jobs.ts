@@ -1,5 +1,6 @@
 /** The public types of `singleton()` and `once()`, and the validation of their arguments. */
-import { type CallOptions, CallChecks, rules, type ValueRule, waitRules } from '@cluster/core';
+import type { CallOptions } from '@cluster/core';
+import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core/support';
 import { sizeOf } from '../store/control-store.ts';
 import { isWellFormed, lockName } from './lock-name.ts';
 import type { SingletonRun } from './singletons.ts';

@@ -1,16 +1,14 @@
 /** Distributed locks: one holder per name in the whole cluster, with a FIFO queue of waiters. */
+import { type CallOptions, type ClusterError, toPromise } from '@cluster/core';
 import {
   aborted,
   CallChecks,
-  type CallOptions,
-  type ClusterError,
   interruptible,
   onAbort,
   rules,
   throwIfAborted,
-  toPromise,
   waitRules,
-} from '@cluster/core';
+} from '@cluster/core/support';
 import { leasesError, lockLost, nodeStopped } from '../errors.ts';
 import { storeTimedOut } from '../store/control-store.ts';
 import { nodeOfLease } from '../store/keys.ts';

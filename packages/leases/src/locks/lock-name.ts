@@ -1,4 +1,4 @@
-import type { ValueRule } from '@cluster/core';
+import type { ValueRule } from '@cluster/core/support';
 
 /** The longest name. With it the key of a claim stays within the limits of every store. */
 const nameLengthMax = 128;

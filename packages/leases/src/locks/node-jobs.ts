@@ -1,15 +1,13 @@
 /** `singleton()` and `once()` of one node: promises and signals over their callback-based layers. */
 import {
-  aborted,
   type CallOptions,
   type ClusterError,
   type Logger,
-  onAbort,
   silentLogger,
-  throwIfAborted,
   toPromise,
   type WallClock,
 } from '@cluster/core';
+import { aborted, onAbort, throwIfAborted } from '@cluster/core/support';
 import { nodeStopped } from '../errors.ts';
 import type { Claims, ClaimsOptions } from './claims.ts';
 import {

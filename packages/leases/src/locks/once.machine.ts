@@ -4,7 +4,8 @@
  * A refused write does not prove that another caller won: an earlier attempt of this one, whose response was lost, may have. So the record
  * names its writer, and is read after each refusal.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type OnceEvent =

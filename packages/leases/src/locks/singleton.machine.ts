@@ -2,7 +2,8 @@
  * One caller of `singleton()`. It campaigns for a lock, runs the job while it holds the lock, and campaigns again after it has lost it.
  * A new campaign starts only after the last run has settled, so runs never overlap within a process.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type SingletonEvent =

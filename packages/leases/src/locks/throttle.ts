@@ -1,4 +1,5 @@
-import { type Done, Fifo } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import { Fifo } from '@cluster/core/support';
 
 const inFlightMax = 128;
 

@@ -7,10 +7,7 @@
  */
 import {
   assert,
-  callUser,
-  detached,
   type Clock,
-  ClockWatch,
   type Done,
   Driver,
   type Logger,
@@ -20,6 +17,7 @@ import {
   type Tracer,
   type WallClock,
 } from '@cluster/core';
+import { callUser, ClockWatch, detached } from '@cluster/core/support';
 import type { Cancellable, Commit, ControlStore, Entry } from '../store/control-store.ts';
 import {
   failoverRecord,

@@ -1,5 +1,6 @@
 /** A node's own lease, on which all its ownership depends. See decision 0022. The `beats` model explores all its schedules. */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type NodeLeaseEvent =

@@ -4,16 +4,8 @@
  *
  * All keys are under `cluster/<name>/`. The watched keys sort before `tx/`, so one watch of one range covers them all.
  */
-import {
-  asClusterError,
-  type Clock,
-  type ClusterError,
-  type Done,
-  fromBase64,
-  type Outcome,
-  type TimerHandle,
-  toBase64,
-} from '@cluster/core';
+import type { Clock, ClusterError, Done, Outcome, TimerHandle } from '@cluster/core';
+import { asClusterError, fromBase64, toBase64 } from '@cluster/core/support';
 import * as z from 'zod';
 import { leasesError } from '../errors.ts';
 import type { LeaseTimings } from '../timings.ts';

@@ -1,5 +1,6 @@
 /** The control store, accessed through this node's own replica of its Raft group. */
-import { asClusterError, type ClusterError, type Done, type Retry } from '@cluster/core';
+import type { ClusterError, Done, Retry } from '@cluster/core';
+import { asClusterError } from '@cluster/core/support';
 import { leasesError } from '../errors.ts';
 import type { LeaseTimings } from '../timings.ts';
 import {

@@ -2,15 +2,8 @@
  * The control store as any node reaches it: through its own replica while it has one, otherwise through that of another node. The
  * nodes with a replica change with the Raft group's membership, so every call looks them up again.
  */
-import {
-  asClusterError,
-  type Clock,
-  type ClusterError,
-  type Done,
-  onAbort,
-  type Outcome,
-  type TimerHandle,
-} from '@cluster/core';
+import type { Clock, ClusterError, Done, Outcome, TimerHandle } from '@cluster/core';
+import { asClusterError, onAbort } from '@cluster/core/support';
 import { leasesError } from '../errors.ts';
 import type { LeaseTimings } from '../timings.ts';
 import {

@@ -1,5 +1,6 @@
 /** An in-memory control store, for tests and for a single node without persistence. */
-import { asClusterError, type ClusterError, type Done, type Outcome } from '@cluster/core';
+import type { ClusterError, Done, Outcome } from '@cluster/core';
+import { asClusterError } from '@cluster/core/support';
 import { leasesError } from '../errors.ts';
 import {
   type Cancellable,

@@ -1,5 +1,5 @@
 /** The control store's state machine on one Raft member: applies commands in log order and notifies watchers. */
-import { encodeJson } from '@cluster/core';
+import { encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 import type { Cancellable, Commit, CommitResult } from './control-store.ts';
 import { Records, type Verdict } from './records.ts';

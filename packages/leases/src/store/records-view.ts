@@ -2,14 +2,8 @@
  * A node's view of the control store: all records except those of transactions, kept up to date by a watch. Each node has one view,
  * which all its parts use.
  */
-import {
-  asClusterError,
-  callUser,
-  type Clock,
-  type ClusterError,
-  type Logger,
-  type TimerHandle,
-} from '@cluster/core';
+import type { Clock, ClusterError, Logger, TimerHandle } from '@cluster/core';
+import { asClusterError, callUser } from '@cluster/core/support';
 import type { Cancellable, ControlStore, Entry, News } from './control-store.ts';
 import { claimRecord, nodeLeaseRecord, onceRecord, type RecordKind, type RecordOf } from './keys.ts';
 

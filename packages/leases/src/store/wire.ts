@@ -2,7 +2,8 @@
  * Requests and responses between nodes about the control store and leases. They are few and small, so they are JSON. A peer's bytes
  * are validated here. Nodes of an older release do not know this codec, so it never makes them refuse a connection.
  */
-import { encodeJson, type Outcome } from '@cluster/core';
+import type { Outcome } from '@cluster/core';
+import { encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 import { leasesError } from '../errors.ts';
 import { recordLimits } from './control-store.ts';

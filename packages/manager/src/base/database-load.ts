@@ -1,4 +1,5 @@
-import { askUser, type Logger, silentLogger } from '@cluster/core';
+import { type Logger, silentLogger } from '@cluster/core';
+import { askUser } from '@cluster/core/support';
 import type { Database } from '@cluster/transactions';
 
 /** The load that a database reports. Undefined if it reports none, or fails to. */

@@ -2,7 +2,8 @@
  * Admission control: a wait queue for a limited resource. It is FIFO for each caller and round-robin between callers. Each
  * waiter is woken once: waking all of them to compete would make the cost of a burst quadratic.
  */
-import { type Clock, FairQueue, onAbort } from '@cluster/core';
+import type { Clock } from '@cluster/core';
+import { FairQueue, onAbort } from '@cluster/core/support';
 import type { Deadline } from '../deadline.ts';
 import type { ManagerErrorCode } from '../errors.ts';
 

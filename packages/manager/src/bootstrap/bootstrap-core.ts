@@ -4,7 +4,6 @@
  */
 import {
   assert,
-  type CheckpointOf,
   MachineCore,
   type MachineEffect,
   packPlain,
@@ -15,6 +14,7 @@ import {
   type TimerInput,
   unpackPlain,
 } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import { type BootstrapEvent, bootstrapMachine, type BootstrapTimings } from './bootstrap.machine.ts';
 import type { BootstrapEffect, BootstrapInput, NewLog, RequestResult } from './inputs-and-effects.ts';
 import { Inquiry } from './inquiry.ts';

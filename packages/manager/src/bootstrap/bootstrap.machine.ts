@@ -10,7 +10,8 @@
  *
  * A cluster without data directories that has lost its quorum and was never used starts over: see `start-over.ts`.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { assign, setup } from 'xstate';
 import type { MemberUsage } from '../messaging/control-schemas.ts';
 import { isOutranked, type LogReport, wasRemoved, yieldsTo } from './precedence.ts';

@@ -1,5 +1,6 @@
 /** The files that bootstrap keeps in the data directory, and the deletion of empty Raft logs. */
-import { decodeJson, type Disk, encodeJson, toPromise } from '@cluster/core';
+import { type Disk, toPromise } from '@cluster/core';
+import { decodeJson, encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 import { readStateFile, replaceStateFile, withFile } from '../base/state-file.ts';
 import { managerError } from '../errors.ts';

@@ -2,7 +2,7 @@
  * Tracks whom a node must ask before it uses an empty Raft log. Gossip does not tell a newcomer of voters that are down, so it asks its
  * configured `peers`, and the nodes without a log, which remember their cluster.
  */
-import type { CheckpointOf } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { LogClaim } from './log-claim.ts';
 import type { Peer } from './survey.ts';
 

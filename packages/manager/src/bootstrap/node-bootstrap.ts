@@ -1,5 +1,6 @@
 /** Bootstrap at a running node: binds the engine to gossip, the transport and the Raft groups. */
-import { complete, describeError, type Done, formatAddress, toPromise } from '@cluster/core';
+import { describeError, type Done, formatAddress, toPromise } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import { tagNames } from '../membership/node-info.ts';

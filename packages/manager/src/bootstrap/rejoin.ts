@@ -2,7 +2,8 @@
  * Keeps searching for the voters while a running node has lost them. Gossip never contacts a member that has left, and a node that has
  * left forgets its peers, so nodes that were stopped gracefully would otherwise stay apart after their restart.
  */
-import { backoffMs, describeError, formatAddress, type TimerHandle } from '@cluster/core';
+import { describeError, formatAddress, type TimerHandle } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import type { NodeContext } from '../context.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';

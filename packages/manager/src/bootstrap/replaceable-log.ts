@@ -1,5 +1,5 @@
 /** A Raft group whose replica bootstrap can replace, gate and mask, while the rest of the manager keeps using the same component. */
-import { complete } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import { managerError } from '../errors.ts';
 import type { LogChange, LogPort, LogPosition, LogStatus } from '../replication/ports.ts';
 

@@ -1,5 +1,6 @@
 /** Retries the `join` addresses until another node is known. The others may start later, and their names may not be in DNS yet. */
-import { backoffMs, type Clock, type ClusterError, type TimerHandle } from '@cluster/core';
+import type { Clock, ClusterError, TimerHandle } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import { asClusterError } from '../errors.ts';
 
 export interface SeedSearchOptions {

@@ -3,7 +3,8 @@
  *
  * Log indexes are identical on all replicas, so the feed can fail over to another replica.
  */
-import { type Clock, type ClusterError, interruptible } from '@cluster/core';
+import type { Clock, ClusterError } from '@cluster/core';
+import { interruptible } from '@cluster/core/support';
 import type { AppliedEntry } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, codeOf, managerError, remotePermissionError } from '../errors.ts';

@@ -1,5 +1,5 @@
 /** Applied commands as the entries of a `ReplicationLog` message: index, term and session mark, 8 bytes each, then the command. */
-import { hashText } from '@cluster/core';
+import { hashText } from '@cluster/core/support';
 import type { AppliedEntry } from '@cluster/transactions';
 import { managerError } from '../errors.ts';
 

@@ -1,4 +1,5 @@
-import { type Clock, type Logger, throwIfAborted } from '@cluster/core';
+import type { Clock, Logger } from '@cluster/core';
+import { throwIfAborted } from '@cluster/core/support';
 import { coordinationSettings, leaseTimings } from '@cluster/leases';
 import type { ManagerConfig } from '../config.ts';
 import { Deadline } from '../deadline.ts';

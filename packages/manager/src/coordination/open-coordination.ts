@@ -1,13 +1,13 @@
 /** Opens the control store of a node, in a Raft group or in etcd, and registers its messages. */
 import {
   type Clock,
-  complete,
   describeError,
   type Logger,
   toPromise,
   type Tracer,
   type WallClock,
 } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import {
   type Ask,
   Candidacy,

@@ -1,5 +1,5 @@
 /** The metrics of a node, from all its parts. */
-import { askUser } from '@cluster/core';
+import { askUser } from '@cluster/core/support';
 import { loadOf } from '../base/database-load.ts';
 import type { AllMetrics, ManagerMetrics, MetricValues } from '../base/metrics.ts';
 import type { DatabaseGroup } from '../replication/replicas.ts';

@@ -3,7 +3,8 @@
  * work that only suits a small cluster therefore waits until no node has joined for a second. A process that is short of CPU time
  * learns of new nodes slowly, so the pause starts again, a few times, if it was stalled for much of it.
  */
-import { type Clock, StallMeter, type TimerHandle } from '@cluster/core';
+import type { Clock, TimerHandle } from '@cluster/core';
+import { StallMeter } from '@cluster/core/support';
 
 const pauseMs = 1000;
 const stalledShareMax = 0.1;

@@ -1,5 +1,6 @@
 /** Health reporting: collects the state of a node's features for `healthCheck()`, and that of all nodes for `status()` and `paths()`. */
-import { askUser, type CallOptions } from '@cluster/core';
+import type { CallOptions } from '@cluster/core';
+import { askUser } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import { loadOf } from '../base/database-load.ts';

@@ -1,5 +1,5 @@
 /** Records a one-way partition in the trace, in the words of `status()`. The datagrams that prove it soon leave the trace's buffer. */
-import { FailureLog, type FailureLogOptions } from '@cluster/core';
+import { FailureLog, type FailureLogOptions } from '@cluster/core/support';
 import { type Contacts, linkAdvice } from './link-diagnosis.ts';
 
 /** When a partition heals, datagrams arrive for a moment before the probes succeed. */

@@ -1,5 +1,6 @@
 /** Wires graceful leave to a running node: this node's own leave, and the permits that it grants as the leader. */
-import { complete, onAbort, toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core';
+import { complete, onAbort } from '@cluster/core/support';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
 import { handleControl } from '../messaging/control.ts';

@@ -1,12 +1,6 @@
 /** The work that a leaving node hands over. If a handover fails, the other nodes take over once the node is gone. */
-import {
-  type ClusterError,
-  complete,
-  describeError,
-  type Done,
-  type EventHub,
-  toPromise,
-} from '@cluster/core';
+import { type ClusterError, describeError, type Done, type EventHub, toPromise } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import type { Coordination } from '@cluster/leases';
 import { farewellMs } from '../config.ts';
 import type { NodeContext } from '../context.ts';

@@ -7,7 +7,8 @@
  *
  * The wait is bounded, because the orchestrator kills the process in the end.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { assign, setup } from 'xstate';
 
 /** Timings of the leave protocol. */

@@ -3,7 +3,8 @@
  * are accepted. The gate opens on entering `running` and closes on leaving it, so a call checks a boolean instead of
  * sending an event.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type Command = 'start' | 'join' | 'leave' | 'stop';

@@ -1,12 +1,6 @@
 /** Drives the lifecycle core: turns calls into inputs, and effects into work on the components. */
-import {
-  type Clock,
-  type ClusterError,
-  Driver,
-  type Logger,
-  shareableReason,
-  type Tracer,
-} from '@cluster/core';
+import { type Clock, type ClusterError, Driver, type Logger, type Tracer } from '@cluster/core';
+import { shareableReason } from '@cluster/core/support';
 import type { Command, LifecycleEvent } from './lifecycle.machine.ts';
 import { LifecycleCore, type LifecycleEffect } from './lifecycle-core.ts';
 import { asClusterError, managerError, type ManagerErrorCode } from '../errors.ts';

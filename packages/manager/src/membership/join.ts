@@ -3,7 +3,8 @@
  * each other's certificates. Gossip needs only a shared key, so without the second step a node with a different CA
  * would appear to have joined but could not connect to any node.
  */
-import { backoffMs, type Clock, type ClusterError, onAbort, StallMeter } from '@cluster/core';
+import type { Clock, ClusterError } from '@cluster/core';
+import { backoffMs, onAbort, StallMeter } from '@cluster/core/support';
 import { jitterOf } from '../base/jitter.ts';
 import type { MembershipPort } from './ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';

@@ -2,7 +2,8 @@
  * Keeps the address lists of clients current. Nodes can move one by one until none of a client's configured addresses
  * is valid, so a node sends its clients all addresses on request and after each change.
  */
-import { type Address, backoffMs, type Clock, type TimerHandle } from '@cluster/core';
+import type { Address, Clock, TimerHandle } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import { parseAddress } from '../config.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { addressesMax } from '../messaging/control-schemas.ts';

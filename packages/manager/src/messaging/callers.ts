@@ -2,7 +2,8 @@
  * Tracks on whose behalf this node runs a query. An application's `Query` handler may call `manager.query()`. That
  * call acts for the requesting client: it may use the client's session, and counts against the client's quota.
  */
-import { type ClusterError, failureOf, isPromise } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { failureOf, isPromise } from '@cluster/core/support';
 import type { AsyncContext } from '@cluster/sessions';
 import type { Serve } from './dispatcher.ts';
 import type { ClusterMessage } from './messages.ts';

@@ -2,7 +2,7 @@
  * The JSON bodies of control messages. A released schema never changes: a strict one rejects further fields, and the others
  * ignore those of later releases.
  */
-import { failureSchema } from '@cluster/core';
+import { failureSchema } from '@cluster/core/support';
 import * as z from 'zod';
 import { splitAddress } from '../config.ts';
 

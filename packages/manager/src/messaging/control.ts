@@ -1,5 +1,6 @@
 /** Sends and handles the control messages that `control-messages.ts` declares. */
-import { ClusterError, decodeJson, encodeJson, failureOf, failureSchema } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { decodeJson, encodeJson, failureOf, failureSchema } from '@cluster/core/support';
 import type * as z from 'zod';
 import { asClusterError, askAnother } from '../errors.ts';
 import type { outcomeSchema, Settled } from './control-schemas.ts';

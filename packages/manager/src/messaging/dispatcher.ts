@@ -1,14 +1,6 @@
 /** Typed messages over the transport: registers their handlers, and sends them. */
-import {
-  type CallOptions,
-  type Clock,
-  type ClusterError,
-  complete,
-  type Done,
-  failureOf,
-  isPromise,
-  type Outcome,
-} from '@cluster/core';
+import type { CallOptions, Clock, ClusterError, Done, Outcome } from '@cluster/core';
+import { complete, failureOf, isPromise } from '@cluster/core/support';
 import type { BeginCall, ByteResponder, DirectMessenger, MessengerComponent, PeerContext } from './ports.ts';
 import { asClusterError, managerError, resultUndeliverable } from '../errors.ts';
 import type { Priority } from '../types.ts';

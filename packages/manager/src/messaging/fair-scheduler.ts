@@ -2,7 +2,8 @@
  * Fair scheduling of client messages. When they need more than one time slice of the event loop, clients are served round-robin, so a
  * client with thousands of concurrent messages starves neither other clients nor the node.
  */
-import { type Clock, FairQueue } from '@cluster/core';
+import type { Clock } from '@cluster/core';
+import { FairQueue } from '@cluster/core/support';
 import { isCancelled } from './cancellation.ts';
 import type { MessengerComponent } from './ports.ts';
 

@@ -2,7 +2,7 @@
  * The application-level messages: nine kinds, each with a schema and its own transport type, so that a sender's role
  * can be rejected before any byte is decoded.
  */
-import { failureSchema } from '@cluster/core';
+import { failureSchema } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import { isSqlValue, sqlValueTypes } from '@cluster/transactions/database';
 import * as z from 'zod';

@@ -1,5 +1,5 @@
 /** The `id` and `priority` of a `Query`. The wire format has neither, so the sender applies them. */
-import { argumentCheck } from '@cluster/core';
+import { argumentCheck } from '@cluster/core/support';
 import * as z from 'zod';
 import type { ClusterMessage, ClusterMessageInput, QueryEnvelope } from './messages.ts';
 

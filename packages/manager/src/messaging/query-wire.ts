@@ -1,5 +1,6 @@
 /** The control messages whose request is a `Query` and whose response is a `QueryResult`. The message codec limits their size. */
-import { ClusterError, failureOf, type Outcome } from '@cluster/core';
+import { ClusterError, type Outcome } from '@cluster/core';
+import { failureOf } from '@cluster/core/support';
 import type { PartKey, Statement, StatementResult } from '@cluster/transactions';
 import { partName } from '@cluster/transactions/database';
 import { asClusterError, managerError } from '../errors.ts';

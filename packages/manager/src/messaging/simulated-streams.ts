@@ -4,7 +4,6 @@
  */
 import {
   type Address,
-  asClusterError,
   type Clock,
   ClusterError,
   type Done,
@@ -12,6 +11,7 @@ import {
   type DuplexHandlers,
   type DuplexPort,
 } from '@cluster/core';
+import { asClusterError } from '@cluster/core/support';
 import type {
   PeerDirectory,
   Place,

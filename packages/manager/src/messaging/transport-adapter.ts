@@ -2,16 +2,8 @@ import type { Transport } from '@cluster/transport';
 import { engineOf, handlerError } from '@cluster/transport/engine';
 import type { MessengerComponent, SendOptions, IsFar } from './ports.ts';
 import { managerError } from '../errors.ts';
-import {
-  CallbackList,
-  type ClusterError,
-  complete,
-  type Done,
-  type MetricsRegistry,
-  onAbort,
-  toPromise,
-  withReason,
-} from '@cluster/core';
+import { type ClusterError, type Done, type MetricsRegistry, toPromise, withReason } from '@cluster/core';
+import { CallbackList, complete, onAbort } from '@cluster/core/support';
 import { controlTypeIds } from './control-messages.ts';
 import { messageTypeIds } from './messages.ts';
 import { withExtendedTypes } from './extended-types.ts';

@@ -1,7 +1,8 @@
 /** The commands that a running node accepts on its admin socket, each a POST with a JSON body. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createInterface } from 'node:readline';
-import { describeError, failureOf } from '@cluster/core';
+import { describeError } from '@cluster/core';
+import { failureOf } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import * as z from 'zod';
 import { asClusterError, managerError } from '../errors.ts';

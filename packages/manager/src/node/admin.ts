@@ -12,11 +12,11 @@ import {
   type Address,
   type ClusterError,
   describeError,
-  failureOf,
   formatAddress,
   type MetricsRegistry,
 } from '@cluster/core';
 import { HttpConnections, listenOptions } from '@cluster/core/node';
+import { failureOf } from '@cluster/core/support';
 import { isLoopback } from '../config.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { PortableManager } from '../manager.ts';

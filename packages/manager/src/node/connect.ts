@@ -2,14 +2,9 @@
 import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { parseBalancerConfig } from '@cluster/balancer';
-import {
-  type AnyLogger,
-  type Address,
-  type ClusterError,
-  guardedLogger,
-  MetricsRegistry,
-} from '@cluster/core';
+import { type AnyLogger, type Address, type ClusterError, MetricsRegistry } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
+import { guardedLogger } from '@cluster/core/support';
 import { startTransport } from '@cluster/transport/node';
 import { MemberDirectory } from '../membership/directory.ts';
 import { messengerComponent } from '../messaging/transport-adapter.ts';

@@ -3,16 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { BalancerConfigInput } from '@cluster/balancer';
-import {
-  type AnyLogger,
-  type Address,
-  guardedLogger,
-  isLogger,
-  isSharedTrace,
-  type Logger,
-  MetricsRegistry,
-  type SharedTrace,
-} from '@cluster/core';
+import { type AnyLogger, type Address, type Logger, MetricsRegistry, type SharedTrace } from '@cluster/core';
 import {
   createRecording,
   jsonLogger,
@@ -21,6 +12,7 @@ import {
   systemClock,
   withoutAsyncContext,
 } from '@cluster/core/node';
+import { guardedLogger, isLogger, isSharedTrace } from '@cluster/core/support';
 import type { HealthConfigInput } from '@cluster/health';
 import {
   type RaftConfigInput,

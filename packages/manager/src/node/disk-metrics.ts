@@ -1,7 +1,8 @@
 /** Reports the free disk space and the size of the databases, and warns before a disk is full. */
 import { stat, statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { askUser, type Logger, type Metrics } from '@cluster/core';
+import type { Logger, Metrics } from '@cluster/core';
+import { askUser } from '@cluster/core/support';
 import type { Shard } from '../replication/shard.ts';
 
 const pollMs = 5000;

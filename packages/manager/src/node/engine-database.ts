@@ -1,5 +1,5 @@
 /** Turns a storage engine that serves reads into a `Database`. `EngineStateMachine` replicates it, and this file translates requests. */
-import { argumentError, CallChecks, rules } from '@cluster/core';
+import { argumentError, CallChecks, rules } from '@cluster/core/support';
 import {
   type EngineBatch,
   type EngineOptions,

@@ -3,8 +3,9 @@
  * setting of `create()` has an environment variable: `transport.bind` is `CLUSTER_TRANSPORT_BIND`.
  */
 import { balancerConfigSchema } from '@cluster/balancer';
-import { closestName, type ConfigEntry, describeConfig, type Logger } from '@cluster/core';
+import { type ConfigEntry, describeConfig, type Logger } from '@cluster/core';
 import { jsonLogger, lineLogger, readJsonFile, readTextFile } from '@cluster/core/node';
+import { closestName } from '@cluster/core/support';
 import { healthConfigSchema } from '@cluster/health';
 import { coordinationConfigSchema } from '@cluster/leases';
 import { raftConfigSchema, walConfigSchema } from '@cluster/raft';

@@ -1,5 +1,5 @@
 /** Validates the objects that an application passes to the manager, before anything is opened. */
-import { CallChecks, isLogger, rules } from '@cluster/core';
+import { CallChecks, isLogger, rules } from '@cluster/core/support';
 
 const stateMachine = rules.supplied('restore', 'apply');
 const parts = {

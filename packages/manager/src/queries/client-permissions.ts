@@ -1,5 +1,6 @@
 /** Enforces the permissions in the setting `clients`. Each node checks the clients that are connected to it. */
-import { type Clients, type ClientWish, type ClusterError, refusalFor, usualDatabase } from '@cluster/core';
+import type { Clients, ClusterError } from '@cluster/core';
+import { type ClientWish, refusalFor, usualDatabase } from '@cluster/core/support';
 import type { Database } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import type { PeerContext } from '../messaging/ports.ts';

@@ -1,5 +1,6 @@
 /** Serves the requests for a database, both in their released form and inside a `groupCall`: see `messaging/group-calls.ts`. */
-import { type ClusterError, failureOf } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { failureOf } from '@cluster/core/support';
 import { managerError } from '../errors.ts';
 import { type ControlMessage, handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';

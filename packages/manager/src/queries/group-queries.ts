@@ -2,7 +2,7 @@
  * Executes the queries of one Raft group's database: a write through the write pipeline, a read on the replica that the balancer picks,
  * which may be this node. It also limits the queries in flight.
  */
-import { Shares } from '@cluster/core';
+import { Shares } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { withNumbers } from '@cluster/transactions/database';
 import { Deadline, renewableDeadline } from '../deadline.ts';

@@ -2,7 +2,8 @@
  * Creates the query path of each Raft group. When this node gains or loses its replica, the path is replaced, so that no client session or
  * cached leader carries over.
  */
-import { type ClusterError, rateLimitedLogger } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { rateLimitedLogger } from '@cluster/core/support';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import type { NodeContext } from '../context.ts';
 import { logMissing, managerError } from '../errors.ts';

@@ -4,7 +4,8 @@
  * Any node accepts a query and routes it. A query that another node has already routed here is never forwarded again, so it cannot loop.
  * Every response carries the load of the serving node, since load reports by gossip would be a second old.
  */
-import { type ClusterError, failureOf, TokenBuckets } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { failureOf, TokenBuckets } from '@cluster/core/support';
 import type { QueryResult } from '@cluster/transactions';
 import { mainParticipant, withNumbers } from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';

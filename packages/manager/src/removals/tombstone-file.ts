@@ -1,5 +1,6 @@
 /** `tombstones.json` in the data directory: the ID of this node's storage, and the tombstones that it keeps. Releases before 0.7 ignore it. */
-import { decodeJson, describeError, type Disk, encodeJson, type Logger } from '@cluster/core';
+import { describeError, type Disk, type Logger } from '@cluster/core';
+import { decodeJson, encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 import { readStateFile, replaceStateFile } from '../base/state-file.ts';
 import { storageIdSchema, tombstonesSchema } from '../messaging/removal-schemas.ts';

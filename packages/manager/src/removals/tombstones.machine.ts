@@ -3,7 +3,8 @@
  * connection. So they reach a node that was down, paused or partitioned as soon as it is connected to any node that has them, and no leader is
  * needed. A node without tombstones sends nothing.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { assign, setup } from 'xstate';
 
 /** The inputs of {@link tombstonesMachine}. */

@@ -6,7 +6,8 @@
  * An entry has one session mark, and is retried unchanged until its result arrives. Each write keeps its own result and
  * deadline.
  */
-import { type Clock, type ClusterError, type Due, DueTimes, notBegun, onAbort } from '@cluster/core';
+import type { Clock, ClusterError } from '@cluster/core';
+import { type Due, DueTimes, notBegun, onAbort } from '@cluster/core/support';
 import type { WriteSharing } from '@cluster/transactions';
 import type { Committed } from './ports.ts';
 import { Deadline } from '../deadline.ts';

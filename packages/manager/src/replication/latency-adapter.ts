@@ -1,5 +1,6 @@
 /** Times the writes of the Raft log and the batches of a state machine, for `LatencyWatch`. Neither is timed per request. */
-import { type Done, isPromise } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import { isPromise } from '@cluster/core/support';
 import type { ApplyBatch, RaftPorts } from '@cluster/raft';
 import type { Stopwatch } from '../base/latency-watch.ts';
 

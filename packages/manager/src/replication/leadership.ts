@@ -10,7 +10,8 @@
  * This bound needs every heartbeat, so the Raft group quiesces only until the application first uses `leadership` or
  * subscribes to events.
  */
-import { aborted, type CallOptions, type Clock, type ClusterError, EventHub, onAbort } from '@cluster/core';
+import { type CallOptions, type Clock, type ClusterError, EventHub } from '@cluster/core';
+import { aborted, onAbort } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import type { LogPort } from './ports.ts';
 import { logMissing, managerError } from '../errors.ts';

@@ -2,7 +2,8 @@
  * Transfers leadership away from a node that waits for its disk, or whose state machine hangs. It still sends heartbeats, so no
  * election replaces it.
  */
-import { backoffMs, type Clock, type TimerHandle } from '@cluster/core';
+import type { Clock, TimerHandle } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import { isPause } from '../base/disk-problem.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { ApplyLag, type ApplyLagOptions } from './apply-lag.ts';

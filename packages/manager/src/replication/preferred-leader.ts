@@ -5,7 +5,8 @@
  * afterwards, once a voter in the preferred datacenter has been stable for a while. A transfer briefly blocks writes, so
  * failed attempts back off.
  */
-import { backoffMs, type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
+import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import type { LogPort } from './ports.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';

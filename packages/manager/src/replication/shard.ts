@@ -1,5 +1,6 @@
 /** A replicated database at this node: the main one or a further shard. */
-import { type CallOptions, type Clock, complete, type Done, toPromise } from '@cluster/core';
+import { type CallOptions, type Clock, type Done, toPromise } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import { wrapStateMachine } from '@cluster/core/support';
 import {
   type Database,

@@ -3,7 +3,8 @@
  * A member sends its report to the connected nodes whenever it changes, so an idle cluster sends none,
  * and `survives()` and `healthCheck()` need no request. A report counts while its node is connected.
  */
-import { askUser, type ClusterError, type TimerHandle } from '@cluster/core';
+import type { ClusterError, TimerHandle } from '@cluster/core';
+import { askUser } from '@cluster/core/support';
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import { isPause } from '../base/disk-problem.ts';
 import type { NodeContext } from '../context.ts';

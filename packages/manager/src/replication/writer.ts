@@ -3,7 +3,8 @@
  * client ID before the first write, and a new one after the session has expired. An application that numbers its own
  * writes gets a client ID from `openSession()`.
  */
-import { CachedResults, type Clock, ClusterError } from '@cluster/core';
+import { type Clock, ClusterError } from '@cluster/core';
+import { CachedResults } from '@cluster/core/support';
 import { resultBytes } from './result-bytes.ts';
 import { Sequencer } from './sequencer.ts';
 import { WaitQueue } from '../base/semaphore.ts';

@@ -2,7 +2,8 @@
  * Restarts one node at a time, so that at most one is down on purpose. Each step is written to the `restart` record
  * before it starts, so that another coordinator can resume if this one fails.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 import type { RestartStep } from '../types.ts';
 

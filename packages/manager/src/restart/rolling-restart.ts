@@ -6,19 +6,17 @@
  * write to it.
  */
 import {
-  backoffMs,
   type Clock,
   ClusterError,
   describeError,
   type Done,
   Driver,
-  type FailureDetails,
-  FailureLog,
   type Logger,
   type TimerHandle,
   type Tracer,
   type Typed,
 } from '@cluster/core';
+import { backoffMs, type FailureDetails, FailureLog } from '@cluster/core/support';
 import {
   type Cancellable,
   type ControlStore,

@@ -1,15 +1,13 @@
 /** `manager.rollingRestart`: checked options, a promise and an AbortSignal on top of the callbacks of `RollingRestart`. */
+import { type CallOptions, describeError, toPromise } from '@cluster/core';
 import {
   argumentCheck,
-  type CallOptions,
   callOptions,
   callOptionSchemas,
-  describeError,
   isPromise,
   onAbort,
   throwIfAborted,
-  toPromise,
-} from '@cluster/core';
+} from '@cluster/core/support';
 import { type CommitResult, type ControlStore, restartRecord, type Snapshot } from '@cluster/leases';
 import * as z from 'zod';
 import type { NodeInfo, RestartProgress } from '../types.ts';

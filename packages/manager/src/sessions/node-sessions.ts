@@ -2,7 +2,8 @@
  * Sessions and rolling restarts on one node: the session engine, its messages, and the services that the manager
  * exposes.
  */
-import { type Clock, complete, type Done, type Tracer, type WallClock } from '@cluster/core';
+import type { Clock, Done, Tracer, WallClock } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import type { Coordination } from '@cluster/leases';
 import {
   type AsyncContext,

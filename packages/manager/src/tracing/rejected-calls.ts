@@ -1,5 +1,6 @@
 /** Records the errors that the application receives, so that a search of the trace for an error code finds it. */
-import { ClusterError, FailureLog, type FailureLogOptions } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { FailureLog, type FailureLogOptions } from '@cluster/core/support';
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 

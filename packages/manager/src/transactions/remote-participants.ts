@@ -1,5 +1,6 @@
 /** Calls to the participants of other nodes, over the transport. */
-import { ClusterError, complete, type Done } from '@cluster/core';
+import { ClusterError, type Done } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import type {
   PartKey,
   RemoteParticipants,

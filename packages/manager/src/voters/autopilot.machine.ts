@@ -3,7 +3,8 @@
  * through Raft, which alone is responsible for safety. It stores nothing: a new leader derives what is left to do from the configuration.
  * The shards and the control store follow the members of the main group.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 import type { Change } from './plan.ts';
 

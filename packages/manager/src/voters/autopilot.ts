@@ -1,5 +1,6 @@
 /** Automatic voter management at a node with `voters: { expect }`: binds the engine to gossip and to the main group. */
-import { type CallOptions, complete, describeError } from '@cluster/core';
+import { type CallOptions, describeError } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import type { NodeContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { tagNames } from '../membership/node-info.ts';

@@ -1,5 +1,5 @@
 /** Detects a staged learner that does not catch up, and remembers which spares have failed to. */
-import { backoffMs } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 
 /** What a learner still lacks. */
 export interface Backlog {

@@ -1,4 +1,5 @@
-import { ClusterError, failureOf } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { failureOf } from '@cluster/core/support';
 import { ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { PortableClient } from '../../src/client/client.ts';

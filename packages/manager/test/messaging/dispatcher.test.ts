@@ -1,4 +1,4 @@
-import { onAbort } from '@cluster/core';
+import { onAbort } from '@cluster/core/support';
 import { failure, ManualClock, settle } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import type { MessengerComponent, PeerContext } from '../../src/messaging/ports.ts';

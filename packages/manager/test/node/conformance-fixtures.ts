@@ -1,5 +1,5 @@
 /** A key-value store in each released form of state machine, with bugs to inject. */
-import { chunkSource, complete, readChunks } from '@cluster/core';
+import { chunkSource, complete, readChunks } from '@cluster/core/support';
 import type { SessionRecord, StateMachine } from '@cluster/transactions';
 import type { ConformanceFixture } from '../../src/node/conformance/index.ts';
 

@@ -1,4 +1,5 @@
-import { ClusterError, failureOf, MetricsRegistry } from '@cluster/core';
+import { ClusterError, MetricsRegistry } from '@cluster/core';
+import { failureOf } from '@cluster/core/support';
 import { failure, ManualClock, rejection } from '@cluster/sim/testing';
 import type { SqlValue } from '@cluster/transactions';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
-import { ClusterError, TokenBuckets } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { TokenBuckets } from '@cluster/core/support';
 import { encode, failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { RetryBudget } from '../../src/queries/reads/retry-budget.ts';

@@ -1,4 +1,5 @@
-import { type ClusterError, failureOf } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { failureOf } from '@cluster/core/support';
 import { failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import type { LogStatus, MemberChange, RosterChange } from '../../src/replication/ports.ts';

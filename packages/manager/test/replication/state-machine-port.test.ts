@@ -1,5 +1,5 @@
 import type { ApplyBatch, Done, StateMachinePort } from '@cluster/core';
-import { chunkSource } from '@cluster/core';
+import { chunkSource } from '@cluster/core/support';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';

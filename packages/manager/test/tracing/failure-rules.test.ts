@@ -1,4 +1,5 @@
-import { definitionOf, failureRulesOf, findFailureRule, type StateDefinition } from '@cluster/core';
+import type { StateDefinition } from '@cluster/core';
+import { definitionOf, failureRulesOf, findFailureRule } from '@cluster/core/support';
 import * as leases from '@cluster/leases/machines';
 import * as sessions from '@cluster/sessions/machines';
 import * as transactions from '@cluster/transactions/machines';

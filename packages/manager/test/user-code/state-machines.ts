@@ -1,5 +1,5 @@
 /** The calls of `{ apply, snapshot, restore }`, and of the callback port. */
-import { chunkSource, complete, readChunks } from '@cluster/core';
+import { chunkSource, complete, readChunks } from '@cluster/core/support';
 import { type SimpleStateMachine, toStateMachine } from '@cluster/raft';
 import type { ByteSource, StateImages, StateMachine } from '@cluster/transactions';
 import { expect } from 'vitest';

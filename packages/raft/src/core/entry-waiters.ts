@@ -4,7 +4,7 @@
  * An entry is identified by index and term. After a change of leader the same index can get another entry before the
  * outcome of the first one is known.
  */
-import { NumberedTable } from '@cluster/core';
+import { NumberedTable } from '@cluster/core/support';
 
 /** A proposal that waits for its entry. `node` is null for a proposal that was made at this node. */
 export interface Waiter {

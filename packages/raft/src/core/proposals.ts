@@ -8,7 +8,8 @@
  * the former leader, which returns the result or reports that it did not append the proposal. Only then is it retried at
  * the new leader. If the former leader does not respond, the outcome is unknown.
  */
-import { NumberedTable, Prng, type Sink } from '@cluster/core';
+import { Prng, type Sink } from '@cluster/core';
+import { NumberedTable } from '@cluster/core/support';
 import { appliedBytes, batches } from './forwarding.ts';
 import { entryBytes } from './log.ts';
 import { ForwardedProposals, type ForwardedProposalsCheckpoint } from './forwarded-proposals.ts';

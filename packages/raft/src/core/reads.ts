@@ -8,7 +8,8 @@
  * A read with `staleMsMax` can use the leader's last response, if it was requested recently enough: it covers everything that was
  * acknowledged before the request. So only this node's clock matters, not the clocks of other nodes or message delays.
  */
-import { NumberedTable, Prng } from '@cluster/core';
+import { Prng } from '@cluster/core';
+import { NumberedTable } from '@cluster/core/support';
 import type { ReadKey } from './read-rounds.ts';
 import type { Shared } from './state.ts';
 import type { RaftOut, ReadCall } from './inputs-and-effects.ts';

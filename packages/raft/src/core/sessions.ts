@@ -6,7 +6,7 @@
  * highest sequences. The least recently used session is found by log index. A duplicate does not count as a use,
  * because the state machine never sees it, and the state machine returns the table after a restart.
  */
-import { NumberedTable } from '@cluster/core';
+import { NumberedTable } from '@cluster/core/support';
 import type { ReleasedResults, SessionKey, SessionRecord } from './types.ts';
 
 /** An `openSession` entry may name an owner. Bytes after this limit are ignored. */

@@ -1,8 +1,9 @@
 /** The replicas of one process that share a data directory: starting, listing, restarting and deleting them. */
 import { readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { complete, runTask, type Task, toPromise } from '@cluster/core';
+import { runTask, type Task, toPromise } from '@cluster/core';
 import { fileDisk, fromDiskFailure } from '@cluster/core/node';
+import { complete } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { groupInUse, storageClosed } from '../errors.ts';
 import { GroupStorage } from '../group-storage.ts';

@@ -1,6 +1,7 @@
 /** Recovery from quorum loss: bootstraps a new group from the most up-to-date surviving data directory. */
 import { join } from 'node:path';
-import { snapshotsOf, toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core';
+import { snapshotsOf } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { nothingToRecover, stateNotRecovered } from '../backup/errors.ts';
 import type { LogSeed } from '../backup/seed.ts';

@@ -1,16 +1,7 @@
 /** Starts a replica on an open data directory, with Node's ports, a trace and an abort signal. */
-import {
-  type AnyLogger,
-  callUser,
-  type Metrics,
-  onAbort,
-  recordedPorts,
-  type Recording,
-  startWithSignal,
-  type TraceOptions,
-  type Tracer,
-} from '@cluster/core';
+import type { AnyLogger, Metrics, Recording, TraceOptions, Tracer } from '@cluster/core';
 import { systemRandom, withRecording } from '@cluster/core/node';
+import { callUser, onAbort, recordedPorts, startWithSignal } from '@cluster/core/support';
 import type { RaftConfigInput } from '../generated/options.ts';
 import type { RaftChannel, RaftPorts, StateMachine, WithSimpleStateMachine } from '../ports.ts';
 import { Raft } from '../raft.ts';

@@ -1,5 +1,6 @@
 /** Validates the arguments of session calls, on nodes and clients, before they have any effect. */
-import { CallChecks, type CallOptions, rules, type ValueRule, waitRules } from '@cluster/core';
+import type { CallOptions } from '@cluster/core';
+import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core/support';
 import { requestBytesMax } from '../limits.ts';
 import { sessionIdLengthMax } from '../slots/slot-of.ts';
 

@@ -1,5 +1,6 @@
 /** The calls that wait in this process because it already has its limit in flight to their session. They are sent in order. */
-import { aborted, type Clock, type ClusterError, type Due, DueTimes, onAbort } from '@cluster/core';
+import type { Clock, ClusterError } from '@cluster/core';
+import { aborted, type Due, DueTimes, onAbort } from '@cluster/core/support';
 import { sessionsError } from '../errors.ts';
 import { inFlightMax, queuedMax } from '../limits.ts';
 

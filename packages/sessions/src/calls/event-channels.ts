@@ -5,7 +5,8 @@
  * If a message fails, the channel is dropped, and its requests are retried on a new one. They name the last event that their
  * listener has, so none is lost or delivered twice.
  */
-import { asClusterError, type ClusterError, type Outcome } from '@cluster/core';
+import type { ClusterError, Outcome } from '@cluster/core';
+import { asClusterError } from '@cluster/core/support';
 import { codeOf, sessionsError } from '../errors.ts';
 import { writeSessionRequest } from '../wire/call-wire.ts';
 import {

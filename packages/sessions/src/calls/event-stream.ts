@@ -2,7 +2,8 @@
  * The events of a session as a stream. It requests the next events when its reader is ready for them, so a slow reader blocks no
  * other.
  */
-import { type Clock, ClusterError, interruptible, onAbort } from '@cluster/core';
+import { type Clock, ClusterError } from '@cluster/core';
+import { interruptible, onAbort } from '@cluster/core/support';
 import { eventPollMs } from '../limits.ts';
 import { answerKinds, decodeFailure, noBytes, type SessionRequest } from '../wire/call-wire.ts';
 import { decodeEventPage, type EventPage } from '../wire/event-history.ts';

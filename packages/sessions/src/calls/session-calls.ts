@@ -1,14 +1,6 @@
 /** This process's session requests, as promises. Each has a number, and ends with a response, an error, its deadline or its signal. */
-import {
-  aborted,
-  asClusterError,
-  BlockCopier,
-  type CallOptions,
-  type Clock,
-  ClusterError,
-  onAbort,
-  throwIfAborted,
-} from '@cluster/core';
+import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
+import { aborted, asClusterError, BlockCopier, onAbort, throwIfAborted } from '@cluster/core/support';
 import { sessionsError } from '../errors.ts';
 import { calledSessionsMax, repeatMsMax } from '../limits.ts';
 import {

@@ -3,7 +3,8 @@
  * when there are some, or after a while without any. Then it polls again, at whichever node serves the session by then. So no
  * listener state has to migrate with a session, and a slow listener blocks nothing.
  */
-import { type Clock, type Due, DueTimes } from '@cluster/core';
+import type { Clock } from '@cluster/core';
+import { type Due, DueTimes } from '@cluster/core/support';
 import { listenersMax } from '../limits.ts';
 import { answerKinds, encodeFailure, noBytes, type Reply, type SessionRequest } from '../wire/call-wire.ts';
 import { encodeEventPage, lastEventIn } from '../wire/event-history.ts';

@@ -1,5 +1,6 @@
 /** The requests of a session: one that is running, and those that wait for it. */
-import { detached, type WallClock } from '@cluster/core';
+import type { WallClock } from '@cluster/core';
+import { detached } from '@cluster/core/support';
 import { sessionsError } from '../errors.ts';
 import type { SessionCall } from '../handler.ts';
 import { eventLengthMax } from '../limits.ts';

@@ -7,18 +7,8 @@
  *
  * The runner creates no promises and no machine events, because it handles tens of thousands of requests per second.
  */
-import {
-  callUser,
-  type Clock,
-  ClusterError,
-  describeError,
-  type Due,
-  DueTimes,
-  isPromise,
-  type Logger,
-  rules,
-  type WallClock,
-} from '@cluster/core';
+import { type Clock, ClusterError, describeError, type Logger, type WallClock } from '@cluster/core';
+import { callUser, type Due, DueTimes, isPromise, rules } from '@cluster/core/support';
 import { sessionsError } from '../errors.ts';
 import type { OpenSession } from '../handler.ts';
 import { answerSeconds, repeatMsMax, sessionBytesMax, type SessionLimits, waitingMax } from '../limits.ts';

@@ -8,7 +8,6 @@ import {
   assert,
   type Clock,
   Driver,
-  DueTimes,
   type Logger,
   type MachineStep,
   type TimerHandle,
@@ -16,6 +15,7 @@ import {
   type TraceView,
   type WallClock,
 } from '@cluster/core';
+import { DueTimes } from '@cluster/core/support';
 import { type ControlStore, type Held, type NodeLease, nodeOfLease } from '@cluster/leases';
 import type { OpenSession } from '../handler.ts';
 import type { SessionLimits } from '../limits.ts';

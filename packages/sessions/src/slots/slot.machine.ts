@@ -5,7 +5,8 @@
  * caught up. Then it queues new requests, finishes those in flight, and commits the handover. It serves nothing until
  * it knows the outcome of that commit.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type SlotEvent =

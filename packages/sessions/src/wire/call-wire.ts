@@ -4,7 +4,8 @@
  * The process that makes a request, its caller, numbers it. The request keeps caller and number wherever and however often it is
  * sent, so the session runs it only once.
  */
-import { ClusterError, decodeJson, encodeJson, failureOf, failureSchema } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { decodeJson, encodeJson, failureOf, failureSchema } from '@cluster/core/support';
 import { eventsCaller, repeatMsMax } from '../limits.ts';
 import { sessionIdLengthMax } from '../slots/slot-of.ts';
 import { Packer, refused, Unpacker } from './packing.ts';

@@ -2,8 +2,9 @@
 import { createServer, IncomingMessage, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { type AddressInfo, BlockList, isIPv6, type Socket } from 'node:net';
-import { argumentError, formatAddress } from '@cluster/core';
+import { formatAddress } from '@cluster/core';
 import { listenOptions } from '@cluster/core/node';
+import { argumentError } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { drainDefaults, serverDefaults } from '../defaults.ts';
 import { hostOf, type SqlCluster } from './clients/cluster.ts';

@@ -1,5 +1,5 @@
 /** Validates a write, and encodes it as a deterministic command in the form that the active command version allows. */
-import { BlockCopier } from '@cluster/core';
+import { BlockCopier } from '@cluster/core/support';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { checkClockIndexes } from '../clock-indexes.ts';
 import { encodeCommand } from '../commands.ts';

@@ -1,12 +1,6 @@
 /** This member itself: its life-cycle, its incarnation, its joins, and the claims of others about it. */
-import {
-  type ActionOf,
-  type Address,
-  type CheckpointOf,
-  MachineInstance,
-  type Sink,
-  Stepper,
-} from '@cluster/core';
+import { type ActionOf, type Address, MachineInstance, type Sink, Stepper } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import { agentMachine } from './agent.machine.ts';
 import type { Checks } from './checks.ts';
 import type { MemberRecord, SeedFailure, SwimEffect, SwimInput } from './effects.ts';

@@ -5,7 +5,7 @@
  *
  * Deviation: user events go oldest first instead of largest first. They expire when newer ones overtake them, so none may starve.
  */
-import type { CheckpointOf } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 
 export interface Broadcast<M> {
   /** Usually the member that the message is about. A newer broadcast of the same name replaces this one. */

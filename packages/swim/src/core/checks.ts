@@ -1,12 +1,6 @@
 /** Address checks: of joining members, of other processes with our name, and of members that left and are claimed to be elsewhere. */
-import {
-  type ActionOf,
-  type Address,
-  type CheckpointOf,
-  MachineTable,
-  type Sink,
-  Stepper,
-} from '@cluster/core';
+import { type ActionOf, type Address, MachineTable, type Sink, Stepper } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import { checkMachine } from './check.machine.ts';
 import type { SwimEffect } from './effects.ts';
 import type { OldPlace } from './membership.ts';

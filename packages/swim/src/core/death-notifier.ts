@@ -7,7 +7,8 @@
  * Deviation: memberlist does not do this. When a partition heals, there are hundreds of refutations, and a member that misses one
  * considers a live member dead until the next push/pull. In a pool of a hundred that takes a minute and a half.
  */
-import type { CheckpointOf, Sink } from '@cluster/core';
+import type { Sink } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { SwimEffect } from './effects.ts';
 import type { Gossip } from './gossip.ts';
 import type { Membership } from './membership.ts';

@@ -1,5 +1,6 @@
 /** The push/pull exchanges that this member has begun, with the purpose of each. */
-import type { Address, CheckpointOf, Sink } from '@cluster/core';
+import type { Address, Sink } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { SwimEffect } from './effects.ts';
 import { type PeerRecord, sameAddress } from './messages.ts';
 import type { Self } from './core-context.ts';

@@ -3,7 +3,8 @@
  * restart that were not found since. After a partition longer than `reapAfterMs`, or one in which both sides restarted, neither side has
  * the other in its table. Only these addresses can bring the two together again. Beyond the bound, the oldest address is dropped.
  */
-import type { Address, CheckpointOf, Prng } from '@cluster/core';
+import type { Address, Prng } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { SavedPeer } from '../member.ts';
 
 export class ForgottenMembers {

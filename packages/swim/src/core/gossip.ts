@@ -1,5 +1,6 @@
 /** Dissemination: queued claims are piggybacked on every packet that has room (SWIM 4.1), and are sent in dedicated gossip rounds. */
-import type { Address, CheckpointOf, Sink } from '@cluster/core';
+import type { Address, Sink } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import { type Broadcast, Broadcasts } from './broadcasts.ts';
 import type { SwimEffect, UserRank } from './effects.ts';
 import type { Claim, Message, User } from './messages.ts';

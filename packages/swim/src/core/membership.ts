@@ -1,12 +1,6 @@
 /** The other members. Each has a row in the member table, and a state machine that decides which claims are accepted. */
-import {
-  type ActionOf,
-  type Address,
-  type CheckpointOf,
-  MachineTable,
-  type Sink,
-  Stepper,
-} from '@cluster/core';
+import { type ActionOf, type Address, MachineTable, type Sink, Stepper } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { MemberEventType } from '../member.ts';
 import type { MemberRecord, SwimEffect } from './effects.ts';
 import { type MemberEvent, memberMachine } from './member.machine.ts';

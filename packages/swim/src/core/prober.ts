@@ -3,14 +3,8 @@
  *
  * Members of other datacenters are probed in separate, slower rounds. So a slow or broken link to them delays no local probe.
  */
-import {
-  type ActionOf,
-  type Address,
-  type CheckpointOf,
-  MachineInstance,
-  type Sink,
-  Stepper,
-} from '@cluster/core';
+import { type ActionOf, type Address, MachineInstance, type Sink, Stepper } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { SwimEffect } from './effects.ts';
 import type { Gossip } from './gossip.ts';
 import type { MemberRow } from './member-table.ts';

@@ -5,15 +5,8 @@
  * so a reused address merges nothing, and the same ping can tell the other members who is dialing. The seed responds by rejoining
  * (`Rejoin.pinged`). Older releases and memberlist send an ack instead, and this member then starts the push/pull.
  */
-import {
-  type ActionOf,
-  type Address,
-  type CheckpointOf,
-  formatAddress,
-  MachineTable,
-  type Sink,
-  Stepper,
-} from '@cluster/core';
+import { type ActionOf, type Address, formatAddress, MachineTable, type Sink, Stepper } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { CoreContext } from './core-context.ts';
 import type { SwimEffect } from './effects.ts';
 import type { Exchanges } from './exchanges.ts';

@@ -1,12 +1,6 @@
 /** Searches for other members while this one is alone: for those known before a restart, and for those that died. */
-import {
-  type ActionOf,
-  type Address,
-  type CheckpointOf,
-  MachineInstance,
-  type Sink,
-  Stepper,
-} from '@cluster/core';
+import { type ActionOf, type Address, MachineInstance, type Sink, Stepper } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { SavedPeer } from '../member.ts';
 import type { SwimEffect } from './effects.ts';
 import type { Exchanges } from './exchanges.ts';

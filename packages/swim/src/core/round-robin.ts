@@ -3,7 +3,8 @@
  * until a given member is probed. A new member enters at a random position, so that the members do not all probe it at the same
  * time.
  */
-import type { CheckpointOf, Prng } from '@cluster/core';
+import type { Prng } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 
 export class RoundRobin {
   #names: string[] = [];

@@ -1,5 +1,6 @@
 /** Periodic work besides probing: gossip rounds, push/pull, and attempts to reach dead members again. */
-import type { CheckpointOf, Sink } from '@cluster/core';
+import type { Sink } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { SwimEffect } from './effects.ts';
 import type { Exchanges } from './exchanges.ts';
 import type { Gossip } from './gossip.ts';

@@ -6,9 +6,7 @@
  */
 import {
   type Address,
-  emptyView,
   type MachineStep,
-  OwnValues,
   packPlain,
   Prng,
   type ProtocolCore,
@@ -17,6 +15,7 @@ import {
   type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import { emptyView, OwnValues } from '@cluster/core/support';
 import { Agent } from './agent.ts';
 import { type Check, Checks } from './checks.ts';
 import { claimOf } from './claims.ts';

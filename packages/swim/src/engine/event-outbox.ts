@@ -5,7 +5,8 @@
  * clock. So the head of a large burst would be overtaken by its tail, and the events of a member that has not yet learned the pool's clock
  * would look old. The outbox holds events back, unstamped, until gossip has room for them and the clock is known.
  */
-import { Fifo, type TimerHandle } from '@cluster/core';
+import type { TimerHandle } from '@cluster/core';
+import { Fifo } from '@cluster/core/support';
 import { eventsBusy } from '../errors.ts';
 import type { EventMessage } from '../serf/messages.ts';
 import type { EngineContext } from './engine-context.ts';

@@ -1,5 +1,6 @@
 /** The gossip keys of a running member. The application or the pool can change them, and changes survive a restart. */
-import { type Done, fromBase64, toBase64 } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import { fromBase64, toBase64 } from '@cluster/core/support';
 import { keyRefused, keysNotStored } from '../errors.ts';
 import type { Keys, KeyStore, SavedKeys } from '../ports.ts';
 import { crc32 } from '../wire/crc32.ts';

@@ -1,5 +1,6 @@
 /** Wraps the application's callbacks and ports, so that one that throws or rejects cannot stop the member or the process. */
-import { askUser, callUser, type Done, guardedLogger, type Logger } from '@cluster/core';
+import type { Done, Logger } from '@cluster/core';
+import { askUser, callUser, guardedLogger } from '@cluster/core/support';
 import { noBytes } from '../core/messages.ts';
 import { portFailed } from '../errors.ts';
 import type { Admission, SwimDelegate, SwimPorts } from '../ports.ts';

@@ -1,5 +1,6 @@
 /** A set of event listeners. One that throws or rejects is logged, and does not affect the member or the other listeners. */
-import { callUser, type Logger } from '@cluster/core';
+import type { Logger } from '@cluster/core';
+import { callUser } from '@cluster/core/support';
 
 export class Listeners<T> {
   readonly #listeners = new Set<(event: T) => void>();

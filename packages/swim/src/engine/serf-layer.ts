@@ -1,5 +1,6 @@
 /** Runs the Serf core, and connects it to membership and to the API for events and queries. */
-import { type Address, callUser, Driver } from '@cluster/core';
+import { type Address, Driver } from '@cluster/core';
+import { callUser } from '@cluster/core/support';
 import { bytesEqual, type RejectReason, sameAddress } from '../core/messages.ts';
 import { filterInvalid, queriesBusy, tooLargeToSpread } from '../errors.ts';
 import type { MemberHappening, UserEvent } from '../member.ts';

@@ -1,5 +1,5 @@
 /** The maps of all members, by owner, as this member holds them. */
-import type { CheckpointOf } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { OwnerVersion } from './messages.ts';
 import { emptyMap, mapOf, type OwnerMap } from './owner-map.ts';
 

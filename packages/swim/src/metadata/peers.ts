@@ -1,5 +1,6 @@
 /** The members that exchange metadata, with their addresses. */
-import type { Address, CheckpointOf, Prng } from '@cluster/core';
+import type { Address, Prng } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { MetadataInput } from './effects.ts';
 
 export class Peers {

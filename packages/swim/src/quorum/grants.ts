@@ -6,7 +6,7 @@
  * instance (`name/boot`) in `fencing`. A side may take over once a quorum lists the instance. A process that has just started grants
  * nothing for the same time, because it does not know what its predecessor granted.
  */
-import type { CheckpointOf } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import { type QuorumConfig, outlastMs } from './config.ts';
 import { lifeOf } from './lease-ledger.ts';
 import type { Answer, Ask } from './messages.ts';

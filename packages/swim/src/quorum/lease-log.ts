@@ -12,7 +12,8 @@
  *
  * Rejected: leader timestamps in the log, because they jump with every leader change.
  */
-import { type Clock, type Done, encodeJson } from '@cluster/core';
+import type { Clock, Done } from '@cluster/core';
+import { encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 import { leaseAnswerUnreadable } from '../errors.ts';
 import { type LeaseAnswer, LeaseLedger, type LeaseLedgerState, type LeaseRequest } from './lease-ledger.ts';

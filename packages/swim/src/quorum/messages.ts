@@ -1,5 +1,5 @@
 /** Encodes and decodes the two messages of quorum. All checks of a peer's bytes are here. */
-import { encodeJson } from '@cluster/core';
+import { encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 
 /** Longest list of names or process instances: twice the largest roster, so that a change in progress fits. */

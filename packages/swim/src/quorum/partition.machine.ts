@@ -5,7 +5,8 @@
  * follows: when the loss of members counts as a partition, which side stays active, which one stands down, and when members may be
  * taken over.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { assign, setup } from 'xstate';
 import type { PartitionTimings } from './config.ts';
 

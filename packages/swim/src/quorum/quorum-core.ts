@@ -10,7 +10,6 @@
  */
 import {
   type ActionOf,
-  type CheckpointOf,
   type InstanceCheckpoint,
   MachineInstance,
   packPlain,
@@ -21,6 +20,7 @@ import {
   type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import { type QuorumConfig, ruleOf, timingsFor } from './config.ts';
 import { Grants } from './grants.ts';
 import { partitionMachine } from './partition.machine.ts';

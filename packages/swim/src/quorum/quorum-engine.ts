@@ -1,13 +1,6 @@
 /** Runs the quorum core with its ports, as a callback API. It runs in the simulator as in production. */
-import {
-  callUser,
-  ClusterError,
-  describeError,
-  type Done,
-  Driver,
-  guardedLogger,
-  type Logger,
-} from '@cluster/core';
+import { ClusterError, describeError, type Done, Driver, type Logger } from '@cluster/core';
+import { callUser, guardedLogger } from '@cluster/core/support';
 import { callPort } from '../engine/guarded-ports.ts';
 import { Listeners } from '../engine/listeners.ts';
 import { type QuorumConfig, ruleOf } from './config.ts';

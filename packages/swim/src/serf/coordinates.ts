@@ -2,7 +2,8 @@
  * The network coordinates of members, which they send with their acks. Each has eleven numbers, stored in columns: as objects, the
  * coordinates would take more memory than all other data of a member.
  */
-import type { CheckpointOf, Prng } from '@cluster/core';
+import type { Prng } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import { Rows } from '../core/rows.ts';
 import { type Coordinate, dimensions, Vivaldi } from './vivaldi.ts';
 

@@ -2,12 +2,12 @@
 import {
   type ActionOf,
   type Address,
-  type CheckpointOf,
   type MachineStep,
   MachineTable,
   type Sink,
   Stepper,
 } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import { Rows } from '../core/rows.ts';
 import type { MemberEventType } from '../member.ts';
 import type { SerfEffect } from './effects.ts';

@@ -1,4 +1,4 @@
-import type { CheckpointOf } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 
 /** Serf's own hard limit for the name and payload of an event that others send. */
 export const eventBytesMax = 9 * 1024;

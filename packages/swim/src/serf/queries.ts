@@ -1,5 +1,6 @@
 /** This member's own queries to the pool, and their responses. */
-import { type ActionOf, type CheckpointOf, MachineTable, type Sink, Stepper } from '@cluster/core';
+import { type ActionOf, MachineTable, type Sink, Stepper } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 import type { SerfEffect } from './effects.ts';
 import type { ResponseMessage } from './messages.ts';
 import { queryMachine } from './query.machine.ts';

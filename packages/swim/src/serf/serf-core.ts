@@ -4,10 +4,8 @@
  */
 import {
   type Address,
-  emptyView,
   MachineInstance,
   type MachineStep,
-  OwnValues,
   packPlain,
   Prng,
   type ProtocolCore,
@@ -17,6 +15,7 @@ import {
   type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import { emptyView, OwnValues } from '@cluster/core/support';
 import type { SwimConfig } from '../config.ts';
 import { bytesEqual, noBytes } from '../core/messages.ts';
 import { retransmitLimit } from '../core/scaling.ts';

@@ -6,7 +6,8 @@
  * models the access link, which a position in space cannot express. The adjustment corrects the average remaining error (Lee et al.). A
  * slight gravity keeps all points near the origin. The median of three measurements filters out single delays.
  */
-import type { CheckpointOf, Prng } from '@cluster/core';
+import type { Prng } from '@cluster/core';
+import type { CheckpointOf } from '@cluster/core/support';
 
 /** All in seconds, as on the wire. */
 export interface Coordinate {

@@ -3,7 +3,6 @@
  * participants. The engine uses only callbacks, so that the simulator controls the order of events.
  */
 import {
-  backoffMs,
   type Clock,
   type ClusterError,
   type Done,
@@ -15,6 +14,7 @@ import {
   type Tracer,
   wait,
 } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import {
   type ControlStore,
   type Entry,

@@ -4,7 +4,8 @@
  * The decision is a record in the replicated control store, so no participant depends on this node. If this node is unresponsive, a
  * participant that waits for the outcome writes "aborted" to the control store. A late commit is then refused there.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type TransactionEvent =

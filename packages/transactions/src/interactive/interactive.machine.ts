@@ -7,7 +7,8 @@
  * committed, and it has missed none that was acknowledged before it began. For a commit, the replicas check that. For the other two, this
  * node does.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type InteractiveEvent =

@@ -3,7 +3,8 @@
  *
  * The watch wraps the state machine of the database to notice when entries have been applied. It passes all calls on unchanged.
  */
-import { asClusterError, type Clock, type Done, type TimerHandle } from '@cluster/core';
+import type { Clock, Done, TimerHandle } from '@cluster/core';
+import { asClusterError } from '@cluster/core/support';
 import { wrapStateMachine } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
 import { transactionOfTurn } from '../outcome/transaction-id.ts';

@@ -2,7 +2,8 @@
  * The failures of `finish` and `inDoubt` at external participants. The engine retries these calls in the background, so no caller sees
  * their errors. They are logged and traced here, and kept for the health check until the call succeeds.
  */
-import { type ClusterError, FailureLog, type FailureLogOptions, withoutCredentials } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { FailureLog, type FailureLogOptions, withoutCredentials } from '@cluster/core/support';
 import type { TransactionOutcome } from '../ports/participant.ts';
 import { type PartKey, partName } from './participation-core.ts';
 

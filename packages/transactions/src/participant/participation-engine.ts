@@ -3,7 +3,6 @@
  * unfinished. The engine uses only callbacks, so that the simulator controls the order of events.
  */
 import {
-  backoffMs,
   type Clock,
   type ClusterError,
   type Done,
@@ -12,6 +11,7 @@ import {
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import type { ControlStore } from '@cluster/leases';
 import { transactionsError } from '../errors.ts';
 import { settleOnce } from '../outcome/settle.ts';

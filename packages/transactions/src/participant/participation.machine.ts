@@ -4,7 +4,8 @@
  * After its vote, a participant may not decide by itself. It waits for the coordinator. If the coordinator is unresponsive, the node
  * resolves the transaction: it reads the outcome from the control store, and writes an abort there if no outcome was recorded.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type ParticipationEvent =

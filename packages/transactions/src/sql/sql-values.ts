@@ -1,5 +1,5 @@
 /** Checks the values of a statement before anything happens with it. The error names the value that is wrong. */
-import { argumentError, rules } from '@cluster/core';
+import { argumentError, rules } from '@cluster/core/support';
 import type { SqlParams, SqlValue } from './sql.ts';
 
 const code = 'MANAGER_ARGUMENT_INVALID';

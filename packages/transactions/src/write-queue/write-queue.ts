@@ -4,15 +4,14 @@
  */
 import {
   assert,
-  backoffMs,
   type Clock,
   type Done,
   Driver,
-  FairQueue,
   MachineCore,
   type MachineEffect,
   type Tracer,
 } from '@cluster/core';
+import { backoffMs, FairQueue } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
 import { type WriteQueueEvent, writeQueueMachine } from './write-queue.machine.ts';
 

@@ -2,7 +2,7 @@
  * Encodes values with msgpackr's record extension and a fixed list of shared structures. A record contains no field names, so it is
  * smaller and faster to decode than a map.
  */
-import { BlockCopier, decodeMsgpack } from '@cluster/core';
+import { BlockCopier, decodeMsgpack } from '@cluster/core/support';
 import { Packr, Unpackr } from 'msgpackr';
 import { type PackOptions, packValue, retainedBytesMax, tooLarge } from './packing.ts';
 

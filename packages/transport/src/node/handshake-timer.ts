@@ -2,7 +2,8 @@
  * The timeout of a TLS handshake. It omits the time in which this process was starved of CPU: a busy host that abandoned its handshakes
  * would have to repeat them, and be busier still.
  */
-import { type Clock, StallMeter, type TimerHandle } from '@cluster/core';
+import type { Clock, TimerHandle } from '@cluster/core';
+import { StallMeter } from '@cluster/core/support';
 
 /** Caps the omitted time, as a multiple of the timeout. */
 export const stalledShareMax = 4;

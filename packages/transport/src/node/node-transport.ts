@@ -1,4 +1,5 @@
-import { guardedLogger, type WallClock } from '@cluster/core';
+import type { WallClock } from '@cluster/core';
+import { guardedLogger } from '@cluster/core/support';
 import type { TransportConfig } from '../config.ts';
 import type { TransportConfigInput } from '../generated/options.ts';
 import type { TransportPorts } from '../ports.ts';

@@ -5,9 +5,9 @@ import {
   ClusterError,
   parseConfig,
   type TelemetryOptions,
-  toAddress,
   type TraceOptions,
 } from '@cluster/core';
+import { toAddress } from '@cluster/core/support';
 import * as z from 'zod';
 import type { TransportConfigInput } from '../generated/options.ts';
 import type { PeerDirectory } from '../ports.ts';

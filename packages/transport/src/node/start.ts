@@ -4,14 +4,12 @@ import {
   type Clock,
   ClusterError,
   type Metrics,
-  recordedPorts,
   type Recording,
-  splitTelemetry,
-  startWithSignal,
   type Tracer,
   type WallClock,
 } from '@cluster/core';
 import { markShared, readTextFile, systemClock, systemWallClock, withRecording } from '@cluster/core/node';
+import { recordedPorts, splitTelemetry, startWithSignal } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { parseTransportConfig, type TransportConfig } from '../config.ts';
 import { guardDirectory } from '../directory.ts';

@@ -1,5 +1,5 @@
 /** The timeouts of all calls of a node, on one timer. */
-import { type Due, DueTimes } from '@cluster/core';
+import { type Due, DueTimes } from '@cluster/core/support';
 import type { TransportPorts } from '../ports.ts';
 
 /** Deadlines are rounded up to this, so that a burst of timeouts needs few timers. */

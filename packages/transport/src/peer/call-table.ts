@@ -1,5 +1,5 @@
 /** This side's calls by their IDs, which it assigns. */
-import { NumberedTable } from '@cluster/core';
+import { NumberedTable } from '@cluster/core/support';
 import { after, ahead } from '../wire/sequence.ts';
 
 export class CallTable<T extends { readonly stream: number }> extends NumberedTable<T> {

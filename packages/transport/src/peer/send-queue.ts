@@ -8,7 +8,7 @@
  *
  * A large message is sent in chunks, and other frames may go between two chunks.
  */
-import { Fifo } from '@cluster/core';
+import { Fifo } from '@cluster/core/support';
 import { payloadAt } from '../buffers.ts';
 import { chunkBytes, flagBits, frameTypes, headerBytes, wholeBytesMax } from '../wire/frame.ts';
 import { laneCount } from './assembly.ts';

@@ -6,7 +6,7 @@
  * `config.ts` sets how many times a message is retransmitted (`retriesMax`), and the backoff before this side redials
  * (`backoffMinMs`, `backoffMaxMs`).
  */
-import { Fifo } from '@cluster/core';
+import { Fifo } from '@cluster/core/support';
 import { floatZero } from '../float-zero.ts';
 import { frameTypes, headerBytes } from '../wire/frame.ts';
 import { after, ahead } from '../wire/sequence.ts';

@@ -1,5 +1,5 @@
 /** The released names that differ from the standard terms. */
-import { settingAliases } from '@cluster/core';
+import { settingAliases } from '@cluster/core/support';
 import { code, type Page, tableOf } from './page.ts';
 
 /** A word in codes, events, metrics and types; an example; and its standard term. */

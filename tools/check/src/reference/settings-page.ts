@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { type ConfigEntry, describeConfig, settingAliases } from '@cluster/core';
+import { type ConfigEntry, describeConfig } from '@cluster/core';
+import { settingAliases } from '@cluster/core/support';
 import { anchorOf, code, type Page, tableOf } from './page.ts';
 
 type Schema = Parameters<typeof describeConfig>[0];

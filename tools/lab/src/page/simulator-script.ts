@@ -1,5 +1,6 @@
 /** The script of the simulator, which makes it available to the page. In a worker, it runs what the page asks for. */
 import * as core from '@cluster/core';
+import * as support from '@cluster/core/support';
 import * as sim from '@cluster/sim';
 import * as lab from '@cluster/worlds/lab';
 import * as xstate from 'xstate';
@@ -7,7 +8,12 @@ import type { Attempt } from './attempts.ts';
 import type { CourseEnd } from './simulator.ts';
 
 globalThis.clusterLabSimulator = lab;
-globalThis.clusterLabPackages = { '@cluster/core': core, '@cluster/sim': sim, xstate };
+globalThis.clusterLabPackages = {
+  '@cluster/core': core,
+  '@cluster/core/support': support,
+  '@cluster/sim': sim,
+  xstate,
+};
 
 for (const [file, load] of globalThis.clusterLabModules ?? []) {
   try {

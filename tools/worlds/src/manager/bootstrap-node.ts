@@ -1,5 +1,6 @@
 /** One process of the bootstrap world: the production engine, on a model of gossip and of a single-voter Raft log. */
-import { encodeJson, type Done, type Prng } from '@cluster/core';
+import type { Done, Prng } from '@cluster/core';
+import { encodeJson } from '@cluster/core/support';
 import {
   BootstrapEngine,
   type BootstrapRequest,

@@ -3,7 +3,8 @@
  * another result on the new engine. The Raft log and the database are models: leadership moves at random, proposals are delayed, lost or
  * duplicated, and a repair copies the replica of whichever node leads.
  */
-import { decodeJson, Driver, encodeJson, MachineCore, type MachineEffect, type Prng } from '@cluster/core';
+import { Driver, MachineCore, type MachineEffect, type Prng } from '@cluster/core';
+import { decodeJson, encodeJson } from '@cluster/core/support';
 import { type ComparisonEvent, DivergenceVote, type EngineReport } from '@cluster/manager/internal';
 import { comparisonMachine, type divergenceMachine } from '@cluster/manager/machines';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';

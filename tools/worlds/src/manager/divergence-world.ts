@@ -3,7 +3,8 @@
  * own pace, and keeps their checksums in memory. A diverged replica has a wrong checksum whenever the scan of the rows passes the
  * difference. Only the node that accepts the writes publishes its checksums, so when that node is wrong, only the others see a mismatch.
  */
-import { decodeJson, encodeJson, type Prng } from '@cluster/core';
+import type { Prng } from '@cluster/core';
+import { decodeJson, encodeJson } from '@cluster/core/support';
 import { DivergenceVote } from '@cluster/manager/internal';
 import type { divergenceMachine } from '@cluster/manager/machines';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';

@@ -2,7 +2,8 @@
  * Simulates `manager.leaderBalance` on three to seven voters, of which some may run 0.6 or be outside the preferred datacenter. Raft is a
  * model: elections favour one node, transfers may fail, and every node learns of a new leader after its own delay.
  */
-import { ClusterError, decodeJson, type Done, encodeJson, type Outcome, type Prng } from '@cluster/core';
+import { ClusterError, type Done, type Outcome, type Prng } from '@cluster/core';
+import { decodeJson, encodeJson } from '@cluster/core/support';
 import { LeaderBalancer, leaderBalanceTimeoutsMs as timeoutsMs } from '@cluster/manager/internal';
 import type { leaderBalanceMachine } from '@cluster/manager/machines';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';

@@ -1,5 +1,5 @@
 /** What the author of a state machine gives to the conformance suite. */
-import { CallChecks, rules } from '@cluster/core';
+import { CallChecks, rules } from '@cluster/core/support';
 import type { SimpleStateMachine } from '@cluster/raft';
 import type { Database, StateMachine } from '@cluster/transactions';
 import type { EngineRequest } from '../engine-codec.ts';

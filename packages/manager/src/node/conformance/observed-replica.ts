@@ -1,7 +1,8 @@
 /** One instance of the implementation under test. Every call of its `StateMachine` port is checked on the way. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { complete, describeError, type Done, isPromise, snapshotsOf } from '@cluster/core';
+import { describeError, type Done } from '@cluster/core';
+import { complete, isPromise, snapshotsOf } from '@cluster/core/support';
 import { type ApplyBatch, toStateMachine } from '@cluster/raft';
 import { EngineStateMachine } from '@cluster/raft/node';
 import type { ByteSource, Database, StateImages, StateMachine } from '@cluster/transactions';

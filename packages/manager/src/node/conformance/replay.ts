@@ -3,7 +3,7 @@
  * snapshot, and one install depends on five rules. Here each condition is forced alone, so a failure has one cause.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { chunkSource, readChunks, rechunk } from '@cluster/core';
+import { chunkSource, readChunks, rechunk } from '@cluster/core/support';
 import type { ApplyBatch, SnapshotMeta } from '@cluster/raft';
 import type { SessionMark } from '@cluster/transactions';
 import { voters } from './local-cluster.ts';

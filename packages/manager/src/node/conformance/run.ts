@@ -1,6 +1,7 @@
 /** One run of the suite: its current step, its first failure, and what it must close. */
-import { abortable, ClusterError, describeError } from '@cluster/core';
+import { ClusterError, describeError } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
+import { abortable } from '@cluster/core/support';
 import type { ConformanceFixture } from './fixture.ts';
 import { type Rule, violation } from './rules.ts';
 import type { StorageModel } from './storage-model.ts';

@@ -1,5 +1,6 @@
 /** Executes reads on this node's replica of one database, once that is as fresh as each read requires. */
-import { type Clock, isPromise } from '@cluster/core';
+import type { Clock } from '@cluster/core';
+import { isPromise } from '@cluster/core/support';
 import { LazySignal } from '@cluster/core/support';
 import type { Database, QueryResult, QueryRows } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../base/metrics.ts';

@@ -1,5 +1,5 @@
 /** `read()` and `rows()`: on the local replica, or on that of another member. */
-import { throwIfAborted } from '@cluster/core';
+import { throwIfAborted } from '@cluster/core/support';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
 import { type NodeContext, queryDeadline } from '../../context.ts';
 import { Deadline, messageTimeoutMs } from '../../deadline.ts';

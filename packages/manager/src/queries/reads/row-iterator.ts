@@ -1,4 +1,4 @@
-import { aborted, onAbort } from '@cluster/core';
+import { aborted, onAbort } from '@cluster/core/support';
 import type { RowsOptions } from './row-streams.ts';
 
 /**

@@ -2,14 +2,8 @@
  * Streams results of any size from a replica to a gateway or client. The reader requests one page at a time, which gives
  * backpressure.
  */
-import {
-  type CallOptions,
-  type Clock,
-  ClusterError,
-  failureOf,
-  Shares,
-  type TimerHandle,
-} from '@cluster/core';
+import { type CallOptions, type Clock, ClusterError, type TimerHandle } from '@cluster/core';
+import { failureOf, Shares } from '@cluster/core/support';
 import type { SqlParams, SqlValue } from '@cluster/transactions';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { asClusterError, managerError } from '../../errors.ts';

@@ -4,7 +4,8 @@
  * A gateway or client retries after `attemptTimeoutMs`. So the check of its write outlives an attempt, and the next attempt continues to
  * wait for it.
  */
-import { type Clock, notBegun, type TimerHandle } from '@cluster/core';
+import type { Clock, TimerHandle } from '@cluster/core';
+import { notBegun } from '@cluster/core/support';
 import type { Database, SessionMark, SqlValue, WriteAdmission } from '@cluster/transactions';
 import { type Deadline, renewed } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';

@@ -8,7 +8,8 @@
  * 4. *Queue* it fairly among the writes of clients.
  * 5. `Replica.proposeFor` waits for the write lock, and *batches*, *numbers* and *proposes* it. `manager.propose()` enters there.
  */
-import { type Clock, ClusterError, notBegun } from '@cluster/core';
+import { type Clock, ClusterError } from '@cluster/core';
+import { notBegun } from '@cluster/core/support';
 import type { Database, QueryResult, SessionMark } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../base/metrics.ts';
 import { type Deadline, renewed } from '../../deadline.ts';

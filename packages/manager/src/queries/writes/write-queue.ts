@@ -6,7 +6,8 @@
  * The limit is AIMD, like TCP's congestion window: it halves when the database lags, and otherwise grows with each write
  * while others wait. A slow disk or network does not lower it, since then the log itself is the bottleneck.
  */
-import { type Clock, notBegun } from '@cluster/core';
+import type { Clock } from '@cluster/core';
+import { notBegun } from '@cluster/core/support';
 import { Semaphore } from '../../base/semaphore.ts';
 import type { Deadline } from '../../deadline.ts';
 import type { LogPort } from '../../replication/ports.ts';

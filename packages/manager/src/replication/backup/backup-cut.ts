@@ -12,7 +12,8 @@
  * precedes the snapshots, because a replica applies nothing while it takes one. The backup carries one command per lock,
  * which the restore appends to the log: it commits or aborts the holder.
  */
-import { backoffMs, type Clock, describeError, toPromise } from '@cluster/core';
+import { type Clock, describeError, toPromise } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import type { DatabaseTransactions, TransactionOutcome } from '@cluster/transactions';
 import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';

@@ -1,5 +1,6 @@
 /** Streams a backup from a member to a node without replicas. The reader requests one chunk at a time, which gives backpressure. */
-import { ClusterError, throwIfAborted, type TimerHandle } from '@cluster/core';
+import { ClusterError, type TimerHandle } from '@cluster/core';
+import { throwIfAborted } from '@cluster/core/support';
 import type { NodeContext } from '../../context.ts';
 import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';

@@ -1,5 +1,6 @@
 /** Online backups at any node: from its own replicas, or streamed from another member. */
-import { ClusterError, throwIfAborted } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { throwIfAborted } from '@cluster/core/support';
 import type { Entry } from '@cluster/leases';
 import type { NodeContext } from '../../context.ts';
 import { managerError } from '../../errors.ts';

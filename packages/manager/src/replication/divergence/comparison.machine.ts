@@ -10,7 +10,8 @@
  * progress is replicated state, so a new leader resumes it. This machine only schedules the steps: it never decides that a replica is
  * wrong.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import type { ComparisonState } from '@cluster/transactions';
 import { setup } from 'xstate';
 

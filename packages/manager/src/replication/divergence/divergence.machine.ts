@@ -9,7 +9,8 @@
  * it from a snapshot. Without such a majority nothing is discarded, and the comparison continues. A replica that no majority can confirm is
  * not ready.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { assign, setup } from 'xstate';
 
 /** A member's checksum of a block. Null: it has none, because it lags, has restarted or was repaired. */

@@ -3,7 +3,8 @@
  * during a rolling upgrade leave different entries on each. The members need not agree on anything, because a rebuild is an ordinary write
  * and is idempotent.
  */
-import { backoffMs, describeError, type Logger } from '@cluster/core';
+import { describeError, type Logger } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import type { IndexCheck } from '@cluster/transactions';
 import { Deadline } from '../../deadline.ts';
 import type { ComparisonOptions } from './comparison.ts';

@@ -7,7 +7,8 @@
  *
  * Raft alone is responsible for safety. Nothing is stored, and a balanced node has no timer and sends nothing.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 /** The leadership of one shard, and the voter that is to get it. */

@@ -1,5 +1,5 @@
 /** Connects the leader balancer to the replicas and the peers of a running node. */
-import { complete } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import type { NodeContext } from '../../context.ts';
 import { tagNames } from '../../membership/node-info.ts';
 import type { MembershipPort } from '../../membership/ports.ts';

@@ -4,7 +4,7 @@
  * A voter can respond to every survey and still be a bad leader: its network jitters, or it crashes under load. Elections then undo
  * the transfers. So the required time doubles whenever a voter fails to take a shard, or soon loses one that it was given.
  */
-import { backoffMs } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import type { LeaderReport } from '../../messaging/control-schemas.ts';
 import type { LeaderMove } from './leader-balance.machine.ts';
 

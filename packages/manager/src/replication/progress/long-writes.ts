@@ -3,7 +3,8 @@
  *
  * Only linearizable reads depend on the reports for their safety: see `progress.machine.ts`. Everything else here is advisory.
  */
-import { type ClusterError, onAbort } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { onAbort } from '@cluster/core/support';
 import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import type { LogPort } from '../ports.ts';

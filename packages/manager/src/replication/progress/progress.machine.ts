@@ -11,7 +11,8 @@
  * the Raft configuration (the *epoch*) was committed, and since its own last attempt to change it. All bounds of a poll must be of one
  * epoch. No clock is involved, and a leader election changes nothing.
  */
-import { effect, failures } from '@cluster/core';
+import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { assign, setup } from 'xstate';
 import type { ReadBound } from '../../messaging/control-schemas.ts';
 

@@ -1,6 +1,6 @@
 /** Creates a cluster from the data of an unreplicated engine. */
 import { readdir } from 'node:fs/promises';
-import { argumentError } from '@cluster/core';
+import { argumentError } from '@cluster/core/support';
 import { calls } from '../../arguments.ts';
 import { votersOnly } from '../../core/configuration.ts';
 import { NewLog, type NewLogOwner, writeNewFolder } from '../new-data-directory.ts';

@@ -10,7 +10,7 @@
  * Each batch deletes the index key of its predecessor. A power failure may keep an unsynced batch and lose an earlier one, for example
  * just after LevelDB has switched log files. Two index keys then remain, and reveal the gap.
  */
-import { BlockCopier } from '@cluster/core';
+import { BlockCopier } from '@cluster/core/support';
 import { ByteReader, ByteWriter, u32At } from '../../bytes.ts';
 import type { SessionRecord } from '../../core/types.ts';
 import { crc32c } from '../../crc32c.ts';

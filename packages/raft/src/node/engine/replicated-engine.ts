@@ -1,5 +1,6 @@
 /** The rules that make an open engine a safe replica: what it may hold at startup, what a batch stores, and the order of an install. */
-import { rules, toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core';
+import { rules } from '@cluster/core/support';
 import { applyCallOf } from '../../errors.ts';
 import type { ApplyBatch } from '../../ports.ts';
 import type { AppliedState, VerifiableSource } from '../../snapshots/executor.ts';

@@ -12,7 +12,8 @@
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ClusterError, type Done, onAbort, throwIfAborted, type TimerHandle, toPromise } from '@cluster/core';
+import { ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
+import { onAbort, throwIfAborted } from '@cluster/core/support';
 import type { WriteAdmission } from '@cluster/transactions';
 import type { Script, SqlStep } from '../../script.ts';
 import { isSchemaChange, parseStatements } from '../../statements.ts';

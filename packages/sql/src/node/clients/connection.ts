@@ -4,7 +4,8 @@
  * A statement in autocommit mode and a batch are one script each. An interactive transaction is a `LocalTransaction`, which a gateway runs
  * on another node.
  */
-import { ClusterError, refusalFor } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { refusalFor } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import { connectionDefaults } from '../../defaults.ts';

@@ -5,7 +5,8 @@
  * in the Raft log: see `speculation.ts`. `interactiveMachine` of `@cluster/transactions` decides when it takes the lock, commits, retries
  * and fails.
  */
-import { ClusterError, complete, type TimerHandle, toPromise } from '@cluster/core';
+import { ClusterError, type TimerHandle, toPromise } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import { transactionsError } from '@cluster/transactions';
 import type { InteractiveTransaction } from '@cluster/transactions/database';
 import { accepted } from '../../errors.ts';

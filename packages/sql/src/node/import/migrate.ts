@@ -1,6 +1,7 @@
 /** Applies schema migrations, each exactly once in the cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClusterError, onAbort } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { onAbort } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
 import { outdated } from '../../errors.ts';

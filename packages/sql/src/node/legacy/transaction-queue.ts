@@ -3,7 +3,8 @@
  * conflict would be the client's error. The first in the queue takes the database lock. If it stays first for too long, the next one
  * starts, and only risks a conflict.
  */
-import { type Clock, FairQueue, type TimerHandle } from '@cluster/core';
+import type { Clock, TimerHandle } from '@cluster/core';
+import { FairQueue } from '@cluster/core/support';
 import { SqliteError } from '../clients/sqlite-error.ts';
 
 export class TransactionQueue {

@@ -5,7 +5,8 @@
  * threads run only queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller
  * cancels.
  */
-import { type Clock, type Done, onAbort, StatementTimes, toPromise } from '@cluster/core';
+import { type Clock, type Done, toPromise } from '@cluster/core';
+import { onAbort, StatementTimes } from '@cluster/core/support';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { accepted, errorOf } from '../../errors.ts';
 import { columnsOf, type SqlColumn, type SqlResult } from '../../results.ts';

@@ -1,14 +1,6 @@
 /** The pool of threads for short queries: usually one, and more while queries have to wait. */
-import {
-  aborted,
-  type Clock,
-  type ClusterError,
-  type Done,
-  FairQueue,
-  onAbort,
-  type TimerHandle,
-  toPromise,
-} from '@cluster/core';
+import { type Clock, type ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
+import { aborted, FairQueue, onAbort } from '@cluster/core/support';
 import type { ReaderCalls } from '../threads/messages.ts';
 import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
 import { longestWaitMs } from '../threads/worker-pool.ts';

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { Shares } from '@cluster/core';
 import { HttpConnections } from '@cluster/core/node';
+import { Shares } from '@cluster/core/support';
 import { serverDefaults } from '../../defaults.ts';
 import { HttpError } from './http-error.ts';
 import { MemoryBudget } from './memory-budget.ts';

@@ -10,7 +10,7 @@
  *    requests that each hold a part of the pool cannot deadlock. Open transactions have an overdraft of their own, since the other requests
  *    may be waiting for them.
  */
-import { Shares } from '@cluster/core';
+import { Shares } from '@cluster/core/support';
 import { HttpError } from './http-error.ts';
 
 const allowanceBytes = 16 * 1024;

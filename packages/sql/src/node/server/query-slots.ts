@@ -5,7 +5,7 @@
  * A query holds its slot only while it runs, and never while it waits for memory or for its client. A query whose results have been small
  * needs none.
  */
-import { Fifo } from '@cluster/core';
+import { Fifo } from '@cluster/core/support';
 
 /** Many runs of one query leave slots for the others. */
 const slotsMax = { ofClient: 12, ofQuery: 4 };

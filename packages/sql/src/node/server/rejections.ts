@@ -1,5 +1,6 @@
 /** Records the error codes that the clients of the SQL port receive, so that a search of the trace finds them. */
-import { ClusterError, FailureLog } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { FailureLog } from '@cluster/core/support';
 import { ClusterAccess, hostOf, type SqlCluster } from '../clients/cluster.ts';
 
 /** @param code as the client gets it, such as `SQLITE_BUSY`. */

@@ -1,5 +1,5 @@
 /** The SQL strings that Hrana clients store, and refer to by ID. */
-import type { Shares } from '@cluster/core';
+import type { Shares } from '@cluster/core/support';
 import type { Batch, HranaRequest, StreamRequest, Text } from './hrana-requests.ts';
 import { SqliteError } from '../clients/sqlite-error.ts';
 import { withCheckedSize } from './statement-size.ts';

@@ -11,7 +11,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { Shares } from '@cluster/core';
+import { Shares } from '@cluster/core/support';
 import { hostOf, type SqlCluster } from '../clients/cluster.ts';
 import {
   Connection,

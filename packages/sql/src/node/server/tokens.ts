@@ -1,7 +1,7 @@
 /** Authenticates the clients of a SQL server. */
 import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { argumentError } from '@cluster/core';
+import { argumentError } from '@cluster/core/support';
 import { HttpError } from './http-error.ts';
 
 const hashOf = (text: string): string => hash('sha256', text);

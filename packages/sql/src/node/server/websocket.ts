@@ -1,6 +1,6 @@
 /** Hrana over WebSocket, in JSON. One socket carries many streams, and they end with it. */
 import type { IncomingMessage } from 'node:http';
-import { Fifo } from '@cluster/core';
+import { Fifo } from '@cluster/core/support';
 import type { WebSocket, WebSocketServer } from 'ws';
 import * as z from 'zod';
 import type { HranaStream } from './hrana.ts';

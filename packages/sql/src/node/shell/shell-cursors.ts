@@ -1,5 +1,6 @@
 /** Describes the queries of `cluster sql`, and serves their results in pages. A cursor reads one snapshot, and has no size limit. */
-import { ClusterError, failureOf, refusalFor, type TimerHandle } from '@cluster/core';
+import { ClusterError, type TimerHandle } from '@cluster/core';
+import { failureOf, refusalFor } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import { ClusterAccess, type SqlCluster } from '../clients/cluster.ts';

@@ -1,5 +1,6 @@
 /** Runs the statements of `cluster sql` that need a connection: transactions and PRAGMAs. See `shell-connection.ts`. */
-import { type Clock, ClusterError, failureOf, Shares, type TimerHandle } from '@cluster/core';
+import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
+import { failureOf, Shares } from '@cluster/core/support';
 import { transactionsError } from '@cluster/transactions';
 import type { DatabaseHost } from '@cluster/transactions/database';
 import { errorOf } from '../../errors.ts';

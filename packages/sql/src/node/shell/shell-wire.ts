@@ -1,5 +1,5 @@
 /** The messages between `cluster sql` and the connection that a node runs for it, as MessagePack. Clients send the requests. */
-import type { failureOf } from '@cluster/core';
+import type { failureOf } from '@cluster/core/support';
 import type { StatementResult } from '@cluster/transactions';
 import * as z from 'zod';
 import { pack, unpack } from '../../packed.ts';

@@ -2,7 +2,8 @@
  * A pool of threads or processes for long-running work. Each serves one caller at a time and starts on demand. Callers get fair shares of
  * the pool.
  */
-import { aborted, type Clock, FairQueue, onAbort, Shares, type TimerHandle } from '@cluster/core';
+import type { Clock, TimerHandle } from '@cluster/core';
+import { aborted, FairQueue, onAbort, Shares } from '@cluster/core/support';
 import type { Calls } from './messages.ts';
 import { failed, Thread, type ThreadPort } from './thread.ts';
 

@@ -2,7 +2,7 @@
  * How long to wait before the next dial: full jitter (Brooker, "Exponential Backoff And Jitter", AWS 2015), the variant with the
  * least competing work; the spread also keeps two peers from dialling each other in step.
  */
-import { backoffMs } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 export interface BackoffBounds {
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
