@@ -175,35 +175,40 @@ export class HealthReporter {
 
   #assess(started: MonitoredNode | null, members: HealthInput['members']): HealthReport {
     const { context, lifecycle } = this.#options;
-    const { nodeId, config, database, hasStateMachine = false } = context;
-    const hasEtcd = coordinationSettings(config.coordination)?.etcd !== undefined;
-    const node = lifecycle.isOpen ? started : null;
-    const components = node?.components;
-    const data = node?.replicas.data ?? null;
-    const bootstrap = node?.bootstrap.health ?? null;
-    const stopped = [
-      { name: 'the balancer', error: components?.balancer.failure() ?? null },
-      { name: 'the path probes', error: components?.paths.failure() ?? null },
-    ];
-    const status = data?.log.status();
-    const reports = node?.reports.all;
-    const isInMemory = config.dataDir === undefined;
-    const sets = node?.reports.voterSets();
-    const recovery = sets && reports ? recoveryAdvice(votersOf(sets[0], reports), isInMemory) : null;
-    const lostGroup =
-      sets && reports && recovery === null ? lostGroupAdvice(sets, reports, isInMemory) : null;
-    return assessHealth({
-      nodeId,
+    const state = {
+      nodeId: context.nodeId,
       lifecycle: lifecycle.state,
       leavingAfter: started?.departure.obstacle ?? null,
       holds: context.readinessHolds?.() ?? [],
-      diskProblems: context.diskProblems?.current ?? [],
-      writeObstacle: node && askUser(context.logger, 'database.obstacle()', () => database?.obstacle?.()),
       failure: lifecycle.failure,
-      stopped: stopped.flatMap(({ name, error }) => (error === null ? [] : [{ name, error }])),
+    };
+    return assessHealth(state, started !== null && lifecycle.isOpen ? this.#input(started, members) : null);
+  }
+
+  #input(node: MonitoredNode, members: HealthInput['members']): HealthInput {
+    const { context } = this.#options;
+    const { nodeId, config, database, hasStateMachine = false } = context;
+    const { components, replicas } = node;
+    const { data } = replicas;
+    const hasEtcd = coordinationSettings(config.coordination)?.etcd !== undefined;
+    const status = data?.log.status();
+    const groups = replicas.groups.map(({ name, log }) => ({ name, status: log.status() }));
+    const reports = node.reports.all;
+    const isInMemory = config.dataDir === undefined;
+    const sets = node.reports.voterSets();
+    const recovery = recoveryAdvice(votersOf(sets[0], reports), isInMemory);
+    const lostGroup = recovery === null ? lostGroupAdvice(sets, reports, isInMemory) : null;
+    return {
+      nodeId,
+      diskProblems: context.diskProblems?.current ?? [],
+      writeObstacle: askUser(context.logger, 'database.obstacle()', () => database?.obstacle?.()),
+      stopped: {
+        'the balancer': components.balancer.failure(),
+        'the path probes': components.paths.failure(),
+      },
       members,
-      paths: components?.paths.paths() ?? [],
-      isConnected: (id) => components?.messenger.isConnected(id) ?? false,
+      paths: components.paths.paths(),
+      isConnected: (id) => components.messenger.isConnected(id),
       log:
         data === null || status === undefined
           ? null
@@ -211,37 +216,35 @@ export class HealthReporter {
               status,
               isCaughtUp: data.freshness.isCaughtUp,
               leaderlessMs: status.leaderId === null ? (data.freshness.leaderlessMs ?? 0) : null,
-              isOverloaded: (context.eventLoop?.overloadMs(node?.members.count ?? 0) ?? 0) > 0,
+              isOverloaded: (context.eventLoop?.overloadMs(node.members.count) ?? 0) > 0,
             },
       // Nothing repairs the log of a spare, and nothing relies on it. It catches up like an empty one when the spare is promoted.
       corruption:
-        node === null || (data === null && node.reports.hasHeardVoter)
+        data === null && node.reports.hasHeardVoter
           ? []
-          : node.replicas.groups.flatMap(({ name, log }) => corruptParts(name, log.status())),
-      groups: node?.replicas.groups.map(({ name, log }) => ({ name, status: log.status() })),
-      failedGroups: node?.reports.failures,
-      logFailure: started?.replicas.failure ?? null,
-      voters: node?.knownVoters.all() ?? [],
+          : groups.flatMap((one) => corruptParts(one.name, one.status)),
+      groups,
+      failedGroups: node.reports.failures,
+      logFailure: replicas.failure,
+      voters: node.knownVoters.all(),
       reports,
-      hasHeardVoter: node?.reports.hasHeardVoter,
-      unconfirmed: node?.divergence.unconfirmed,
+      hasHeardVoter: node.reports.hasHeardVoter,
+      unconfirmed: node.divergence.unconfirmed,
       recovery,
       isInMemory,
-      needsLog: database !== null || hasStateMachine || (started?.sessions?.isServing === true && !hasEtcd),
-      eventLoopProblem: context.eventLoop?.problem() ?? undefined,
-      recordsProblem: components?.coordination?.problem() ?? components?.foundingProblem() ?? lostGroup,
-      stuckMs: node === null ? 0 : (loadOf(database, context.logger)?.stuckMs ?? 0),
-      participantProblems: node?.transactions?.problems(),
-      sessionsAwait: node?.sessions?.awaits() ?? null,
-      choice: bootstrap && {
-        ...bootstrap,
-        isShared: config.voters === undefined,
-        expectedVoters: config.autopilot?.expect,
-      },
+      needsLog: database !== null || hasStateMachine || (node.sessions?.isServing === true && !hasEtcd),
+      eventLoopProblem: context.eventLoop?.problem() ?? null,
+      recordsProblem: components.coordination?.problem() ?? components.foundingProblem() ?? lostGroup,
+      stuckMs: loadOf(database, context.logger)?.stuckMs ?? 0,
+      participantProblems: node.transactions?.problems() ?? [],
+      sessionsAwait: node.sessions?.awaits() ?? null,
+      choice: node.bootstrap.health,
+      isShared: config.voters === undefined,
+      expectedVoters: config.autopilot?.expect,
       searchProblem: this.#searchProblem(node),
-      advertisedVoters: node?.knownVoters.advertised,
-      quorum: components?.quorum?.view ?? null,
-    });
+      advertisedVoters: node.knownVoters.advertised,
+      quorum: components.quorum?.view ?? null,
+    };
   }
 
   async status(node: MonitoredNode, options: CallOptions): Promise<ClusterStatus> {
@@ -358,8 +361,8 @@ export class HealthReporter {
       .engine;
   }
 
-  #searchProblem(node: MonitoredNode | null): string | null {
-    return this.#options.searchProblem() ?? node?.bootstrap.health?.rejoinProblem ?? null;
+  #searchProblem(node: MonitoredNode): string | null {
+    return this.#options.searchProblem() ?? node.bootstrap.health?.rejoinProblem ?? null;
   }
 
   #summary(node: MonitoredNode): NodeHealth {

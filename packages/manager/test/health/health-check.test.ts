@@ -1,21 +1,28 @@
 import { failure } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { corruptParts } from '../../src/events/integrity-watch.ts';
-import { assessHealth, type HealthInput, type HealthReport } from '../../src/health/health-check.ts';
+import {
+  assessHealth,
+  type HealthInput,
+  type HealthReport,
+  type LifecycleInput,
+} from '../../src/health/health-check.ts';
 import { toNodeInfo } from '../../src/membership/node-info.ts';
 import { FakeLog, member } from '../fakes.ts';
 
 const status = new FakeLog().state;
-const log = { status, isCaughtUp: true, leaderlessMs: null };
+const log = { status, isCaughtUp: true, leaderlessMs: null, isOverloaded: false };
 const info = (id: string, state: 'Alive' | 'Suspect' | 'Dead') => toNodeInfo(member(id), state, 0);
 
+type Overrides = Partial<HealthInput & LifecycleInput>;
+
 /** One of three voters, healthy except for the given overrides. */
-const assess = (input: Partial<HealthInput> = {}): HealthReport =>
-  assessHealth({
+function assess(overrides: Overrides = {}): HealthReport {
+  const input: HealthInput & LifecycleInput = {
     nodeId: 'n1',
     lifecycle: 'running.member',
     failure: null,
-    stopped: [],
+    stopped: { 'the balancer': null, 'the path probes': null },
     members: [info('n1', 'Alive'), info('n2', 'Alive'), info('n3', 'Alive')],
     paths: [],
     isConnected: () => true,
@@ -30,8 +37,26 @@ const assess = (input: Partial<HealthInput> = {}): HealthReport =>
     leavingAfter: null,
     searchProblem: null,
     quorum: null,
-    ...input,
-  });
+    holds: [],
+    diskProblems: [],
+    writeObstacle: null,
+    failedGroups: new Map(),
+    groups: [],
+    corruption: [],
+    unconfirmed: [],
+    reports: new Map([['n3', { boot: 'b', sequence: 1, hasLeader: true, replicas: [] }]]),
+    hasHeardVoter: true,
+    recovery: null,
+    isInMemory: false,
+    eventLoopProblem: null,
+    participantProblems: [],
+    advertisedVoters: [],
+    isShared: false,
+    expectedVoters: undefined,
+    ...overrides,
+  };
+  return assessHealth(input, input);
+}
 const foreignMember = (nodeId: string, name: string | null = 'other') => ({ nodeId, log: name });
 const broken = failure('DISK_FAILED', 'useless');
 
@@ -90,7 +115,7 @@ describe('a node is ready', () => {
     expect(assess()).toMatchObject({ status: 'healthy', ready: true, reasons: [], nodeId: 'n1' });
   });
 
-  it.each<[string, Partial<HealthInput>]>([
+  it.each<[string, Overrides]>([
     ['etcd refuses its password', { recordsProblem: 'etcd refuses the user cluster' }],
     ['another member is dead', { members: [info('n1', 'Alive'), info('n2', 'Dead')] }],
     [
@@ -120,7 +145,7 @@ describe('a node is ready', () => {
     expect(assess(input)).toMatchObject({ status: 'degraded', ready: true, reasons: [] });
   });
 
-  it.each<[string, Partial<HealthInput>]>([
+  it.each<[string, Overrides]>([
     ['a gateway that reaches one voter', { log: null, isConnected: (id) => id === 'n3' }],
     ['a node without a database, which needs no log', { log: null, voters: [], needsLog: false }],
     [
@@ -139,7 +164,7 @@ describe('a node is ready', () => {
 });
 
 describe('a node is not ready, and reports why', () => {
-  it.each<[string, Partial<HealthInput>, RegExp]>([
+  it.each<[string, Overrides, RegExp]>([
     ['it has not started', { lifecycle: 'created' }, /^lifecycle: created$/],
     ['it has failed', { lifecycle: 'failed', failure: broken }, /^lifecycle: failed: DISK_FAILED: /],
     ['its log has failed', { log: null, logFailure: broken }, /^log: the Raft log has failed: DISK_FAILED: /],
@@ -169,7 +194,7 @@ describe('a node is not ready, and reports why', () => {
     ['its replica does not catch up', { log: { ...log, isCaughtUp: false } }, /^replica: has not caught up/],
     [
       'a part of it has stopped',
-      { stopped: [{ name: 'the balancer', error: broken }] },
+      { stopped: { 'the balancer': broken, 'the path probes': null } },
       /^components: the balancer has stopped: DISK_FAILED/,
     ],
     [

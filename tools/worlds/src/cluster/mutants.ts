@@ -63,7 +63,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   readyWithoutVote: {
     name: 'a voter on a new disk is ready and counts for survives() before it has its data and its vote',
     patches: [
-      prepend('health/health-check.ts', 'function voteChecks', 'return []'),
+      prepend('health/checks/raft.ts', 'function voteChecks', 'return []'),
       {
         file: 'replication/fault-tolerance.ts',
         find: "replicaIn(reports.get(id), group)?.state === 'voting'",
@@ -224,7 +224,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',
-    patches: [{ file: 'health/health-check.ts', find: 'check(hasLeader,', replace: 'check(true,' }],
+    patches: [{ file: 'health/checks/quorum.ts', find: 'check(hasLeader,', replace: 'check(true,' }],
     breaks: [invariants.unreadyWhenCutOff],
     needs: (plan) => startsWith(plan, 'cutOffMinority') && plan.voters === 3 && plan.nodes > 3,
   },

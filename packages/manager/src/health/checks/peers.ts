@@ -1,0 +1,22 @@
+import type { PathView } from '../ports.ts';
+import type { ClusterInput, HealthCheck } from './check.ts';
+
+export interface PeersInput extends Pick<ClusterInput, 'members'> {
+  readonly paths: readonly PathView[];
+}
+
+/** Problems of other nodes, which do not make this node unready. */
+export function peerChecks({ members, paths }: PeersInput): HealthCheck[] {
+  const absent = members.filter(({ state }) => state === 'Suspect' || state === 'Dead');
+  const poor = paths.flatMap(({ peer, state, work }) => {
+    if (state === 'degraded' || state === 'down') return [`${peer} is ${state}`];
+    return work === 'failing' ? [`${peer} responds, but its requests fail`] : [];
+  });
+  const ofMembers =
+    absent.map(({ id, state }) => `${id} is ${state}`).join(', ') || `${members.length} known`;
+  const ofPaths = poor.join(', ') || `${paths.length} watched`;
+  return [
+    { name: 'members', ok: absent.length === 0, detail: ofMembers, isRequired: false },
+    { name: 'paths', ok: poor.length === 0, detail: ofPaths, isRequired: false },
+  ];
+}

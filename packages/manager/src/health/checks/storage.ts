@@ -1,0 +1,51 @@
+import type { ClusterError } from '@cluster/core';
+import { describeDiskProblem, type DiskProblem } from '../../base/disk-problem.ts';
+import type { LogStatus } from '../../replication/ports.ts';
+import { failure, type HealthCheck } from './check.ts';
+
+export interface StorageInput {
+  readonly diskProblems: readonly DiskProblem[];
+  /** Why the database rejects writes. */
+  readonly writeObstacle: ClusterError | null | undefined;
+  /** The Raft groups of data at this node, by database name. */
+  readonly groups: readonly { readonly name: string; readonly status: LogStatus }[];
+  /** The corrupt parts of this node's replicas. */
+  readonly corruption: readonly { readonly error: ClusterError }[];
+  /** The databases whose replica has diverged, while no majority agrees on their contents. */
+  readonly unconfirmed: readonly string[];
+}
+
+/** A paused database still serves reads, and `replica` fails once it lags. */
+export function diskChecks({ diskProblems, writeObstacle }: StorageInput): HealthCheck[] {
+  // The obstacle already says why writes are rejected.
+  const waiting = diskProblems.filter(({ task }) => task !== 'writes' || !writeObstacle);
+  const details = [...waiting.map(describeDiskProblem), writeObstacle?.message ?? []].flat();
+  const isRequired = diskProblems.some(({ task }) => task === 'log');
+  return details.length === 0 ? [] : failure('disk', details.join(' '), isRequired);
+}
+
+/** A single failure is retried without a report, unless writes wait for it. */
+export function snapshotChecks({ groups }: StorageInput): HealthCheck[] {
+  return groups.flatMap(({ name, status }): HealthCheck[] => {
+    const { awaitsJump = false, snapshotFailures, snapshotStall: stall } = status;
+    const { count = 0, reason = '' } = snapshotFailures ?? {};
+    if (stall === undefined && count < (awaitsJump ? 1 : 2)) return [];
+    const effect = awaitsJump
+      ? 'its restored Raft log accepts no writes'
+      : 'its Raft log may grow, and replicas may not catch up';
+    const detail =
+      stall === undefined
+        ? `snapshots or flushes of ${name} fail (${count} in a row), so ${effect}: ${reason}`
+        : `the state machine of ${name} has made no progress in ${stall.call} for ${stall.idleMs / 1000} s, so ${effect}: restart this node if the call hangs`;
+    return failure('snapshots', detail, awaitsJump);
+  });
+}
+
+export const integrityChecks = ({ corruption, unconfirmed }: StorageInput): HealthCheck[] =>
+  [
+    ...corruption.map(({ error }) => `${error.message} ${error.advice}`),
+    ...unconfirmed.map(
+      (name) =>
+        `the replicas of ${name} have diverged, and no majority agrees: compare them, and restart the wrong ones with empty data directories, one at a time`,
+    ),
+  ].flatMap((detail) => failure('integrity', detail, true));
