@@ -47,6 +47,18 @@ function nodesWithLeases(...names: string[]) {
 }
 
 describe('many locks', () => {
+  it('shorten the pause of a watch the more, the nearer a node is to its turn', async () => {
+    const names = ['a', 'b', 'c', 'd'];
+    const { at, held, within } = nodesWithLeases(...names);
+    const pauses = (wantedMs: number) => names.map((name) => at(name).claims.limitWatchPause(wantedMs));
+    const first = await held(at('a').acquire('shared'));
+    for (const name of ['b', 'c']) await within(1000, at(name).acquire('shared'));
+    expect(pauses(1000)).toEqual([1000, 40, 80, 1000]);
+    expect(pauses(50)).toEqual([50, 40, 50, 50]);
+    await within(1000, first.release());
+    expect(pauses(1000)).toEqual([1000, 1000, 40, 1000]);
+  });
+
   it('are granted to hundreds of waiters in order, without a read of the queue for each', async () => {
     const { cluster, at, held } = nodesWithLeases('a', 'b');
     await (await held(at('b').acquire('warm-up'))).release();

@@ -83,6 +83,8 @@ const pauseMs = 200;
 const orphanDelayMs = 1000;
 /** How many claims are removed in one batch. */
 const removedMax = 100;
+/** The time in which a contended lock is expected to pass to the next waiter. */
+const handoverMs = 40;
 const anyLease: LeaseNeed = {};
 const nothing = { if: [], put: [], remove: [] } as const;
 
@@ -144,6 +146,12 @@ export class Claims {
   /** How many claims this node has made. */
   get count(): number {
     return this.#count;
+  }
+
+  /** Shortens a pause of the control store's watch, so that it ends before it is this node's turn at a lock. @internal */
+  limitWatchPause(wantedMs: number): number {
+    if (wantedMs === 0) return 0;
+    return Math.min(wantedMs, handoverMs * this.#queues.fewestAhead(Math.ceil(wantedMs / handoverMs)));
   }
 
   claim(name: string, listener: ClaimListener): Claim {

@@ -150,6 +150,20 @@ export class LockQueues {
     });
   }
 
+  /** The fewest claims that are ahead of a waiting claim of this node, in any queue. @param max is returned if there are more. */
+  fewestAhead(max: number): number {
+    let fewest = max;
+    for (const { queue, byKey } of this.#followed.values()) {
+      let ahead = 0;
+      for (const key of queue?.places.keys() ?? []) {
+        if (ahead >= fewest) break;
+        if (ahead > 0 && byKey.has(key)) fewest = ahead;
+        ahead++;
+      }
+    }
+    return fewest;
+  }
+
   readOnce(name: string, done: Done<Queue>): void {
     this.#reads.run<Queue>((read) => readMutable(this.#options.controlStore, name, read), done);
   }

@@ -132,7 +132,10 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
   const replica = (): LogStore | null =>
     isIsolated() || locator?.isDetached === true ? null : (group?.store() ?? null);
   // Each commit costs one call for every node that is watching.
-  const watchPauseMs = (): number => Math.min(timings.heartbeatMs, 10 * (input.overloadMs?.() ?? 0));
+  const watchPauseMs = (): number =>
+    coordination.leases.claims.limitWatchPause(
+      Math.min(timings.heartbeatMs, 10 * (input.overloadMs?.() ?? 0)),
+    );
   const etcdStore = etcd === undefined ? null : await input.openEtcd(etcd, timings);
   const coordination: Coordination = new Coordination({
     nodeId,
