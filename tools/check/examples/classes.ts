@@ -57,6 +57,7 @@ console.log(rows); // → [ [ 'Bern' ] ]
 for await (const [name] of manager.rows('SELECT name FROM towns')) console.log(name); // → Bern
 //: read
 console.log((await manager.read('SELECT count(*) FROM towns')).rows); // → [ [ 1 ] ]
+//: barrier
 //: openSession
 const session = { clientId: await manager.openSession(), sequence: 1 };
 await manager.query("INSERT INTO towns VALUES ('Rome')", { session });
@@ -83,6 +84,8 @@ console.log(answer?.kind); // → Custom
 //: broadcastMessage
 const { delivered } = await manager.broadcastMessage({ kind: 'Custom', topic: 'news' }); // → n1 news
 console.log(delivered); // → [ 'n2' ]
+//: raftChannel
+//: sqlStreams
 //: metadata
 manager.metadata.set('role', 'indexer');
 console.log(manager.metadata.get('role')); // → indexer
@@ -115,10 +118,12 @@ await manager.readmit('client/report');
 //: clients
 //: forClient
 
-//## Look at it
+//## Health, metrics and traces
 //: healthCheck
 const { ready, reasons } = await manager.healthCheck();
 console.log(ready, reasons); // → true []
+//: holdReadiness
+//: survives
 //: status
 const status = await manager.status();
 console.log(status.leaderId, status.nodes.length); // → n1 2
@@ -141,6 +146,7 @@ console.log(trace.length > 1000); // → true
 const route = await manager.routeQuery('SELECT 1');
 console.log(route.nodeId); // → n1
 route.done({ ok: true, latencyMs: 1 });
+//: explainRoute
 //: setRoutingStrategy
 manager.setRoutingStrategy('least-connections');
 
@@ -206,7 +212,7 @@ await lock.release();
 //: once
 console.log(await manager.locks.once('report', '2030-01-01', () => 'sent')); // → { ran: true, value: 'sent' }
 //: singleton
-//## Look at it
+//## Inspect a lock
 //: holder
 console.log(await manager.locks.holder('nightly-report')); // → null
 //: watch
@@ -228,6 +234,12 @@ console.log((await client.query('SELECT count(*) FROM towns')).rows); // → [ [
 //: rows
 //: openSession
 //: changes
+//: requestConnection
+//## Load balancing and metrics
+//: explainRoute
+//: setRoutingStrategy
+//: getAllMetrics
+//: prometheus
 //## Sessions and paths
 //: sessions
 console.log(decode(await client.sessions.call('cart-of-web', encode('plum')))); // → plum

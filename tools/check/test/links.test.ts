@@ -1,4 +1,4 @@
-/** Every link between the pages leads to a file, and every anchor to a heading. */
+/** Every link between the pages leads to a file, and every anchor to a heading. Every table row belongs to a table. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
@@ -46,4 +46,14 @@ it('no page has a broken link', () => {
   );
   expect(pages.length).toBeGreaterThan(50);
   expect(broken).toEqual([]);
+});
+
+it('no table row stands outside a table', () => {
+  const stray = pages.flatMap((page) =>
+    [...withoutCode(readFileSync(join(root, page), 'utf8')).matchAll(/(?:^ *\|.*\n)+/gm)]
+      .map(([rows]) => rows.split('\n'))
+      .filter(([, delimiter = '']) => !/^[ |:-]+$/.test(delimiter))
+      .map(([row]) => `${page}: ${row}`),
+  );
+  expect(stray).toEqual([]);
 });

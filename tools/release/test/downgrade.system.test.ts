@@ -10,7 +10,8 @@ import { packTimeoutMs } from './testing.ts';
 
 const released = '20293cd4';
 const programs = { old: '', current: '../node_modules/.bin/cluster' };
-const [restart, node] = commandsOf('upgrade', 'Downgrade');
+const [restart] = commandsOf('upgrade', 'Downgrade');
+const [node] = commandsOf('older-releases', 'Downgrade');
 let cluster: GuideCluster;
 
 const install = (id: string, version: keyof typeof programs): Promise<void> =>

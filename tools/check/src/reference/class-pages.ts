@@ -99,8 +99,10 @@ function classPage(
   const sections = parts.map(({ title, examples }) =>
     [`## ${title}`, ...[...examples].map(([member, example]) => tell(member, example))].join('\n\n'),
   );
-  const others = [...left.keys()].map((member) => tell(member, ''));
-  if (others.length > 0) sections.push(['## Others', ...others].join('\n\n'));
+  if (left.size > 0)
+    throw new Error(
+      `${classExamples} has no section for these members of ${name}: ${[...left.keys()].join(', ')}.`,
+    );
   const links = told
     .filter(isWord)
     .map((member) => `[${member}](#${anchorOf(member)})`)
