@@ -144,4 +144,4 @@ export type {
   StorageEvent,
   IntegrityEvent,
 } from './types.ts';
-export * from './deprecated.ts';
+export * from './legacy/deprecated.ts';

@@ -1,11 +1,17 @@
 import { silentLogger } from '@cluster/core';
 import { ManualClock } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
-import { Coordination, type Duty, lifeTimings, MemoryStore, slotRecord } from '../../src/coordination.ts';
+import {
+  Coordination,
+  type Duty,
+  lifeTimings,
+  MemoryStore,
+  slotRecord,
+} from '../../src/legacy/coordination.ts';
 import type { PortableManager } from '../../src/manager.ts';
-import { RestartAgent } from '../../src/restart/index.ts';
-import { SessionEngine, sessionDuties } from '../../src/sessions.ts';
-import { FinishingDuty, formatTransactionId, parseTransactionId } from '../../src/transactions.ts';
+import { RestartAgent } from '../../src/legacy/restart.ts';
+import { SessionEngine, sessionDuties } from '../../src/legacy/sessions.ts';
+import { FinishingDuty, formatTransactionId, parseTransactionId } from '../../src/legacy/transactions.ts';
 
 it('a program with a custom store still works with the names of the first release', async () => {
   const clock = new ManualClock();

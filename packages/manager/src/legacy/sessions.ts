@@ -3,7 +3,7 @@
  */
 import type { Reconciler } from '@cluster/leases';
 import * as current from '@cluster/sessions';
-import { withAlias, withCurrentNames, type WithOldNames } from './base/renamed.ts';
+import { withAlias, withCurrentNames, type WithOldNames } from './renamed.ts';
 
 export * from '@cluster/sessions';
 export {
@@ -14,7 +14,7 @@ export {
   type LeftBehind,
   NodeReplacement,
   type NodeReplacementOptions,
-} from './sessions/node-replacement.ts';
+} from '../sessions/node-replacement.ts';
 
 /** @deprecated Use `sessionReconcilers`. */
 export const sessionDuties = (

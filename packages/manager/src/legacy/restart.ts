@@ -1,12 +1,12 @@
 /** @packageDocumentation Rolling restart on callback ports, for the simulator. The options may use the names of 0.2. */
-import { withCurrentNames, type WithOldNames } from '../base/renamed.ts';
-import * as agent from './agent.ts';
-import * as restart from './rolling-restart.ts';
+import { withCurrentNames, type WithOldNames } from './renamed.ts';
+import * as agent from '../restart/agent.ts';
+import * as restart from '../restart/rolling-restart.ts';
 
 export type { RestartProgress } from '../types.ts';
-export type { RestartAgentOptions, RestartGroup } from './agent.ts';
+export type { RestartAgentOptions, RestartGroup } from '../restart/agent.ts';
 export type { GroupReport, NodeReport } from '../messaging/control-schemas.ts';
-export type { RollingRestartParts, RollingRestartPlan } from './rolling-restart.ts';
+export type { RollingRestartParts, RollingRestartPlan } from '../restart/rolling-restart.ts';
 
 /** Performs this node's part of the rolling restart that the control store records. */
 export class RestartAgent extends agent.RestartAgent {

@@ -2,7 +2,7 @@
 import type { Done } from '@cluster/core';
 import type { ControllerContext, PassReport } from '@cluster/leases';
 import * as current from '@cluster/transactions';
-import { withAlias, withCurrentNames, type WithOldNames } from './base/renamed.ts';
+import { withAlias, withCurrentNames, type WithOldNames } from './renamed.ts';
 
 export * from '@cluster/transactions';
 export {

@@ -70,4 +70,4 @@ export {
   sqlTokens,
   /** @deprecated Import it from `@cluster/manager/internal`. */
   type UnavailableMethod,
-} from './internal.ts';
+} from '../internal.ts';

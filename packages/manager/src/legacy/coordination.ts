@@ -20,7 +20,7 @@ import {
   RecordsView as ControlStoreView,
   type RecordsViewOptions as ControlStoreViewOptions,
 } from '@cluster/leases';
-import { withAlias, withCurrentNames, type WithOldNames } from './base/renamed.ts';
+import { withAlias, withCurrentNames, type WithOldNames } from './renamed.ts';
 
 export * from '@cluster/leases';
 export {
