@@ -1,6 +1,6 @@
 /**
- * Standard names for released ones. A released name keeps working without a warning, and remains the one that our code reads: each alias is
- * resolved where a value enters.
+ * Standard names for released ones. A former name keeps working without a warning, and remains the key in parsed configurations and
+ * traces. Our code reads the standard name.
  */
 import * as z from 'zod';
 import { ClusterError } from './errors.ts';
@@ -66,6 +66,36 @@ export function resolveAliases<T>(schema: z.ZodType, settings: T, code: string):
     resolved = { ...others, [name]: given };
   }
   return resolved as T;
+}
+
+type StandardNames<Settings> = {
+  [Former in keyof Settings & keyof Aliases as Aliases[Former]]: Settings[Former];
+};
+
+// Shared by all configurations, because V8 switches objects whose accessors differ to dictionary mode.
+const accessors = Object.entries(settingAliases).map(([former, standard]) => ({
+  former,
+  standard,
+  get(this: Record<string, unknown>): unknown {
+    return this[former];
+  },
+  set(this: Record<string, unknown>, value: unknown): void {
+    this[former] = value;
+  },
+}));
+
+/**
+ * A copy in which each former name is also accessible by the standard one. That is not enumerable, so a spread drops it: otherwise a
+ * released `{ ...parsed, [former]: value }` would contradict itself.
+ */
+export function withStandardNames<Settings extends object>(
+  given: Settings,
+): Settings & StandardNames<Settings> {
+  const settings = { ...given } as Record<string, unknown>;
+  for (const accessor of accessors)
+    if (settings[accessor.former] !== undefined && settings[accessor.standard] === undefined)
+      Object.defineProperty(settings, accessor.standard, { ...accessor, enumerable: false });
+  return settings as Settings & StandardNames<Settings>;
 }
 
 /** The members of an object schema, also of an optional one or of one in a union. */

@@ -1,6 +1,6 @@
 /** Parses and describes configurations, of which each package has a zod schema. A bad value gives an error that names the key. */
 import * as z from 'zod';
-import { resolveAliases } from './aliases.ts';
+import { resolveAliases, withStandardNames } from './aliases.ts';
 import { ClusterError } from './errors.ts';
 import { checkWithDerivedDefaults } from './derived-defaults.ts';
 
@@ -47,7 +47,7 @@ export function parseConfig<S extends z.ZodType>(
     checked = checkWithDerivedDefaults(schema, resolved, resolveAliases(schema, given, code));
   // zod adds the keys one by one. V8 switches such an object to dictionary mode when it has many, and each access takes several
   // times as long. The copy has fast properties, which matters on the send path.
-  if (checked.ok) return { ...(checked.value as object) } as z.output<S>;
+  if (checked.ok) return withStandardNames(checked.value as object) as z.output<S>;
   throw new ClusterError({
     code,
     fault: 'caller',

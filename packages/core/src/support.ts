@@ -1,5 +1,6 @@
 /** @packageDocumentation Helpers for the other @cluster packages. This entry is not public API, and may change with each release. */
 export * from './package-support.ts';
+export { withStandardNames } from './aliases.ts';
 export { CachedResults } from './cached-results.ts';
 export { LazySignal } from './lazy-signal.ts';
 export { type StateMachineOverrides, wrapStateMachine } from './wrap-state-machine.ts';

@@ -1,5 +1,5 @@
 /** Coordination settings: the control store's backend, and the TTL of node leases. */
-import { resolveAliases, withAliases } from '@cluster/core/support';
+import { resolveAliases, withAliases, withStandardNames } from '@cluster/core/support';
 import * as z from 'zod';
 
 const pem = z.string().min(1);
@@ -63,9 +63,9 @@ export type CoordinationConfig = Exclude<z.output<typeof coordinationConfigSchem
 /** Applies the defaults. Returns null if coordination is disabled on this node. */
 export const coordinationSettings = (
   config: z.output<typeof coordinationConfigSchema> | undefined,
-): CoordinationConfig | null => {
+): (CoordinationConfig & { leaseTtlMs: number }) | null => {
   const settings = coordinationConfigSchema.parse(
     resolveAliases(coordinationConfigSchema, config ?? {}, 'MANAGER_CONFIG_INVALID'),
   );
-  return settings === false ? null : settings;
+  return settings === false ? null : withStandardNames(settings);
 };

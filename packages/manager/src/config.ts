@@ -1,6 +1,6 @@
 /** The manager's configuration. Every key has a default; `create()` without arguments is a working node on loopback. */
 import { type Address, parseConfig, refuseSetting } from '@cluster/core';
-import { clientsSchema, resolveAliases, withAliases } from '@cluster/core/support';
+import { clientsSchema, withAliases, withStandardNames } from '@cluster/core/support';
 import { coordinationConfigSchema } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import * as z from 'zod';
@@ -582,9 +582,9 @@ export function parseManagerConfig(input: z.input<typeof managerConfigSchema>): 
     parseConfig(managerConfigSchema, settings, 'MANAGER_CONFIG_INVALID', input);
   const given = parse(input);
   const { stallToleranceMs = 0 } = given;
-  if (stallToleranceMs === 0) return withAutopilot(given);
-  const resolved = resolveAliases(managerConfigSchema, input, 'MANAGER_CONFIG_INVALID');
-  return withAutopilot(parse(withStallTolerance(resolved, stallToleranceMs)));
+  return withStandardNames(
+    withAutopilot(stallToleranceMs === 0 ? given : parse(withStallTolerance(input, stallToleranceMs))),
+  );
 }
 
 /** Separates the two forms of `voters`. */

@@ -7,7 +7,7 @@ export const componentDefaults = {
     applyEveryMs: 10,
     /** Large enough for a 5 MB blob, also in base64. */
     commandBytesMax: 8 * 1024 * 1024,
-    rests: true,
+    quiesce: true,
   },
   /** Acknowledgements are piggybacked on Raft heartbeats, also during quiescence, so they cause no extra wake-ups. */
   messaging: { ackDelayMs: 1500 },

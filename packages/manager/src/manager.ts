@@ -85,7 +85,7 @@ export class PortableManager implements AsyncDisposable {
   readonly sessions: Sessions;
   /** Distributed locks with fencing tokens, and jobs that run on one node. */
   readonly locks: Locks<FencingToken>;
-  /** The former name of `locks`. */
+  /** @deprecated Use `locks`. */
   readonly leases: Locks;
   /** Atomic transactions across several databases. */
   readonly transactions: Transactions;

@@ -3,6 +3,7 @@
  * start, and stops them again. Each feature imports only those below it, and none imports this file.
  */
 import { ClusterError } from '@cluster/core';
+import { withStandardNames } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
 import { ManagerMetrics } from './base/metrics.ts';
 import { type Bootstrap, openBootstrap } from './bootstrap/node-bootstrap.ts';
@@ -217,7 +218,7 @@ export class Runtime {
 
   /** The application may act on leadership changes, so it must learn of them promptly. An explicit `raft.quiesce` takes precedence. */
   disableQuiescence(): void {
-    this.#isQuiescenceDisabled = this.#environment.config.raft['rests'] === undefined;
+    this.#isQuiescenceDisabled = withStandardNames(this.#environment.config.raft).quiesce === undefined;
     if (this.#isQuiescenceDisabled) this.node?.replicas.openLog?.stayAwake();
   }
 
@@ -342,7 +343,7 @@ export class Runtime {
     const changes = this.#own(new NodeChanges({ context, dispatcher, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
     this.gatewayChannel.open(messenger, context.nodeId, replicas.dataLocator);
-    if (coordinationSettings(context.config.coordination)?.lives === 'always')
+    if (coordinationSettings(context.config.coordination)?.nodeLeases === 'always')
       coordination?.coordination.lease.need({});
     const transactions =
       coordination &&

@@ -1,4 +1,5 @@
 import { describeConfig, silentLogger } from '@cluster/core';
+import { coordinationSettings } from '@cluster/leases';
 import { describe, expect, it } from 'vitest';
 import { checkSections } from '../src/config-sections.ts';
 import { type ManagerConfig, managerConfigSchema, parseManagerConfig } from '../src/config.ts';
@@ -31,6 +32,14 @@ describe('the standard name of a setting', () => {
       expect(parse({ ...standard, stallToleranceMs })).toMatchObject(former);
     },
   );
+
+  it('is readable in a parsed configuration, which keeps its keys', () => {
+    const parsed = parseManagerConfig(former);
+    expect([parsed.leaveQuorumWaitMs, parsed.membershipTimeoutMs]).toEqual([7, 700]);
+    expect(coordinationSettings(parsed.coordination)?.leaseTtlMs).toBe(300);
+    expect(Object.keys(parsed)).not.toContain('leaveQuorumWaitMs');
+    expect(parseManagerConfig({ ...parsed, spareMs: 8 }).leaveQuorumWaitMs).toBe(8);
+  });
 
   it('has an environment variable', async () => {
     const env = {

@@ -14,7 +14,7 @@ import {
   type Task,
   wait,
 } from '@cluster/core';
-import { CallbackList, callUser, ClockWatch, guardedLogger } from '@cluster/core/support';
+import { CallbackList, callUser, ClockWatch, guardedLogger, withStandardNames } from '@cluster/core/support';
 import { ApplyThrottle } from './apply-throttle.ts';
 import { calls } from './arguments.ts';
 import { integerMax } from './bytes.ts';
@@ -145,8 +145,8 @@ export class RaftReplica {
     this.#snapshots = this.#makeSnapshots();
     const spanMs = this.config.electionTimeoutMinMs;
     this.#clockWatch = wallClock === undefined ? null : new ClockWatch(clock, wallClock, spanMs);
-    const { preVote, leaseReads, rests: mayRest = false } = this.config;
-    const rests = mayRest && preVote && !leaseReads && ports.channel.onPeerLost !== undefined;
+    const { preVote, leaseReads, quiesce = false } = this.config;
+    const mayQuiesce = quiesce && preVote && !leaseReads && ports.channel.onPeerLost !== undefined;
     const snapshotEntriesMax = config.snapshotEntries ?? defaultSnapshotEntriesMax;
     const takesSnapshots = this.#snapshots !== null;
     const adaptsTimeouts =
@@ -156,10 +156,9 @@ export class RaftReplica {
       takesSnapshots,
       snapshotEntriesMax,
       snapshotPieceBytesMax:
-        config.snapshotChunkBytes ??
-        config.snapshotPieceBytes ??
+        withStandardNames(config).snapshotChunkBytes ??
         Math.min(defaultSnapshotPieceBytesMax, this.config.commandBytesMax),
-      rests,
+      rests: mayQuiesce,
       asksForAll: true,
       awaitsFormerLeader: true,
       backsOff: adaptsTimeouts,

@@ -26,7 +26,7 @@ async function main({
     datacenter: 'loopback',
     rack: settings.rack,
     // Every node holds a lease, so that the failover of a killed node is reported.
-    coordination: { lives: 'always', ...(etcdEndpoints && { etcd: { endpoints: etcdEndpoints } }) },
+    coordination: { nodeLeases: 'always', ...(etcdEndpoints && { etcd: { endpoints: etcdEndpoints } }) },
     ...(settings.bank === true
       ? { shards: branches.map((name, i) => ({ name, group: firstGroup + i, database: open(name) })) }
       : { database: open('data') }),
@@ -48,7 +48,7 @@ async function main({
 
 /** Only a node with a lease can acquire a lock. */
 async function awaitLease(manager: ClusterNetworkManager): Promise<void> {
-  const lock = await manager.leases.acquire(`demo-${manager.nodeId}`);
+  const lock = await manager.locks.acquire(`demo-${manager.nodeId}`);
   await lock.release();
   tell({ kind: 'leased' });
 }

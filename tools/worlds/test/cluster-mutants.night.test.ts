@@ -77,7 +77,7 @@ test('searchEnded is found when all voters leave, and restart without `join`', a
     nodes: 3,
     voters: 3,
     shards: 0,
-    spareMs: 0,
+    leaveQuorumWaitMs: 0,
     hasQuorum: false,
     hasStaleJoin: true,
     workloads: ['statements'],

@@ -1,5 +1,6 @@
 /** What a node needs to be a database: a data directory with SQLite in it, and a port for its probes. */
 import { join, resolve } from 'node:path';
+import { withStandardNames } from '@cluster/core/support';
 import type { CreateOptions } from '@cluster/manager/node';
 
 const dataDirDefault = 'cluster-data';
@@ -15,9 +16,9 @@ const adminDefault = { bind: '127.0.0.1:7948', required: false };
 export async function withDatabase(settings: CreateOptions): Promise<CreateOptions> {
   const {
     dataDir = dataDirDefault,
-    leaveQuorumWaitMs = settings.spareMs ?? leaveQuorumWaitMsDefault,
+    leaveQuorumWaitMs = leaveQuorumWaitMsDefault,
     admin,
-  } = settings;
+  } = withStandardNames(settings);
   // Large sorts and VACUUM need temporary files, and /tmp may be read-only or in memory. SQLite reads this when it is loaded.
   process.env['SQLITE_TMPDIR'] ??= resolve(dataDir);
   const { sqlite } = await import('@cluster/sql');

@@ -1,4 +1,5 @@
 /** Derives the failure detection timeouts from `stallToleranceMs`. Settings that the application gives itself take precedence. */
+import { withStandardNames } from '@cluster/core/support';
 
 type Section = Readonly<Record<string, unknown>>;
 
@@ -6,7 +7,7 @@ interface Timeouts {
   readonly queryTimeoutMs?: number | undefined;
   readonly attemptTimeoutMs?: number | undefined;
   readonly maxStalenessMs?: number | undefined;
-  readonly coordination?: false | { readonly lifeTtlMs?: number | undefined } | undefined;
+  readonly coordination?: false | { readonly leaseTtlMs?: number | undefined } | undefined;
   readonly raft?: Section | undefined;
   readonly swim?: Section | undefined;
   readonly messaging?: Section | undefined;
@@ -34,7 +35,7 @@ export function withStallTolerance(input: Timeouts, stallMs: number): Timeouts {
     // A heartbeat passes the holder, the lease controller, and a quorum of the control store, there and back.
     coordination: coordination && {
       ...coordination,
-      lifeTtlMs: coordination.lifeTtlMs ?? 4000 + 6 * stallMs,
+      leaseTtlMs: withStandardNames(coordination).leaseTtlMs ?? 4000 + 6 * stallMs,
     },
     raft: { proposalTimeoutMs: 5000 + 4 * stallMs, ...unlessGiven(input.raft, election, 'heartbeatMs') },
     swim: unlessGiven(input.swim, suspicion, 'preset', 'probePeriodMs'),

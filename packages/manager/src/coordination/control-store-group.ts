@@ -43,7 +43,7 @@ export const controlStoreSettings = {
   logTailEntries: 1000,
   commandBytesMax: 4 * 1024 * 1024,
   // No application acts on the leadership of this group.
-  rests: true,
+  quiesce: true,
 };
 
 /** Pause before the group is opened again after a failure. */

@@ -21,7 +21,7 @@ export async function waitForOldLeases(
 ): Promise<void> {
   const settings = coordinationSettings(config.coordination);
   if (settings === null || settings.etcd !== undefined) return;
-  const waitMs = Math.round(leaseTimings(settings.lifeTtlMs).outlastMs);
+  const waitMs = Math.round(leaseTimings(settings.leaseTtlMs).outlastMs);
   logger.log('info', 'waiting for the node leases of the previous cluster to expire', { waitMs });
   await new Deadline(clock, waitMs, signal).sleep(waitMs);
   throwIfAborted(signal);

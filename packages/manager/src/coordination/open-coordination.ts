@@ -72,8 +72,8 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
   const { config, nodeId, clock, wallClock, logger, tracer, data, messenger, membership, onError } = input;
   const settings = coordinationSettings(config.coordination);
   if (settings === null) return null;
-  const { etcd, lifeTtlMs } = settings;
-  const timings = leaseTimings(lifeTtlMs);
+  const { etcd, leaseTtlMs } = settings;
+  const timings = leaseTimings(leaseTtlMs);
   const stateOf = (node: string): string | undefined => membership.member(node)?.state;
   const alive = (isWanted: (member: MemberView) => boolean = () => true): string[] =>
     membership

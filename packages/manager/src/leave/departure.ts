@@ -1,6 +1,6 @@
 /** Wires graceful leave to a running node: this node's own leave, and the permits that it grants as the leader. */
 import { toPromise } from '@cluster/core';
-import { complete, onAbort } from '@cluster/core/support';
+import { complete, onAbort, withStandardNames } from '@cluster/core/support';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
 import { handleControl } from '../messaging/control.ts';
@@ -40,7 +40,7 @@ export class Departure {
     });
     this.#leave = new GracefulLeave({
       ...shared,
-      spareMs: config.spareMs ?? 0,
+      leaveQuorumWaitMs: withStandardNames(config).leaveQuorumWaitMs ?? 0,
       requestPermit: (leaderId, timeoutMs, done) =>
         void complete(() => this.#request(leaderId, timeoutMs), done),
     });
@@ -68,7 +68,7 @@ export class Departure {
    * @param signal cancels all waiting for permits, but not the leave.
    */
   async leave(signal: AbortSignal | undefined, enterLeaving: () => Promise<void>): Promise<void> {
-    if ((this.#options.context.config.spareMs ?? 0) === 0) return enterLeaving();
+    if (!withStandardNames(this.#options.context.config).leaveQuorumWaitMs) return enterLeaving();
     const cleared = new Promise<void>((resolve) => this.#leave.awaitPermit(resolve));
     const stopListening = onAbort(signal, () => this.#leave.waive());
     try {

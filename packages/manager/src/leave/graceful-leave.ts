@@ -30,7 +30,7 @@ export interface GracefulLeaveOptions {
   readonly tracer: Tracer | undefined;
   readonly timings: LeaveTimings;
   /** How long the node may wait for permits, in total. */
-  readonly spareMs: number;
+  readonly leaveQuorumWaitMs: number;
   /** The main Raft group. Null if this node is not a member. */
   readonly status: () => Pick<LogStatus, 'voters' | 'leaderId' | 'isCutOff'> | null;
   /** Yields the reason for a denial, or null for a permit. */
@@ -58,7 +58,7 @@ export class GracefulLeave {
   readonly #core: MachineCore<typeof leaveMachine>;
   readonly #driver: Driver<LeaveEvent, LeaveEffect>;
   readonly #onCleared: (() => void)[] = [];
-  #drain: { readonly steps: LeaveSteps; readonly done: Done<void>; readonly spareMs: number } | null = null;
+  #drain: { readonly steps: LeaveSteps; readonly done: Done<void>; readonly waitMs: number } | null = null;
   #outcome: Outcome<void> = { ok: true, value: undefined };
   #requestedMs: number | null = null;
 
@@ -101,14 +101,14 @@ export class GracefulLeave {
     return this.#core.view['permit'] === 'valid';
   }
 
-  /** Calls `cleared` when the leader permits the leave, when waiting is pointless, or after `spareMs`. */
+  /** Calls `cleared` when the leader permits the leave, when waiting is pointless, or after `leaveQuorumWaitMs`. */
   awaitPermit(cleared: () => void): void {
-    const { clock, spareMs } = this.#options;
+    const { clock, leaveQuorumWaitMs } = this.#options;
     const isWaiting = this.#requestedMs === null || this.obstacle !== null;
-    if (spareMs === 0 || this.#drain !== null || !isWaiting) return cleared();
+    if (leaveQuorumWaitMs === 0 || this.#drain !== null || !isWaiting) return cleared();
     this.#onCleared.push(cleared);
     this.#requestedMs ??= clock.nowMs();
-    this.#driver.dispatch({ type: 'LEAVE_REQUESTED', waitMs: spareMs });
+    this.#driver.dispatch({ type: 'LEAVE_REQUESTED', waitMs: leaveQuorumWaitMs });
   }
 
   /** Leaves without waiting for a permit any longer. */
@@ -119,7 +119,11 @@ export class GracefulLeave {
   /** Runs the steps. Call it once, after `awaitPermit` has completed. */
   drain(steps: LeaveSteps, done: Done<void>): void {
     const nowMs = this.#options.clock.nowMs();
-    this.#drain = { steps, done, spareMs: this.#options.spareMs - (nowMs - (this.#requestedMs ?? nowMs)) };
+    this.#drain = {
+      steps,
+      done,
+      waitMs: this.#options.leaveQuorumWaitMs - (nowMs - (this.#requestedMs ?? nowMs)),
+    };
     this.#driver.dispatch({ type: 'DRAIN_REQUESTED' });
   }
 
@@ -133,7 +137,7 @@ export class GracefulLeave {
     if (type === 'requestPermit') return this.#requestPermit();
     if (type === 'reportCleared') return this.#reportCleared();
     if (this.#drain === null) return;
-    const { steps, done, spareMs } = this.#drain;
+    const { steps, done, waitMs } = this.#drain;
     if (type === 'reportLeft') return done(this.#outcome);
     if (!isStep(type)) return;
     steps[type]((outcome) => {
@@ -145,7 +149,7 @@ export class GracefulLeave {
         );
       const event = completions[type];
       if (event !== 'CALLS_FINISHED') return this.#driver.dispatch({ type: event });
-      this.#driver.dispatch({ type: event, waitMs: Math.max(0, Math.min(spareMs, steps.leftMs())) });
+      this.#driver.dispatch({ type: event, waitMs: Math.max(0, Math.min(waitMs, steps.leftMs())) });
     });
   }
 

@@ -1,7 +1,7 @@
 /**
  * Graceful leave, on the node that leaves.
  *
- * An orchestrator may stop one voter while another is down. With `spareMs`, a voter therefore first asks the Raft
+ * An orchestrator may stop one voter while another is down. With `leaveQuorumWaitMs`, a voter therefore first asks the Raft
  * leader for a permit (`leave-permits.machine.ts`). A permit is valid only briefly, and a drain can take a minute, so a
  * node whose permit expired during the drain asks again immediately before it stops.
  *
@@ -35,7 +35,7 @@ export const leaveTimings: LeaveTimings = {
 };
 
 export type LeaveEvent =
-  /** `leave()` was called on a node with `spareMs`. `waitMs`: how long it may wait for a permit. */
+  /** `leave()` was called on a node with `leaveQuorumWaitMs`. `waitMs`: how long it may wait for a permit. */
   | { readonly type: 'LEAVE_REQUESTED'; readonly waitMs: number }
   | { readonly type: 'PERMITTED' }
   | { readonly type: 'DENIED'; readonly reason: string }

@@ -1,5 +1,6 @@
 /** Opens the Raft groups of a node. All of them share its connections. */
 import type { Clock, Disk, Logger, MetricsRegistry, Outcome, Tracer } from '@cluster/core';
+import { withStandardNames } from '@cluster/core/support';
 import {
   type DiskWatch,
   groupChannels,
@@ -75,7 +76,7 @@ export interface LogsOptions {
 type GroupPorts = Pick<RaftPorts, 'channel' | 'stateMachine'>;
 type GroupSettings = Pick<
   RaftConfigInput,
-  'applyEveryMs' | 'commandBytesMax' | 'groupId' | 'logTailEntries' | 'rests' | 'snapshotEntries'
+  'applyEveryMs' | 'commandBytesMax' | 'groupId' | 'logTailEntries' | 'quiesce' | 'snapshotEntries'
 >;
 
 /** The voters that a replica is opened with. */
@@ -274,12 +275,12 @@ export class Logs {
   /** A database commits each batch. The small groups do not, and other components wait for what they apply. */
   #dataSettings(groupId: number): GroupSettings {
     const { raft, maxStalenessMs } = this.#options.config;
-    const given = raft as Partial<RaftConfigInput>;
+    const given = withStandardNames(raft) as Partial<RaftConfigInput>;
     const isRestShort =
       (given.heartbeatMs ?? 0) <= quiescence.heartbeatMsMax &&
       (maxStalenessMs === 0 || maxStalenessMs >= quiescence.stalenessMsMin);
-    const rests = isRestShort && (given.rests ?? componentDefaults.raft.rests);
-    return { groupId, applyEveryMs: given.applyEveryMs ?? componentDefaults.raft.applyEveryMs, rests };
+    const quiesce = isRestShort && (given.quiesce ?? componentDefaults.raft.quiesce);
+    return { groupId, applyEveryMs: given.applyEveryMs ?? componentDefaults.raft.applyEveryMs, quiesce };
   }
 
   get #wal(): WalConfigInput | undefined {
@@ -329,8 +330,10 @@ export class Logs {
     );
     if (isData) this.#cofounders = isEmpty ? ofEmptyLog : [];
     if (isData && isRestored) await this.#options.beforeRestoredStart?.();
+    // Unlike a spread, an assignment also overrides a setting that was given by its former name.
+    const merged = Object.assign(withStandardNames<object>(Object.fromEntries(given)), settings);
     const raft = await Raft.start(
-      { ...Object.fromEntries(given), ...settings, nodeId, voters: [...(isEmpty ? ofEmptyLog : derived)] },
+      { ...merged, nodeId, voters: [...(isEmpty ? ofEmptyLog : derived)] },
       {
         ...folder.ports,
         storage,

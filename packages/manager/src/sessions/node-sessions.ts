@@ -48,7 +48,7 @@ export interface NodeSessionsOptions {
   readonly messenger: MessengerComponent;
   readonly guard: Pick<ClientGuard, 'refusal'>;
   readonly config: SessionsConfig;
-  readonly lifeTtlMs: number;
+  readonly leaseTtlMs: number;
   readonly withoutRecordsMs: NodeReplacementOptions['withoutRecordsMs'];
   /** The default timeout of a call. */
   readonly timeoutMs: number;
@@ -84,13 +84,13 @@ export class NodeSessions {
 
   constructor(options: NodeSessionsOptions) {
     this.#options = options;
-    const { nodeId, clock, tracer, coordination, messenger, config, lifeTtlMs, timeoutMs, onBug } = options;
+    const { nodeId, clock, tracer, coordination, messenger, config, leaseTtlMs, timeoutMs, onBug } = options;
     const { records, lease, controlStore } = coordination;
     const shared = { nodeId, clock, tracer, records, lease, controlStore, onBug };
-    const { idleMs, followCallers = true, copyAt } = config;
+    const { idleMs, followCallers = true, backupPlacement } = config;
     const datacenterOf = followCallers ? options.datacenterOf : undefined;
-    const homes = datacenterOf && { datacenterOf, copyAt };
-    const copySilenceMs = Math.max(100, lifeTtlMs / 8);
+    const homes = datacenterOf && { datacenterOf, copyAt: backupPlacement };
+    const copySilenceMs = Math.max(100, leaseTtlMs / 8);
     // Responses to all requests from one socket read are sent together.
     const afterTurn = options.afterTurn ?? ((run: () => void) => void clock.setTimer(0, run));
     const channel = channelOver(messenger);
@@ -131,7 +131,7 @@ export class NodeSessions {
     for (const reconciler of sessionReconcilers({
       clock,
       wallClock: options.wallClock,
-      settleMs: lifeTtlMs * 2.5,
+      settleMs: leaseTtlMs * 2.5,
       gatherMs,
       homes,
     }))

@@ -1,5 +1,6 @@
 /** Wires sessions and rolling restarts into a running node. */
 import type { ClusterError, EventHub } from '@cluster/core';
+import { withStandardNames } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import type { ManagerMetrics } from '../base/metrics.ts';
@@ -70,8 +71,8 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
     messenger: options.messenger,
     guard: options.guard,
     beginCall: () => options.inFlight.begin(),
-    config: sessionsConfigSchema.parse(config.sessions ?? {}),
-    lifeTtlMs: settings.lifeTtlMs,
+    config: withStandardNames(sessionsConfigSchema.parse(config.sessions ?? {})),
+    leaseTtlMs: settings.leaseTtlMs,
     withoutRecordsMs: settings.etcd === undefined ? withoutRecordsMs : Infinity,
     timeoutMs: config.queryTimeoutMs,
     members: () => options.membership.members(),

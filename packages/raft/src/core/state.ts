@@ -16,7 +16,7 @@ import { StorageIdentity, type StorageIdentityCheckpoint } from './storage-ident
 import { CandidateOrder } from './candidate-order.ts';
 import type { Corruption, Entry, LogBase, Role, SnapshotMeta } from './types.ts';
 
-/** The settings that the core uses. */
+/** The settings that the core uses. Checkpoints store them, so they keep their former names. */
 export interface CoreConfig {
   readonly nodeId: string;
   /** Voters of a log that holds no configuration yet. Empty on a node that waits to be added. */

@@ -46,7 +46,7 @@ export function idleRows({ rounds, runMs, folder }: ManagerBenchOptions, say: Sa
     const clusters = {
       'idle node': await startManagerProcesses(place, node),
       'idle node, no quiescence': await startManagerProcesses(place, node, serverNames, {
-        raft: { rests: false },
+        raft: { quiesce: false },
       }),
     };
     const agents =

@@ -10,8 +10,8 @@ import { countIn, openCounter, stateBytes } from './counter-session.ts';
 import type { ManagerBenchOptions } from './options.ts';
 
 const leases = [
-  { name: 'defaults', lifeTtlMs: 4000 },
-  { name: 'lifeTtlMs: 300', lifeTtlMs: 300 },
+  { name: 'defaults', leaseTtlMs: 4000 },
+  { name: 'leaseTtlMs: 300', leaseTtlMs: 300 },
 ] as const;
 const sessions = 60;
 const timeoutMs = 30_000;
@@ -22,10 +22,10 @@ export async function sessionFailoverRows(
 ): Promise<Measured> {
   const rows: BenchRow[] = [];
   let isRight = true;
-  for (const { name, lifeTtlMs } of leases) {
+  for (const { name, leaseTtlMs } of leases) {
     const waits: number[] = [];
     for (let kill = 0; kill < kills; kill++) {
-      const { waitMs, isCountRight } = await killOne(folder, lifeTtlMs);
+      const { waitMs, isCountRight } = await killOne(folder, leaseTtlMs);
       waits.push(waitMs);
       isRight &&= isCountRight;
       say(`sessions of a dead node, ${name}: answered after ${waitMs.toFixed(0)} ms`);
@@ -38,9 +38,9 @@ export async function sessionFailoverRows(
 
 async function killOne(
   folder: string,
-  lifeTtlMs: number,
+  leaseTtlMs: number,
 ): Promise<{ readonly waitMs: number; readonly isCountRight: boolean }> {
-  await using cluster = await startManagers(folder, () => ({ coordination: { lifeTtlMs } }));
+  await using cluster = await startManagers(folder, () => ({ coordination: { leaseTtlMs } }));
   const [caller, , victim] = cluster.nodes as [
     ClusterNetworkManager,
     ClusterNetworkManager,

@@ -181,12 +181,12 @@ function rowOf(entry: ConfigEntry, { prefix, defaults = {}, given = {} }: Sectio
   const text = [description, advice].filter((part) => part !== '').join(' ');
   const [sentence, told] = defaultIn(text);
   const alone = entry.default === undefined ? told : code(JSON.stringify(entry.default));
-  const [former = key] = Object.entries(settingAliases).find(([, alias]) => alias === key) ?? [];
+  const standard = (settingAliases as Readonly<Record<string, string>>)[key] ?? key;
   const usual =
     defaults[key] ??
     entry.leftOut ??
-    (former in given
-      ? `${code(JSON.stringify(given[former]))} in a manager, ${alone ?? 'unset'} alone`
+    (standard in given
+      ? `${code(JSON.stringify(given[standard]))} in a manager, ${alone ?? 'unset'} alone`
       : alone);
   const what = entry.default === undefined ? text.replace(sentence, '') : text;
   return [

@@ -25,7 +25,7 @@ export interface ManagerClusterOptions extends FaultyClusterOptions, Pick<Manage
 }
 
 /** Half the default, so that a run sees more failovers. */
-export const lifeTtlMs = 2000;
+export const leaseTtlMs = 2000;
 
 export class ManagerCluster extends FaultyCluster<ToManager, FromManager, ManagerStatus> {
   readonly #options: ManagerClusterOptions;
@@ -177,7 +177,7 @@ export class ManagerCluster extends FaultyCluster<ToManager, FromManager, Manage
 
   protected programOf(): { readonly program: string; readonly settings: ManagerSettings } {
     const { evidence, greedy, programs, relay } = this.#options;
-    return { program: programs.manager, settings: { relay, lifeTtlMs, evidence, hasSql: greedy } };
+    return { program: programs.manager, settings: { relay, leaseTtlMs, evidence, hasSql: greedy } };
   }
 
   protected heard(nodeId: string, message: FromManager, before: ManagerStatus | null): void {

@@ -1,6 +1,6 @@
 /** Faults for a cluster of managers: each hits a role that something depends on. */
 import type { Prng } from '@cluster/core';
-import { lifeTtlMs, type ManagerCluster } from './manager-cluster.ts';
+import { leaseTtlMs, type ManagerCluster } from './manager-cluster.ts';
 
 export interface ManagerFaultContext {
   readonly cluster: ManagerCluster;
@@ -24,12 +24,12 @@ const away = { ownerMs: 60_000, majorityMs: 20_000 };
 /** Waits until sessions respond and transfers commit again; then a while without faults, so that backup replicas are created. */
 async function recover({ cluster, prng }: ManagerFaultContext): Promise<void> {
   await cluster.writesGoOn();
-  await cluster.sleep(1000 + prng.below(lifeTtlMs));
+  await cluster.sleep(1000 + prng.below(leaseTtlMs));
 }
 
 /** Some victims return before their node lease has expired, others long after. */
 const absence = ({ cluster, prng }: ManagerFaultContext): Promise<void> =>
-  cluster.sleep(prng.below(3) === 0 ? prng.below(lifeTtlMs / 2) : lifeTtlMs + prng.below(lifeTtlMs * 2));
+  cluster.sleep(prng.below(3) === 0 ? prng.below(leaseTtlMs / 2) : leaseTtlMs + prng.below(leaseTtlMs * 2));
 
 const others = ({ nodeIds }: ManagerCluster, ...without: readonly string[]): string[] =>
   nodeIds.filter((nodeId) => !without.includes(nodeId));

@@ -22,7 +22,7 @@ const dieWithinMs = 6;
 const tell: (message: FromManager) => void = tellParent;
 
 async function main(): Promise<void> {
-  const { options, seeds, relay, evidence, lifeTtlMs, hasSql } = attachToParent() as NodeConfig &
+  const { options, seeds, relay, evidence, leaseTtlMs, hasSql } = attachToParent() as NodeConfig &
     ManagerSettings;
   let mustDie = false;
   const databases = branches.map(
@@ -36,7 +36,7 @@ async function main(): Promise<void> {
   const manager = await ClusterNetworkManager.create({
     ...options,
     relay,
-    coordination: { lives: 'always', lifeTtlMs },
+    coordination: { nodeLeases: 'always', leaseTtlMs },
     shards: branches.map((name, i) => ({
       name,
       group: firstGroup + i,

@@ -7,7 +7,7 @@ import type { Branch, Contents } from './bank.ts';
 export interface ManagerSettings {
   /** Whether nodes that cannot reach each other relay through another one. */
   readonly relay: boolean;
-  readonly lifeTtlMs: number;
+  readonly leaseTtlMs: number;
   /** The file to write evidence to, shared by all. */
   readonly evidence: string;
   readonly hasSql: boolean;

@@ -18,7 +18,7 @@ const datacenterNames = ['north', 'south', 'west'];
 const agedRaft = {
   snapshotEntries: 20,
   logTailEntries: 4,
-  snapshotPieceBytes: 8192,
+  snapshotChunkBytes: 8192,
   snapshotBytesPerSecondMax: 16_384,
 };
 const timingsFor = (heartbeatMs: number): object => ({
@@ -166,7 +166,7 @@ export class Deployment {
   }
 
   #processOptions(machine: Machine): Omit<ProcessOptions, 'onExit'> {
-    const { hasQuorum, hasRelays, heartbeatMs, isAged, sealsBootstrap, spareMs } = this.mix;
+    const { hasQuorum, hasRelays, heartbeatMs, isAged, sealsBootstrap, leaveQuorumWaitMs } = this.mix;
     const { join: seeds = [], ...settings } = machine.settings;
     const isSealed = this.isFormed && sealsBootstrap && !machine.isStranger;
     const joinsByCall = settings.bootstrap === 'alone' && !isSealed;
@@ -180,7 +180,7 @@ export class Deployment {
         ...(this.coordination === 'off' && { coordination: false }),
         clients: { [clientName]: { changes: true, sessions: true } },
         relay: hasRelays,
-        spareMs,
+        leaveQuorumWaitMs,
         raft: { ...(isAged && agedRaft), ...(heartbeatMs !== 50 && timingsFor(heartbeatMs)) },
       },
       seeds: joinsByCall ? seeds.filter((seed) => seed !== machine.address) : [],

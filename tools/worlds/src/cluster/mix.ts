@@ -88,7 +88,7 @@ export interface Mix {
   readonly hasStaleJoin: boolean;
   /** The operator sets `bootstrap: 'never'` once the cluster exists. */
   readonly sealsBootstrap: boolean;
-  readonly spareMs: number;
+  readonly leaveQuorumWaitMs: number;
   readonly shards: number;
   readonly datacenters: number;
   readonly hasRelays: boolean;
@@ -148,7 +148,7 @@ export function drawMix(prng: Prng): Mix {
     seeds: pick(prng, [1, 3, 15]),
     hasStaleJoin: prng.chance(0.3),
     sealsBootstrap: prng.chance(0.4),
-    spareMs: pick(prng, [0, 20_000]),
+    leaveQuorumWaitMs: pick(prng, [0, 20_000]),
     shards,
     datacenters: pick(prng, [0, 0, 2, 3]),
     hasRelays: prng.chance(0.2),

@@ -108,8 +108,8 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       isQuiet(plan) &&
       plan.form === 'expect' &&
       plan.voters === 3 &&
-      plan.spareMs > 0 &&
-      plan.replaceAfterMs > plan.spareMs,
+      plan.leaveQuorumWaitMs > 0 &&
+      plan.replaceAfterMs > plan.leaveQuorumWaitMs,
   },
   removedBeforePromotion: {
     name: 'adding one node and removing another passes through two voters',
@@ -126,7 +126,10 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     patches: [prepend('bootstrap/rejoin.ts', 'refresh', 'return')],
     breaks: [invariants.recovers],
     needs: (plan) =>
-      startsWith(plan, 'restartAll') && isQuiet(plan) && plan.nodes > plan.voters && plan.spareMs === 0,
+      startsWith(plan, 'restartAll') &&
+      isQuiet(plan) &&
+      plan.nodes > plan.voters &&
+      plan.leaveQuorumWaitMs === 0,
   },
   seedNotRedialed: {
     name: 'a redeployed seed without seeds of its own stays alone',

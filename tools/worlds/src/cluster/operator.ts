@@ -262,7 +262,7 @@ export class Operator {
       machine.wipe();
     } else if (advice.restart.test(problem)) {
       this.did('advice.restart', `${machine.name}: ${problem}`);
-      await machine.shutDown(this.prng.chance(0.5) && this.deployment.mix.spareMs === 0);
+      await machine.shutDown(this.prng.chance(0.5) && this.deployment.mix.leaveQuorumWaitMs === 0);
     } else if (shownVoters !== undefined) {
       this.did('advice.voters', `${machine.name}: ${problem}`);
       await machine.shutDown(false);

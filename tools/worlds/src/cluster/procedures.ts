@@ -106,11 +106,11 @@ const scaleOut: Procedure = async (operator) => {
   }
 };
 
-/** An orchestrator stops a node for good, and leaves it to `spareMs` and the automatic voters to keep the quorum. */
+/** An orchestrator stops a node for good, and leaves it to `leaveQuorumWaitMs` and the automatic voters to keep the quorum. */
 const scaleIn: Procedure = async (operator) => {
   const { deployment } = operator;
-  const { spareMs, voters } = deployment.mix;
-  if (!deployment.hasAutopilot || spareMs === 0 || !isRedundant(operator)) return;
+  const { leaveQuorumWaitMs, voters } = deployment.mix;
+  if (!deployment.hasAutopilot || leaveQuorumWaitMs === 0 || !isRedundant(operator)) return;
   if (deployment.members.length <= voters) await scaleOut(operator);
   const status = await operator.whenReady();
   // Under faults, the wait for the leader's permit may time out.

@@ -70,7 +70,7 @@ const drawPolicy = (prng: Prng): Partial<RaftConfigInput> => ({
   logTailEntries: prng.pick([0, 5]) ?? 0,
   logTailBytes: 1024,
   logBytesMax: 1024,
-  snapshotPieceBytes: 1024,
+  snapshotChunkBytes: 1024,
 });
 
 class GroupsRun {

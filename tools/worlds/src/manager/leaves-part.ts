@@ -18,7 +18,7 @@ export interface LeavesMutant {
 }
 
 const timings = { retryMs: 50, leaderlessMs: 300, permitMs: 100, stopMs: 500, silentMs: 50 };
-const times = { orderMs: 300, spareMs: 3000, drainMsMax: 900, downMsMax: 1200 };
+const times = { orderMs: 300, leaveQuorumWaitMs: 3000, drainMsMax: 900, downMsMax: 1200 };
 /** The age of the leader's view when it grants a permit, the response, and the permit's lifetime, with room for clock drift. */
 const detectionMs = 1.5 * (timings.silentMs + timings.retryMs + timings.permitMs);
 const ok = { ok: true, value: undefined } as const;
@@ -73,7 +73,7 @@ export class LeavesPart implements Part {
     });
     const leave = new GracefulLeave({
       ...shared,
-      spareMs: times.spareMs,
+      leaveQuorumWaitMs: times.leaveQuorumWaitMs,
       machine: this.#mutant.leave,
       requestPermit: (leader, timeoutMs, done) => {
         if (leader === name) return permits.request(name, (value) => done({ ok: true, value }));
@@ -141,7 +141,7 @@ export class LeavesPart implements Part {
       );
     let pausedMs = world.pausedMs(name);
     const steps = {
-      leftMs: () => times.spareMs,
+      leftMs: () => times.leaveQuorumWaitMs,
       drainSessions: slowly,
       transferLeadership: (done: Done<void>) => {
         if (log.leader === name) log.handOver(this.#prng.pick(log.memberNames) as string);

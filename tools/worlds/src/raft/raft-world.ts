@@ -60,7 +60,7 @@ const drawPolicy = (prng: Prng): Partial<RaftConfigInput> => ({
   appendBytesMax: prng.pick([1024, 1 << 18]) ?? 1024,
   inflightBytesMax: prng.pick([2048, 1 << 22]) ?? 2048,
   catchUpMs: 500,
-  snapshotPieceBytes: 1024,
+  snapshotChunkBytes: 1024,
   snapshotBytesPerSecondMax: prng.pick([1 << 16, 1 << 20]) ?? 1 << 16,
 });
 
@@ -438,7 +438,7 @@ class RaftRun {
         leaseReads: this.#leaseReads,
         ...protections,
         ...(this.#sessionsExpire ? { sessionsMax: clientCount - 1 } : {}),
-        rests: true,
+        quiesce: true,
         ...this.#policy,
       },
       {

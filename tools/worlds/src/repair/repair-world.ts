@@ -101,7 +101,7 @@ class RepairRun {
     this.#config = {
       snapshotEntries: prng.pick([5, 20, 60]) ?? 5,
       logTailEntries: prng.pick([0, 5, 30]) ?? 0,
-      snapshotPieceBytes: 1024,
+      snapshotChunkBytes: 1024,
       snapshotBytesPerSecondMax: prng.pick([1 << 13, 1 << 20]) ?? 1 << 20,
       catchUpMs: 500,
       leaseReads: prng.chance(0.3),
