@@ -3,15 +3,18 @@
  * here, once, so that the features can rely on every member.
  */
 import { complete } from '@cluster/core/support';
+import { EventLoopWatch } from './base/event-loop-watch.ts';
 import type { LocalLogsComponent } from './bootstrap/ports.ts';
 import type { Components } from './components.ts';
+import type { CompleteContext, NodeContext } from './context.ts';
 import type { CoordinationComponent, CoordinationPort, RevocationsComponent } from './coordination/ports.ts';
 import { managerError, type ManagerErrorCode } from './errors.ts';
 import type { PathsComponent, PathsPort } from './health/ports.ts';
 import type { MembershipComponent, MembershipPort } from './membership/ports.ts';
 import type { BalancerComponent, BalancerPort } from './queries/ports.ts';
+import { completeStatus } from './replication/complete-status.ts';
 import { mainGroup } from './replication/durable-state.ts';
-import type { LogComponent, LogPort } from './replication/ports.ts';
+import type { CompleteLog, LogComponent } from './replication/ports.ts';
 
 export interface NodeComponents extends Required<
   Pick<
@@ -31,7 +34,9 @@ export interface NodeComponents extends Required<
   readonly balancer: BalancerPort;
   readonly paths: PathsPort;
   /** The Raft logs of the main group and the shards, in that order; none on a gateway. */
-  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
+  /** The Raft log of `quorum`. Bootstrap may replace it. */
+  readonly quorumLog: () => CompleteLog | undefined;
   readonly localLogs: LocalLogsComponent | null;
   readonly coordination: CoordinationPort | null;
   readonly revocations: RevocationsComponent | null;
@@ -47,19 +52,25 @@ const unsupported = (code: ManagerErrorCode, problem: string) => (): never => {
 const wrappers = new WeakMap<object, object>();
 
 /** Our own adapters are complete, and are returned as they are. A copy of any other component would lose its private fields and getters. */
-function withFallbacks<T extends object>(given: T, fallbacks: Fallbacks<T>): Required<T> {
-  if (Object.keys(fallbacks).every((name) => Reflect.get(given, name) !== undefined))
+function withFallbacks<T extends object>(
+  given: T,
+  fallbacks: Fallbacks<T>,
+  overrides?: Partial<T>,
+): Required<T> {
+  if (!overrides && Object.keys(fallbacks).every((name) => Reflect.get(given, name) !== undefined))
     return given as Required<T>;
   const get = (_target: object, name: string): unknown => {
-    const member: unknown = Reflect.get(given, name) ?? Reflect.get(fallbacks, name);
+    const member: unknown =
+      overrides?.[name as keyof T] ?? Reflect.get(given, name) ?? Reflect.get(fallbacks, name);
     return typeof member === 'function' ? member.bind(given) : member;
   };
   if (!wrappers.has(given)) wrappers.set(given, new Proxy({}, { get }));
   return wrappers.get(given) as Required<T>;
 }
 
-export const completeLog = (log: LogComponent): LogPort =>
-  withFallbacks(log, {
+export function completeLog(log: LogComponent): CompleteLog {
+  if ('isComplete' in log) return log as CompleteLog;
+  const fallbacks: Fallbacks<LogComponent> = {
     submit: (command, options, done) => void complete(() => log.propose(command, options), done),
     releaseResults: async () => undefined,
     position: () => log.status(),
@@ -73,7 +84,10 @@ export const completeLog = (log: LogComponent): LogPort =>
     applied: unsupported('MANAGER_NOT_VOTER', 'This Raft log does not support change feeds.'),
     backup: async () => unsupported('MANAGER_BACKUP_FAILED', 'This Raft log does not support backups.')(),
     transferLeadership: async () => undefined,
-  });
+  };
+  const overrides = { isComplete: true, status: () => completeStatus(log.status()) };
+  return withFallbacks(log, fallbacks, overrides) as CompleteLog;
+}
 
 export const completeMembership = (membership: MembershipComponent): MembershipPort =>
   withFallbacks(membership, {
@@ -129,7 +143,10 @@ const completeCoordination = (given: CoordinationComponent): CoordinationPort =>
     const log = given.log?.();
     return log ? completeLog(log) : null;
   },
-  logStatus: () => given.logStatus?.(),
+  logStatus: () => {
+    const status = given.logStatus?.();
+    return status && completeStatus(status);
+  },
   logFailure: () => given.logFailure?.() ?? null,
   isUsed: () => given.isUsed?.() ?? false,
   onUsed: (listener) => given.onUsed?.(listener),
@@ -139,6 +156,26 @@ const completeCoordination = (given: CoordinationComponent): CoordinationPort =>
   enterGroup: () => given.enterGroup(),
   stop: () => given.stop(),
 });
+
+export function completeContext(given: NodeContext): CompleteContext {
+  // Read by name, because a spread would lose the getters of a class.
+  const { clock, config, database, logger, metrics, nodeId, tracer, utilization, wallClock } = given;
+  const { afterCallback, afterTurn, asyncContext, knownSessions, latency, markShared, seedsOf } = given;
+  const required = { clock, config, database, logger, metrics, nodeId, tracer, utilization, wallClock };
+  const ofHost = { afterCallback, afterTurn, asyncContext, knownSessions, latency, markShared, seedsOf };
+  return {
+    ...required,
+    ...ofHost,
+    uniqueId: given.uniqueId,
+    hasStateMachine: given.hasStateMachine ?? false,
+    participants: given.participants ?? {},
+    diskProblems: given.diskProblems ?? { current: [], onChange: ignore },
+    readinessHolds: given.readinessHolds ?? (() => []),
+    onReadinessHolds: given.onReadinessHolds ?? ignore,
+    canStall: given.canStall,
+    eventLoop: given.eventLoop ?? new EventLoopWatch(clock),
+  };
+}
 
 export const completeComponents = (given: Components): NodeComponents => ({
   membership: completeMembership(given.membership),
@@ -152,6 +189,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
   ),
   localLogs: given.localLogs ?? null,
   quorum: given.quorum,
+  quorumLog: () => given.quorum?.log && completeLog(given.quorum.log),
   coordination: given.coordination ? completeCoordination(given.coordination) : null,
   revocations: given.revocations ?? null,
   tombstones: given.tombstones ?? {

@@ -51,14 +51,19 @@ export interface NodeContext {
   /** Defers a function until the current callback and its microtasks have run. */
   readonly afterCallback?: ((run: () => void) => void) | undefined;
   /** Creates an `AsyncLocalStorage`. Absent: cyclic calls between sessions are not detected. */
-  readonly asyncContext?: <V>() => AsyncContext<V>;
+  readonly asyncContext?: (<V>() => AsyncContext<V>) | undefined;
   /** Prevents session handlers from transferring memory that the node still uses. */
   readonly markShared?: MarkShared | undefined;
   /** Keeps the sessions that this node has called across a restart. Absent without a data directory. */
   readonly knownSessions?: KnownSessionStore | undefined;
   /** Resolves the entries of `join` to addresses. Absent: they are addresses already. */
-  readonly seedsOf?: (join: readonly string[]) => Promise<readonly string[]>;
+  readonly seedsOf?: ((join: readonly string[]) => Promise<readonly string[]>) | undefined;
 }
+
+type WithFallback = 'diskProblems' | 'eventLoop' | 'onReadinessHolds' | 'participants' | 'readinessHolds';
+
+/** What the features use: `complete-components.ts` fills in the optional members. Those that a host may lack can be undefined. */
+export type CompleteContext = Required<NodeContext> & { [K in WithFallback]: NonNullable<NodeContext[K]> };
 
 /** The deadline of a call, `queryTimeoutMs` by default. @throws ClusterError if it has expired or was aborted already. */
 export function queryDeadline(

@@ -27,7 +27,7 @@ import { componentDefaults } from './defaults.ts';
 import type { MessengerComponent } from './messaging/ports.ts';
 import { managerError } from './errors.ts';
 import type { Environment } from './environment.ts';
-import type { LogPort } from './replication/ports.ts';
+import type { CompleteLog } from './replication/ports.ts';
 import type { Shard } from './replication/shard.ts';
 import { isWildcard, type ManagerConfig } from './config.ts';
 import { FairScheduler, withFairScheduling } from './messaging/fair-scheduler.ts';
@@ -91,8 +91,8 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'>
   readonly tracer: Tracer | undefined;
 }
 
-/** The part of a manager's environment that is the same everywhere. */
-export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environment, 'utilization'> {
+/** The part of a manager's environment that is the same everywhere. Its type is inferred, so that `create()` can check that nothing is missing. */
+export function composeNode(parts: NodeParts, ports: NodePorts) {
   const { nodeId, config, database = null, shards, participants, logger, metrics, tracer } = parts;
   const tracing = parts.tracing && guardedTracing(parts.tracing, logger);
   const { clock, wallClock } = ports;
@@ -137,7 +137,7 @@ export function composeNode(parts: NodeParts, ports: NodePorts): Omit<Environmen
         onFailed,
       ).finally(stopListening);
     },
-  };
+  } satisfies Partial<Environment>;
 }
 
 /** Compared in the transport's handshake. */
@@ -166,7 +166,7 @@ async function openNode(
   ports: NodePorts,
   signal: AbortSignal,
   onFailed: OnComponentFailed,
-): Promise<Components> {
+): Promise<Required<Components>> {
   const { config, logger, metrics, nodeId, shards: databases, tracer } = parts;
   const machines =
     parts.database === undefined
@@ -333,7 +333,7 @@ async function openNode(
     );
     closers.push(() => balancer.stop());
     const paths = openPaths(parts, ports, { transport, messenger, membership, directory });
-    const ownLogs = (): (LogPort | null)[] => [...opened.values(), coordination?.log() ?? null];
+    const ownLogs = (): (CompleteLog | null)[] => [...opened.values(), coordination?.log() ?? null];
     const paused = new PausedLeader({
       nodeId,
       clock,

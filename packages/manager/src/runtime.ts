@@ -9,7 +9,8 @@ import { ManagerMetrics } from './base/metrics.ts';
 import { type Bootstrap, openBootstrap } from './bootstrap/node-bootstrap.ts';
 import { SeedSearch } from './bootstrap/seed-search.ts';
 import { NodeChanges } from './changes/node-changes.ts';
-import { completeComponents, type NodeComponents } from './complete-components.ts';
+import { completeComponents, completeContext, type NodeComponents } from './complete-components.ts';
+import type { CompleteContext } from './context.ts';
 import type { Environment } from './environment.ts';
 import { asClusterError, managerError } from './errors.ts';
 import { logEvent } from './events/event-log.ts';
@@ -40,7 +41,7 @@ import { Divergence } from './replication/divergence/divergence.ts';
 import { mainGroup, shardsIn } from './replication/durable-state.ts';
 import { openLeaderBalancer } from './replication/leader-balance/open-leader-balancer.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './replication/leadership.ts';
-import type { LogPort } from './replication/ports.ts';
+import type { CompleteLog } from './replication/ports.ts';
 import { PreferredLeader } from './replication/preferred-leader.ts';
 import { VoterReports } from './replication/voter-reports.ts';
 import { Replicas } from './replication/replicas.ts';
@@ -94,6 +95,7 @@ export class Runtime {
   /** Null before the start. */
   node: RunningNode | null = null;
   readonly #environment: Environment;
+  readonly #context: CompleteContext;
   readonly #guard: ClientGuard;
   readonly #search: SeedSearch | null;
   #components: NodeComponents | null = null;
@@ -107,6 +109,7 @@ export class Runtime {
   constructor(environment: Environment) {
     const { clock, config, database, logger, nodeId, shards = [], tracer, wallClock } = environment;
     this.#environment = environment;
+    this.#context = completeContext(environment);
     this.metrics = new ManagerMetrics(environment.metrics);
     this.lifecycle = new Lifecycle({
       nodeId,
@@ -158,14 +161,14 @@ export class Runtime {
         },
       },
     );
-    this.events = new NodeEvents(environment, this.metrics, this.leadership);
+    this.events = new NodeEvents(this.#context, this.metrics, this.leadership);
     this.events.hub.listen((event) => logEvent(logger, event));
     this.events.hub.listen((event) => {
       if (event.type === 'LogFailed' || (event.type === 'LifecycleChanged' && event.state === 'failed'))
         environment.traceSaver?.failed();
     });
     this.health = new HealthReporter({
-      context: environment,
+      context: this.#context,
       lifecycle: this.lifecycle,
       guard: this.#guard,
       leadership: () => this.reportedLeadership,
@@ -222,7 +225,7 @@ export class Runtime {
     if (this.#isQuiescenceDisabled) this.node?.replicas.openLog?.stayAwake();
   }
 
-  get #mainLog(): LogPort | null {
+  get #mainLog(): CompleteLog | null {
     return this.lifecycle.isOpen ? (this.node?.replicas.mainLog ?? null) : null;
   }
 
@@ -269,13 +272,13 @@ export class Runtime {
   #wire(components: NodeComponents): RunningNode {
     const { callers, dispatcher, inFlight, lifecycle, metrics, own } = this;
     const { balancer, coordination, logs, membership, messenger, quorum } = components;
-    const [context, guard, events] = [this.#environment, this.#guard, this.events.hub];
+    const [context, guard, events] = [this.#context, this.#guard, this.events.hub];
     const isOpen = (): boolean => lifecycle.isOpen;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
     dispatcher.bind(
       messenger,
       components.paths.beginCall,
-      () => (context.eventLoop?.overloadMs(members.count) ?? 0) > 0,
+      () => context.eventLoop.overloadMs(members.count) > 0,
     );
 
     const members = new NodeMembership({
@@ -289,7 +292,7 @@ export class Runtime {
       onNameLost: (refusal) => this.#componentFailed(refusal),
     });
     const knownVoters = new KnownVoters(context, logs.get(mainGroup));
-    const databases = context.shards ?? [];
+    const databases = this.#environment.shards ?? [];
     const replicas = this.#own(new Replicas({ context, databases, logs, messenger, knownVoters, onBug }));
     coordination?.locateWith((parts) => replicas.addLocator(parts));
     const reports = this.#own(
@@ -299,7 +302,7 @@ export class Runtime {
         messenger,
         logs,
         coordination,
-        quorum,
+        quorumLog: components.quorumLog,
         members,
         knownVoters,
         replicas,
@@ -373,6 +376,7 @@ export class Runtime {
     const sessions = this.#own(
       openSessions({
         context,
+        tracing: this.#environment.tracing,
         membership,
         messenger,
         balancer,
@@ -484,7 +488,7 @@ export class Runtime {
     const { autopilot, bootstrap, components, knownVoters, members, replicas } = node;
     const { balancer, coordination, membership, messenger, paths } = components;
     const { events, lifecycle } = this;
-    const context = this.#environment;
+    const [context, { admin, traceSaver }] = [this.#context, this.#environment];
     const { clock, config, logger, nodeId } = context;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
     if (this.#isQuiescenceDisabled) this.disableQuiescence();
@@ -508,11 +512,11 @@ export class Runtime {
       for (const log of components.logs.values())
         log.onEvent((change) => {
           if (change.type !== 'Failed') return;
-          void context.traceSaver?.save('failure');
-          if (needsRestart(change.error)) context.admin?.failLiveness?.(change.error);
+          void traceSaver?.save('failure');
+          if (needsRestart(change.error)) admin?.failLiveness?.(change.error);
         });
     const { prefer } = config.leadership ?? {};
-    const logs = (): (LogPort | null)[] => [
+    const logs = (): (CompleteLog | null)[] => [
       ...replicas.all.map(({ log }) => log),
       coordination?.log() ?? null,
     ];

@@ -1,8 +1,8 @@
 /** Components that implement only the members of the first release. */
 import { toPromise } from '@cluster/core';
-import { encode } from '@cluster/sim/testing';
+import { encode, ManualClock } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
-import { completeLog, completeMembership } from '../src/complete-components.ts';
+import { completeContext, completeLog, completeMembership } from '../src/complete-components.ts';
 import type { Committed, LogComponent } from '../src/replication/ports.ts';
 import { FakeLog, FakeMembership } from './fakes.ts';
 
@@ -35,6 +35,25 @@ it('a Raft log without the newer members serves them through the older ones', as
   expect(full.proposed).toEqual([{ text: 'a', session: options.session }]);
   await expect(log.backup({ folder: '.' })).rejects.toMatchObject({ code: 'MANAGER_BACKUP_FAILED' });
   expect(completeLog(given)).toBe(log);
+});
+
+it('a Raft log with every method still has its status completed', () => {
+  const status = { leaderId: 'n1', staging: ['n4'] };
+  const given = Object.assign(new FakeLog(), { state: status });
+  Reflect.deleteProperty(given, 'isComplete');
+  const log = completeLog(given);
+  expect(log.status()).toMatchObject({ followers: [], isCutOff: false, staging: ['n4'], leaderId: 'n1' });
+});
+
+it('a context keeps the getters of a class, and gets the newer members', () => {
+  class Given {
+    readonly #id = 'n1';
+    get nodeId(): string {
+      return this.#id;
+    }
+  }
+  const context = completeContext(Object.assign(new Given(), { clock: new ManualClock() }) as never);
+  expect([context.nodeId, context.readinessHolds(), context.eventLoop.problem()]).toEqual(['n1', [], null]);
 });
 
 it('a class keeps its private fields and its own optional members', () => {

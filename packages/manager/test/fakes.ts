@@ -7,10 +7,10 @@ import type { BalancerComponent, PickRequest } from '../src/queries/ports.ts';
 import type { ByteHandler, MessengerComponent } from '../src/messaging/ports.ts';
 import type {
   Committed,
+  CompleteLog,
+  CompleteStatus,
   LogChange,
-  LogPort,
   LogPosition,
-  LogStatus,
   MemberChange,
 } from '../src/replication/ports.ts';
 import type {
@@ -20,6 +20,7 @@ import type {
   MetadataComponent,
   MetadataView,
 } from '../src/membership/ports.ts';
+import { completeStatus } from '../src/replication/complete-status.ts';
 import type { PathsComponent } from '../src/health/ports.ts';
 
 type Plan = (
@@ -29,14 +30,15 @@ type Plan = (
 ) => Promise<Committed>;
 
 /** A log whose proposals end as the plan says; each command is remembered as applied once per mark. */
-export class FakeLog implements LogPort {
+export class FakeLog implements CompleteLog {
+  readonly isComplete = true;
   releaseResults = async (): Promise<void> => undefined;
   readonly proposed: { readonly text: string; readonly session: SessionMark | undefined }[] = [];
   readonly #listeners: ((change: LogChange) => void)[] = [];
   sessionsOpened = 0;
   barriers = 0;
   plan: Plan = async (command) => ({ index: 1, term: 1, result: command });
-  state: LogStatus = {
+  state = completeStatus({
     role: 'leader',
     term: 1,
     leaderId: 'n1',
@@ -47,7 +49,7 @@ export class FakeLog implements LogPort {
     learners: [],
     membersIndex: 0,
     standing: 'voter',
-  };
+  });
 
   propose(
     command: Uint8Array,
@@ -60,7 +62,7 @@ export class FakeLog implements LogPort {
     return this.plan(command, session, signal);
   }
 
-  submit(command: Uint8Array, options: Parameters<LogPort['submit']>[1], done: Done<Committed>): void {
+  submit(command: Uint8Array, options: Parameters<CompleteLog['submit']>[1], done: Done<Committed>): void {
     void complete(() => this.propose(command, options), done);
   }
 
@@ -87,7 +89,7 @@ export class FakeLog implements LogPort {
     return this.barrierPlan();
   }
 
-  status(): LogStatus {
+  status(): CompleteStatus {
     return this.state;
   }
 
@@ -99,8 +101,8 @@ export class FakeLog implements LogPort {
   hasUnappliedCommands = (): boolean => false;
   stayAwake = (): void => undefined;
   restMs = (): number => 0;
-  applied: LogPort['applied'] = (nextIndex) => ({ commands: [], nextIndex });
-  backup: LogPort['backup'] = () => Promise.reject(failure('MANAGER_BACKUP_FAILED', 'useless'));
+  applied: CompleteLog['applied'] = (nextIndex) => ({ commands: [], nextIndex });
+  backup: CompleteLog['backup'] = () => Promise.reject(failure('MANAGER_BACKUP_FAILED', 'useless'));
 
   onEvent(listener: (change: LogChange) => void): void {
     this.#listeners.push(listener);

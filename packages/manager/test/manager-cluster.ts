@@ -9,7 +9,7 @@ import { CountingClock, failure } from '@cluster/sim/testing';
 import type { Participant } from '@cluster/transactions';
 import { completeMembership } from '../src/complete-components.ts';
 import { openCoordination, type OpenCoordinationInput } from '../src/coordination/open-coordination.ts';
-import type { LogPort } from '../src/replication/ports.ts';
+import type { CompleteLog } from '../src/replication/ports.ts';
 import type { MemberView } from '../src/membership/ports.ts';
 import type { SendOptions } from '../src/messaging/ports.ts';
 import { parseManagerConfig } from '../src/config.ts';
@@ -29,7 +29,7 @@ interface NodeOptions {
   /** Default: the control store is in the cluster's memory, and every node has a lease. */
   readonly coordination?: ManagerConfigInput['coordination'];
   readonly participants?: Readonly<Record<string, Participant>>;
-  readonly log?: LogPort;
+  readonly log?: CompleteLog;
   readonly leaveTimeoutMs?: number;
   readonly sessions?: ManagerConfigInput['sessions'];
   readonly logs?: OpenCoordinationInput['logs'];

@@ -1,5 +1,5 @@
 /** Delays calls until the node knows which cluster serves them. */
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { Deadline } from '../deadline.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
@@ -9,7 +9,7 @@ import type { Replicas } from '../replication/replicas.ts';
 import type { BootstrapEngine } from './bootstrap-engine.ts';
 
 export interface CallGateOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;

@@ -1,6 +1,6 @@
 /** Polls the members while this node is a candidate for starting over, and responds to the polls of others: see `start-over.ts`. */
 import type { TimerHandle } from '@cluster/core';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MemberUsage } from '../messaging/control-schemas.ts';
@@ -13,7 +13,7 @@ import { knownMembers } from './start-over.ts';
 import { holdsLog, type Peer } from './survey.ts';
 
 export interface CensusPollOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly engine: BootstrapEngine;

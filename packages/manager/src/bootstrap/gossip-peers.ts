@@ -1,6 +1,6 @@
 /** The other nodes and their claims, according to gossip. */
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import { isManager, tagNames } from '../membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
@@ -9,7 +9,7 @@ import type { LocalLogsComponent } from './ports.ts';
 import type { Peer } from './survey.ts';
 
 export interface GossipPeersOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly dispatcher: Pick<Dispatcher, 'send'>;
   readonly membership: MembershipPort;
   readonly localLogs: LocalLogsComponent;

@@ -9,7 +9,7 @@ import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { Stopwatch } from '../base/latency-watch.ts';
 import { timedApply } from '../replication/latency-adapter.ts';
-import type { LogPort, LogStatus } from '../replication/ports.ts';
+import type { CompleteLog, CompleteStatus } from '../replication/ports.ts';
 import { splitBrain } from './diagnostics.ts';
 import type { NewLog } from './inputs-and-effects.ts';
 import { type Gate, type GatedCall, type GateOptions, ReplaceableLog } from './replaceable-log.ts';
@@ -23,7 +23,7 @@ export interface LocalLogsOptions {
   /** The logs were on disk before this start, so their content is unknown until they are replayed. */
   readonly isReplaying: boolean;
   /** Deletes the closed logs and opens new ones, by group. */
-  readonly reopen: (as: NewLog, term: number) => Promise<ReadonlyMap<number, LogPort>>;
+  readonly reopen: (as: NewLog, term: number) => Promise<ReadonlyMap<number, CompleteLog>>;
 }
 
 const isIsolated = (admission: Admission): boolean => admission === 'isolated' || admission === 'fenced';
@@ -31,7 +31,7 @@ const isIsolated = (admission: Admission): boolean => admission === 'isolated' |
 const gateTimeoutMs = 60_000;
 
 /** A lower bound: a change that is not committed yet may have added one. */
-export const committedVoters = ({ commitIndex, membersIndex, voters }: LogStatus): number =>
+export const committedVoters = ({ commitIndex, membersIndex, voters }: CompleteStatus): number =>
   voters.length - Number(membersIndex > commitIndex);
 
 export class LocalLogs {
@@ -77,7 +77,7 @@ export class LocalLogs {
   }
 
   /** Puts an open log under the control of bootstrap. */
-  wrap(group: number, log: LogPort): LogPort {
+  wrap(group: number, log: CompleteLog): CompleteLog {
     const replaceable = new ReplaceableLog(log, this.#gate);
     this.#logs.set(group, replaceable);
     return replaceable.component;
@@ -130,7 +130,7 @@ export class LocalLogs {
       voters,
       learners,
       term,
-      hasLeader: leaderId !== null && data.isCutOff !== true,
+      hasLeader: leaderId !== null && !data.isCutOff,
       isBlank: lastIndex === 0,
       content: this.#hasContent ? 'some' : this.#isReplaying ? 'unknown' : 'none',
       isReplica: this.#isReplica,

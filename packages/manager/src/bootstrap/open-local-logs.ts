@@ -5,7 +5,7 @@
 import type { Disk } from '@cluster/core';
 import type { RaftChannel } from '@cluster/raft';
 import type { ManagerConfig } from '../config.ts';
-import type { LogPort } from '../replication/ports.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 import { Logs, type LogsOptions } from '../replication/raft-groups.ts';
 import {
   deleteLogs,
@@ -22,7 +22,7 @@ import { restoreOnce } from './restore-once.ts';
 export interface OpenedLogs {
   readonly logs: Logs;
   /** By group; none on a gateway. */
-  readonly opened: ReadonlyMap<number, LogPort>;
+  readonly opened: ReadonlyMap<number, CompleteLog>;
   readonly localLogs: LocalLogsComponent;
   readonly isolation: Pick<LocalLogs, 'isIsolated' | 'onIsolationChanged'>;
   readonly onApply: LocalLogs['onApply'];

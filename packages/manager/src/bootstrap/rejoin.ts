@@ -4,7 +4,7 @@
  */
 import { describeError, formatAddress, type TimerHandle } from '@cluster/core';
 import { backoffMs } from '@cluster/core/support';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
@@ -13,7 +13,7 @@ import type { LocalLogsComponent } from './ports.ts';
 import { isAlive } from './survey.ts';
 
 export interface RejoinOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly membership: MembershipPort;
   readonly members: NodeMembership;
   readonly localLogs: LocalLogsComponent;

@@ -1,7 +1,8 @@
 /** A Raft group whose replica bootstrap can replace, gate and mask, while the rest of the manager keeps using the same component. */
 import { complete } from '@cluster/core/support';
 import { managerError } from '../errors.ts';
-import type { LogChange, LogPort, LogPosition, LogStatus } from '../replication/ports.ts';
+import { completeStatus } from '../replication/complete-status.ts';
+import type { CompleteLog, CompleteStatus, LogChange, LogPosition } from '../replication/ports.ts';
 
 export interface GateOptions {
   readonly timeoutMs?: number;
@@ -19,7 +20,7 @@ export interface Gate {
   isRemoved(): boolean;
 }
 
-const noStatus: LogStatus = {
+const noStatus = completeStatus({
   role: 'follower',
   term: 0,
   leaderId: null,
@@ -30,19 +31,19 @@ const noStatus: LogStatus = {
   learners: [],
   membersIndex: 0,
   standing: 'none',
-};
+});
 
 export class ReplaceableLog {
-  readonly component: LogPort;
+  readonly component: CompleteLog;
   readonly #gate: Gate;
   readonly #listeners: ((change: LogChange) => void)[] = [];
-  #current: LogPort | null = null;
+  #current: CompleteLog | null = null;
   #failure: LogChange | null = null;
   #whileClosed = noStatus;
 
-  constructor(first: LogPort, gate: Gate) {
+  constructor(first: CompleteLog, gate: Gate) {
     this.#gate = gate;
-    const current = (): LogPort => {
+    const current = (): CompleteLog => {
       if (this.#current !== null) return this.#current;
       throw managerError('MANAGER_NO_LEADER', 'The Raft log of this node is being replaced.', {
         retry: 'safe',
@@ -51,6 +52,7 @@ export class ReplaceableLog {
     const asMember = <S extends LogPosition>(status: S): S =>
       gate.isRemoved() ? { ...status, standing: 'none' } : status;
     this.component = {
+      isComplete: true,
       propose: (command, options) => {
         const admitted = gate.enter('write', options);
         if (admitted === null && this.#current !== null) return this.#current.propose(command, options);
@@ -104,11 +106,11 @@ export class ReplaceableLog {
   }
 
   /** The status without the mask. */
-  status(): LogStatus {
+  status(): CompleteStatus {
     return this.#current?.status() ?? this.#whileClosed;
   }
 
-  follow(log: LogPort): void {
+  follow(log: CompleteLog): void {
     this.#current = log;
     this.#failure = null;
     log.onEvent((change) => {

@@ -1,6 +1,6 @@
 /** Serves `ReplicationLog` requests as a long poll: the commands applied on this node from an index on. */
 import { type Clock, ClusterError } from '@cluster/core';
-import type { LogPort } from '../replication/ports.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { codeOf, managerError } from '../errors.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
@@ -18,12 +18,12 @@ const entriesMax = 10_000;
 
 export class ChangeSource {
   readonly #clock: Clock;
-  readonly #logOf: (group: number) => LogPort | null;
+  readonly #logOf: (group: number) => CompleteLog | null;
   /** By Raft group. */
   readonly #watches = new Map<number, AppliedWatch>();
 
   /** @param logOf returns null if this node is not a member of the Raft group. */
-  constructor(clock: Clock, logOf: (group: number) => LogPort | null) {
+  constructor(clock: Clock, logOf: (group: number) => CompleteLog | null) {
     this.#clock = clock;
     this.#logOf = logOf;
   }
@@ -51,8 +51,8 @@ export class ChangeSource {
       const log = this.#logOf(group);
       if (log === null)
         throw managerError('MANAGER_NOT_VOTER', `This node has no replica in Raft group ${group}.`);
-      const { appliedIndex, awaitsJump, firstIndex = 1, term } = log.status();
-      if (next === 0 && awaitsJump === true) {
+      const { appliedIndex, awaitsJump, firstIndex, term } = log.status();
+      if (next === 0 && awaitsJump) {
         // The log was just restored, and its next index is not known yet.
         patience.check('MANAGER_NO_LEADER');
         await patience.sleep(gatherMs);
@@ -101,7 +101,7 @@ export class ChangeSource {
 }
 
 /** Whether the log has something else than the reader's last change at its index. A compacted entry cannot be compared. */
-function contradicts(log: LogPort, anchor: Uint8Array): boolean {
+function contradicts(log: CompleteLog, anchor: Uint8Array): boolean {
   if (anchor.length === 0) return false;
   try {
     const { index } = decodeChange(anchor);

@@ -8,7 +8,7 @@ import { type LeaseTimings, LogStore, type Records, RecordsReplica } from '@clus
 import type { Raft, RaftChannel } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import { asClusterError } from '../errors.ts';
-import type { LogPort, LogStatus } from '../replication/ports.ts';
+import type { CompleteLog, CompleteStatus } from '../replication/ports.ts';
 import { raftGroups } from '../replication/durable-state.ts';
 import { followMembers } from '../replication/follow-members.ts';
 import { logComponent } from '../replication/raft-adapter.ts';
@@ -16,7 +16,7 @@ import { controlStoreStateMachine } from './control-store-state-machine.ts';
 
 export interface ControlStoreGroupOptions {
   readonly clock: Clock;
-  readonly data: LogPort;
+  readonly data: CompleteLog;
   readonly channel: RaftChannel;
   readonly timings: LeaseTimings;
   readonly open: (ports: {
@@ -52,7 +52,7 @@ const pauseMs = 5000;
 interface Opened {
   readonly store: LogStore;
   readonly records: Records;
-  readonly log: LogPort;
+  readonly log: CompleteLog;
   readonly following: { cancel(): void };
 }
 
@@ -90,7 +90,7 @@ export class ControlStoreGroup {
   }
 
   /** Null while it is opening, and if this node is not a member. */
-  get log(): LogPort | null {
+  get log(): CompleteLog | null {
     const log = this.#opened?.log;
     return log === undefined || log.status().standing === 'none' ? null : log;
   }
@@ -102,7 +102,7 @@ export class ControlStoreGroup {
   }
 
   /** The Raft status, even if this node is not a member. Reading it opens the log: null while it opens, undefined if it cannot. */
-  get status(): LogStatus | null | undefined {
+  get status(): CompleteStatus | null | undefined {
     if (this.#opened === null) this.open();
     return this.#opened?.log.status() ?? (this.#failure === null ? null : undefined);
   }

@@ -23,7 +23,7 @@ import {
   type Snapshot,
 } from '@cluster/leases';
 import type { CoordinationPort } from './ports.ts';
-import type { LogPort } from '../replication/ports.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ManagerConfig } from '../config.ts';
@@ -55,7 +55,7 @@ export interface OpenCoordinationInput {
   readonly isolation: { readonly isIsolated: boolean; onIsolationChanged(listener: () => void): void };
   /** Connects to etcd, if that is the control store. */
   readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
-  readonly data: LogPort | null;
+  readonly data: CompleteLog | null;
   readonly messenger: MessengerComponent;
   readonly membership: MembershipPort;
   /**
@@ -237,7 +237,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     },
     locateWith: (create) => {
       if (etcd !== undefined) return;
-      const log = (): LogPort | null => group?.log ?? null;
+      const log = (): CompleteLog | null => group?.log ?? null;
       const detached = managerError('MANAGER_REPLICA_BEHIND', 'This replica cannot reach the leader.', {
         retry: 'unsafe',
       });

@@ -3,7 +3,7 @@ import type { ClusterError } from '@cluster/core';
 import type { Coordination, Entry } from '@cluster/leases';
 import type { Deadline } from '../deadline.ts';
 import type { GroupLocator, GroupLocatorOptions } from '../replication/group-locator.ts';
-import type { LogComponent, LogPort, LogStatus } from '../replication/ports.ts';
+import type { CompleteLog, CompleteStatus, LogComponent, LogStatus } from '../replication/ports.ts';
 
 /** The control store, the node lease, and the lease controller if this node is elected to it. */
 export interface CoordinationComponent {
@@ -38,7 +38,8 @@ export interface CoordinationComponent {
 
 /** What the features use: `complete-components.ts` fills in the optional members. */
 export interface CoordinationPort extends Required<CoordinationComponent> {
-  log(): LogPort | null;
+  log(): CompleteLog | null;
+  logStatus(): CompleteStatus | null | undefined;
 }
 
 /** The certificate revocation list. */

@@ -2,7 +2,7 @@
 import type { ClusterError } from '@cluster/core';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import { managerError } from '../errors.ts';
-import type { LogPort, LogStatus } from '../replication/ports.ts';
+import type { CompleteLog, CompleteStatus } from '../replication/ports.ts';
 import type { IntegrityChange } from '../types.ts';
 
 type Part = IntegrityChange['part'];
@@ -23,18 +23,16 @@ const corruptPart = (database: string, part: Part, reason: string): CorruptPart 
 /** What is corrupt in a replica now. */
 export const corruptParts = (
   database: string,
-  { repair, isLogIncomplete }: LogStatus,
+  { repair, isLogIncomplete }: CompleteStatus,
 ): readonly CorruptPart[] => [
   ...(repair ? [corruptPart(database, 'data', repair.reason)] : []),
-  ...(isLogIncomplete === true
-    ? [corruptPart(database, 'log', 'it may have lost acknowledged entries')]
-    : []),
+  ...(isLogIncomplete ? [corruptPart(database, 'log', 'it may have lost acknowledged entries')] : []),
 ];
 
 /** Publishes each change once. Corruption that Raft found at startup, before anyone listened, is read from the status. */
 export function watchIntegrity(
   database: string,
-  log: LogPort,
+  log: CompleteLog,
   metrics: ManagerMetrics,
   publish: (change: IntegrityChange) => void,
 ): void {

@@ -4,14 +4,14 @@ import { type FailoverNews, watchFailovers } from '@cluster/leases';
 import type { CoordinationPort } from '../coordination/ports.ts';
 import type { BalancerPort } from '../queries/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
-import type { LogChange, LogPort } from '../replication/ports.ts';
+import type { CompleteLog, LogChange } from '../replication/ports.ts';
 import type { MembershipChange, MembershipPort } from '../membership/ports.ts';
 import { managerError } from '../errors.ts';
 import type { ManagerMetrics } from '../base/metrics.ts';
 import type { Leadership } from '../replication/leadership.ts';
 import { toNodeInfo } from '../membership/node-info.ts';
 import type { ClusterEvent } from '../types.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 
 /** An event without its time. */
 type News = ClusterEvent extends infer Event
@@ -31,13 +31,13 @@ const divergenceLogIntervalMs = 60_000;
 
 export class NodeEvents {
   readonly hub: EventHub<ClusterEvent>;
-  readonly #context: NodeContext;
+  readonly #context: CompleteContext;
   readonly #metrics: ManagerMetrics;
   readonly #leadership: Leadership;
   #hasResigned = false;
   #divergenceLoggedMs = -Infinity;
 
-  constructor(context: NodeContext, metrics: ManagerMetrics, leadership: Leadership) {
+  constructor(context: CompleteContext, metrics: ManagerMetrics, leadership: Leadership) {
     this.#context = context;
     this.#metrics = metrics;
     this.#leadership = leadership;
@@ -107,7 +107,7 @@ export class NodeEvents {
   }
 
   /** Publishes that this node is not the leader and knows none, because it is about to discard its Raft log. */
-  noLeader(log: LogPort | null): void {
+  noLeader(log: CompleteLog | null): void {
     if (log === null) return;
     const { role, leaderId, term } = log.status();
     if (role !== 'follower') this.#leadershipChanged({ type: 'RoleChanged', role: 'follower', term });
@@ -118,7 +118,7 @@ export class NodeEvents {
    * Tells the application immediately that this node is no longer the leader, although its Raft log may lead until it is
    * closed. No later change of leader or role is published.
    */
-  resign(log: LogPort | null): void {
+  resign(log: CompleteLog | null): void {
     if (this.#hasResigned) return;
     this.#hasResigned = true;
     this.noLeader(log);

@@ -10,7 +10,7 @@ export function activitiesOf(replicas: Replicas, logger: Logger): readonly NodeA
   return replicas.groups.flatMap(({ name: database, database: own, log }) => {
     const { applying } = loadOf(own, logger) ?? {};
     return [
-      ...(log.status().followers ?? []).flatMap(({ nodeId: to, snapshot }): NodeActivity[] => {
+      ...log.status().followers.flatMap(({ nodeId: to, snapshot }): NodeActivity[] => {
         if (!snapshot) return [];
         const { phase, bytes, totalBytes } = snapshot;
         return [{ type: 'snapshot', database, to, phase, bytes, totalBytes }];

@@ -5,7 +5,7 @@ import { coordinationSettings } from '@cluster/leases';
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import { loadOf } from '../base/database-load.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { CoordinationPort } from '../coordination/ports.ts';
 import { corruptParts } from '../events/integrity-watch.ts';
 import type { Departure } from '../leave/departure.ts';
@@ -67,7 +67,7 @@ export interface MonitoredNode {
 }
 
 export interface HealthReporterOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly lifecycle: Lifecycle;
   readonly guard: ClientGuard;
   readonly leadership: () => LeadershipStatus;
@@ -89,7 +89,7 @@ export class HealthReporter {
   /** Serves the health of this node to other nodes, and the path matrix to clients. */
   serve(node: MonitoredNode): void {
     const { context, guard, lifecycle } = this.#options;
-    if (context.canStall === true) context.eventLoop?.start(this.#sampler(node));
+    if (context.canStall === true) context.eventLoop.start(this.#sampler(node));
     const { membership, messenger } = node.components;
     this.#announcer = new ReadinessAnnouncer({
       clock: context.clock,
@@ -98,7 +98,7 @@ export class HealthReporter {
       nodeId: context.nodeId,
       readiness: () => this.#readiness(node),
       nodes: () => node.members.count,
-      isHeld: () => (context.readinessHolds?.().length ?? 0) > 0,
+      isHeld: () => context.readinessHolds().length > 0,
       isMember: () => lifecycle.state === 'starting' || lifecycle.state.startsWith('running'),
     });
     this.#announcer.refresh();
@@ -111,7 +111,7 @@ export class HealthReporter {
     messenger.onPeer(changed);
     node.reports.onReport(changed);
     node.replicas.openLog?.onEvent(changed);
-    context.onReadinessHolds?.(() => this.#announcer?.refresh());
+    context.onReadinessHolds(() => this.#announcer?.refresh());
     handleControl(messenger, controlMessages.unreadyNodes, () => unreadyAmong(membership.members()));
     /** A survey queries every node, so concurrent requests share one. */
     let survey: Promise<PathMatrix> | null = null;
@@ -150,7 +150,7 @@ export class HealthReporter {
   }
 
   stop(): void {
-    this.#options.context.eventLoop?.stop();
+    this.#options.context.eventLoop.stop();
     this.#announcer?.stop();
     this.#announcer = null;
   }
@@ -179,7 +179,7 @@ export class HealthReporter {
       nodeId: context.nodeId,
       lifecycle: lifecycle.state,
       leavingAfter: started?.departure.obstacle ?? null,
-      holds: context.readinessHolds?.() ?? [],
+      holds: context.readinessHolds(),
       failure: lifecycle.failure,
     };
     return assessHealth(state, started !== null && lifecycle.isOpen ? this.#input(started, members) : null);
@@ -187,7 +187,7 @@ export class HealthReporter {
 
   #input(node: MonitoredNode, members: HealthInput['members']): HealthInput {
     const { context } = this.#options;
-    const { nodeId, config, database, hasStateMachine = false } = context;
+    const { nodeId, config, database, hasStateMachine } = context;
     const { components, replicas } = node;
     const { data } = replicas;
     const hasEtcd = coordinationSettings(config.coordination)?.etcd !== undefined;
@@ -200,7 +200,7 @@ export class HealthReporter {
     const lostGroup = recovery === null ? lostGroupAdvice(sets, reports, isInMemory) : null;
     return {
       nodeId,
-      diskProblems: context.diskProblems?.current ?? [],
+      diskProblems: context.diskProblems.current,
       writeObstacle: askUser(context.logger, 'database.obstacle()', () => database?.obstacle?.()),
       stopped: {
         'the balancer': components.balancer.failure(),
@@ -216,7 +216,7 @@ export class HealthReporter {
               status,
               isCaughtUp: data.freshness.isCaughtUp,
               leaderlessMs: status.leaderId === null ? (data.freshness.leaderlessMs ?? 0) : null,
-              isOverloaded: (context.eventLoop?.overloadMs(node.members.count) ?? 0) > 0,
+              isOverloaded: context.eventLoop.overloadMs(node.members.count) > 0,
             },
       // Nothing repairs the log of a spare, and nothing relies on it. It catches up like an empty one when the spare is promoted.
       corruption:
@@ -233,7 +233,7 @@ export class HealthReporter {
       recovery,
       isInMemory,
       needsLog: database !== null || hasStateMachine || (node.sessions?.isServing === true && !hasEtcd),
-      eventLoopProblem: context.eventLoop?.problem() ?? null,
+      eventLoopProblem: context.eventLoop.problem(),
       recordsProblem: components.coordination?.problem() ?? components.foundingProblem() ?? lostGroup,
       stuckMs: loadOf(database, context.logger)?.stuckMs ?? 0,
       participantProblems: node.transactions?.problems() ?? [],

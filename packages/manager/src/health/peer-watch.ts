@@ -1,7 +1,7 @@
 /** Keeps the monitored paths and the endpoints of the balancer in step with the members and the connections. */
 import { BurstLimiter } from '../base/burst-limiter.ts';
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { capacityOf, tagNames, unreadyAmong } from '../membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../membership/ports.ts';
@@ -13,7 +13,7 @@ import { connectDelayMs, nodesToMeasure } from './measured-peers.ts';
 import type { PathsPort } from './ports.ts';
 
 export interface PeerWatchOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly balancer: BalancerPort;

@@ -3,14 +3,14 @@ import { type ClusterError, describeError, type Done, type EventHub, toPromise }
 import { complete } from '@cluster/core/support';
 import type { Coordination } from '@cluster/leases';
 import { farewellMs } from '../config.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { NodeQueries } from '../queries/node-queries.ts';
-import type { LogPort } from '../replication/ports.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeSessions } from '../sessions/node-sessions.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
@@ -25,7 +25,7 @@ const transactionsPollMs = 20;
 const lockReleaseMs = 5000;
 
 export interface LeavingNode {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly coordination: Coordination | null;
@@ -77,10 +77,10 @@ async function drainSessions(
   if (lost.length > 0) lifecycle.leaveCutShort(error);
 }
 
-async function transferLeadership({ context, messenger }: LeavingNode, log: LogPort): Promise<void> {
+async function transferLeadership({ context, messenger }: LeavingNode, log: CompleteLog): Promise<void> {
   const { config, logger, nodeId } = context;
   if (log.status().role !== 'leader') return;
-  const { followers = [], voters } = log.status();
+  const { followers, voters } = log.status();
   // Writes wait during a transfer, so it must not go to a voter that is frozen or lagging.
   const matchIndex = (id: string): number => followers.find((one) => one.nodeId === id)?.matchIndex ?? 0;
   const [to] = voters

@@ -1,7 +1,7 @@
 /** Membership at a running node: connects gossip with the transport, and provides the member list. */
 import type { ClusterError } from '@cluster/core';
 import type { ManagerMetrics } from '../base/metrics.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { NodeInfo } from '../types.ts';
@@ -18,7 +18,7 @@ export interface JoinRequest {
 }
 
 export interface NodeMembershipOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly dispatcher: Dispatcher;

@@ -43,6 +43,7 @@ import { seedsOf } from './seeds.ts';
 import { checkParts } from './given-parts.ts';
 import { parseGivenSettings } from './given-settings.ts';
 import { developmentIdentityOf, exposedAddress, withIdentity } from './identity.ts';
+import type { Environment } from '../environment.ts';
 import { knownSessionsFile } from './known-sessions.ts';
 import { nodePorts } from './ports.ts';
 import { CertificateRenewal } from './renewal.ts';
@@ -264,7 +265,7 @@ export class ClusterNetworkManager extends PortableManager {
       knownSessions: knownSessionsFile(config, logger),
       seedsOf,
       writeBackup: (path, bytes) => writeBackupFile(path, bytes, config.dataDir),
-    });
+    } satisfies Required<Environment>);
     manager.#renewal = renewal;
     manager.#admin = admin;
     traceSavers.set(manager, traceSaver);

@@ -5,7 +5,7 @@
 import type { ClusterError } from '@cluster/core';
 import { rateLimitedLogger } from '@cluster/core/support';
 import type { ManagerMetrics } from '../base/metrics.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import { logMissing, managerError } from '../errors.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
@@ -26,7 +26,7 @@ import { SentQueries } from './sent-queries.ts';
 import { type RemotePort, RemoteQueries } from './writes/remote.ts';
 
 export interface QueryPathsOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
   readonly dispatcher: Dispatcher;
   readonly balancer: BalancerPort;

@@ -3,7 +3,7 @@ import { type CallOptions, ClusterError } from '@cluster/core';
 import { withStandardNames } from '@cluster/core/support';
 import { splitBrain, twoClusters } from '../bootstrap/diagnostics.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
 import { Deadline } from '../deadline.ts';
 import { controlStoreMissing, managerError } from '../errors.ts';
@@ -25,7 +25,7 @@ import { forwardToVoter, serveGateways } from './gateway-forwarding.ts';
 import { whileProgressing } from './while-progressing.ts';
 
 export interface ReconfigurationOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
   readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'logId' | 'mayForget'>;
   readonly members: NodeMembership;
@@ -135,7 +135,7 @@ export class Reconfiguration {
     const { bootstrap, members, quorum, removals, replicas } = this.#options;
     const status = replicas.data?.log.status();
     if (status?.leaderId !== null || bootstrap.isFenced || !members.isGone(nodeId)) return false;
-    const { voters, learners, outgoing = [] } = status;
+    const { voters, learners, outgoing } = status;
     const known = removals.known(nodeId);
     return (
       ![...voters, ...outgoing, ...learners, ...(quorum?.view.missing ?? [])].includes(nodeId) &&

@@ -5,7 +5,7 @@
 import { describeError, type TimerHandle } from '@cluster/core';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import { knownNode, storageOf } from '../bootstrap/storage-memory.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
@@ -21,7 +21,7 @@ import { TombstoneStore } from './tombstone-store.ts';
 import { covers } from './tombstones.ts';
 
 export interface RemovalsOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;

@@ -7,7 +7,7 @@ import type { Clock, Logger, TimerHandle } from '@cluster/core';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import type { LogPort } from './ports.ts';
+import type { CompleteLog } from './ports.ts';
 
 const pollMs = 1000;
 /** `maxStalenessMs: 0` allows any staleness of reads, but writes must still resume. */
@@ -20,7 +20,7 @@ export interface ApplyLagOptions {
   readonly messenger: MessengerComponent;
   readonly maxStalenessMs: number;
   /** By Raft group. */
-  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
   /** Sets a listener for the start of each batch. An idle node does not poll. */
   readonly onApply: (listener: () => void) => void;
 }
@@ -36,9 +36,9 @@ interface Lag {
 export class ApplyLag {
   readonly #options: ApplyLagOptions;
   readonly #onChange: () => void;
-  readonly #lags = new Map<LogPort, Lag>();
+  readonly #lags = new Map<CompleteLog, Lag>();
   /** The commit indexes at the last poll. A leader that has applied them sends no requests. */
-  readonly #committed = new Map<LogPort, number>();
+  readonly #committed = new Map<CompleteLog, number>();
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
@@ -55,7 +55,7 @@ export class ApplyLag {
   }
 
   /** The voters that have been ahead of this replica for too long; usually none. */
-  votersAhead(log: LogPort): readonly string[] {
+  votersAhead(log: CompleteLog): readonly string[] {
     const lag = this.#lags.get(log);
     return lag?.isOverdue === true && log.position().appliedIndex < lag.index ? lag.voters : [];
   }
@@ -85,7 +85,7 @@ export class ApplyLag {
     }
   }
 
-  async #compare(group: number, log: LogPort): Promise<void> {
+  async #compare(group: number, log: CompleteLog): Promise<void> {
     const { clock, messenger, nodeId } = this.#options;
     const { voters } = log.position();
     const call = { timeoutMs: pollMs, failFast: true };

@@ -11,7 +11,7 @@ import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
-import type { LogPort } from './ports.ts';
+import type { CompleteLog } from './ports.ts';
 
 const pollMs = 1000;
 const timeoutMs = 5000;
@@ -23,7 +23,7 @@ export interface CommandVersionsOptions {
   readonly messenger: MessengerComponent;
   readonly databases: readonly { readonly group: number; readonly database: Database }[];
   /** Null while this node is not a member of the Raft group. */
-  readonly logOf: (group: number) => LogPort | null;
+  readonly logOf: (group: number) => CompleteLog | null;
   readonly onBug: (error: unknown) => void;
 }
 

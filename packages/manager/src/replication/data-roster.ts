@@ -1,18 +1,18 @@
 /** Configuration changes of the main group, which complete when the shards and the control store have followed. */
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { shardsIn } from './durable-state.ts';
-import type { LogPort, LogStatus } from './ports.ts';
+import type { CompleteLog, CompleteStatus } from './ports.ts';
 import type { Replicas } from './replicas.ts';
 import { forwardRosterChange } from './roster-wire.ts';
 import { RosterChanges } from './roster.ts';
 import type { VoterReports } from './voter-reports.ts';
 
 export interface DataRosterOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
-  readonly logs: ReadonlyMap<number, LogPort>;
-  readonly coordination: { logStatus(): LogStatus | null | undefined } | null;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly coordination: { logStatus(): CompleteStatus | null | undefined } | null;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
 }

@@ -6,7 +6,7 @@ import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { agreedMembers } from './committed-members.ts';
 import type { EngineReport } from './divergence/comparison.machine.ts';
-import type { LogPort } from './ports.ts';
+import type { CompleteLog } from './ports.ts';
 
 /** Short, because the report of a divergence waits for the responses. */
 const timeoutMs = 2000;
@@ -41,7 +41,7 @@ export interface EngineVersionsOptions {
   readonly engine: DatabaseEngine;
   readonly messenger: MessengerComponent;
   /** Null while this node is not a member. */
-  readonly log: () => LogPort | null;
+  readonly log: () => CompleteLog | null;
 }
 
 /** The engine versions of the members of one Raft group. */

@@ -4,7 +4,7 @@
  * main log has failed, no longer learns of changes, and transfers leadership instead.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import type { LogPort, LogStatus, MemberChange } from './ports.ts';
+import type { CompleteLog, CompleteStatus, MemberChange } from './ports.ts';
 
 const checkIntervalMs = 1000;
 /** A caller is waiting for a change in progress. */
@@ -15,7 +15,7 @@ const responsiveMs = 2000;
 const transferBackoffMs = 30_000;
 
 /** The next change that gives `follower` the members of `data`; null when there is none now. Additions come before removals. */
-export function nextChange(data: LogStatus, follower: LogStatus): MemberChange | null {
+export function nextChange(data: CompleteStatus, follower: CompleteStatus): MemberChange | null {
   const wanted = [...data.voters, ...data.learners];
   const there = [...follower.voters, ...follower.learners];
   const missing = wanted.find((node) => !there.includes(node));
@@ -23,7 +23,7 @@ export function nextChange(data: LogStatus, follower: LogStatus): MemberChange |
     return { nodeId: missing, becomes: data.voters.includes(missing) ? 'staged' : 'learner' };
   // Raft promotes a staged learner by itself.
   const promoted = data.voters.find(
-    (node) => follower.learners.includes(node) && follower.staging?.includes(node) !== true,
+    (node) => follower.learners.includes(node) && !follower.staging.includes(node),
   );
   if (promoted !== undefined) return { nodeId: promoted, becomes: 'staged' };
   if (!haveVotes(data.voters, follower, silentMembers(follower))) return null;
@@ -34,7 +34,7 @@ export function nextChange(data: LogStatus, follower: LogStatus): MemberChange |
 /** Whether these nodes vote in a group. A silent minority is excused: it cannot catch up, and would block every later change. */
 export function haveVotes(
   nodes: readonly string[],
-  { voters }: LogStatus,
+  { voters }: CompleteStatus,
   silent: readonly string[],
 ): boolean {
   const without = nodes.filter((node) => !voters.includes(node));
@@ -45,22 +45,26 @@ export function haveVotes(
 }
 
 /** The members that have not responded to this leader recently. */
-export const silentMembers = ({ followers = [] }: LogStatus): readonly string[] =>
+export const silentMembers = ({ followers }: CompleteStatus): readonly string[] =>
   followers.flatMap(({ nodeId, heardMsAgo }) => ((heardMsAgo ?? Infinity) > responsiveMs ? nodeId : []));
 
-const silentVoters = (status: LogStatus): readonly string[] =>
+const silentVoters = (status: CompleteStatus): readonly string[] =>
   silentMembers(status).filter((node) => status.voters.includes(node));
 
 /**
  * A silent voter whose replacement already votes in this group; undefined if there is none. It must lose its vote here before the main
  * group removes it: with four voters, a second failure would otherwise cost this group its quorum while the main group looks healthy.
  */
-function replacedVoter(status: LogStatus, expectedVoters: number): string | undefined {
+function replacedVoter(status: CompleteStatus, expectedVoters: number): string | undefined {
   const silent = silentVoters(status);
   return status.voters.length - silent.length >= expectedVoters ? silent[0] : undefined;
 }
 
-function changesOf(data: LogStatus, follower: LogStatus, expectedVoters: number): readonly MemberChange[] {
+function changesOf(
+  data: CompleteStatus,
+  follower: CompleteStatus,
+  expectedVoters: number,
+): readonly MemberChange[] {
   const nodeId = replacedVoter(follower, expectedVoters);
   if (nodeId !== undefined && data.voters.includes(nodeId))
     return [
@@ -73,8 +77,8 @@ function changesOf(data: LogStatus, follower: LogStatus, expectedVoters: number)
 
 /** @param expectedVoters `voters.expect`, if the voters are managed automatically. */
 export function followMembers(
-  data: LogPort,
-  follower: LogPort,
+  data: CompleteLog,
+  follower: CompleteLog,
   clock: Clock,
   expectedVoters = Infinity,
 ): { cancel(): void } {
@@ -122,7 +126,7 @@ export function followMembers(
 }
 
 /** The responsive voters in ring order from the leader, so that repeated transfers reach each of them. */
-function successors(status: LogStatus): readonly string[] {
+function successors(status: CompleteStatus): readonly string[] {
   const { leaderId, voters } = status;
   const at = voters.findIndex((node) => node === leaderId) + 1;
   const silent = silentVoters(status);
@@ -132,7 +136,7 @@ function successors(status: LogStatus): readonly string[] {
 }
 
 /** @returns whether it has succeeded. */
-async function transferLeadership(log: LogPort, to: string | undefined): Promise<boolean> {
+async function transferLeadership(log: CompleteLog, to: string | undefined): Promise<boolean> {
   if (to === undefined) return false;
   return log.transferLeadership(to, { timeoutMs: checkIntervalMs }).then(
     () => true,

@@ -11,7 +11,7 @@
  * Limit: a process that was suspended trusts its old leader until its next election timeout.
  */
 import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
-import type { LogPort, LogPosition } from './ports.ts';
+import type { CompleteLog, LogPosition } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 
 const barrierTimeoutMs = 2000;
@@ -19,7 +19,7 @@ const pauseMs = 50;
 
 export interface FreshnessOptions {
   readonly clock: Clock;
-  readonly log: LogPort;
+  readonly log: CompleteLog;
   /** 0 = every replica is fresh enough, always. */
   readonly maxStalenessMs: number;
   readonly longWrites?: Pick<LongWrites, 'keptUpMs' | 'upToDateMs'> | null | undefined;

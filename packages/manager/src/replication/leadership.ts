@@ -13,7 +13,7 @@
 import { type CallOptions, type Clock, type ClusterError, EventHub } from '@cluster/core';
 import { aborted, onAbort } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
-import type { LogPort } from './ports.ts';
+import type { CompleteLog } from './ports.ts';
 import { logMissing, managerError } from '../errors.ts';
 import type { FailoverEvent, OverflowEvent, RaftRole } from '../types.ts';
 
@@ -59,7 +59,7 @@ export class Leadership {
   /** Throws while the manager is not running. */
   readonly #assertOpen: (what: string) => void;
   /** Null if there is no Raft log, and while the manager is not running. */
-  readonly #log: () => LogPort | null;
+  readonly #log: () => CompleteLog | null;
 
   readonly #logFailure: () => ClusterError | null;
 
@@ -74,7 +74,7 @@ export class Leadership {
   constructor(
     clock: Clock,
     assertOpen: (what: string) => void,
-    log: () => LogPort | null,
+    log: () => CompleteLog | null,
     logFailure: () => ClusterError | null,
     wallNow: () => number,
     eventQueue: number,
@@ -192,10 +192,10 @@ const timerMsMax = 2 ** 31 - 1;
 const timeoutSignal = (timeoutMs: number): AbortSignal =>
   AbortSignal.timeout(Math.ceil(Math.min(Math.max(timeoutMs, 0), timerMsMax)));
 
-export function leadershipOf(log: LogPort | null): LeadershipStatus {
+export function leadershipOf(log: CompleteLog | null): LeadershipStatus {
   if (log === null) return noLog;
   const status = log.status();
-  const { term, role, commitIndex, appliedIndex, lastIndex, voters, isCutOff = false } = status;
+  const { term, role, commitIndex, appliedIndex, lastIndex, voters, isCutOff } = status;
   const isLeader = role === 'leader' && !isCutOff;
   const leaderId = isCutOff ? null : status.leaderId;
   return { leaderId, term, role, isLeader, commitIndex, appliedIndex, lastIndex, voters };

@@ -8,7 +8,7 @@ import { isPause } from '../base/disk-problem.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { ApplyLag, type ApplyLagOptions } from './apply-lag.ts';
 import type { DiskProblems } from './disk-problems.ts';
-import type { LogPort } from './ports.ts';
+import type { CompleteLog } from './ports.ts';
 
 /** A transfer briefly blocks writes, and the other nodes may be paused as well. So attempts back off. */
 const delayMs = { min: 500, max: 30_000 };
@@ -18,7 +18,7 @@ export interface PausedLeaderOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly problems: Pick<DiskProblems, 'current' | 'onChange'>;
-  readonly logs: () => readonly (LogPort | null)[];
+  readonly logs: () => readonly (CompleteLog | null)[];
   readonly messenger: Pick<MessengerComponent, 'isConnected'>;
   /** Without it, only disk problems cause a transfer. */
   readonly applyLag?: ApplyLagOptions;
@@ -49,7 +49,7 @@ export class PausedLeader {
   }
 
   /** The voters that should lead instead of this node. */
-  #successors(log: LogPort | null): readonly string[] {
+  #successors(log: CompleteLog | null): readonly string[] {
     if (log === null) return [];
     return this.#isPaused ? log.status().voters : (this.#lag?.votersAhead(log) ?? []);
   }
@@ -68,7 +68,7 @@ export class PausedLeader {
   async #transfer(): Promise<void> {
     const { logs, messenger, nodeId } = this.#options;
     const led = logs().filter(
-      (log): log is LogPort => log?.status().role === 'leader' && this.#successors(log).length > 0,
+      (log): log is CompleteLog => log?.status().role === 'leader' && this.#successors(log).length > 0,
     );
     const attempt = led.length > 0 ? this.#attempts++ : 0;
     const transfers = led.map(async (log) => {

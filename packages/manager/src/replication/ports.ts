@@ -31,7 +31,7 @@ export interface LogStatus {
   /** The role of this node among the members, as far as it knows. */
   readonly standing: 'voter' | 'learner' | 'none';
   /** The log ID; null until the first leader has assigned it. */
-  readonly log?: string | null;
+  readonly log?: string | null | undefined;
   /** This node is the leader, but no majority has responded for an election timeout: the other voters may have elected a new leader. */
   readonly isCutOff?: boolean;
   /** `waiting`: the other members know this node by a storage identity that it has lost, and have yet to readmit it. */
@@ -53,14 +53,16 @@ export interface LogStatus {
     } | null;
   }[];
   /** The recent consecutive failures of snapshots or flushes, and the latest reason. */
-  readonly snapshotFailures?: { readonly count: number; readonly reason: string };
+  readonly snapshotFailures?: { readonly count: number; readonly reason: string } | undefined;
   /** A call for a snapshot or flush that has made no progress for at least a minute. */
-  readonly snapshotStall?: { readonly call: string; readonly idleMs: number };
+  readonly snapshotStall?: { readonly call: string; readonly idleMs: number } | undefined;
   /** Set while the state machine is corrupt, and waits for a snapshot. */
   readonly repair?: { readonly reason: string } | null;
   /** The local Raft log may have lost acknowledged entries, and has not caught up yet. */
   readonly isLogIncomplete?: boolean;
 }
+
+export type CompleteStatus = Required<LogStatus>;
 
 export type LogPosition = Pick<LogStatus, 'appliedIndex' | 'commitIndex' | 'standing' | 'voters'>;
 
@@ -203,7 +205,7 @@ export interface LogComponent {
   stop(): Promise<void>;
 }
 
-/** What the features use: `complete-components.ts` fills in the optional members. */
+/** A Raft group with every method. */
 export type LogPort = Required<LogComponent> & {
   /**
    * Waits until bootstrap has confirmed that this log is the cluster's; null if it has. Until then, a read barrier proves nothing.
@@ -211,6 +213,12 @@ export type LogPort = Required<LogComponent> & {
    */
   admitRead?(options: Parameters<LogComponent['barrier']>[0]): Promise<void> | null;
 };
+
+/** What the features use: `complete-components.ts` fills in the optional members, and those of the status. */
+export interface CompleteLog extends LogPort {
+  readonly isComplete: true;
+  status(): CompleteStatus;
+}
 
 /** Changes the members of a Raft group, whichever node is its leader. */
 export interface RosterComponent {

@@ -7,7 +7,7 @@
  */
 import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
 import { backoffMs } from '@cluster/core/support';
-import type { LogPort } from './ports.ts';
+import type { CompleteLog } from './ports.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { tagNames, unreadyAmong } from '../membership/node-info.ts';
@@ -26,7 +26,7 @@ export interface PreferredLeaderOptions {
   readonly messenger: Pick<MessengerComponent, 'isConnected'>;
   /** Nodes in state `draining` are about to restart. */
   readonly balancer: { endpoints(): readonly { readonly nodeId: string; readonly state: string }[] };
-  readonly logs: () => readonly (LogPort | null)[];
+  readonly logs: () => readonly (CompleteLog | null)[];
 }
 
 export class PreferredLeader {
@@ -77,7 +77,7 @@ export class PreferredLeader {
   }
 
   /** @returns false when it failed. */
-  async #transferLeadership(log: LogPort | null, able: readonly string[]): Promise<boolean> {
+  async #transferLeadership(log: CompleteLog | null, able: readonly string[]): Promise<boolean> {
     const voters = log?.status().voters.filter((id) => able.includes(id)) ?? [];
     const to = voters[this.#attempts % Math.max(1, voters.length)];
     if (to === undefined) return true;

@@ -1,9 +1,9 @@
 import { toPromise } from '@cluster/core';
 import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
-import type { LogChange, LogPort, LogStatus } from './ports.ts';
+import type { CompleteLog, CompleteStatus, LogChange } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
-export function logComponent(raft: Raft, onError: (error: unknown) => void): LogPort {
+export function logComponent(raft: Raft, onError: (error: unknown) => void): CompleteLog {
   const listeners: ((change: LogChange) => void)[] = [];
   const changeCalls = { begun: 0, ended: 0 };
   let hasFailed = false;
@@ -19,6 +19,7 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Log
     onError,
   );
   return {
+    isComplete: true,
     propose: (command, options) => raft.propose(command, options),
     submit: (command, options, done) => void raft.replica.propose(command, options, done),
     openSession: (options) => raft.openSession(options),
@@ -89,7 +90,7 @@ function standingOf(
   nodeId: string,
   isLeftOut: boolean,
   { voters, outgoing, learners }: RaftStatus['configuration'],
-): LogStatus['standing'] {
+): CompleteStatus['standing'] {
   if (isLeftOut) return 'none';
   if (voters.includes(nodeId) || outgoing.includes(nodeId)) return 'voter';
   return learners.includes(nodeId) ? 'learner' : 'none';
@@ -99,7 +100,7 @@ function statusOf(
   status: RaftStatus,
   electionTimeoutMinMs: number,
   changes: { readonly begun: number; readonly ended: number },
-): LogStatus {
+): CompleteStatus {
   const { nodeId, leftOut, configuration, majorityHeardMsAgo } = status;
   const isCutOff = majorityHeardMsAgo !== null && majorityHeardMsAgo >= electionTimeoutMinMs;
   const standing = standingOf(nodeId, leftOut, configuration);
@@ -115,5 +116,10 @@ function statusOf(
     membersIndex: status.configurationIndex,
     standing,
     isCutOff,
+    awaitsJump: status.awaitsJump ?? false,
+    snapshotFailures: status.snapshotFailures,
+    snapshotStall: status.snapshotStall,
+    repair: status.repair ?? null,
+    isLogIncomplete: status.isLogIncomplete ?? false,
   });
 }

@@ -13,7 +13,7 @@ import {
   type WalConfigInput,
 } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
-import type { LogPort } from './ports.ts';
+import type { CompleteLog } from './ports.ts';
 import { componentDefaults } from '../defaults.ts';
 import { mainLogSettings, type ManagerConfig } from '../config.ts';
 import type { LatencyWatch } from '../base/latency-watch.ts';
@@ -170,7 +170,7 @@ export class Logs {
    * Opens the databases' Raft logs, by group; none on a node without a log. The shards share one store on disk, so that writes in
    * the same tick need only one flush.
    */
-  async open(): Promise<ReadonlyMap<number, LogPort>> {
+  async open(): Promise<ReadonlyMap<number, CompleteLog>> {
     const { config, logger, machines, onError } = this.#options;
     const [main, ...shards] = machines;
     if (this.#voters === null || main === undefined) return new Map();
@@ -209,7 +209,7 @@ export class Logs {
   }
 
   /** Opens a small Raft group on demand, possibly long after the main group was bootstrapped. */
-  openBeside(data: LogPort, name: string, settings: GroupSettings, ports: GroupPorts): Promise<Raft> {
+  openBeside(data: CompleteLog, name: string, settings: GroupSettings, ports: GroupPorts): Promise<Raft> {
     return this.#start(name, settings, ports, smallWal, {
       ofEmptyLog: [],
       derived: this.#derivedVoters(data),
@@ -228,10 +228,10 @@ export class Logs {
 
   async #openShards(
     shards: readonly ReplicatedMachine[],
-    data: LogPort,
-  ): Promise<ReadonlyMap<number, LogPort>> {
+    data: CompleteLog,
+  ): Promise<ReadonlyMap<number, CompleteLog>> {
     const { onError, ports } = this.#options;
-    const logs = new Map<number, LogPort>();
+    const logs = new Map<number, CompleteLog>();
     if (shards.length === 0) return logs;
     const opened = await this.#openDirectory(raftGroups.shards.folder, this.#wal);
     const open = new Set(shards.map(({ group }) => group));
@@ -264,7 +264,7 @@ export class Logs {
     }
   }
 
-  #derivedVoters(data: LogPort): readonly string[] {
+  #derivedVoters(data: CompleteLog): readonly string[] {
     const { nodeId } = this.#options;
     const { admission, leaderId, membersIndex, voters } = data.status();
     // A founder with a wiped disk reads the initial configuration again while it catches up, and must not act on it.

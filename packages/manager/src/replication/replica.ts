@@ -4,7 +4,7 @@ import type { SessionMark } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { codeOf, managerError } from '../errors.ts';
 import { Freshness } from './freshness.ts';
-import type { Committed, LogPort } from './ports.ts';
+import type { Committed, CompleteLog } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import { type CommandSource, Proposer, type ProposerOptions, withCommand } from './proposer.ts';
 import type { Shard } from './shard.ts';
@@ -26,7 +26,7 @@ export interface ReplicaOptions extends Pick<
 > {
   readonly clock: Clock;
   readonly group: number;
-  readonly log: LogPort;
+  readonly log: CompleteLog;
   /** The database that applies the log; undefined for another kind of state machine. */
   readonly shard: Shard | undefined;
   readonly maxStalenessMs: number;
@@ -34,7 +34,7 @@ export interface ReplicaOptions extends Pick<
 
 export class Replica {
   readonly group: number;
-  readonly log: LogPort;
+  readonly log: CompleteLog;
   readonly shard: Shard | undefined;
   readonly longWrites: LongWrites | null;
   readonly proposer: Proposer;
@@ -104,7 +104,7 @@ export class Replica {
   }
 
   /** Resolves once this replica has applied every acknowledged write, and its data is verified. */
-  barrier(call: Parameters<LogPort['barrier']>[0], mayRedirect = false): Promise<number> {
+  barrier(call: Parameters<CompleteLog['barrier']>[0], mayRedirect = false): Promise<number> {
     const admitted = this.log.admitRead?.(call);
     if (admitted) {
       const deadline = new Deadline(this.#options.clock, call.timeoutMs ?? Infinity, call.signal);

@@ -7,7 +7,7 @@
 import type { ClusterError } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { Deadline } from '../deadline.ts';
 import { logMissing, managerError } from '../errors.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
@@ -18,7 +18,7 @@ import type { BoundMark } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { mainGroup } from './durable-state.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
-import type { LogChange, LogPort } from './ports.ts';
+import type { CompleteLog, LogChange } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
 import { RemoteLog, serveRemoteLogs } from './remote-log.ts';
 import { Replica } from './replica.ts';
@@ -29,15 +29,15 @@ import type { Shard } from './shard.ts';
 export interface DatabaseGroup {
   readonly name: string;
   readonly database: Database | null;
-  readonly log: LogPort;
+  readonly log: CompleteLog;
 }
 
 export interface ReplicasOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   /** All replicated databases, the main one first. */
   readonly databases: readonly Shard[];
   /** By group; none on a node that is configured as a gateway. */
-  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly messenger: MessengerComponent;
   readonly knownVoters: KnownVoters;
   readonly onBug: (error: unknown) => void;
@@ -49,7 +49,7 @@ interface Group {
   readonly shard: Shard | undefined;
   readonly database: Database | null;
   /** Null on a node that is configured as a gateway. */
-  readonly log: LogPort | null;
+  readonly log: CompleteLog | null;
   readonly locator: GroupLocator;
   replica: Replica | null;
   /** Created on first use, and again after a change of role, so that no client session outlives a replaced log. */
@@ -116,7 +116,7 @@ export class Replicas {
   }
 
   /** The Raft log of the main group; null while this node is a gateway. */
-  get mainLog(): LogPort | null {
+  get mainLog(): CompleteLog | null {
     return this.data?.log ?? null;
   }
 
@@ -130,7 +130,7 @@ export class Replicas {
   }
 
   /** The Raft log of the main group, whether or not this node is in its configuration. Null once it has failed. */
-  get openLog(): LogPort | null {
+  get openLog(): CompleteLog | null {
     return this.failure === null ? this.#data.log : null;
   }
 
@@ -163,7 +163,7 @@ export class Replicas {
     return this.#groups.get(group)?.replica ?? null;
   }
 
-  logOf(group: number): LogPort | null {
+  logOf(group: number): CompleteLog | null {
     return this.of(group)?.log ?? null;
   }
 
@@ -286,7 +286,7 @@ export class Replicas {
     for (const listener of this.#listeners) listener(id);
   }
 
-  #replica(group: Group, log: LogPort): Replica {
+  #replica(group: Group, log: CompleteLog): Replica {
     const { afterTurn, clock, config } = this.#options.context;
     const { attemptTimeoutMs, maxStalenessMs } = config;
     const { id, shard } = group;

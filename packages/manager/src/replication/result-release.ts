@@ -16,7 +16,7 @@ import { type BoundMark, identityIn } from '../messaging/session-owner.ts';
 import { UniversalSupport } from '../messaging/universal-support.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import type { Failover } from './failover.ts';
-import type { LogPort } from './ports.ts';
+import type { CompleteLog } from './ports.ts';
 import type { Release } from './writer.ts';
 
 /** Asks a node to release results. @param group null: that of the sender's default database. */
@@ -44,8 +44,8 @@ export class ResultRelease {
   }
 
   /** Resolves to false while a member of the Raft group runs a release that would keep the results. */
-  async release(log: LogPort, upTo: SessionMark, owner: string, deadline: Deadline): Promise<boolean> {
-    const { voters, learners, outgoing = [] } = log.status();
+  async release(log: CompleteLog, upTo: SessionMark, owner: string, deadline: Deadline): Promise<boolean> {
+    const { voters, learners, outgoing } = log.status();
     const members = [...voters, ...learners, ...outgoing];
     if (!(await this.#support.among(members)) || members.some((id) => this.#support.wasOutdated(id)))
       return false;

@@ -9,7 +9,7 @@
  * have. Otherwise a removed node could be stopped while it held the only replica of a shard.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import type { LogPort, LogStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
+import type { CompleteLog, CompleteStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import { haveVotes, silentMembers } from './follow-members.ts';
@@ -19,7 +19,7 @@ const pauseMs = 20;
 export interface RosterOptions {
   readonly nodeId: string;
   readonly clock: Clock;
-  readonly log: LogPort;
+  readonly log: CompleteLog;
   readonly attemptTimeoutMs: number;
   /** Whether this node has stopped, which ends every wait. */
   readonly isStopped: () => boolean;
@@ -28,7 +28,7 @@ export interface RosterOptions {
   /** Sends a change to the leader. Rejects with the reason if the leader refuses. */
   readonly forward: (to: string, change: RosterChange, call: RosterCall) => Promise<void>;
   /** The Raft groups that follow this one, as far as this node knows; null for one that is opening. */
-  readonly followers?: () => readonly (LogStatus | null)[];
+  readonly followers?: () => readonly (CompleteStatus | null)[];
 }
 
 /** Time within which all members learn of a new one. */
@@ -43,10 +43,10 @@ const transientCodes: ReadonlySet<string> = new Set([
   'RAFT_CHANGE_UNDER_WAY',
 ]);
 
-const isCommitted = ({ membersIndex, commitIndex }: LogStatus): boolean => membersIndex <= commitIndex;
+const isCommitted = ({ membersIndex, commitIndex }: CompleteStatus): boolean => membersIndex <= commitIndex;
 
 /** @throws ClusterError `MANAGER_ROSTER_CHANGED` unless the committed configuration is the expected one. */
-function checkEpoch(status: LogStatus, epoch: number | null): void {
+function checkEpoch(status: CompleteStatus, epoch: number | null): void {
   if (epoch !== null && (epoch !== status.membersIndex || !isCommitted(status)))
     throw managerError(
       'MANAGER_ROSTER_CHANGED',

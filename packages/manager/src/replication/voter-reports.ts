@@ -7,7 +7,7 @@ import type { ClusterError, TimerHandle } from '@cluster/core';
 import { askUser } from '@cluster/core/support';
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import { isPause } from '../base/disk-problem.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
@@ -27,25 +27,25 @@ import {
   type VoterSet,
   voterSetsOf,
 } from './fault-tolerance.ts';
-import type { LogComponent, LogPort, LogStatus } from './ports.ts';
+import type { CompleteLog, CompleteStatus } from './ports.ts';
 import type { Replicas } from './replicas.ts';
 
 type Replica = VoterReport['replicas'][number];
 
 export interface VoterReportsOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
   readonly knownVoters: KnownVoters;
-  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly coordination: {
-    log(): LogPort | null;
-    logStatus(): LogStatus | null | undefined;
+    log(): CompleteLog | null;
+    logStatus(): CompleteStatus | null | undefined;
     logFailure(): ClusterError | null;
   } | null;
-  readonly quorum: { readonly log?: LogComponent | undefined } | null;
+  readonly quorumLog: () => CompleteLog | undefined;
 }
 
 /** Longer than an election takes. */
@@ -59,13 +59,13 @@ const pingEveryMsMax = 100_000;
 const call = { timeoutMs: 1000, failFast: true, priority: 'High' } as const;
 const noMembers = { voters: [], outgoing: [], staging: [], index: 0 };
 
-function stateOf(nodeId: string, status: LogStatus, isCaughtUp: boolean): Replica['state'] {
-  const { admission, isLogIncomplete, repair, staging = [], standing } = status;
+function stateOf(nodeId: string, status: CompleteStatus, isCaughtUp: boolean): Replica['state'] {
+  const { admission, isLogIncomplete, repair, staging, standing } = status;
   if (standing === 'none') return admission === 'waiting' && status.lastIndex === 0 ? 'wiped' : 'none';
   if (admission === 'waiting') return 'wiped';
   if (repair) return 'corrupt';
   if (standing === 'learner') return staging.includes(nodeId) ? 'catchingUp' : 'none';
-  return isCaughtUp && isLogIncomplete !== true ? 'voting' : 'catchingUp';
+  return isCaughtUp && !isLogIncomplete ? 'voting' : 'catchingUp';
 }
 
 /** The form that releases before 0.6 know. */
@@ -96,8 +96,8 @@ export class VoterReports {
   #hadLeader = false;
   /** This node has been a member, so its peers may hold a report that says so. */
   #hasBeenMember = false;
-  readonly #watched = new WeakSet<LogComponent>();
-  readonly #failures = new WeakMap<LogComponent, ClusterError>();
+  readonly #watched = new WeakSet<CompleteLog>();
+  readonly #failures = new WeakMap<CompleteLog, ClusterError>();
   #timer: { readonly handle: TimerHandle; readonly atMs: number } | null = null;
   #pingTimer: TimerHandle | null = null;
   #isStopped = false;
@@ -134,7 +134,7 @@ export class VoterReports {
       else if (messenger.isConnected(member.id)) this.#dueAfter(0, member.id);
     });
     options.knownVoters.onAdvertised(() => this.#soon());
-    options.context.diskProblems?.onChange(() => this.#soon());
+    options.context.diskProblems.onChange(() => this.#soon());
     this.#watchLogs();
     this.#soon();
     this.#keepConnectionsOpen();
@@ -211,12 +211,12 @@ export class VoterReports {
 
   /** The Raft groups other than the main group whose log has stopped at this node, with the cause. */
   get failures(): ReadonlyMap<string, ClusterError> {
-    const { coordination, logs, quorum } = this.#options;
-    const failureOf = (log: LogComponent | undefined) => log && this.#failures.get(log);
+    const { coordination, logs, quorumLog } = this.#options;
+    const failureOf = (log: CompleteLog | undefined) => log && this.#failures.get(log);
     const all = [
       ...shardsIn(logs).map(([group, log]) => [groupName(group), failureOf(log)] as const),
       ['records', coordination?.logFailure()] as const,
-      ['quorum', failureOf(quorum?.log)] as const,
+      ['quorum', failureOf(quorumLog())] as const,
     ];
     return new Map(all.flatMap(([group, error]) => (error ? [[group, error]] : [])));
   }
@@ -245,21 +245,21 @@ export class VoterReports {
     const { data } = this.#options.replicas;
     if (data === null) return false;
     const { isCutOff, leaderId } = data.log.status();
-    return leaderId === null ? (data.freshness.leaderlessMs ?? 0) <= leaderlessMsMax : isCutOff !== true;
+    return leaderId === null ? (data.freshness.leaderlessMs ?? 0) <= leaderlessMsMax : !isCutOff;
   }
 
   #replicas(): Pick<VoterReport, 'replicas' | 'leaderless'> {
-    const { context, coordination, logs, quorum, replicas } = this.#options;
+    const { context, coordination, logs, quorumLog, replicas } = this.#options;
     const data = logs.get(mainGroup)?.status();
     const leaderless: string[] = [];
     if (data === undefined) return { replicas: [], leaderless };
     if (replicas.failure !== null)
       return { replicas: [{ group: mainGroupName, state: 'failed', ...noMembers }], leaderless };
     // A node that waits for its disk cannot make up a majority.
-    const isPaused = context.diskProblems?.current.some(isPause) === true;
-    const of = (group: string, status: LogStatus, isCaughtUp = true): Replica => {
+    const isPaused = context.diskProblems.current.some(isPause);
+    const of = (group: string, status: CompleteStatus, isCaughtUp = true): Replica => {
       const state = stateOf(context.nodeId, status, isCaughtUp && !isPaused);
-      const { voters, outgoing = [], staging = [], membersIndex: index } = status;
+      const { voters, outgoing, staging, membersIndex: index } = status;
       const members = { voters: [...voters], outgoing: [...outgoing], staging: [...staging], index };
       if (group !== mainGroupName && state !== 'none' && status.lastIndex > 0 && status.leaderId === null)
         leaderless.push(group);
@@ -284,7 +284,8 @@ export class VoterReports {
       const status = coordination?.logStatus();
       if (status?.admission === 'waiting') all.push(of('records', status));
     }
-    if (quorum?.log !== undefined) all.push(of('quorum', quorum.log.status()));
+    const quorum = quorumLog()?.status();
+    if (quorum !== undefined) all.push(of('quorum', quorum));
     const { failures } = this;
     const failed = Array.from(failures.keys(), (group): Replica => ({
       group,
@@ -395,8 +396,8 @@ export class VoterReports {
 
   /** The control store opens on first use, and bootstrap may replace the quorum group. */
   #watchLogs(): void {
-    const { coordination, logs, quorum } = this.#options;
-    for (const one of [...logs.values(), coordination?.log(), quorum?.log]) {
+    const { coordination, logs, quorumLog } = this.#options;
+    for (const one of [...logs.values(), coordination?.log(), quorumLog()]) {
       if (!one || this.#watched.has(one)) continue;
       this.#watched.add(one);
       one.onEvent((change) => {

@@ -39,7 +39,7 @@ export interface NodeSessionsOptions {
   readonly logger: NodeContext['logger'];
   readonly running: AsyncContext<PendingRequest> | undefined;
   readonly markShared: NodeContext['markShared'];
-  readonly knownSessions?: NodeContext['knownSessions'];
+  readonly knownSessions: NodeContext['knownSessions'];
   readonly traceparent?: (() => string | undefined) | undefined;
   readonly afterTurn: NodeContext['afterTurn'];
   readonly afterCallback: NodeContext['afterCallback'];

@@ -4,7 +4,7 @@ import { withStandardNames } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import type { ManagerMetrics } from '../base/metrics.ts';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import type { CoordinationPort } from '../coordination/ports.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
@@ -13,7 +13,7 @@ import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import type { BalancerPort } from '../queries/ports.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { groupName, replicaIn } from '../replication/fault-tolerance.ts';
-import type { LogPort } from '../replication/ports.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import type { RestartGroup } from '../restart/agent.ts';
@@ -26,7 +26,8 @@ export interface OpenSessionsOptions extends Pick<
   NodeSessionsOptions,
   'datacenterOf' | 'guard' | 'messenger'
 > {
-  readonly context: NodeContext & { readonly tracing?: Tracing | undefined };
+  readonly context: CompleteContext;
+  readonly tracing: Tracing | undefined;
   readonly controlStore: CoordinationPort | null;
   readonly membership: MembershipPort;
   readonly members: NodeMembership;
@@ -48,8 +49,8 @@ const downSteps: ReadonlySet<string> = new Set(['draining', 'restarting', 'retur
 
 /** Null if `coordination` is false, because then no control store records the slot owners. */
 export function openSessions(options: OpenSessionsOptions): NodeSessions | null {
-  const { balancer, context, controlStore, events, members, metrics, replicas } = options;
-  const { config, clock, nodeId, tracer, tracing, wallClock } = context;
+  const { balancer, context, controlStore, events, members, metrics, replicas, tracing } = options;
+  const { config, clock, nodeId, tracer, wallClock } = context;
   const settings = coordinationSettings(config.coordination);
   if (controlStore === null || settings === null) return null;
   /** The node that gets no queries, because a rolling restart takes it down. */
@@ -118,7 +119,7 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
 }
 
 /** @param isSound false for a voter that lacks its data or its vote. It reports no progress, so that no coordinator counts it. */
-function groupOf(name: string, log: LogPort, isDurable: boolean, isSound: boolean): RestartGroup {
+function groupOf(name: string, log: CompleteLog, isDurable: boolean, isSound: boolean): RestartGroup {
   return {
     report: () => {
       const { role, commitIndex, appliedIndex, voters, membersIndex } = log.status();

@@ -1,7 +1,7 @@
 /** Wires distributed transactions into a running node. */
 import type { Coordination } from '@cluster/leases';
-import type { NodeContext } from '../context.ts';
-import type { LogPort } from '../replication/ports.ts';
+import type { CompleteContext } from '../context.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { NodeTransactions, type NodeTransactionsOptions } from './node-transactions.ts';
 
@@ -9,11 +9,11 @@ export interface OpenTransactionsOptions extends Pick<
   NodeTransactionsOptions,
   'dispatcher' | 'messenger' | 'onBug' | 'onSettled'
 > {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly coordination: Coordination;
   readonly replicas: Replicas;
   /** The open Raft logs by group, whether or not this node is in their configuration. */
-  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
 }
 
 export function openTransactions({
@@ -22,7 +22,7 @@ export function openTransactions({
   replicas,
   ...options
 }: OpenTransactionsOptions): NodeTransactions {
-  const { nodeId, clock, wallClock, tracer, logger, config, participants = {} } = context;
+  const { nodeId, clock, wallClock, tracer, logger, config, participants } = context;
   const transactions = new NodeTransactions({
     ...options,
     nodeId,

@@ -1,7 +1,7 @@
 /** Automatic voter management at a node with `voters: { expect }`: binds the engine to gossip and to the main group. */
 import { type CallOptions, describeError } from '@cluster/core';
 import { complete } from '@cluster/core/support';
-import type { NodeContext } from '../context.ts';
+import type { CompleteContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
@@ -12,7 +12,7 @@ import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { RequireRoster } from '../replication/data-roster.ts';
 import { mainGroupName, replicaIn } from '../replication/fault-tolerance.ts';
-import type { LogStatus } from '../replication/ports.ts';
+import type { CompleteStatus } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import { AutopilotEngine, type LeaderView, type ObservedServer } from './autopilot-engine.ts';
@@ -21,7 +21,7 @@ import type { Liveness } from './downtimes.ts';
 import { bestSpare, type Change, type Server } from './plan.ts';
 
 export interface AutopilotOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
@@ -63,7 +63,7 @@ const placeOf = (member?: MemberView): Pick<Server, 'datacenter' | 'rack'> => ({
 });
 
 const backlogOf = (
-  { matchIndex, snapshot }: NonNullable<LogStatus['followers']>[number],
+  { matchIndex, snapshot }: CompleteStatus['followers'][number],
   commitIndex: number,
 ): Backlog => ({
   entries: commitIndex - matchIndex,
@@ -86,7 +86,7 @@ export async function withdraw(
  */
 export async function successorOf(
   nodeId: string,
-  { learners, staging = [], voters }: LogStatus,
+  { learners, staging, voters }: CompleteStatus,
   { membership, messenger }: Pick<AutopilotOptions, 'membership' | 'messenger'>,
 ): Promise<string | null> {
   const members = membership.members().toSorted((a, b) => (a.id < b.id ? -1 : 1));
@@ -117,7 +117,7 @@ export class Autopilot {
   #leading = { term: 0, sinceMs: 0 };
   #isWithdrawn = false;
 
-  constructor(options: AutopilotOptions, settings: NonNullable<NodeContext['config']['autopilot']>) {
+  constructor(options: AutopilotOptions, settings: NonNullable<CompleteContext['config']['autopilot']>) {
     this.#options = options;
     const { bootstrap, context, isOpen, messenger, onBug, replicas } = options;
     const { clock, nodeId, tracer } = context;
@@ -161,7 +161,7 @@ export class Autopilot {
     const { context, isLeaveBlocked, membership, replicas } = this.#options;
     const status = replicas.data?.log.status();
     if (status?.role !== 'leader') return null;
-    const { commitIndex, followers = [], learners, membersIndex, staging = [], term, voters } = status;
+    const { commitIndex, followers, learners, membersIndex, staging, term, voters } = status;
     const nowMs = context.clock.nowMs();
     if (this.#leading.term !== term) this.#leading = { term, sinceMs: nowMs };
     const silentMsMax = Math.max(silentMsMin, 4 * Number(context.config.raft['heartbeatMs'] ?? 0));
@@ -181,8 +181,7 @@ export class Autopilot {
           follower?.matchIndex === 0 &&
           nowMs - (heardMsAgo ?? Infinity) <= this.#leading.sinceMs + clockErrorMs;
         const isForeign =
-          role === 'staged' &&
-          status.strangers?.some(({ log, nodeId }) => nodeId === id && log !== null) === true;
+          role === 'staged' && status.strangers.some(({ log, nodeId }) => nodeId === id && log !== null);
         // A member must respond to Raft, because it may still gossip after its log has failed. Gossip only notices a crash sooner.
         const isResponsive = (heardMsAgo ?? nowMs - this.#leading.sinceMs) < silentMsMax;
         const isGone =
@@ -213,7 +212,7 @@ export class Autopilot {
     const status = replicas.data?.log.status();
     if (status === undefined || status.leaderId === null) return null;
     const { all } = reports;
-    return [...status.voters, ...(status.staging ?? [])].map((id) => {
+    return [...status.voters, ...status.staging].map((id) => {
       const { incarnation, state } = membership.member(id) ?? {};
       const hasFailed = replicaIn(all.get(id), mainGroupName)?.state === 'failed';
       return { id, incarnation, isUp: (state === 'Alive' || state === 'Suspect') && !hasFailed };

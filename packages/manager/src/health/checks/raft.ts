@@ -18,7 +18,7 @@ const groupsNamedMax = 5;
 export function replicaChecks({ log }: RaftInput): HealthCheck[] {
   if (log === null) return [];
   const { status, isCaughtUp, leaderlessMs, isOverloaded } = log;
-  const { appliedIndex, commitIndex, isCutOff = false } = status;
+  const { appliedIndex, commitIndex, isCutOff } = status;
   const leaderId = isCutOff ? null : status.leaderId;
   const isLong = leaderlessMs !== null && leaderlessMs > leaderlessMsMax;
   return [
@@ -67,7 +67,7 @@ export function voteChecks({ log, logFailure, nodeId, reports, voters }: RaftInp
     log === null && voters.some((id) => replicaIn(reports.get(id), mainGroupName)?.state === 'voting');
   if (!isListed && (!isMember || isRemoved)) return [];
   // The other checks describe the main group of a voter in more detail.
-  const isDescribed = log?.status.standing === 'voter' && log.status.isLogIncomplete !== true;
+  const isDescribed = log?.status.standing === 'voter' && !log.status.isLogIncomplete;
   const problems = own.replicas.flatMap(({ group, state }) =>
     replicaProblems[state] === null || (group === mainGroupName && isDescribed && state !== 'unverified')
       ? []
@@ -88,7 +88,7 @@ export function admissionChecks({ isInMemory, log }: RaftInput): HealthCheck[] {
 
 export function logIdChecks({ log }: RaftInput): HealthCheck[] {
   if (log === null) return [];
-  const { strangers = [], voters } = log.status;
+  const { strangers, voters } = log.status;
   // A node of an older release has no log ID. It only needs an upgrade.
   const odd = strangers.filter((member) => member.log !== null);
   if (odd.length === 0) return [];
@@ -106,7 +106,7 @@ export function logIdChecks({ log }: RaftInput): HealthCheck[] {
 
 export function followerChecks({ isInMemory, log }: RaftInput): HealthCheck[] {
   if (log === null) return [];
-  const { commitIndex, followers = [], returning = [] } = log.status;
+  const { commitIndex, followers, returning } = log.status;
   const behind = followers.filter(
     ({ heardMsAgo, matchIndex }) =>
       (heardMsAgo ?? 0) > silentMsMax || commitIndex - matchIndex > entriesBehindMax,

@@ -1,6 +1,6 @@
 import type { ClusterError } from '@cluster/core';
 import { describeDiskProblem, type DiskProblem } from '../../base/disk-problem.ts';
-import type { LogStatus } from '../../replication/ports.ts';
+import type { CompleteStatus } from '../../replication/ports.ts';
 import { failure, type HealthCheck } from './check.ts';
 
 export interface StorageInput {
@@ -8,7 +8,7 @@ export interface StorageInput {
   /** Why the database rejects writes. */
   readonly writeObstacle: ClusterError | null | undefined;
   /** The Raft groups of data at this node, by database name. */
-  readonly groups: readonly { readonly name: string; readonly status: LogStatus }[];
+  readonly groups: readonly { readonly name: string; readonly status: CompleteStatus }[];
   /** The corrupt parts of this node's replicas. */
   readonly corruption: readonly { readonly error: ClusterError }[];
   /** The databases whose replica has diverged, while no majority agrees on their contents. */
@@ -27,7 +27,7 @@ export function diskChecks({ diskProblems, writeObstacle }: StorageInput): Healt
 /** A single failure is retried without a report, unless writes wait for it. */
 export function snapshotChecks({ groups }: StorageInput): HealthCheck[] {
   return groups.flatMap(({ name, status }): HealthCheck[] => {
-    const { awaitsJump = false, snapshotFailures, snapshotStall: stall } = status;
+    const { awaitsJump, snapshotFailures, snapshotStall: stall } = status;
     const { count = 0, reason = '' } = snapshotFailures ?? {};
     if (stall === undefined && count < (awaitsJump ? 1 : 2)) return [];
     const effect = awaitsJump

@@ -1,7 +1,7 @@
 /** `read()` and `rows()`: on the local replica, or on that of another member. */
 import { throwIfAborted } from '@cluster/core/support';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
-import { type NodeContext, queryDeadline } from '../../context.ts';
+import { type CompleteContext, queryDeadline } from '../../context.ts';
 import { Deadline, messageTimeoutMs } from '../../deadline.ts';
 import { logMissing, managerError } from '../../errors.ts';
 import { MessageCodec } from '../../messaging/codec.ts';
@@ -31,7 +31,7 @@ interface Read {
 }
 
 export interface ReplicaReadsOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
 }

@@ -9,11 +9,11 @@ import { notBegun } from '@cluster/core/support';
 import type { Database, SessionMark, SqlValue, WriteAdmission } from '@cluster/transactions';
 import { type Deadline, renewed } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
-import type { LogPort } from '../../replication/ports.ts';
+import type { CompleteLog } from '../../replication/ports.ts';
 
 export interface AdmissionsOptions {
   readonly clock: Clock;
-  readonly log: LogPort | null;
+  readonly log: CompleteLog | null;
   readonly attemptTimeoutMs: number;
 }
 

@@ -1,6 +1,6 @@
 /** `manager.propose()`: commands that the application appends to a Raft log. */
 import type { Done } from '@cluster/core';
-import { type NodeContext, queryDeadline } from '../../context.ts';
+import { type CompleteContext, queryDeadline } from '../../context.ts';
 import { logMissing } from '../../errors.ts';
 import type { InFlightCalls } from '../../messaging/in-flight-calls.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
@@ -10,7 +10,7 @@ import type { ProposeOptions, ProposeResult } from '../options.ts';
 import type { OwnWritesByGroup } from '../own-writes.ts';
 
 export interface LogWritesOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly replicas: Replicas;
   readonly inFlight: InFlightCalls;
   readonly own: OwnWritesByGroup;

@@ -10,7 +10,7 @@ import type { Clock } from '@cluster/core';
 import { notBegun } from '@cluster/core/support';
 import { Semaphore } from '../../base/semaphore.ts';
 import type { Deadline } from '../../deadline.ts';
-import type { LogPort } from '../../replication/ports.ts';
+import type { CompleteLog } from '../../replication/ports.ts';
 
 /** The database lags if it takes longer than this to apply a committed entry. */
 const lagMs = 50;
@@ -19,12 +19,12 @@ const limitAtStart = 8;
 
 export class WriteQueue {
   readonly #clock: Clock;
-  readonly #log: Pick<LogPort, 'position' | 'status'>;
+  readonly #log: Pick<CompleteLog, 'position' | 'status'>;
   readonly #inFlight: Semaphore;
   /** A commit index that the database has yet to apply, and when it was observed. */
   #mark = { index: 0, atMs: 0 };
 
-  constructor(clock: Clock, log: Pick<LogPort, 'position' | 'status'>) {
+  constructor(clock: Clock, log: Pick<CompleteLog, 'position' | 'status'>) {
     this.#clock = clock;
     this.#log = log;
     this.#inFlight = new Semaphore(clock, limitAtStart);

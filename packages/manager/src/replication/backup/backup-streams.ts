@@ -1,7 +1,7 @@
 /** Streams a backup from a member to a node without replicas. The reader requests one chunk at a time, which gives backpressure. */
 import { ClusterError, type TimerHandle } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
-import type { NodeContext } from '../../context.ts';
+import type { CompleteContext } from '../../context.ts';
 import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import { handleControl, settled, unwrap } from '../../messaging/control.ts';
@@ -36,7 +36,7 @@ interface Chunk {
 }
 
 export interface BackupStreamsOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
 }
 

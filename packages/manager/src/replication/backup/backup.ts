@@ -2,7 +2,7 @@
 import { ClusterError } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
 import type { Entry } from '@cluster/leases';
-import type { NodeContext } from '../../context.ts';
+import type { CompleteContext } from '../../context.ts';
 import { managerError } from '../../errors.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { type BackupTransactions, type Cut, discard, tryCut } from './backup-cut.ts';
@@ -24,7 +24,7 @@ export interface BackupOptions {
 }
 
 export interface BackupsOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly transactions: BackupTransactions | null;

@@ -1,5 +1,5 @@
 /** Closes and opens the {@link WriteGate} of every database on all members, for a backup. */
-import type { NodeContext } from '../../context.ts';
+import type { CompleteContext } from '../../context.ts';
 import { Deadline } from '../../deadline.ts';
 import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
@@ -12,7 +12,7 @@ import type { Replicas } from '../replicas.ts';
 const timeoutMs = 1000;
 
 export interface WriteGatesOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Pick<Replicas, 'databases'>;
 }

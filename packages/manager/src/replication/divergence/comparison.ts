@@ -1,21 +1,21 @@
 /** Runs `comparison.machine.ts` for one database. */
 import { Driver, MachineCore, type MachineEffect } from '@cluster/core';
 import type { DatabaseEngine } from '@cluster/transactions';
-import type { NodeContext } from '../../context.ts';
+import type { CompleteContext } from '../../context.ts';
 import { type ComparisonEvent, comparisonMachine } from './comparison.machine.ts';
 import type { EngineVersions } from '../engine-versions.ts';
-import type { LogPort } from '../ports.ts';
+import type { CompleteLog } from '../ports.ts';
 import type { Shard } from '../shard.ts';
 
 const stepTimeoutMs = 30_000;
 
 export interface ComparisonOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly shard: Shard;
   readonly engine: DatabaseEngine;
   readonly versions: EngineVersions;
   /** Null while this node is not a member. */
-  readonly log: () => LogPort | null;
+  readonly log: () => CompleteLog | null;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -65,7 +65,7 @@ export class Comparison {
   }
 
   /** Null unless this node leads with a healthy replica, and its disk has room. */
-  #usableLog(): LogPort | null {
+  #usableLog(): CompleteLog | null {
     const { log: logOf, shard } = this.#options;
     const log = logOf();
     const status = log?.status();

@@ -1,6 +1,6 @@
 /** Connects the leader balancer to the replicas and the peers of a running node. */
 import { complete } from '@cluster/core/support';
-import type { NodeContext } from '../../context.ts';
+import type { CompleteContext } from '../../context.ts';
 import { tagNames } from '../../membership/node-info.ts';
 import type { MembershipPort } from '../../membership/ports.ts';
 import { handleControl } from '../../messaging/control.ts';
@@ -8,16 +8,16 @@ import { controlMessages } from '../../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { mainGroup, shardsIn } from '../durable-state.ts';
-import type { LogPort, LogStatus } from '../ports.ts';
+import type { CompleteLog, CompleteStatus } from '../ports.ts';
 import type { Replicas } from '../replicas.ts';
 import { LeaderBalancer, leaderBalanceTimeoutsMs as timeoutsMs } from './leader-balancer.ts';
 
 export interface OpenLeaderBalancerOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly membership: Pick<MembershipPort, 'self'>;
   readonly messenger: MessengerComponent;
   /** By group, whether or not this node is a member now. */
-  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly replicas: Replicas;
   /** A node in state `draining` gets no queries, until the rolling restart that has drained it continues. */
   readonly router: { endpoints(): readonly { readonly nodeId: string; readonly state: string }[] };
@@ -29,11 +29,9 @@ export interface OpenLeaderBalancerOptions {
 }
 
 /** The shards follow a change of the main group one by one, so it lasts until all have the same voters. */
-function isReconfiguring(groups: readonly LogStatus[]): boolean {
-  const isChanging = (status: LogStatus): boolean =>
-    status.isReconfiguring === true ||
-    status.membersIndex > status.commitIndex ||
-    (status.staging?.length ?? 0) > 0;
+function isReconfiguring(groups: readonly CompleteStatus[]): boolean {
+  const isChanging = (status: CompleteStatus): boolean =>
+    status.isReconfiguring || status.membersIndex > status.commitIndex || status.staging.length > 0;
   return groups.some(isChanging) || new Set(groups.map(({ voters }) => voters.toSorted().join())).size > 1;
 }
 
@@ -59,7 +57,7 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
     condition: () => {
       const isFit =
         replicas.mainLog?.position().standing === 'voter' &&
-        (diskProblems?.current.length ?? 0) === 0 &&
+        diskProblems.current.length === 0 &&
         !router.endpoints().some((one) => one.nodeId === nodeId && one.state === 'draining') &&
         isReady();
       return {

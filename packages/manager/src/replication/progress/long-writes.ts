@@ -7,11 +7,11 @@ import type { ClusterError } from '@cluster/core';
 import { onAbort } from '@cluster/core/support';
 import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
-import type { LogPort } from '../ports.ts';
+import type { CompleteLog } from '../ports.ts';
 import { type ReceivedReport, ReplicaProgress, type ReplicaProgressOptions } from './replica-progress.ts';
 import type { ProgressReport } from '../../messaging/control-schemas.ts';
 
-type BarrierOptions = Parameters<LogPort['barrier']>[0];
+type BarrierOptions = Parameters<CompleteLog['barrier']>[0];
 type Applying = NonNullable<ProgressReport['applying']>;
 
 /** After a long entry, the replicas get this time for the entries behind it, and for an election that their load has caused. */

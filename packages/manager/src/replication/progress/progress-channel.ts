@@ -1,10 +1,10 @@
 /** Connects the databases of a node that report long writes to their replicas on other nodes. */
-import type { NodeContext } from '../../context.ts';
+import type { CompleteContext } from '../../context.ts';
 import { managerError } from '../../errors.ts';
 import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
-import type { LogPort } from '../ports.ts';
+import type { CompleteLog } from '../ports.ts';
 import type { Shard } from '../shard.ts';
 import { LongWrites } from './long-writes.ts';
 import { pollTimeoutMs } from './replica-progress.ts';
@@ -12,11 +12,11 @@ import type { ProgressReport } from '../../messaging/control-schemas.ts';
 import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 
 export interface ProgressChannelOptions {
-  readonly context: NodeContext;
+  readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
   readonly databases: readonly Shard[];
   /** By group, whether or not this node is a member now. */
-  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly onBug: (error: unknown) => void;
 }
 

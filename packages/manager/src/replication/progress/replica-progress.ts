@@ -14,7 +14,7 @@ import {
 } from '@cluster/core';
 import type { Database, HolderWatch } from '@cluster/transactions';
 import { loadOf } from '../../base/database-load.ts';
-import type { LogPort, LogStatus } from '../ports.ts';
+import type { CompleteLog, CompleteStatus } from '../ports.ts';
 import { type ProgressEvent, replicaProgressMachine } from './progress.machine.ts';
 import type { ProgressReport, ReadBound } from '../../messaging/control-schemas.ts';
 
@@ -34,7 +34,7 @@ export interface ReplicaProgressOptions {
   readonly clock: Clock;
   readonly tracer: Tracer | undefined;
   readonly shard: { readonly group: number; readonly database: Database; readonly watch: HolderWatch };
-  readonly log: LogPort;
+  readonly log: CompleteLog;
   /** Sends this replica's report to a member, and resolves to that of the member. */
   readonly exchange: (nodeId: string, report: ProgressReport) => Promise<ProgressReport>;
   readonly onBug: (error: unknown) => void;
@@ -257,9 +257,8 @@ export class ReplicaProgress {
 }
 
 /** Null without a leader among the members, and while the configuration changes. */
-function epochOf(status: LogStatus): string | null {
+function epochOf(status: CompleteStatus): string | null {
   const { log, leaderId, voters, standing, membersIndex, commitIndex, isReconfiguring } = status;
-  const isStable =
-    log !== null && standing !== 'none' && membersIndex <= commitIndex && isReconfiguring !== true;
+  const isStable = log !== null && standing !== 'none' && membersIndex <= commitIndex && !isReconfiguring;
   return isStable && leaderId !== null && voters.includes(leaderId) ? `${log ?? ''}/${membersIndex}` : null;
 }
