@@ -71,11 +71,7 @@ it('creates a three-node cluster, and another one from its backup', async () => 
   const restored = type(step('cluster node --id m1'));
   await ready('m1-data', 1);
   expect((await type('cluster sql --data m1-data "SELECT name FROM towns"')).said).toContain('Bern');
-  // Each waits until the remaining nodes can do without it. The second signal ends that wait.
-  process.emit('SIGTERM', 'SIGTERM');
-  await restored;
-  process.emit('SIGTERM', 'SIGTERM');
-  expect((await Promise.all(nodes)).map(({ code }) => code)).toEqual([0, 0, 0]);
+  expect(await terminate([...nodes, restored])).toEqual([0, 0, 0, 0]);
   const tracesAndBackup = readdirSync(folder).filter((name) => /^(trace-|monday)/.test(name));
   told += tracesAndBackup.map((name) => readFileSync(name, 'latin1')).join('');
   expect(told).toMatch(/Z debug \S/);
@@ -99,11 +95,15 @@ it("rebuilds three nodes from that cluster's one remaining data directory", asyn
     { timeout: 40_000, interval: 100 },
   );
   expect((await type('cluster sql --data new-1 "SELECT name FROM towns"')).said).toContain('Bern');
-  process.emit('SIGTERM', 'SIGTERM');
-  await new Promise(setImmediate);
-  process.emit('SIGTERM', 'SIGTERM');
-  expect((await Promise.all(nodes)).map(({ code }) => code)).toEqual([0, 0, 0]);
+  expect(await terminate(nodes)).toEqual([0, 0, 0]);
 });
+
+/** Each node waits until the others can do without it. A signal that comes a second after the first ends that wait. */
+async function terminate(nodes: readonly Promise<{ readonly code: number }>[]): Promise<readonly number[]> {
+  const timer = setInterval(() => process.emit('SIGTERM', 'SIGTERM'), 100);
+  const ended = await Promise.all(nodes).finally(() => clearInterval(timer));
+  return ended.map(({ code }) => code);
+}
 
 /** The lines of each key, and the first as bytes: a trace may hold them so. */
 const secrets = (): readonly string[] =>

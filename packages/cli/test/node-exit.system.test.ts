@@ -55,7 +55,7 @@ function startNode() {
   return { code, send, untilProbeSays, said: () => said };
 }
 
-it('is ready only while its SQL port serves, and lets a transaction commit after SIGTERM', async () => {
+it('is ready only while its SQL port serves, and lets a transaction commit after a SIGTERM that arrives twice', async () => {
   let listen: (() => void) | undefined;
   // oxlint-disable-next-line typescript/unbound-method -- it is called with its object below
   const original = Server.prototype.listen as (...given: readonly unknown[]) => Server;
@@ -74,6 +74,8 @@ it('is ready only while its SQL port serves, and lets a transaction commit after
   (await vi.waitUntil(() => listen, patient))();
   await untilProbeSays('ok lifecycle');
   const { baton } = (await (await send('BEGIN')).json()) as { readonly baton: string };
+  process.emit('SIGTERM', 'SIGTERM');
+  await new Promise(setImmediate);
   process.emit('SIGTERM', 'SIGTERM');
   await untilProbeSays('the SQL port is draining');
   expect((await send('SELECT 1')).status).toBe(503);

@@ -40,9 +40,9 @@ await cluster('restore monday m1-data --id m1 --voters m1');
 start('--id m1 --voters m1 --data m1-data --bind 127.0.0.4:0 --admin 127.0.0.1:0');
 await ready('m1-data');
 assert.match(await cluster('sql --data m1-data SELECT\tname\tFROM\ttowns'), /Bern/);
-// Each waits until the others can do without it. The second signal ends that.
+// Each waits until the others can do without it. A second signal ends that, but not within a second.
 for (const node of nodes) node.kill();
-await setTimeout(1000);
+await setTimeout(2000);
 for (const node of nodes) node.kill();
 await Promise.all(nodes.map((node) => node.exitCode ?? once(node, 'exit')));
 console.log(`node ${process.version}: the command made a cluster of three, and another one from its backup`);

@@ -3,6 +3,7 @@ import type { BackupLog } from '@cluster/raft/node';
 import type { Command } from 'commander';
 import type { Context } from './context.ts';
 import { line } from './safe-output.ts';
+import { StopSignals } from './stop-signals.ts';
 import { integer } from './usage.ts';
 
 /** What {@link withBackupFlags} adds to a command. */
@@ -51,12 +52,12 @@ export async function withElapsedTime<T>(what: string, err: Context['err'], work
 /** Aborts the work at SIGINT or SIGTERM, so that it can remove its temporary file. */
 export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const interrupted = new AbortController();
-  const abort = (): void => interrupted.abort();
-  process.once('SIGINT', abort).once('SIGTERM', abort);
+  const signals = new StopSignals();
+  signals.onNext(() => interrupted.abort());
   try {
     return await work(interrupted.signal);
   } finally {
-    process.off('SIGINT', abort).off('SIGTERM', abort);
+    signals.onNext(null);
   }
 }
 

@@ -10,6 +10,7 @@ import { eventText } from '@cluster/manager';
 import { nodeConfiguration, type NodeOptions } from '../node-configuration.ts';
 import { line } from '../safe-output.ts';
 import { openSqlPort, sqlPortOptions } from '../sql-port.ts';
+import { StopSignals } from '../stop-signals.ts';
 import { failureOf } from '../usage.ts';
 
 interface Options extends NodeOptions {
@@ -152,10 +153,8 @@ async function run(
 ): Promise<number> {
   const { saveCrashTrace, saveTrace } = await import('@cluster/manager/node');
   let failure: { readonly line: string; readonly exitCode: number } | null = null;
-  const told = new Promise<'to end'>((resolve) => {
-    const end = (): void => resolve('to end');
-    process.once('SIGINT', end).once('SIGTERM', end);
-  });
+  const signals = new StopSignals();
+  const told = new Promise<'to end'>((resolve) => signals.onNext(() => resolve('to end')));
   const failed = new Promise<void>((resolve) => {
     manager.onEvent((event) => {
       if (event.type === 'NameLost') failure = { line: event.error.line, exitCode: nameLostCode };
@@ -216,7 +215,7 @@ async function run(
     if (server !== null) say('info', `serving SQL at ${server.url}`);
     if (seeds.length > 0) await manager.joinCluster(seeds);
     const cause = await Promise.race([told, failed]);
-    if (cause === 'to end' && manager.state !== 'failed') await leave(manager, server);
+    if (cause === 'to end' && manager.state !== 'failed') await leave(manager, server, signals);
   } catch (error) {
     await saveTrace(manager, 'failure');
     throw error;
@@ -224,6 +223,7 @@ async function run(
     await server?.close();
     isTraced = await dump();
     await manager.stop();
+    signals.onNext(null);
     process.off('SIGHUP', renew).off('SIGUSR2', dumpNow).off('uncaughtExceptionMonitor', crashed);
     await feed;
   }
@@ -233,17 +233,20 @@ async function run(
   return problem?.exitCode ?? (isTraced ? 0 : 1);
 }
 
-async function leave(manager: ClusterNetworkManager, server: SqlServer | null): Promise<void> {
+async function leave(
+  manager: ClusterNetworkManager,
+  server: SqlServer | null,
+  signals: StopSignals,
+): Promise<void> {
   const again = new AbortController();
-  const hurry = (): void => {
+  signals.onNext(() => {
     again.abort();
     void server?.close();
-  };
-  process.once('SIGINT', hurry).once('SIGTERM', hurry);
+  });
   if (server !== null) manager.holdReadiness('the SQL port is draining');
   await server?.drain();
   if (manager.state !== 'failed') await manager.leave({ signal: again.signal });
-  process.off('SIGINT', hurry).off('SIGTERM', hurry);
+  signals.onNext(null);
 }
 
 async function print(manager: ClusterNetworkManager, json: boolean, out: Context['out']): Promise<void> {
