@@ -2,6 +2,7 @@
 import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { useGate } from './threads/exit-gate.ts';
 import type { Reply, Request, ThreadData } from './threads/messages.ts';
+import { parentSignals } from './threads/parent-signals.ts';
 import { serve } from './threads/worker/serve.ts';
 import { systemWorkerPorts } from './threads/worker/system-worker-ports.ts';
 
@@ -15,6 +16,7 @@ if (parentPort !== null) {
     close: () => port.close(),
   });
 } else if (process.send !== undefined) {
+  for (const signal of parentSignals) process.on(signal, () => undefined);
   endWithParent(Number(process.argv[3]));
   run(JSON.parse(process.argv[2] ?? '') as ThreadData, {
     send: process.send.bind(process),
@@ -37,13 +39,18 @@ function run(data: ThreadData, { send, onRequest, close }: Port): void {
   });
 }
 
-/** A process inside a statement does not notice that its parent has died, and would run forever. A watchdog thread does. */
+/**
+ * A process inside a statement does not notice that its parent has died, and would run forever. A watchdog thread does. It checks both
+ * ways: a dead parent can be signalled until it is reaped, and Windows never changes the parent's ID.
+ */
 function endWithParent(parent: number): void {
   process.once('disconnect', () => process.exit());
   const watch = `
     const { workerData: parent } = require('node:worker_threads');
+    const end = () => process.kill(process.pid, 'SIGKILL');
     setInterval(() => {
-      try { process.kill(parent, 0); } catch { process.kill(process.pid, 'SIGKILL'); }
+      if (process.ppid !== parent) end();
+      try { process.kill(parent, 0); } catch { end(); }
     }, 1000);`;
   new Worker(watch, { eval: true, execArgv: [], workerData: parent }).unref();
 }

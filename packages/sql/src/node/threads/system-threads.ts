@@ -1,11 +1,13 @@
 /** Starts the threads and processes of a database on Node. */
-import { fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
+import { EventEmitter } from 'node:events';
 import { constants, getPriority, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { startGated } from './gated-threads.ts';
 import { inheritedOptions } from './inherited-flags.ts';
 import type { Reply, Request, ThreadData } from './messages.ts';
+import { parentSignals } from './parent-signals.ts';
 import type { ThreadPort } from './thread.ts';
 import { serve } from './worker/serve.ts';
 import { systemWorkerPorts } from './worker/system-worker-ports.ts';
@@ -21,26 +23,80 @@ export function startThread(program: URL | null, workerData: ThreadData): Thread
 
 /** A thread in a process of its own, which can be ended while it is inside a statement. */
 export function startProcess(program: URL, data: ThreadData): ThreadPort {
-  const child = fork(fileURLToPath(program), [JSON.stringify(data), `${process.pid}`], {
-    ...inheritedOptions(program),
-    serialization: 'advanced',
-    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-  });
-  if (child.pid !== undefined) lowerPriority(child.pid);
-  return {
+  return new ProcessPort(() =>
+    fork(fileURLToPath(program), [JSON.stringify(data), `${process.pid}`], {
+      ...inheritedOptions(program),
+      serialization: 'advanced',
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+    }),
+  );
+}
+
+/**
+ * A child process ignores the signals for its parent, but only once it has loaded. One that such a signal ends earlier has served no
+ * request yet, and is replaced. A process group of its own would not help, because PM2 and systemd signal every descendant.
+ */
+class ProcessPort extends EventEmitter implements ThreadPort {
+  readonly #fork: () => ChildProcess;
+  #child: ChildProcess;
+  /** The requests for a replacement. Null once the process has responded or was killed. */
+  #unserved: Request[] | null = [];
+  #isReferenced = true;
+
+  constructor(forkChild: () => ChildProcess) {
+    super();
+    this.#fork = forkChild;
+    this.#child = this.#start();
+  }
+
+  postMessage(request: Request): void {
+    this.#unserved?.push(request);
     // A process that has not started, for lack of file descriptors, has no `send`. It emits an error.
-    postMessage: (request) => void (child.pid === undefined || child.send(request, () => undefined)),
-    on: (event: string, listener: (given: never) => void) => child.on(event, listener as () => void),
-    ref: () => {
-      child.ref();
-      child.channel?.ref();
-    },
-    unref: () => {
-      child.unref();
-      child.channel?.unref();
-    },
-    kill: () => void (child.pid === undefined || child.kill('SIGKILL')),
-  };
+    if (this.#child.pid !== undefined) this.#child.send(request, () => undefined);
+  }
+
+  ref(): void {
+    this.#isReferenced = true;
+    this.#child.ref();
+    this.#child.channel?.ref();
+  }
+
+  unref(): void {
+    this.#isReferenced = false;
+    this.#child.unref();
+    this.#child.channel?.unref();
+  }
+
+  kill(): void {
+    this.#unserved = null;
+    if (this.#child.pid !== undefined) this.#child.kill('SIGKILL');
+  }
+
+  #start(): ChildProcess {
+    const child = this.#fork();
+    if (child.pid !== undefined) lowerPriority(child.pid);
+    return child
+      .on('message', (reply) => {
+        this.#unserved = null;
+        this.emit('message', reply);
+      })
+      .on('error', (error) => this.emit('error', error))
+      .on('exit', (_code, signal) => {
+        if (this.#unserved === null || signal === null || !parentSignals.includes(signal)) this.emit('exit');
+        else this.#replace(this.#unserved.splice(0));
+      });
+  }
+
+  #replace(requests: readonly Request[]): void {
+    try {
+      this.#child = this.#start();
+    } catch (error) {
+      this.emit('error', error);
+      return;
+    }
+    if (!this.#isReferenced) this.unref();
+    for (const request of requests) this.postMessage(request);
+  }
 }
 
 /** Long-running work yields the CPU to short work. That includes its start, which a client can cause again and again. */
