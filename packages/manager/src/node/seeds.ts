@@ -1,4 +1,5 @@
 /** Resolves the entries of `join`. Host names are kept, since SWIM tries all addresses of a name. */
+import type { SrvRecord } from 'node:dns';
 import dns from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { describeError } from '@cluster/core';
@@ -21,12 +22,16 @@ async function recordsOf(name: string): Promise<readonly string[]> {
   const resolvConf = await readFile('/etc/resolv.conf', 'utf8').catch(() => '');
   let cause: unknown;
   for (const candidate of searchList(name, resolvConf, process.env)) {
-    try {
-      // An imported function would keep querying the servers from before the program's `setServers()`.
-      return (await dns.resolveSrv(candidate)).map(({ name: host, port }) => `${host}:${port}`);
-    } catch (error) {
+    // An imported function would keep querying the servers from before the program's `setServers()`.
+    const records = await dns.resolveSrv(candidate).catch((error: unknown) => {
       if (candidate === name) cause = error;
-    }
+    });
+    if (records === undefined) continue;
+    const addresses = records.filter(namesService).map(({ name: host, port }) => `${host}:${port}`);
+    if (addresses.length > 0) return addresses;
+    // The name exists, so the search ends: the next domain could belong to another cluster.
+    cause = new Error(`every record of ${candidate} has port 0 or the target "."`);
+    break;
   }
   throw managerError(
     'MANAGER_JOIN_FAILED',
@@ -37,6 +42,9 @@ async function recordsOf(name: string): Promise<readonly string[]> {
     },
   );
 }
+
+/** Port 0 and the target "." (RFC 2782), which Node reports as empty, mean that there is no service. */
+const namesService = ({ name, port }: SrvRecord): boolean => port !== 0 && name !== '' && name !== '.';
 
 /** The names that the system's resolver tries, in order: see resolv.conf(5). Node applies the search domains only to host lookups. */
 export function searchList(name: string, resolvConf: string, env: NodeJS.ProcessEnv): readonly string[] {

@@ -91,7 +91,10 @@ zone:
       await says('The DNS SRV lookup of _gossip._tcp.db.test failed: querySrv ENOTFOUND');
       relist('_gossip._tcp 0 SRV 0 0 1 localhost.\n');
       await says('localhost:1');
-      relist(`_gossip._tcp 0 SRV 0 0 ${first.gossipAddress.port} localhost.\n`);
+      const unusable = ['_gossip._tcp 0 SRV 0 0 0 localhost.\n', '_gossip._tcp 0 SRV 0 0 1 .\n'];
+      relist(...unusable);
+      await says('every record of _gossip._tcp.db.test has port 0 or the target "."');
+      relist(...unusable, `_gossip._tcp 0 SRV 0 0 ${first.gossipAddress.port} localhost.\n`);
       await vi.waitFor(() => expect(others()).toContain('a'), 20_000);
       relist();
       await vi.waitFor(() => expect(seedsOf([service])).rejects.toThrow('The DNS SRV lookup'), 20_000);
