@@ -80,11 +80,16 @@ groups:
         annotations:
           summary: 'An in-doubt transaction holds locks at {{ $labels.instance }}'
       - alert: CertificateExpires
-        expr: min by (instance, part) (cluster_certificate_expires_seconds) < 7 * 86400
+        # A short-lived certificate is renewed when a third of its lifetime is left. Nodes before 0.7 report no lifetime.
+        expr: >
+          min by (instance, part) (cluster_certificate_expires_seconds < 7 * 86400
+          unless cluster_certificate_expires_seconds > cluster_certificate_lifetime_seconds / 4)
         annotations:
           summary: 'The {{ $labels.part }} certificate of {{ $labels.instance }} expires within a week'
       - alert: AuthorityExpires
-        expr: min by (instance) (cluster_authority_expires_seconds) < 90 * 86400
+        expr: >
+          min by (instance) (cluster_authority_expires_seconds < 90 * 86400
+          unless cluster_authority_expires_seconds > cluster_authority_lifetime_seconds / 4)
         annotations:
           summary: 'A CA certificate of {{ $labels.instance }} expires within 90 days'
       - alert: CopiesDiffer

@@ -42,12 +42,14 @@ async function started(options: CreateOptions = {}) {
   };
   const untilWarned = (text: string): Promise<void> =>
     vi.waitFor(() => expect(warnings.join('\n')).toContain(text), patiently);
-  return { manager, directory, scrape, untilWarned };
+  return { manager, directory, scrape, untilWarned, warnings };
 }
 
-async function identity(days: number) {
-  const authority = await createAuthority();
-  const validity = { notAfter: new Date(Date.now() + days * 86_400_000) };
+const inDays = (days: number): Date => new Date(Date.now() + days * 86_400_000);
+
+async function identity(days: number, ageDays = 30) {
+  const validity = { notBefore: inDays(-ageDays), notAfter: inDays(days) };
+  const authority = await createAuthority(ageDays < 1 ? validity : {});
   return issueNodeCertificate(authority, { clusterName: 'shop', nodeId: 'n', ...validity });
 }
 
@@ -87,6 +89,18 @@ describe.skipIf(lacksPromtool)('alerts', () => {
   it("warn before a node's certificate expires", async () => {
     const { scrape } = await started({ clusterName: 'shop', nodeId: 'n', tls: await identity(1) });
     expect(firingAlerts(await scrape(), await scrape())).toEqual(['CertificateExpires']);
+  });
+
+  it.each([
+    [16, [], 0],
+    [19, ['AuthorityExpires', 'CertificateExpires'], 3],
+  ])('for 24-hour certificates after %i hours: %j', async (hours, alerts, warned) => {
+    const tls = await identity(1 - hours / 24, hours / 24);
+    const { manager, scrape, warnings } = await started({ clusterName: 'shop', nodeId: 'n', tls });
+    const server = await serveSql(manager, { bind: '127.0.0.1:0', tls: { cert: tls.cert, key: tls.key } });
+    onTestFinished(() => server.close());
+    expect(warnings.filter((message) => message.endsWith('expires soon'))).toHaveLength(warned);
+    expect(firingAlerts(await scrape(), await scrape())).toEqual(alerts);
   });
 
   it("warn before the SQL port's certificate expires, and end with its renewal", async () => {

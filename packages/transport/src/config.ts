@@ -11,6 +11,7 @@ import {
 
 const kibi = 1024;
 const mebi = 1024 * kibi;
+export const defaultCertificateWarnMs: number = 7 * 86_400_000;
 
 /** Empty, except while a schema is made. */
 const inRange = new Map<string, z.ZodInt>();
@@ -252,8 +253,8 @@ const defineSchema = () =>
         .meta({
           advice: 'After that, an attacker with the private key of the peer could replay them.',
         }),
-      certificateWarnMs: ms(7 * 86_400_000, 0, 365 * 86_400_000).describe(
-        'A warning is logged hourly from this long before a certificate or CA expires.',
+      certificateWarnMs: ms(defaultCertificateWarnMs, 0, 365 * 86_400_000).describe(
+        'A warning is logged hourly from this long before a certificate or CA expires. The default is capped at a quarter of its lifetime.',
       ),
       ackDelayMs: ms(20, 0, 2000)
         .describe(

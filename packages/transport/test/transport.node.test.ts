@@ -542,7 +542,7 @@ describe('certificates rotated at runtime', () => {
 
   it('are reported when they expire soon', async () => {
     const nodes = new Nodes();
-    const a = await nodes.start('a', { tls: await authority.issue('a', 'prod', { until: 3 }) });
+    const a = await nodes.start('a', { tls: await authority.issue('a', 'prod', { from: -30, until: 3 }) });
     const warnings = (): number =>
       nodes.logged.filter(({ message }) => message === 'node certificate expires soon').length;
     expect(warnings()).toBe(1);

@@ -8,9 +8,11 @@ import {
   type TimerHandle,
   type WallClock,
 } from '@cluster/core';
+import { defaultCertificateWarnMs } from '../config.ts';
 import type { ReadTls } from './credentials.ts';
 
 export interface CertificateWatchOptions {
+  /** The default is capped at a share of each certificate's lifetime. */
   readonly warnMs: number;
   readonly clock: Clock;
   readonly wallClock: WallClock;
@@ -20,17 +22,28 @@ export interface CertificateWatchOptions {
 
 /** Often enough for a certificate that is valid for one day. */
 const checkEveryMs = 3_600_000;
+/** step-ca and cert-manager renew a certificate when a third of its lifetime is left. */
+const warnShareMax = 1 / 4;
+
+interface Validity {
+  readonly expiresAtMs: number;
+  readonly lifetimeMs: number;
+}
 
 export class CertificateWatch {
   readonly #options: CertificateWatchOptions;
-  expiresAtMs = 0;
+  #own: Validity = { expiresAtMs: 0, lifetimeMs: 0 };
   /** Issuer certificates, without which the node's own certificate is invalid. */
-  #issuers: readonly { readonly what: string; readonly subject: string; readonly expiresAtMs: number }[] = [];
+  #issuers: readonly (Validity & { readonly what: string; readonly subject: string })[] = [];
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
   constructor(options: CertificateWatchOptions) {
     this.#options = options;
+  }
+
+  get expiresAtMs(): number {
+    return this.#own.expiresAtMs;
   }
 
   /** Watches these certificates from now on, in place of earlier ones. */
@@ -45,9 +58,9 @@ export class CertificateWatch {
     const issuer = (what: string) => (certificate: X509Certificate) => ({
       what,
       subject: certificate.subject,
-      expiresAtMs: expiryOf(certificate),
+      ...validityOf(certificate),
     });
-    this.expiresAtMs = own === undefined ? 0 : expiryOf(own);
+    if (own !== undefined) this.#own = validityOf(own);
     this.#issuers = [
       ...intermediates.map(issuer('intermediate certificate')),
       ...authorities.map(issuer('CA certificate')),
@@ -63,10 +76,11 @@ export class CertificateWatch {
 
   readonly #check = (): void => {
     const { clock, metrics } = this.#options;
-    const leftMs = this.#warnIfExpiring('node certificate', this.expiresAtMs, { advice: 'rotate it' });
-    const issuersLeftMs = this.#issuers.map(({ what, subject, expiresAtMs }) =>
-      this.#warnIfExpiring(what, expiresAtMs, { subject, advice: 'rotate to a new CA' }),
+    const leftMs = this.#warnIfExpiring('node certificate', this.#own, { advice: 'rotate it' });
+    const issuersLeftMs = this.#issuers.map((issuer) =>
+      this.#warnIfExpiring(issuer.what, issuer, { subject: issuer.subject, advice: 'rotate to a new CA' }),
     );
+    const firstLeftMs = Math.min(...issuersLeftMs);
     metrics
       ?.gauge('certificate_expires_seconds', { help: "Seconds until this node's certificate expires." })
       .set(Math.floor(leftMs / 1000));
@@ -74,19 +88,34 @@ export class CertificateWatch {
       ?.gauge('authority_expires_seconds', {
         help: 'Seconds until the first CA or intermediate certificate expires.',
       })
-      .set(Math.floor(Math.min(...issuersLeftMs) / 1000));
+      .set(Math.floor(firstLeftMs / 1000));
+    metrics
+      ?.gauge('certificate_lifetime_seconds', { help: "The validity period of this node's certificate." })
+      .set(this.#own.lifetimeMs / 1000);
+    metrics
+      ?.gauge('authority_lifetime_seconds', {
+        help: 'The validity period of the CA or intermediate certificate that expires first.',
+      })
+      .set((this.#issuers[issuersLeftMs.indexOf(firstLeftMs)]?.lifetimeMs ?? 0) / 1000);
     this.#timer?.cancel();
-    // The expiry itself is reported immediately.
-    const delayMs = leftMs < 0 ? checkEveryMs : Math.min(checkEveryMs, leftMs + 1000);
+    // The start of the warning period and the expiry itself are reported immediately.
+    const nextMs = [leftMs - this.#warnMs(this.#own), leftMs].find((ms) => ms >= 0) ?? Infinity;
+    const delayMs = Math.min(checkEveryMs, nextMs + 1000);
     if (!this.#isStopped) this.#timer = clock.setTimer(delayMs, this.#check);
   };
 
+  #warnMs({ lifetimeMs }: Validity): number {
+    const { warnMs } = this.#options;
+    return warnMs === defaultCertificateWarnMs ? Math.min(warnMs, warnShareMax * lifetimeMs) : warnMs;
+  }
+
   /** Warns of a certificate that expires soon. @returns the time that is left. */
-  #warnIfExpiring(what: string, expiresAtMs: number, about: Readonly<Record<string, string>>): number {
-    const { wallClock, logger = silentLogger, warnMs } = this.#options;
+  #warnIfExpiring(what: string, validity: Validity, about: Readonly<Record<string, string>>): number {
+    const { wallClock, logger = silentLogger } = this.#options;
+    const { expiresAtMs } = validity;
     const leftMs = expiresAtMs - wallClock.nowMs();
     const message = `${what} ${leftMs > 0 ? 'expires soon' : 'has expired'}`;
-    if (leftMs <= warnMs)
+    if (leftMs <= this.#warnMs(validity))
       logger.log('warn', message, { expires: new Date(expiresAtMs).toISOString(), ...about });
     return leftMs;
   }
@@ -104,4 +133,7 @@ function sharedNames(authorities: readonly X509Certificate[]): ReadonlySet<strin
   return shared;
 }
 
-const expiryOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);
+const validityOf = ({ validFrom, validTo }: X509Certificate): Validity => ({
+  expiresAtMs: Date.parse(validTo),
+  lifetimeMs: Date.parse(validTo) - Date.parse(validFrom),
+});

@@ -9,6 +9,8 @@ import type { DatabaseHost } from '@cluster/transactions/database';
 
 const reloadMs = 5000;
 const warnBeforeMs = 7 * 86_400_000;
+/** As for the node's certificate: a short-lived one is renewed when a third of its lifetime is left. */
+const warnShareMax = 1 / 4;
 const warnEveryMs = 3_600_000;
 
 /** PEM strings, or the paths of PEM files. */
@@ -23,6 +25,11 @@ export interface CertificateUse extends Pick<DatabaseHost, 'logger' | 'metrics'>
   readonly onRenewed: (pair: KeyPair) => void;
 }
 
+interface Validity {
+  readonly expiresAtMs: number;
+  readonly lifetimeMs: number;
+}
+
 const pemOf = (given: string): Promise<string> | string =>
   given.includes('-----BEGIN ') ? given : readTextFile(given);
 
@@ -34,7 +41,7 @@ const read = async ({ cert, key }: KeyPair): Promise<KeyPair> => ({
 export class ServerCertificate {
   readonly #given: KeyPair;
   #current: KeyPair;
-  #expiresAtMs: number;
+  #validity: Validity;
   #warnedAtMs = -Infinity;
   /** Why the last reloads have failed, and how many. */
   #failure = { reason: '', count: 0 };
@@ -46,7 +53,7 @@ export class ServerCertificate {
   private constructor(given: KeyPair, current: KeyPair) {
     this.#given = given;
     this.#current = current;
-    this.#expiresAtMs = expiryOf(current);
+    this.#validity = validityOf(current);
   }
 
   get current(): KeyPair {
@@ -58,8 +65,13 @@ export class ServerCertificate {
     const labels = { part: 'sql', port: String(use.port) };
     const help = "Seconds until this node's certificate expires.";
     const gauge = use.metrics?.gauge('certificate_expires_seconds', { help, labels });
+    const lifetime = use.metrics?.gauge('certificate_lifetime_seconds', {
+      help: "The validity period of this node's certificate.",
+      labels,
+    });
     const report = (): void => {
-      gauge?.set(Math.floor((this.#expiresAtMs - Date.now()) / 1000));
+      gauge?.set(Math.floor((this.#validity.expiresAtMs - Date.now()) / 1000));
+      lifetime?.set(this.#validity.lifetimeMs / 1000);
       this.#warnIfExpiring(use);
     };
     report();
@@ -67,6 +79,7 @@ export class ServerCertificate {
     return () => {
       clearInterval(timer);
       use.metrics?.remove?.('certificate_expires_seconds', labels);
+      use.metrics?.remove?.('certificate_lifetime_seconds', labels);
     };
   }
 
@@ -74,9 +87,9 @@ export class ServerCertificate {
     try {
       const next = await read(this.#given);
       if (next.cert !== this.#current.cert || next.key !== this.#current.key) {
-        const expiresAtMs = expiryOf(next);
+        const validity = validityOf(next);
         onRenewed(next);
-        [this.#current, this.#expiresAtMs, this.#warnedAtMs] = [next, expiresAtMs, -Infinity];
+        [this.#current, this.#validity, this.#warnedAtMs] = [next, validity, -Infinity];
         logger?.log('info', 'reloaded the certificate of the SQL port');
       }
       this.#failure = { reason: '', count: 0 };
@@ -91,18 +104,21 @@ export class ServerCertificate {
   }
 
   #warnIfExpiring({ logger }: CertificateUse): void {
-    const leftMs = this.#expiresAtMs - Date.now();
-    if (leftMs > warnBeforeMs || performance.now() < this.#warnedAtMs + warnEveryMs) return;
+    const { expiresAtMs, lifetimeMs } = this.#validity;
+    const leftMs = expiresAtMs - Date.now();
+    const warnMs = Math.min(warnBeforeMs, warnShareMax * lifetimeMs);
+    if (leftMs > warnMs || performance.now() < this.#warnedAtMs + warnEveryMs) return;
     this.#warnedAtMs = performance.now();
     logger?.log('warn', `SQL port certificate ${leftMs > 0 ? 'expires soon' : 'has expired'}`, {
-      expires: new Date(this.#expiresAtMs).toISOString(),
+      expires: new Date(expiresAtMs).toISOString(),
       advice: 'renew it',
     });
   }
 }
 
 /** @throws Error if the pair is invalid, or does not match */
-function expiryOf(pair: KeyPair): number {
+function validityOf(pair: KeyPair): Validity {
   createSecureContext(pair);
-  return Date.parse(new X509Certificate(pair.cert).validTo);
+  const { validFrom, validTo } = new X509Certificate(pair.cert);
+  return { expiresAtMs: Date.parse(validTo), lifetimeMs: Date.parse(validTo) - Date.parse(validFrom) };
 }
