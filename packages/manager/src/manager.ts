@@ -106,6 +106,12 @@ export class PortableManager implements AsyncDisposable {
 
   /** @internal Applications call `create()` of `@cluster/manager/node`. */
   constructor(environment: Environment) {
+    if (typeof environment?.open !== 'function')
+      throw managerError(
+        'MANAGER_ARGUMENT_INVALID',
+        'ClusterNetworkManager cannot be constructed with `new`.',
+        { advice: 'Call `await ClusterNetworkManager.create(address, options)` of @cluster/manager/node.' },
+      );
     const runtime = new Runtime(environment);
     this.#environment = environment;
     this.#runtime = runtime;

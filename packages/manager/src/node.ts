@@ -2,7 +2,12 @@
 export { ClusterError, type ClusterErrorCode } from './cluster-error.ts';
 export { askRunning, queryRunning, restartRunning, type RestartCalls } from './node/admin-client.ts';
 export { ClusterClient, type ConnectOptions } from './node/connect.ts';
-export { ClusterNetworkManager, type CreateOptions, type SimpleCreateOptions } from './node/create.ts';
+export {
+  ClusterNetworkManager,
+  type CreateOptions,
+  type CreatePorts,
+  type SimpleCreateOptions,
+} from './node/create.ts';
 export type { BackupOptions } from './replication/backup/backup.ts';
 export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './node/backup-file.ts';
 export { engineDatabase, type EngineDatabaseOptions, type QueryEngine } from './node/engine-database.ts';
@@ -10,7 +15,7 @@ export type { EngineRequest, EngineResult } from './node/engine-codec.ts';
 export { dataFolderAt } from './node/data-folder.ts';
 export { databaseDirectoriesOf, planRecovery, type RecoveryPlan } from './node/recovery-plan.ts';
 /** @internal */
-export { type CollectedTrace, collectTraces } from './node/traces/collect-traces.ts';
+export { type CollectedTrace, type CollectedTraces, collectTraces } from './node/traces/collect-traces.ts';
 export { saveCrashTrace } from './node/traces/trace-saver.ts';
 /** @internal */
 export { saveTrace } from './node/traces/trace-saver.ts';
@@ -22,3 +27,5 @@ export {
   type SettingsSources,
 } from './node/gathered-settings.ts';
 export { completeAddress } from './node/short-addresses.ts';
+export type { ClusterMetadata } from './membership/cluster-metadata.ts';
+export type * from './public-types.ts';

@@ -177,6 +177,16 @@ async function endsOf<T>(
 const withArguments = <T>(uses: Uses<T>): string[] =>
   Object.keys(uses).filter((name) => uses[name]?.[1] !== undefined);
 
+test.each([
+  [ClusterNetworkManager, 'ClusterNetworkManager.create('],
+  [ClusterClient, 'ClusterClient.connect('],
+])('`new` names the function to call instead: %#', (Class, call) => {
+  for (const given of ['127.0.0.1:7946', { clusterName: 'shop' }, undefined])
+    expect(() => new Class(given as never)).toThrow(
+      expect.objectContaining({ code: 'MANAGER_ARGUMENT_INVALID', line: expect.stringContaining(call) }),
+    );
+});
+
 describe('a manager', () => {
   type State = 'created' | 'starting' | 'running' | 'left' | 'stopped';
 

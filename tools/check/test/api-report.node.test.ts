@@ -112,3 +112,24 @@ it('reports flags, metrics, machines, and the defaults of the database and the m
   expect(report('sql')).toContain('\nconnectionDefaults.consistency = "linearizable"\n');
   expect(report('manager')).toContain('\ncomponentDefaults.raft.applyEveryMs = 10\n');
 });
+
+it('@cluster/manager/node exports the types that the methods of its classes take and return', () => {
+  const report = readFileSync(join(workspaceRoot(), 'api/manager.txt'), 'utf8');
+  const exported: readonly string[] =
+    /^## @cluster\/manager\/node\n([^#]*)/m.exec(report)?.[1]?.match(/^\w+/gm) ?? [];
+  const classes =
+    report.match(/^class (?:Portable|Cluster(?:Network)?)(?:Manager|Client) [\s\S]*?^\}/gm) ?? [];
+  const members = classes.join('\n').replaceAll(/^class .*|^ +constructor\(.*| \/\/ .*/gm, '');
+  const named = new Set(members.match(/\b[A-Z]\w+/g));
+  expect(named).toContain('NodeInfo');
+  const builtIn = /^(?:Async\w+|Omit|Pick|Record)$/;
+  const typeParameters = ['Row', 'Summary'];
+  const lacking = [...named].filter(
+    (name) =>
+      !exported.includes(name) &&
+      !(name in globalThis) &&
+      !builtIn.test(name) &&
+      !typeParameters.includes(name),
+  );
+  expect(lacking).toEqual([]);
+});

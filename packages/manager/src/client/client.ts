@@ -67,6 +67,10 @@ export class PortableClient implements AsyncDisposable {
 
   /** @internal Applications call `connect()` of `@cluster/manager/node`. */
   constructor(parts: ClusterClientParts) {
+    if (parts?.messenger === undefined)
+      throw managerError('MANAGER_ARGUMENT_INVALID', 'ClusterClient cannot be constructed with `new`.', {
+        advice: 'Call `await ClusterClient.connect(options)` of @cluster/manager/node.',
+      });
     this.#parts = parts;
     const {
       clock,

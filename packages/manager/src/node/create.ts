@@ -97,7 +97,7 @@ export interface SimpleCreateOptions extends Omit<CreateOptions, 'stateMachine'>
 type AnyOptions = CreateOptions | SimpleCreateOptions;
 
 /** The second argument of `create(options)`, as in the start functions of the other packages. */
-type CreatePorts = Pick<CreateOptions, 'logger' | 'metrics'>;
+export type CreatePorts = Pick<CreateOptions, 'logger' | 'metrics'>;
 
 /**
  * One cluster node: `create()` it, `start()` it, and `joinCluster()` through any other node. Every method validates its

@@ -1,0 +1,135 @@
+/** The types that both `@cluster/manager` and `@cluster/manager/node` export. */
+export type { Address, BrokenConstraint, CallOptions, Clients } from '@cluster/core';
+export type {
+  FencingToken,
+  HeldLease,
+  Jobs,
+  LeaseHolder,
+  Locks,
+  NamedLeases,
+  OnceKey,
+  OnceOptions,
+  OnceResult,
+  OnceRun,
+  SingletonRun,
+} from '@cluster/leases';
+export type {
+  ListenOptions,
+  OpenSession,
+  SessionCall,
+  SessionEvent,
+  SessionHandler,
+  SessionInfo,
+  SessionManager,
+  Sessions,
+} from '@cluster/sessions';
+export type {
+  AppliedEntry,
+  AsObjects,
+  AsyncParticipant,
+  Database,
+  DatabaseChannel,
+  DatabaseHost,
+  DatabaseRules,
+  ReplicaChecksums,
+  DatabaseTransactions,
+  Holder,
+  HoldingStore,
+  Participant,
+  QueryResult,
+  QueryRows,
+  RowObjects,
+  SessionChange,
+  SessionMark,
+  SessionRecord,
+  SqlParams,
+  SqlValue,
+  StateImages,
+  StateMachine,
+  Statement,
+  StatementOptions,
+  StatementResult,
+  Transaction,
+  TransactionEntry,
+  TransactionManager,
+  TransactionOutcome,
+  Transactions,
+  Vote,
+  WriteSharing,
+} from '@cluster/transactions';
+export type { ChangeOptions } from './changes/change-feed.ts';
+export type { ClientQueryOptions } from './client/client.ts';
+export type { QuorumView } from './quorum/ports.ts';
+export type { Route } from './queries/ports.ts';
+export type { ShardInput } from './replication/databases.ts';
+export type { ManagerConfig } from './config.ts';
+export type { ManagerErrorCode, ManagerErrorDetails } from './errors.ts';
+export type { ManagerConfigInput } from './generated/options.ts';
+export type { HealthSummary } from './health/all-metrics.ts';
+export type { ClusterStatus, NodeStatus } from './health/cluster-status.ts';
+export type { DatacenterSurvival, Survival } from './health/survival.ts';
+export type { HealthCheck, HealthCheckName } from './health/checks/check.ts';
+export type { HealthReport } from './health/health-check.ts';
+export type { AllMetrics, MetricValues } from './base/metrics.ts';
+export type { SlowResource } from './base/latency-watch.ts';
+export type { NodeActivity, NodeHealth } from './messaging/health-schemas.ts';
+export type { RaftChannel } from './replication/application-channel-adapter.ts';
+export type { Leadership, LeadershipStatus } from './replication/leadership.ts';
+export type {
+  BroadcastOutcome,
+  BroadcastResult,
+  MessageHandler,
+  SendMessageOptions,
+} from './messaging/dispatcher.ts';
+export type {
+  ClusterMessage,
+  ClusterMessageInput,
+  MessageKind,
+  MessageOf,
+  QueryEnvelope,
+} from './messaging/messages.ts';
+export type {
+  Consistency,
+  ProposeOptions,
+  ProposeResult,
+  QueryOptions,
+  ReadOptions,
+  RouteOptions,
+} from './queries/options.ts';
+export type { RowsOptions } from './queries/reads/row-streams.ts';
+export type { RollingRestartOptions } from './restart/service.ts';
+export type { SqlStreams } from './transactions/sql-streams.ts';
+export type {
+  ClusterEvent,
+  Direction,
+  FailoverEvent,
+  LeaveCutShortEvent,
+  LifecycleEvent,
+  LifecycleState,
+  LoadReport,
+  MeasuredPath,
+  MembershipEvent,
+  MetadataEvent,
+  NameLostEvent,
+  NodeFailoverEvent,
+  NodeInfo,
+  NodePath,
+  NodeState,
+  OverflowEvent,
+  PartitionEvent,
+  PathMatrix,
+  PeerEvent,
+  Priority,
+  QuorumChange,
+  RaftRole,
+  ReplicaMap,
+  RestartEvent,
+  RestartProgress,
+  RosterEvent,
+  RoutingChange,
+  RoutingEvent,
+  RoutingStrategy,
+  SessionsEvent,
+  StorageEvent,
+  IntegrityEvent,
+} from './types.ts';
