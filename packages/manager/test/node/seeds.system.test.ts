@@ -20,6 +20,16 @@ it('a name that does not resolve does not delay the other addresses', async () =
   await expect(seedsOf([service])).rejects.toMatchObject({ code: 'MANAGER_JOIN_FAILED' });
 });
 
+it('skips SRV records that name no service', async () => {
+  const record = (name: string, port: number) => ({ name, port, priority: 0, weight: 0 });
+  const unusable = [record('db', 0), record('', 1)];
+  vi.spyOn(dns, 'resolveSrv')
+    .mockResolvedValueOnce([...unusable, record('db', 2)])
+    .mockResolvedValueOnce(unusable);
+  expect(await seedsOf([service])).toEqual(['db:2']);
+  await expect(seedsOf([service])).rejects.toThrow('has port 0 or the target "."');
+});
+
 const pod = 'search shop.svc.cluster.local svc.cluster.local\nnameserver 127.0.0.1\noptions ndots:5\n';
 it.each([
   [

@@ -105,7 +105,7 @@ export type TransportConfigInput = {
   pastSessionsMax?: TransportConfigInputValues['pastSessionsMax'];
   /** How long ended sessions are remembered. After that, an attacker with the private key of the peer could replay them. Default `3600000` ms, 0 to 604800000. */
   pastSessionsMs?: TransportConfigInputValues['pastSessionsMs'];
-  /** A warning is logged hourly from this long before a certificate or CA expires. Default `604800000` ms, 0 to 31536000000. */
+  /** A warning is logged hourly from this long before a certificate or CA expires. The default is capped at a quarter of its lifetime. Default `604800000` ms, 0 to 31536000000. */
   certificateWarnMs?: TransportConfigInputValues['certificateWarnMs'];
   /** How long an acknowledgement is delayed to piggyback on other data. The manager uses 1500, or 100 if a window or queue limit is set. A message that needs the whole window may wait this long for the previous one. Default `20` ms, 0 to 2000. */
   ackDelayMs?: TransportConfigInputValues['ackDelayMs'];
