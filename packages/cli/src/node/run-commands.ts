@@ -76,4 +76,6 @@ export async function runProcess(
   });
   const args = process.argv.slice(2);
   process.exitCode = await run(args, processContext(args));
+  // The IPC channel of a process manager such as PM2 would keep the process alive.
+  process.channel?.unref();
 }
