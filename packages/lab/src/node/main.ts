@@ -17,6 +17,9 @@ stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   process.exit();
 });
+// As a child process of `cluster lab`, it ends with its parent.
+process.once('disconnect', () => process.exit());
+process.channel?.unref();
 process.exitCode = await runLab(
   argv.slice(2),
   {

@@ -1,12 +1,13 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { ClusterError } from '@cluster/core';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 
-/** Runs `cluster-lab`, which is optional: no package depends on it. It runs in this process, so that it gets every signal. */
+/** Runs `cluster-lab`, which is optional: no package depends on it. */
 export const labCommand: MakeCommand = (_, done) =>
   new Command('lab')
     .description('debug traces and live nodes with cluster-lab (requires @cluster/lab)')
@@ -14,10 +15,12 @@ export const labCommand: MakeCommand = (_, done) =>
     .allowUnknownOption()
     .helpOption(false)
     .action(async (args: readonly string[]) => {
-      const program = findLab();
-      process.argv = [process.execPath, program, ...args];
-      await import(pathToFileURL(program).href);
-      done(Number(process.exitCode ?? 0));
+      // The lab exits when the IPC channel closes, so it cannot outlive this process.
+      const child = spawn(process.execPath, [findLab(), ...args], {
+        stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+      });
+      const [exitCode] = (await once(child, 'exit')) as [number | null];
+      done(exitCode ?? 1);
     });
 
 /** Looks beside this package and in the current project. The all-in-one package includes the lab. */
