@@ -7,14 +7,16 @@
  *
  * A relay serves only nodes, connects only to nodes in its own directory, and limits how many connections it relays concurrently.
  */
-import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
 import { ClusterError, describeError } from '@cluster/core';
 import type { PeerDirectory } from '../ports.ts';
 import type { TransportStream } from '../stream.ts';
 import type { Transport } from '../transport.ts';
+
+// An import would keep a wrapper of each module in V8's heap, which must stay small (docs/decisions/0018-buffer-reuse.md).
+const { once } = process.getBuiltinModule('node:events');
+const { pipeline } = process.getBuiltinModule('node:stream/promises');
 
 /** The type of these streams. Types of streams are numbered separately from those of messages. */
 export const relayStreamType = 63;
