@@ -24,9 +24,6 @@ export const idle: Phase = async (fleet, { seconds }) => {
   const after = await fleet.ofEach<NodeCounts>('counts');
   const mean = (counts: readonly NodeCounts[], key: keyof NodeCounts): number =>
     sum(counts.map((one) => one[key])) / size;
-  // One after another, because concurrent full GCs stall every voter for longer than an election timeout.
-  let memoryBytes = 0;
-  for (const remote of remotes) memoryBytes += await remote.call<number>('settledBytes');
   const rate = (key: keyof NodeCounts): number => (mean(after, key) - mean(before, key)) / seconds;
   return {
     rows: [
@@ -35,7 +32,7 @@ export const idle: Phase = async (fleet, { seconds }) => {
       plainRow('idle: UDP payload sent per node', 'bytes/s', rate('gossipBytes')),
       plainRow('idle: transport payload sent per node', 'bytes/s', rate('transportBytes')),
       plainRow('idle: connected peers per node', 'count', mean(after, 'connections')),
-      plainRow('idle: memory of all processes', 'MiB', memoryBytes / 2 ** 20),
+      plainRow('idle: memory of all processes', 'MiB', (await totalOf(remotes, 'residentBytes')) / 2 ** 20),
     ],
     expectations: [],
   };

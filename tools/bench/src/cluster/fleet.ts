@@ -109,7 +109,7 @@ export class Fleet {
   /** Loads a new process for managers that are not running. */
   async spawn(ids: readonly string[]): Promise<Remote> {
     const name = `managers-${this.#spawned++}`;
-    const remote = this.place.start(name, this.#programs.managers, { nodeFlags: ['--expose-gc'] });
+    const remote = this.place.start(name, this.#programs.managers);
     for (const others of this.#processes.values()) for (const id of ids) others.delete(id);
     this.#processes.set(remote, new Set(ids));
     await remote.call('cpuUs');

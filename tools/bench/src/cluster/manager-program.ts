@@ -3,7 +3,6 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { describeError, type Logger, MetricsRegistry } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
-import { settledBytes } from '../process/memory.ts';
 import { serveParent } from '../process/remote.ts';
 
 /** What differs between the managers. */
@@ -253,5 +252,6 @@ serveParent({
     await manager.barrier(patient);
     return applied;
   },
-  settledBytes,
+  // Without a forced GC, which stalls twenty managers for long enough to get them declared dead.
+  residentBytes: () => process.memoryUsage.rss(),
 });
