@@ -16,7 +16,7 @@ import type { Transport } from '../transport.ts';
 
 // An import would keep a wrapper of each module in V8's heap, which must stay small (docs/decisions/0018-buffer-reuse.md).
 const { once } = process.getBuiltinModule('node:events');
-const { pipeline } = process.getBuiltinModule('node:stream/promises');
+const streams = process.getBuiltinModule('node:stream/promises');
 
 /** The type of these streams. Types of streams are numbered separately from those of messages. */
 export const relayStreamType = 63;
@@ -115,7 +115,7 @@ async function connectTo(host: string, port: number): Promise<Socket> {
 async function forward(stream: TransportStream, socket: Socket): Promise<void> {
   const duplex = asDuplex(stream);
   try {
-    await pipeline(duplex, socket, duplex);
+    await streams.pipeline(duplex, socket, duplex);
   } catch {
     // Both ends have been notified.
   }
