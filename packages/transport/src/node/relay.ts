@@ -15,7 +15,7 @@ import type { TransportStream } from '../stream.ts';
 import type { Transport } from '../transport.ts';
 
 // An import would keep a wrapper of each module in V8's heap, which must stay small (docs/decisions/0018-buffer-reuse.md).
-const { once } = process.getBuiltinModule('node:events');
+const events = process.getBuiltinModule('node:events');
 const streams = process.getBuiltinModule('node:stream/promises');
 
 /** The type of these streams. Types of streams are numbered separately from those of messages. */
@@ -100,7 +100,7 @@ async function connectToNode(directory: PeerDirectory, name: string): Promise<So
 async function connectTo(host: string, port: number): Promise<Socket> {
   const socket = connect({ host, port, noDelay: true });
   try {
-    await once(socket, 'connect', { signal: AbortSignal.timeout(connectTimeoutMs) });
+    await events.once(socket, 'connect', { signal: AbortSignal.timeout(connectTimeoutMs) });
     return socket;
   } catch (error) {
     socket.destroy();
