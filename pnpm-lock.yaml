@@ -703,6 +703,9 @@ importers:
       '@cluster/demo':
         specifier: workspace:^
         version: link:../demo
+      '@cluster/e2e':
+        specifier: workspace:^
+        version: link:../e2e
       '@cluster/fuzz':
         specifier: workspace:^
         version: link:../fuzz
@@ -736,9 +739,6 @@ importers:
 
   tools/demo:
     dependencies:
-      '@cluster/cli':
-        specifier: workspace:^
-        version: link:../../packages/cli
       '@cluster/core':
         specifier: workspace:^
         version: link:../../packages/core
@@ -772,6 +772,82 @@ importers:
       xstate:
         specifier: 'catalog:'
         version: 5.33.3
+
+  tools/e2e:
+    dependencies:
+      '@cluster/cli':
+        specifier: workspace:^
+        version: link:../../packages/cli
+      '@cluster/core':
+        specifier: workspace:^
+        version: link:../../packages/core
+      '@cluster/demo':
+        specifier: workspace:^
+        version: link:../demo
+      '@cluster/nemesis':
+        specifier: workspace:^
+        version: link:../nemesis
+      '@cluster/programs':
+        specifier: workspace:^
+        version: link:../programs
+    devDependencies:
+      '@cluster/balancer':
+        specifier: workspace:^
+        version: link:../../packages/balancer
+      '@cluster/health':
+        specifier: workspace:^
+        version: link:../../packages/health
+      '@cluster/manager':
+        specifier: workspace:^
+        version: link:../../packages/manager
+      '@cluster/raft':
+        specifier: workspace:^
+        version: link:../../packages/raft
+      '@cluster/release':
+        specifier: workspace:^
+        version: link:../release
+      '@cluster/sql':
+        specifier: workspace:^
+        version: link:../../packages/sql
+      '@cluster/swim':
+        specifier: workspace:^
+        version: link:../../packages/swim
+      '@cluster/transport':
+        specifier: workspace:^
+        version: link:../../packages/transport
+      '@jest/globals':
+        specifier: 'catalog:'
+        version: 30.5.2(supports-color@10.2.2)
+      '@libsql/client':
+        specifier: ^0.18.0
+        version: 0.18.0
+      '@opentelemetry/api':
+        specifier: ~1.9.0
+        version: 1.9.1
+      '@opentelemetry/sdk-trace-node':
+        specifier: ^2.12.0
+        version: 2.12.2(@opentelemetry/api@1.9.1)
+      '@types/pg':
+        specifier: 'catalog:'
+        version: 8.23.1
+      classic-level:
+        specifier: 'catalog:'
+        version: 3.0.0
+      croner:
+        specifier: 'catalog:'
+        version: 11.2.0
+      esbuild:
+        specifier: 'catalog:'
+        version: 0.28.2
+      jest:
+        specifier: 'catalog:'
+        version: 30.5.2(@types/node@20.19.43)(supports-color@10.2.2)
+      lmdb:
+        specifier: 'catalog:'
+        version: 3.5.9
+      pg:
+        specifier: 'catalog:'
+        version: 8.23.1
 
   tools/fuzz:
     dependencies:
@@ -840,12 +916,12 @@ importers:
         specifier: 'catalog:'
         version: 5.33.3
     devDependencies:
+      '@cluster/e2e':
+        specifier: workspace:^
+        version: link:../e2e
       '@cluster/manager':
         specifier: workspace:^
         version: link:../../packages/manager
-      '@cluster/release':
-        specifier: workspace:^
-        version: link:../release
       '@cluster/transactions':
         specifier: workspace:^
         version: link:../../packages/transactions
@@ -943,12 +1019,6 @@ importers:
       '@cluster/health':
         specifier: workspace:^
         version: link:../../packages/health
-      '@cluster/nemesis':
-        specifier: workspace:^
-        version: link:../nemesis
-      '@cluster/programs':
-        specifier: workspace:^
-        version: link:../programs
       '@cluster/raft':
         specifier: workspace:^
         version: link:../../packages/raft
@@ -961,36 +1031,6 @@ importers:
       '@cluster/transport':
         specifier: workspace:^
         version: link:../../packages/transport
-      '@jest/globals':
-        specifier: 'catalog:'
-        version: 30.5.2(supports-color@10.2.2)
-      '@libsql/client':
-        specifier: ^0.18.0
-        version: 0.18.0
-      '@opentelemetry/api':
-        specifier: ~1.9.0
-        version: 1.9.1
-      '@opentelemetry/sdk-trace-node':
-        specifier: ^2.12.0
-        version: 2.12.2(@opentelemetry/api@1.9.1)
-      '@types/pg':
-        specifier: 'catalog:'
-        version: 8.23.1
-      classic-level:
-        specifier: 'catalog:'
-        version: 3.0.0
-      croner:
-        specifier: 'catalog:'
-        version: 11.2.0
-      jest:
-        specifier: 'catalog:'
-        version: 30.5.2(@types/node@20.19.43)(supports-color@10.2.2)
-      lmdb:
-        specifier: 'catalog:'
-        version: 3.5.9
-      pg:
-        specifier: 'catalog:'
-        version: 8.23.1
 
   tools/worlds:
     dependencies:

@@ -1,7 +1,7 @@
 /** Three incidents on packed nodes that are configured as in `deploy/`. Only `cluster trace` and the lab are used to explain them. */
 import type { ClusterStatus } from '@cluster/manager';
-import { packTimeoutMs } from '@cluster/release/testing';
-import { GuideCluster, lacksNamespaces } from '@cluster/release/testing/cluster';
+import { packTimeoutMs } from '@cluster/e2e/testing';
+import { GuideCluster, lacksNamespaces } from '@cluster/e2e/testing/cluster';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { executablePath } from './chromium.ts';

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { installPacked, packTimeoutMs, type Project, root } from '@cluster/release/testing';
+import { installPacked, packTimeoutMs, type Project, root } from '@cluster/e2e/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { executablePath, launch } from './chromium.ts';
 

@@ -1,7 +1,7 @@
 /** The packed lab in Chromium, on machines and worlds of a user. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '@cluster/release/testing';
+import { root } from '@cluster/e2e/testing';
 import type { Page } from 'playwright-core';
 import { describe, expect, test } from 'vitest';
 import { executablePath } from './chromium.ts';

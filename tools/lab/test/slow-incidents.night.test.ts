@@ -1,7 +1,7 @@
 /** Slow incidents on real processes, each after a healed partition. `legibility.system.test.ts` has them in virtual time. */
 import { spawnSync } from 'node:child_process';
-import { packTimeoutMs } from '@cluster/release/testing';
-import { GuideCluster, lacksNamespaces } from '@cluster/release/testing/cluster';
+import { packTimeoutMs } from '@cluster/e2e/testing';
+import { GuideCluster, lacksNamespaces } from '@cluster/e2e/testing/cluster';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { executablePath } from './chromium.ts';
 import { patiently, usePackedLab } from './packed-lab.ts';

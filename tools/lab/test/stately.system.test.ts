@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { root } from '@cluster/release/testing';
+import { root } from '@cluster/e2e/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { executablePath } from './chromium.ts';
 import { usePackedLab } from './packed-lab.ts';

@@ -1,8 +1,19 @@
 export {
   installedFields,
+  packageNames,
   releasedVersion,
   updateRepositoryManifest,
   updateVersions,
 } from './repository-manifest.ts';
-export { clearRelease, type Release, type ReleaseOptions, writeRelease, writeUnpacked } from './release.ts';
+export {
+  checkPackage,
+  clearRelease,
+  type Release,
+  type ReleaseOptions,
+  writeRelease,
+  writeUnpacked,
+} from './release.ts';
 export { tryRelease, type TryOptions } from './try-release.ts';
+export { scope } from './manifest.ts';
+export { run } from './run.ts';
+export { readManifest } from './whole-package.ts';

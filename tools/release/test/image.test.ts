@@ -4,7 +4,8 @@ import { expect, it } from 'vitest';
 import { scope } from '../src/manifest.ts';
 import { packageNames } from '../src/repository-manifest.ts';
 import { readManifest } from '../src/whole-package.ts';
-import { root } from './testing.ts';
+
+const root = join(import.meta.dirname, '../../..');
 
 it("the image's lockfile has what a node needs, in the versions that the workspace tests", () => {
   const needed: Record<string, string> = {};

@@ -8,7 +8,7 @@ export const rehearseCommand: MakeCommand = () =>
     )
     .argument('[names...]', 'restart, prometheus, kubernetes; default: all')
     .action(async (names: string[]) => {
-      const { rehearsalNames, runRehearsals } = await import('@cluster/demo');
+      const { rehearsalNames, runRehearsals } = await import('@cluster/e2e');
       const chosen = chosenFrom(rehearsalNames, names.length === 0 ? rehearsalNames : names, 'rehearsal');
       // The supervisors and servers of a rehearsal may have left timers.
       process.exit(await runRehearsals(chosen));

@@ -5,8 +5,8 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { makeNetwork, type Network, whyNoNamespaces } from '@cluster/nemesis';
+import { run } from '@cluster/release';
 import { beforeAll, describe, expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
-import { run } from '../src/run.ts';
 import { installPacked, packedRelease, packTimeoutMs, root } from './testing.ts';
 
 interface Status {

@@ -16,7 +16,7 @@ export type Variables = Readonly<Record<string, string>>;
 export async function bundlePrograms(folder: string): Promise<void> {
   const programs = {
     cluster: source('./cluster-program.ts'),
-    client: source('../client-program.ts'),
+    client: source('../../../demo/src/client-program.ts'),
     kubernetes: source('./kubernetes-program.ts'),
   };
   await bundleWithSql({ programs, outdir: join(folder, 'programs') });

@@ -2,9 +2,8 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { run, readManifest } from '@cluster/release';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { run } from '../src/run.ts';
-import { readManifest } from '../src/whole-package.ts';
 import { expectedLines, installPacked, packedRelease, packTimeoutMs, root } from './testing.ts';
 
 const node = process.env['NODE_LTS'] ?? '';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Child, freePorts, Supervisor } from '@cluster/programs';
+import { run } from '@cluster/release';
 import { expect, onTestFailed, onTestFinished } from 'vitest';
-import { run } from '../../src/run.ts';
 import { installPacked, type Project, root } from '../testing.ts';
 
 export interface Placement {

@@ -4,8 +4,8 @@
  */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { run } from '@cluster/release';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { run } from '../src/run.ts';
 import { expectedLines, installPacked, packedRelease, packTimeoutMs, type Project, root } from './testing.ts';
 
 const examples = join(root, 'docs/examples');

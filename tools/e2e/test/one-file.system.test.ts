@@ -54,7 +54,7 @@ function temporaryDirectory(): string {
 /** @returns what the bundle prints. */
 function bundleAndRun(type: keyof typeof flags, out: string): string {
   execFileSync(
-    join(root, 'tools/release/node_modules/.bin/esbuild'),
+    join(root, 'tools/e2e/node_modules/.bin/esbuild'),
     flags[type].map((arg) => arg.replace('--outdir=out', `--outdir=${out}`)),
     { cwd: project.directory, stdio: 'pipe' },
   );

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { HealthReport } from '@cluster/manager';
+import { run } from '@cluster/release';
 import { onTestFinished } from 'vitest';
-import { run } from '../src/run.ts';
 import { stopProcess } from './postgres.ts';
 import { installPacked, root } from './testing.ts';
 

@@ -9,8 +9,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '@cluster/manager';
 import type * as Manager from '@cluster/manager/node';
 import { type Child, freePorts, Supervisor } from '@cluster/programs';
+import { run } from '@cluster/release';
 import { onTestFailed, onTestFinished } from 'vitest';
-import { run } from '../../src/run.ts';
 import { clusterCommand, commandPackages, Processes } from '../command-processes.ts';
 import { installPacked, type Project, root } from '../testing.ts';
 

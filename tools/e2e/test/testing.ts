@@ -21,11 +21,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { scope, type Release, writeRelease, run, readManifest } from '@cluster/release';
 import { expect } from 'vitest';
-import { scope } from '../src/manifest.ts';
-import { type Release, writeRelease } from '../src/release.ts';
-import { run } from '../src/run.ts';
-import { readManifest } from '../src/whole-package.ts';
 
 export const root: string = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -75,7 +72,7 @@ export async function installPacked(
       await unpack(tarball, name, names, modules);
     }
     for (const dependency of thirdParty)
-      link(dependency, modules, ['.', 'tools/release', ...workspacePackages()]);
+      link(dependency, modules, ['.', 'tools/e2e', ...workspacePackages()]);
   } catch (error) {
     remove();
     throw error;

@@ -1,6 +1,5 @@
+import { checkPackage, packageNames } from '@cluster/release';
 import { expect, it } from 'vitest';
-import { checkPackage } from '../src/release.ts';
-import { packageNames } from '../src/repository-manifest.ts';
 import { packedRelease, packTimeoutMs, root } from './testing.ts';
 
 it('every tarball passes publint and attw', { timeout: 2 * packTimeoutMs }, async () => {

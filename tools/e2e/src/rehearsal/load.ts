@@ -1,9 +1,8 @@
 /** Runs the demo's client against nodes of the `cluster` command, and compares its acknowledged writes with what the nodes hold. */
 import { join } from 'node:path';
+import { Load as DemoLoad, lowMemory } from '@cluster/demo';
 import { ProcessGroup, Supervisor } from '@cluster/programs';
 import type { ClientAccess } from '@cluster/programs/cluster';
-import { Load as DemoLoad } from '../load.ts';
-import { lowMemory } from '../memory.ts';
 
 const rates = { writesPerSecond: 10, readsPerSecond: 20, sessions: null };
 
