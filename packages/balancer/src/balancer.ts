@@ -55,7 +55,7 @@ export type BalancerEvent =
   | HotspotEvent
   /** A mitigation was applied to a hot key. Each kind is reported once while the key stays hot. */
   | { readonly type: 'HotKeyRelieved'; readonly key: string; readonly by: HotKeyRelief }
-  /** A session moved because its endpoint was removed or ejected. */
+  /** A session moved because its endpoint was removed, was ejected or keeps failing. */
   | {
       readonly type: 'SessionMoved';
       readonly nodeId: string;

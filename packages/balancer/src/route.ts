@@ -28,7 +28,7 @@ const unknownOutcome: Outcome = { ok: null };
 /** The endpoint picked for a request. It counts as one request in flight until `done`, disposal or expiry. */
 export class Route {
   readonly nodeId: string;
-  /** `probe`: the request tests an endpoint after an ejection; `panic`: no candidate is healthy. */
+  /** `probe`: the request tests an endpoint that was ejected or is failing; `panic`: no candidate is healthy. */
   readonly reason: RouteReason;
   // Two small integers: one combined number would be too large to be stored unboxed.
   readonly #slot: number;

@@ -1,5 +1,7 @@
 /** The planted bugs by world and name, so that a person can see how one is found. */
 import { balancerWorldWith, queuesIgnored } from './balancer/balancer-world.ts';
+import * as failover from './balancer/failover-mutants.ts';
+import { failoverWorldWith } from './balancer/failover-world.ts';
 import * as groups from './groups/mutants.ts';
 import { groupsWorldWith } from './groups/groups-world.ts';
 import * as autopilot from './manager/autopilot-mutants.ts';
@@ -108,4 +110,5 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
   'leader-balance': worldsOf({ ...leaderBalance }, leaderBalanceWorldWith),
   'write-queue': worldsOf({ ...writeQueue }, writeQueueWorldWith),
   balancer: worldsOf({ queuesIgnored }, balancerWorldWith),
+  'balancer-failover': worldsOf({ ...failover }, failoverWorldWith),
 };

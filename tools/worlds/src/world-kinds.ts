@@ -1,5 +1,6 @@
 /** Every world that `sim` runs when none is named. */
 import { balancerWorld } from './balancer/balancer-world.ts';
+import { failoverWorld } from './balancer/failover-world.ts';
 import { groupsWorld } from './groups/groups-world.ts';
 import { autopilotWorld } from './manager/autopilot-world.ts';
 import { bootstrapWorld } from './manager/bootstrap-world.ts';
@@ -36,4 +37,5 @@ export const worldKinds: readonly WorldKind[] = [
   leaderBalanceWorld,
   writeQueueWorld,
   balancerWorld,
+  failoverWorld,
 ];

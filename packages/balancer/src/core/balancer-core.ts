@@ -24,6 +24,7 @@ import { drainingMode, EndpointTable, healthyMode, isDrained, probingMode } from
 import { nextEjection, remainingPool } from './ejection.ts';
 import { type Explanation, explanationLine } from './explanation.ts';
 import type { RouteReason } from './explanation.ts';
+import { Failover } from './failover.ts';
 import { type Arm, Learning, type LearningCheckpoint, learnedArm, untraced } from './learning.ts';
 import type { BalancerEffect, BalancerInput, Restrictions } from './messages.ts';
 import { hangingShare, isLatency, observeLateness, observeLatency, observeLoad } from './observations.ts';
@@ -35,7 +36,7 @@ import { StatementCosts } from './statement-costs.ts';
 import { takeSubset } from './subset.ts';
 import { choose, lowest, SlotList, type PickView, rate } from './strategy.ts';
 import { adaptive, derive } from './strategies/adaptive.ts';
-import { strategies } from './strategies/index.ts';
+import { panicStrategy, strategies } from './strategies/index.ts';
 
 type Out = Sink<BalancerEffect>;
 type Input<T extends BalancerInput['type']> = Extract<BalancerInput, { type: T }>;
@@ -62,6 +63,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #prng: Prng;
   readonly #machines: MachineTable<typeof endpointMachine, BalancerEffect>;
   readonly #table = new EndpointTable();
+  readonly #failover: Failover;
   readonly #routes = new OpenRoutes();
   readonly #costs = new StatementCosts();
   readonly #learning = new Learning();
@@ -75,11 +77,16 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #healthy = new SlotList();
   #spare = 0;
   #probing = 0;
+  /** Number of endpoints that are marked as failing. They are not in `#healthy`. */
+  #failing = 0;
   /** Number of endpoints that this router uses when there are more. */
   #subsetSize: number;
   // Refilled by every pick with restrictions.
   readonly #usable = new SlotList();
   readonly #unhealthy = new SlotList();
+  readonly #failingCandidates = new SlotList();
+  /** The endpoint whose error the last pick retries; -1 for a first attempt. */
+  #retried = -1;
   /** The endpoints among which the strategy chooses. */
   #among = this.#healthy;
   /** Why the last endpoint was chosen. */
@@ -93,10 +100,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   /** The last pick that was chosen by costs, as the view shows it. */
   #picked: string | null = null;
   readonly #shown = new OwnValues();
-  readonly #reasons = new PickReasons(this.#table, (nodeId) => this.#machines.state(nodeId));
+  readonly #reasons = new PickReasons(this.#table, (nodeId) => this.#stateOf(nodeId));
 
   constructor(config: BalancerConfig, seed: number) {
     this.#config = config;
+    this.#failover = new Failover(this.#table, config.ejection);
     this.#strategy = config.strategy;
     this.#subsetSize = config.subsetSize;
     this.#prng = Prng.fromSeed(seed, 'balancer');
@@ -144,6 +152,12 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     for (const slot of this.#changed ?? []) show(this.#table.nameOf(slot));
     this.#changed = new Set();
     return view;
+  }
+
+  /** The state of the endpoint's machine, or `failing`. */
+  #stateOf(nodeId: string): string | undefined {
+    const slot = this.#table.slotOf(nodeId);
+    return slot !== undefined && this.#failover.isFailing(slot) ? 'failing' : this.#machines.state(nodeId);
   }
 
   #describe(nodeId: string): string | null {
@@ -210,6 +224,9 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     inFlight[slot] = (inFlight[slot] as number) + 1;
     this.#changed?.add(slot);
     if (this.#reason === 'probe') probe[slot] = route + 1;
+    if (this.#retried !== -1) this.#failover.countRetry(this.#retried);
+    if (this.#failing > 0)
+      this.#failover.countPick(this.#failingCandidates, this.#reason === 'probe' ? slot : -1, nowMs);
     return route;
   }
 
@@ -265,7 +282,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#close(route, slot);
     this.#countResponse(slot, usualMs);
     const isUsable = load === undefined || observeLoad(this.#table, slot, load, nowMs, this.#config, true);
-    this.#table.columns.errorStreak[slot] = 0;
+    if (this.#failover.observeSuccess(slot, nowMs)) this.#refreshModes();
     this.#observeLatency(slot, tookMs, nowMs);
     return isUsable;
   }
@@ -319,6 +336,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #choose(restrictions: Restrictions, nowMs: number): number {
     const slot = this.#narrow(restrictions, nowMs);
     if (slot !== undecided) return slot;
+    if (this.#reason === 'panic')
+      return choose(panicStrategy(this.#strategy), this.#table, this.#among, this.#view);
     return this.#strategy === 'adaptive' && this.#costs.knows(this.#statement)
       ? this.#chooseByCosts(this.#among)
       : choose(strategies[this.#strategy], this.#table, this.#among, this.#view);
@@ -337,10 +356,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
         by: this.#reason,
         nodes: [],
       };
-    const costs = rate(strategies[this.#strategy], this.#table, this.#among, this.#view);
+    const isPanic = this.#reason === 'panic';
+    const strategy = isPanic ? panicStrategy(this.#strategy) : strategies[this.#strategy];
+    const costs = rate(strategy, this.#table, this.#among, this.#view);
     // Ties go to the first: a random draw would change the next picks.
     const lowestNow = (): number => list[lowest(costs, count, { below: () => 1 })] as number;
     const usual = lowestNow();
+    if (isPanic) return { nodeId: name(usual), by: 'panic', nodes: [] };
     if (this.#strategy !== 'adaptive' || !this.#costs.knows(this.#statement))
       return { nodeId: name(usual), by: this.#strategy, nodes: [] };
     this.#costs.weigh(this.#statement, this.#table, this.#among, this.#view, costs);
@@ -370,10 +392,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       newSession === undefined;
     this.#reason = 'strategy';
     this.#table.preferredMark = 0;
+    this.#retried = -1;
+    this.#failingCandidates.clear();
+    let pinned = -1;
     if (restrictions.pinned !== undefined) {
-      const pinned = this.#pinnedSlot(restrictions.pinned, restrictions);
-      const isGone = this.#table.slotOf(restrictions.pinned) === undefined;
-      if (pinned !== -1 || (restrictions.isStrict === true && !isGone)) return pinned;
+      pinned = this.#pinnedSlot(restrictions.pinned, restrictions);
+      if (restrictions.isStrict === true && this.has(restrictions.pinned)) return pinned;
+      if (pinned !== -1 && !this.#failover.isFailing(pinned)) return pinned;
     }
     if (this.#spare > 0 && this.#routes.size > this.#healthy.count) {
       // More than one request is in flight per endpoint: this router needs more endpoints.
@@ -381,35 +406,79 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       this.#refreshModes();
     }
     const session = newSession === undefined ? undefined : (restrictions.sessionHash ?? hashText(newSession));
-    let among = this.#healthy;
-    if (!isFree || this.#probing > 0 || this.#allFail(among)) {
-      const probe = this.#sortCandidates(restrictions);
-      if (probe !== -1 && (session === undefined || this.#isHome(probe, session))) {
-        this.#reason = 'probe';
-        return probe;
-      }
-      among = this.#usable;
-      if (this.#allFail(among)) {
-        this.#reason = 'panic';
-        for (let i = 0; i < among.count; i++) this.#unhealthy.add(among.list[i] as number);
-        among = this.#unhealthy;
-      }
-      // Only adaptive weighs the preference against the cost.
-      if (this.#strategy !== 'adaptive' || newSession !== undefined) this.#keepPreferred(among);
+    this.#among = this.#healthy;
+    if (!isFree || this.#probing > 0 || this.#failing > 0 || this.#failover.allFail(this.#healthy)) {
+      const decided = this.#narrowByHealth(restrictions, session, pinned, nowMs);
+      if (decided !== undecided) return decided;
+      // If just the failing endpoints were skipped, the subset applies as usual.
+      const areAllHealthy =
+        this.#reason === 'strategy' && this.#among.count === this.#healthy.count + this.#spare;
+      if (isFree && areAllHealthy && this.#failing > 0) this.#among = this.#healthy;
     }
-    if (among.count === 0) return -1;
-    if (session !== undefined) return homeOf(session, this.#table, among);
+    if (this.#among.count === 0) return -1;
+    if (session !== undefined) return homeOf(session, this.#table, this.#among);
     this.#view.nowMs = nowMs;
     this.#view.inFlight = this.#routes.size;
-    this.#among = among;
     return undecided;
   }
 
-  /** Whether a session would hash to the probing endpoint if that were healthy. No other session may be pinned to it by a probe. */
-  #isHome(probe: number, session: number): boolean {
+  /**
+   * Puts the best candidates into `#among`.
+   * @param pinned the session's endpoint if that is failing, else -1.
+   * @returns the endpoint's slot for a probe, or for a session that stays; else `undecided`.
+   */
+  #narrowByHealth(
+    restrictions: Restrictions,
+    session: number | undefined,
+    pinned: number,
+    nowMs: number,
+  ): number {
+    const failover = this.#failover;
+    const halfOpen = this.#sortCandidates(restrictions);
+    const among = (this.#among = this.#usable);
+    const usesEjected = failover.allFail(among);
+    if (usesEjected) for (const slot of this.#unhealthy.slots()) among.add(slot);
+    const hasFailing = usesEjected || this.#failingCandidates.count > 0;
+    const failsEverywhere = hasFailing && !failover.skipFailing(among, nowMs);
+    if (usesEjected || failsEverywhere) this.#reason = 'panic';
+    const stays = pinned !== -1 && among.slots().includes(pinned);
+    if (stays && !failover.allFail(among)) return pinned;
+    if (restrictions.exclude !== undefined) this.#retried = failover.retriedBy(restrictions.exclude, nowMs);
+    if (this.#retried !== -1) failover.narrowForRetry(among);
+    // A retry probes only if it has nothing to lose.
+    if ((halfOpen !== -1 || hasFailing) && (this.#retried === -1 || failover.allFail(among))) {
+      const probe =
+        halfOpen !== -1 && (usesEjected || this.#isHome(halfOpen, session))
+          ? halfOpen
+          : this.#failingToProbe(session, failsEverywhere, nowMs);
+      if (probe !== -1) {
+        this.#reason = 'probe';
+        return probe;
+      }
+    }
+    if (stays) return pinned;
+    // Only adaptive weighs the preference against the cost.
+    const weighsPreference = this.#strategy === 'adaptive' && session === undefined && !usesEjected;
+    if (!weighsPreference && !failsEverywhere) this.#keepPreferred(among);
+    return undecided;
+  }
+
+  /** A failing candidate whose probe is due, and which the request could get if it were healthy; -1 for none. */
+  #failingToProbe(session: number | undefined, isPanic: boolean, nowMs: number): number {
+    const table = this.#table;
+    const hasPreferred = !isPanic && this.#among.slots().some((slot) => table.isPreferred(slot));
+    for (const slot of this.#failingCandidates.slots()) {
+      if (hasPreferred && !table.isPreferred(slot)) continue;
+      if (this.#failover.isProbeDue(slot, isPanic, nowMs) && this.#isHome(slot, session)) return slot;
+    }
+    return -1;
+  }
+
+  /** Whether a session would hash to the probed endpoint if that were healthy. No other session may be pinned to it by a probe. */
+  #isHome(probe: number, session: number | undefined): boolean {
+    if (session === undefined || this.#failover.allFail(this.#among)) return true;
     const candidates = new SlotList();
-    for (let i = 0; i < this.#usable.count; i++) candidates.add(this.#usable.list[i] as number);
-    if (this.#allFail(candidates)) return true;
+    for (const slot of this.#among.slots()) candidates.add(slot);
     candidates.add(probe);
     this.#keepPreferred(candidates);
     return homeOf(session, this.#table, candidates) === probe;
@@ -460,18 +529,6 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return usualMs;
   }
 
-  /**
-   * Whether all of these endpoints are failing. The last ones are not ejected, however often they fail. One that was ejected earlier
-   * may have recovered by then.
-   */
-  #allFail({ list, count }: SlotList): boolean {
-    const { errorStreak } = this.#table.columns;
-    for (let i = 0; i < count; i++) {
-      if ((errorStreak[list[i] as number] as number) < this.#config.ejection.consecutiveErrors) return false;
-    }
-    return true;
-  }
-
   /** The slot of the session's node; -1 when it may not take the query. */
   #pinnedSlot(nodeId: string, { candidates, exclude, replicas, isStrict }: Restrictions): number {
     const slot = this.#table.slotOf(nodeId);
@@ -514,12 +571,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   /** Keeps only the preferred endpoints, if there are any. */
   #keepPreferred(slots: SlotList): void {
-    const table = this.#table;
-    const all = slots.list.subarray(0, slots.count);
-    const preferred = all.filter((slot) => table.isPreferred(slot));
-    if (preferred.length === 0) return;
-    slots.list.set(preferred);
-    slots.count = preferred.length;
+    if (this.#table.preferredMark !== 0) slots.prefer((slot) => this.#table.isPreferred(slot));
   }
 
   /** @returns `probe`; or this endpoint, when it waits for its probe and none before it did. */
@@ -530,6 +582,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     seenBy[slot] = this.#picks;
     if (mode[slot] === healthyMode) this.#usable.add(slot);
     else if (!isDrained(mode[slot])) this.#unhealthy.add(slot);
+    if (this.#failing > 0 && this.#failover.isFailing(slot)) this.#failingCandidates.add(slot);
     const mayProbe = mode[slot] === probingMode && probes[slot] === 0 && this.#table.isPreferred(slot);
     return probe === -1 && mayProbe ? slot : probe;
   }
@@ -603,22 +656,25 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   #fail(slot: number, tookMs: number, wasProbe: boolean, nowMs: number, out: Out): void {
     const { ejection, errorLatencyMs } = this.#config;
-    const { errorStreak, errors } = this.#table.columns;
+    const { errorStreak, errors, mode } = this.#table.columns;
     this.#countResponse(slot, tookMs);
     errors[slot] = (errors[slot] as number) + 1;
-    const streak = (errorStreak[slot] = (errorStreak[slot] as number) + 1);
+    this.#failover.observeError(slot, nowMs);
     this.#observeLatency(slot, Math.max(tookMs, errorLatencyMs), nowMs, true);
-    if (wasProbe) {
+    if (wasProbe && mode[slot] !== healthyMode) {
       const nodeId = this.#table.nameOf(slot);
       const next = nextEjection(this.#table, slot, nowMs, ejection, 'probe');
       return this.#raise(nodeId, { type: 'PROBE_FAILED', ...next }, nowMs, out);
     }
-    if (streak >= ejection.consecutiveErrors) this.#eject(slot, 'errors', nowMs, out);
+    if ((errorStreak[slot] as number) >= ejection.consecutiveErrors) this.#eject(slot, 'errors', nowMs, out);
   }
 
   #eject(slot: number, cause: EjectionCause, nowMs: number, out: Out): void {
     const next = nextEjection(this.#table, slot, nowMs, this.#config.ejection, cause);
     const remaining = remainingPool(this.#table, slot, nowMs, this.#config);
+    // The mark lasts only if the ejection is refused. An endpoint keeps its traffic if that would overload the others.
+    if (cause !== 'latency' && (remaining.projectedUtilization ?? 0) <= remaining.utilizationMax)
+      this.#failover.mark(slot, cause === 'errorShare', nowMs);
     this.#raise(this.#table.nameOf(slot), { type: 'ERRORS_REPEATED', ...next, ...remaining }, nowMs, out);
   }
 
@@ -672,11 +728,12 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const healthy = this.#healthy;
     healthy.clear();
     this.#reasons.modesChanged();
-    this.#probing = 0;
+    this.#probing = this.#failing = 0;
     for (const slot of this.#table.slots()) {
       const mode = this.#machines.state(this.#table.nameOf(slot)) as EndpointMode;
       this.#table.setMode(slot, mode);
-      if (mode === 'healthy') healthy.add(slot);
+      if (this.#failover.isFailing(slot)) this.#failing++;
+      else if (mode === 'healthy') healthy.add(slot);
       if (mode === 'probing') this.#probing++;
     }
     this.#spare = Math.max(0, healthy.count - this.#subsetSize);
@@ -744,6 +801,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const slot = this.placeOf(slotIn(id), usesIn(id));
     if (slot === -1 || this.isOrdinary(slotIn(id), slot)) return;
     this.#table.columns.probe[slot] = 0;
+    this.#failover.observeSuccess(slot, nowMs);
     this.#table.forgetLatency(slot);
     this.#raise(this.#table.nameOf(slot), { type: 'PROBE_SUCCEEDED' }, nowMs, out);
   }

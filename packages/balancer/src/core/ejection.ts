@@ -37,13 +37,14 @@ export function remainingPool(
   nowMs: number,
   { ejection, loadMemoryMs }: BalancerConfig,
 ): RemainingPool {
-  const { mode, weight, utilization, utilizationAtMs } = table.columns;
+  const { failing, mode, weight, utilization, utilizationAtMs } = table.columns;
   let [healthyOthers, ejectedOthers] = [0, 0];
   let [weightOthers, weightKnown, busy] = [0, 0, 0];
   for (const slot of table.slots()) {
     if (mode[slot] !== healthyMode && !isDrained(mode[slot])) ejectedOthers++;
     if (mode[slot] !== healthyMode || slot === leaving) continue;
     healthyOthers++;
+    if (failing[slot] !== 0) continue;
     weightOthers += weight[slot] as number;
     const value = utilization[slot] as number;
     const isFresh = nowMs - (utilizationAtMs[slot] as number) <= reportAgeMax * loadMemoryMs;

@@ -50,6 +50,16 @@ const columnNames = [
   'lateShare',
   'lateAtMs',
   'errorStreak',
+  /** Fraction of its recent responses that were errors, the time of the last error, and the recent errors that no pick has retried. */
+  'errorRate',
+  'errorAtMs',
+  'unretried',
+  /** 0 unless it is marked as failing (see `Failover`); then 1 plus the number of its probes. */
+  'failing',
+  /** While it is failing: when its next probe is due, by time and by picks, and until when an outlier keeps the mark. */
+  'probeAtMs',
+  'probeInPicks',
+  'outlierUntilMs',
   /** Since the last comparison of the endpoints: responses, errors among them, and the sum of their latencies. */
   'answers',
   'errors',
@@ -169,6 +179,7 @@ export class EndpointTable {
   setMode(slot: number, mode: EndpointMode | 'ejectedWhileDraining'): void {
     this.columns.mode[slot] =
       mode === 'ejectedWhileDraining' ? ejectedWhileDrainingMode : modes.indexOf(mode);
+    if (mode !== 'healthy') this.columns.failing[slot] = 0;
   }
 
   modeOf(slot: number): EndpointMode {

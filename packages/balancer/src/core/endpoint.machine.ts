@@ -79,6 +79,7 @@ export const endpointMachine = setup({
           },
           { actions: 'reportRefusal' },
         ],
+        // PROBE_SUCCEEDED: an endpoint whose ejection was refused is probed too, but has never left the service.
         DRAIN: 'draining',
       },
     },

@@ -51,7 +51,8 @@ export class PickReasons {
     const { nodeId, reason } = pick;
     if (reason === 'panic') return 'panic mode, no endpoint is healthy';
     if (pinned !== undefined && pinned !== nodeId) return this.#whyNotPinned(pinned, restrictions);
-    if (reason === 'probe') return 'probe after an ejection';
+    if (reason === 'probe')
+      return this.#modeOf(nodeId) === 'failing' ? 'probe of a failing endpoint' : 'probe after an ejection';
     if (pinned !== undefined) return 'session is pinned to this endpoint';
     let text = newSession === undefined ? this.#choice(pick) : 'new session, hashed to this endpoint';
     if (candidates !== undefined) text += '; the request names its candidates';

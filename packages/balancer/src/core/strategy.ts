@@ -33,6 +33,21 @@ export class SlotList {
     }
     this.list[this.count++] = slot;
   }
+
+  /** A view, valid until the list changes. */
+  slots(): Int32Array {
+    return this.list.subarray(0, this.count);
+  }
+
+  /** Keeps only the endpoints that match, if there are any. */
+  prefer(matches: (slot: number) => boolean): void {
+    let kept = 0;
+    for (let i = 0; i < this.count; i++) {
+      const slot = this.list[i] as number;
+      if (matches(slot)) this.list[kept++] = slot;
+    }
+    if (kept > 0) this.count = kept;
+  }
 }
 
 export interface Strategy {

@@ -13,3 +13,7 @@ export const strategies: Readonly<Record<StrategyName, Strategy>> = {
   'locality-aware': localityAware,
   adaptive,
 };
+
+/** In panic mode the endpoints take turns: the one that fails fastest looks idle, and the nearest would get every request. */
+export const panicStrategy = (name: StrategyName): Strategy =>
+  name === 'adaptive' || name === 'round-robin' ? roundRobin : weightedRoundRobin;

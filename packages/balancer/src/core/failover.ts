@@ -1,0 +1,170 @@
+/**
+ * Failover beyond the ejection cap. An endpoint whose errors would eject it, but for the cap, is marked as failing. It stays in service,
+ * and a pick skips it only while another candidate does clearly better. So dead endpoints get only probes, however many they are, while
+ * errors that occur everywhere leave the traffic spread out.
+ *
+ * Deviation: Envoy's panic threshold is a share of healthy hosts, so with nine of ten hosts dead, nine of ten requests fail. Here it is
+ * the error rate of the best candidate, which tells dead endpoints from an overloaded pool.
+ */
+import type { BalancerConfig } from '../config.ts';
+import { type EndpointTable, healthyMode } from './endpoint-table.ts';
+import { faded } from './observations.ts';
+import type { SlotList } from './strategy.ts';
+
+/** The weight of the newest response in an error rate, and the rate that counts as none. */
+const errorAlpha = 0.05;
+const errorRateMin = 0.001;
+/** If even the best candidate has a higher error rate, it must not get the traffic of the others. */
+const panicErrorRate = 0.5;
+/** An error streak is put down to chance if it is more likely than this at the error rate of the best candidate. */
+const chanceMin = 1e-4;
+/** Each probe multiplies the number of picks until the next one. */
+const probeBackoff = 4;
+/** A pick that excludes an endpoint within this time of its error is the retry of that request. */
+const retryWithinMs = 1000;
+
+/** All its state is in the columns of the table. */
+export class Failover {
+  readonly #table: EndpointTable;
+  readonly #config: BalancerConfig['ejection'];
+
+  constructor(table: EndpointTable, config: BalancerConfig['ejection']) {
+    this.#table = table;
+    this.#config = config;
+  }
+
+  isFailing(slot: number): boolean {
+    return this.#table.columns.failing[slot] !== 0;
+  }
+
+  /** Whether each of these endpoints has enough consecutive errors for an ejection. */
+  allFail({ list, count }: SlotList): boolean {
+    for (let i = 0; i < count; i++) if (!this.#hasStreak(list[i] as number)) return false;
+    return true;
+  }
+
+  /** @param isOutlier by its error rate. Some of its requests succeed, so at first a success does not clear the mark. */
+  mark(slot: number, isOutlier: boolean, nowMs: number): void {
+    if (this.isFailing(slot)) return;
+    this.#table.columns.outlierUntilMs[slot] = isOutlier ? nowMs + this.#config.baseMs : 0;
+    this.#backOff(slot, nowMs);
+  }
+
+  observeError(slot: number, nowMs: number): void {
+    const { errorRate, errorAtMs, errorStreak, unretried } = this.#table.columns;
+    errorStreak[slot] = (errorStreak[slot] as number) + 1;
+    errorRate[slot] = errorAlpha + (1 - errorAlpha) * this.#errorRate(slot, nowMs);
+    unretried[slot] = this.#unretried(slot, nowMs) + 1;
+    errorAtMs[slot] = nowMs;
+  }
+
+  /** @returns whether it has cleared a mark. */
+  observeSuccess(slot: number, nowMs: number): boolean {
+    // Called for every response, so it is small enough to be inlined.
+    const { errorRate, errorStreak, failing } = this.#table.columns;
+    return (
+      (errorRate[slot] !== 0 || errorStreak[slot] !== 0 || failing[slot] !== 0) && this.#recover(slot, nowMs)
+    );
+  }
+
+  #recover(slot: number, nowMs: number): boolean {
+    const { errorRate, errorStreak, failing, outlierUntilMs } = this.#table.columns;
+    const rate = errorRate[slot] as number;
+    const endsOutage = this.#hasStreak(slot) && this.#allInServiceFail();
+    const recovers = this.isFailing(slot) && nowMs >= (outlierUntilMs[slot] as number);
+    errorRate[slot] = rate < errorRateMin ? 0 : (1 - errorAlpha) * rate;
+    errorStreak[slot] = 0;
+    // Endpoints that failed together probably recover together: the first to respond must not get every request and session.
+    if (endsOutage) failing.fill(0);
+    if (recovers) failing[slot] = 0;
+    return endsOutage || recovers;
+  }
+
+  /**
+   * The endpoint whose error a pick retries; -1 for a first attempt. An exclusion alone is not a retry: a caller may exclude an endpoint
+   * from all its picks, and would then never probe the others.
+   */
+  retriedBy(exclude: readonly string[], nowMs: number): number {
+    for (let i = exclude.length - 1; i >= 0; i--) {
+      const slot = this.#table.slotOf(exclude[i] as string);
+      if (slot !== undefined && this.#unretried(slot, nowMs) > 0) return slot;
+    }
+    return -1;
+  }
+
+  countRetry(slot: number): void {
+    const { unretried } = this.#table.columns;
+    unretried[slot] = (unretried[slot] as number) - 1;
+  }
+
+  /** Removes the candidates that do clearly worse than the best one. @returns false, and removes none, if the best one mostly fails too. */
+  skipFailing(candidates: SlotList, nowMs: number): boolean {
+    const { errorStreak, mode } = this.#table.columns;
+    let best = 1;
+    for (const slot of candidates.slots())
+      if (!this.#hasStreak(slot)) best = Math.min(best, this.#errorRate(slot, nowMs));
+    if (best > panicErrorRate) return false;
+    candidates.prefer((slot) => {
+      if (mode[slot] === healthyMode && !this.isFailing(slot)) return true;
+      return this.#hasStreak(slot)
+        ? best ** (errorStreak[slot] as number) > chanceMin
+        : this.#errorRate(slot, nowMs) <= 2 * best;
+    });
+    return true;
+  }
+
+  /** A request has few retries, so one error is reason enough for them to avoid an endpoint. */
+  narrowForRetry(candidates: SlotList): void {
+    const { errorStreak } = this.#table.columns;
+    candidates.prefer((slot) => !this.#hasStreak(slot));
+    candidates.prefer((slot) => errorStreak[slot] === 0);
+  }
+
+  /**
+   * A probe is due after a number of picks, so that a busy balancer soon corrects a false alarm, or else after the ejection time.
+   * @param isPanic then only the time counts, because the endpoint gets its share of the requests.
+   */
+  isProbeDue(slot: number, isPanic: boolean, nowMs: number): boolean {
+    const { outlierUntilMs, probe, probeAtMs, probeInPicks } = this.#table.columns;
+    if (probe[slot] !== 0 || nowMs < (outlierUntilMs[slot] as number)) return false;
+    return nowMs >= (probeAtMs[slot] as number) || (!isPanic && (probeInPicks[slot] as number) <= 0);
+  }
+
+  /** Counts a pick that had these failing candidates. @param probed the one that it probes, or -1. */
+  countPick({ list, count }: SlotList, probed: number, nowMs: number): void {
+    const { probeInPicks } = this.#table.columns;
+    for (let i = 0; i < count; i++) {
+      const slot = list[i] as number;
+      if (slot === probed) this.#backOff(slot, nowMs);
+      else probeInPicks[slot] = (probeInPicks[slot] as number) - 1;
+    }
+  }
+
+  #backOff(slot: number, nowMs: number): void {
+    const { failing, probeAtMs, probeInPicks } = this.#table.columns;
+    const probes = failing[slot] as number;
+    failing[slot] = probes + 1;
+    probeInPicks[slot] = Math.min(this.#table.size * probeBackoff ** probes, Number.MAX_SAFE_INTEGER);
+    probeAtMs[slot] = nowMs + Math.min((probes + 1) * this.#config.baseMs, this.#config.maxMs);
+  }
+
+  #hasStreak(slot: number): boolean {
+    return (this.#table.columns.errorStreak[slot] as number) >= this.#config.consecutiveErrors;
+  }
+
+  #allInServiceFail(): boolean {
+    for (const slot of this.#table.slots())
+      if (this.#table.columns.mode[slot] === healthyMode && !this.#hasStreak(slot)) return false;
+    return true;
+  }
+
+  #errorRate(slot: number, nowMs: number): number {
+    const { errorRate, errorAtMs } = this.#table.columns;
+    return faded(errorRate[slot] as number, errorAtMs[slot] as number, 0, this.#config.intervalMs, nowMs);
+  }
+
+  #unretried(slot: number, nowMs: number): number {
+    const { errorAtMs, unretried } = this.#table.columns;
+    return nowMs - (errorAtMs[slot] as number) <= retryWithinMs ? (unretried[slot] as number) : 0;
+  }
+}

@@ -1,0 +1,143 @@
+// The world `balancer-failover` sweeps strategies, affinity and the share of dead endpoints. These are the situations that it lacks.
+import { describe, expect, it } from 'vitest';
+import { type BalancerConfigInput, strategyNames } from '../src/index.ts';
+import { distribution, type Workbench, workbench } from './support/bench.ts';
+
+const named = (prefix: string, length: number): string[] => Array.from({ length }, (_, i) => `${prefix}${i}`);
+const isFar = (nodeId: string): boolean => nodeId.startsWith('far');
+
+function datacenters(near: number, far: number, config: BalancerConfigInput): Workbench {
+  const bench = workbench([], { datacenter: 'eu', ...config });
+  const names = [...named('near', near), ...named('far', far)];
+  bench.balancer.setEndpoints(names.map((nodeId) => ({ nodeId, datacenter: isFar(nodeId) ? 'us' : 'eu' })));
+  return bench;
+}
+
+/** Runs a request every 10 ms. */
+async function send(
+  { balancer, clock }: Workbench,
+  count: number,
+  works: (nodeId: string) => boolean,
+  sessionId?: string,
+): Promise<{ readonly failed: number; readonly tried: readonly string[] }> {
+  const tried: string[] = [];
+  const refused = new Error('refused');
+  let failed = 0;
+  for (let i = 0; i < count; i++) {
+    await balancer
+      .run(
+        ({ nodeId }) => {
+          tried.push(nodeId);
+          if (!works(nodeId)) throw refused;
+        },
+        { sessionId },
+      )
+      .catch(() => failed++);
+    clock.advance(10);
+  }
+  return { failed, tried };
+}
+
+describe.each(strategyNames)('with %s', (strategy) => {
+  it.each([
+    [6, 3, 0.5],
+    [8, 2, 0.5],
+    [5, 5, 0.2],
+  ])(
+    'run fails over from %i dead endpoints to %i remote ones at a cap of %f',
+    async (near, far, ejectedRatioMax) => {
+      const bench = datacenters(near, far, { strategy, ejection: { ejectedRatioMax } });
+      const { failed, tried } = await send(bench, 150, isFar);
+      // A request fails only if both of its retries find an endpoint that has not failed yet.
+      expect(failed).toBeLessThanOrEqual(near / 2);
+      // Five errors each, and up to three probes.
+      expect(tried.filter((nodeId) => !isFar(nodeId)).length).toBeLessThanOrEqual(near * 8);
+    },
+  );
+
+  it('a session settles on the only live endpoint', async () => {
+    const bench = datacenters(9, 1, { strategy });
+    await send(bench, 60, isFar, 'ann');
+    expect((await send(bench, 20, isFar, 'ann')).tried).toEqual(Array(20).fill('far0'));
+  });
+
+  it('a total outage is spread evenly, and ends with the first endpoint that recovers', async () => {
+    const bench = datacenters(1, 3, { strategy });
+    for (const { nodeId } of bench.balancer.endpoints()) bench.fail(nodeId, 20);
+    const counts: Record<string, number> = {};
+    for (let i = 0; i < 40; i++) {
+      const route = bench.balancer.pick({ preferred: ['near0'] });
+      counts[route?.nodeId ?? ''] = (counts[route?.nodeId ?? ''] ?? 0) + 1;
+      route?.done({ ok: false });
+    }
+    expect(counts).toEqual({ near0: 10, far0: 10, far1: 10, far2: 10 });
+    expect(bench.state('far0')).toBe('ejected');
+    expect((await send(bench, 50, (nodeId) => nodeId === 'far0')).failed).toBeLessThanOrEqual(1);
+  });
+});
+
+describe('at the ejection cap', () => {
+  /** `a` and `b` are ejected. */
+  function atCap(config: BalancerConfigInput = {}): Workbench {
+    const bench = workbench(['a', 'b', 'c', 'd', 'e'], { strategy: 'round-robin', ...config });
+    for (const nodeId of ['a', 'b']) bench.fail(nodeId, 5);
+    return bench;
+  }
+  const inService = { candidates: ['c', 'd', 'e'] };
+
+  it('a failing endpoint is probed after the ejection time, by one first attempt', () => {
+    const { balancer, clock, fail } = atCap();
+    fail('c', 5);
+    clock.advance(5000);
+    fail('d', 1);
+    expect(balancer.pick({ exclude: ['d'] })?.nodeId).toBe('e');
+    // That error has had its retry, so this is a standing exclusion.
+    expect(balancer.pick({ ...inService, exclude: ['d'] })).toMatchObject({ nodeId: 'c', reason: 'probe' });
+    expect(distribution(balancer, 100, inService)).toEqual({ d: 50, e: 50 });
+  });
+
+  it('a stream restores a failing endpoint', () => {
+    const { balancer, clock, fail } = atCap();
+    fail('c', 5);
+    clock.advance(5000);
+    balancer.pick(inService)?.streaming();
+    clock.advance(1000);
+    expect(distribution(balancer, 30, inService)).toEqual({ c: 10, d: 10, e: 10 });
+  });
+
+  it('sessions stay where they are after a burst of bad requests', () => {
+    const { balancer, fail, succeed } = atCap();
+    const homes = (): unknown[] => named('s', 30).map((sessionId) => balancer.pick({ sessionId })?.nodeId);
+    const before = homes();
+    for (const nodeId of inService.candidates) fail(nodeId, nodeId === 'c' ? 5 : 20);
+    succeed('c');
+    expect(homes()).toEqual(before);
+  });
+
+  it('a failing endpoint keeps its traffic if that would overload the others', () => {
+    const { balancer, fail } = atCap();
+    for (const nodeId of inService.candidates) balancer.report(nodeId, { utilization: 0.8 });
+    fail('c', 5);
+    expect(distribution(balancer, 3)).toEqual({ c: 1, d: 1, e: 1 });
+  });
+
+  it('an outlier by error rate is skipped for the ejection time', () => {
+    const { balancer, clock, fail, succeed } = atCap();
+    for (let i = 0; i < 20; i++) {
+      fail('c', 1);
+      for (const nodeId of inService.candidates) succeed(nodeId);
+    }
+    clock.advance(10_000);
+    succeed('c');
+    expect(distribution(balancer, 30, inService)).toEqual({ d: 15, e: 15 });
+    clock.advance(5000);
+    expect(distribution(balancer, 31, inService)).toEqual({ c: 11, d: 10, e: 10 });
+  });
+
+  it('failing endpoints leave the subset', async () => {
+    const bench = datacenters(14, 6, { strategy: 'round-robin', subsetSize: 4 });
+    await send(bench, 100, isFar);
+    const { failed, tried } = await send(bench, 40, isFar);
+    expect([failed, new Set(tried.filter(isFar)).size]).toEqual([0, 4]);
+  });
+});

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { bundledWorlds } from './bundled-worlds.ts';
+import { hunt } from './hunt.ts';
+import { describeSeeds } from './seeds.ts';
+
+const { failoverInvariants, failoverMutants, failoverWorldWith } = await bundledWorlds();
+
+await describeSeeds('balancer-failover', 1, 150);
+
+test.each([
+  ['deadLookIdle', 'pick'],
+  ['retriesUnnoticed', 'retry'],
+  ['probesWithoutBackoff', 'probes'],
+  ['placementIgnored', 'allowed'],
+  ['strictSessionsMove', 'strict'],
+  ['oneErrorMovesSessions', 'sticky'],
+  ['panicPilesUp', 'spread'],
+  ['failingNeverProbed', 'recovers'],
+] as const)('the planted bug %s is found', (bug, rule) => {
+  const invariant = failoverInvariants[rule];
+  // Before seed 25, the cap is not reached.
+  const found = hunt(failoverWorldWith(failoverMutants[bug]), { first: 25, last: 150, invariant });
+  expect(found?.invariant).toBe(invariant);
+});
