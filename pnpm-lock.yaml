@@ -922,6 +922,9 @@ importers:
       '@cluster/manager':
         specifier: workspace:^
         version: link:../../packages/manager
+      '@cluster/programs':
+        specifier: workspace:^
+        version: link:../programs
       '@cluster/transactions':
         specifier: workspace:^
         version: link:../../packages/transactions
@@ -988,9 +991,16 @@ importers:
       esbuild:
         specifier: 'catalog:'
         version: 0.28.2
+      pg:
+        specifier: 'catalog:'
+        version: 8.23.1
       sqlite-previous:
         specifier: 'catalog:'
         version: '@photostructure/sqlite@1.2.1'
+    devDependencies:
+      '@types/pg':
+        specifier: 'catalog:'
+        version: 8.23.1
 
   tools/release:
     dependencies:
@@ -1009,28 +1019,6 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
-    devDependencies:
-      '@cluster/balancer':
-        specifier: workspace:^
-        version: link:../../packages/balancer
-      '@cluster/core':
-        specifier: workspace:^
-        version: link:../../packages/core
-      '@cluster/health':
-        specifier: workspace:^
-        version: link:../../packages/health
-      '@cluster/raft':
-        specifier: workspace:^
-        version: link:../../packages/raft
-      '@cluster/sql':
-        specifier: workspace:^
-        version: link:../../packages/sql
-      '@cluster/swim':
-        specifier: workspace:^
-        version: link:../../packages/swim
-      '@cluster/transport':
-        specifier: workspace:^
-        version: link:../../packages/transport
 
   tools/worlds:
     dependencies:

@@ -6,9 +6,10 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { Processes } from '@cluster/programs';
 import { run } from '@cluster/release';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { clusterCommand, commandPackages, Processes } from './command-processes.ts';
+import { clusterCommand, commandPackages } from './command-processes.ts';
 import { inNamespace, obstacle } from './namespace.ts';
 import { installPacked, packedRelease, packTimeoutMs, root } from './testing.ts';
 

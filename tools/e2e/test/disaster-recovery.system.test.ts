@@ -2,8 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Processes } from '@cluster/programs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { clusterCommand, commandPackages, Processes } from './command-processes.ts';
+import { clusterCommand, commandPackages } from './command-processes.ts';
 import { installPacked, packTimeoutMs, type Project, root } from './testing.ts';
 
 /** Loopback addresses that no other test uses, so that the ports of the guide are free. */

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
+import { Processes } from '@cluster/programs';
 import { expect, onTestFinished, vi } from 'vitest';
-import { Processes } from './command-processes.ts';
 
 const unshare = ['unshare', '--map-root-user', '--net'] as const;
 

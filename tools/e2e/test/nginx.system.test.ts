@@ -5,9 +5,10 @@ import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Processes, type Started } from '@cluster/programs';
 import { type Client, createClient } from '@libsql/client/http';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { clusterCommand, commandPackages, Processes, type Started } from './command-processes.ts';
+import { clusterCommand, commandPackages } from './command-processes.ts';
 import { installPacked, packTimeoutMs, root } from './testing.ts';
 
 const patiently = { timeout: 120_000, interval: 100 };

@@ -1,8 +1,10 @@
 /** Bank transfers through the two-phase commit example, while PostgreSQL and the nodes fail. Skipped where PostgreSQL is not installed. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePorts, stopProcess } from '@cluster/programs';
+import { startPostgres, urlOf } from '@cluster/programs/postgres';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type BankNode, installBank, type Step } from './postgres-example.ts';
-import { freePort, postgresBin, startPostgres, stopProcess, urlOf } from './postgres.ts';
+import { forTest, postgresBin } from './postgres.ts';
 import { packTimeoutMs } from './testing.ts';
 
 const accounts = 20;
@@ -12,7 +14,7 @@ it.skipIf(postgresBin === undefined || process.platform !== 'linux')(
   'transfers stay atomic while PostgreSQL is restarted, frozen and killed, and nodes are killed (needs initdb and Linux)',
   { timeout: 2 * packTimeoutMs },
   async () => {
-    const [one, two] = [await startPostgres(), await startPostgres()];
+    const [one, two] = [await startPostgres(forTest), await startPostgres(forTest)];
     // Two of the three databases share a server.
     const banks = [
       { name: 'east', server: one },
@@ -29,7 +31,7 @@ it.skipIf(postgresBin === undefined || process.platform !== 'linux')(
     const startNode = await installBank();
     const voters = ['a', 'b', 'c'];
     const join: string[] = [];
-    while (join.length < voters.length) join.push(`127.0.0.1:${await freePort()}`);
+    for (const port of await freePorts(voters.length)) join.push(`127.0.0.1:${port}`);
     const nodes: BankNode[] = [];
     const start = async (at: number) => {
       const nodeId = voters[at]!;

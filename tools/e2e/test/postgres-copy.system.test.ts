@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import { startPostgres, urlOf } from '@cluster/programs/postgres';
 import { importCsv, sqlite } from '@cluster/sql';
 import { expect, it, onTestFinished } from 'vitest';
-import { postgresBin, startPostgres, urlOf } from './postgres.ts';
+import { forTest, postgresBin } from './postgres.ts';
 
 const createTable = `CREATE TABLE t (id BIGINT, ok BOOLEAN, at TIMESTAMP WITH TIME ZONE, day DATE, clock TIMETZ, price MONEY,
   amount NUMERIC(12,3), ratio DOUBLE PRECISION, bytes BYTEA, note TEXT, tags INTEGER[])`;
@@ -39,7 +40,7 @@ it.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
   'imports the output of COPY (needs PostgreSQL)',
   { timeout: 120_000 },
   async () => {
-    const { port } = await startPostgres();
+    const { port } = await startPostgres(forTest);
     const psql = (sql: string, zone = 'UTC'): Buffer =>
       execFileSync(join(postgresBin!, 'psql'), ['-Xq', '-c', `SET TIME ZONE '${zone}'; ${sql}`, urlOf(port)]);
     psql(`${createTable}; ${insert}`);

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { HealthReport } from '@cluster/manager';
+import { stopProcess } from '@cluster/programs';
 import { run } from '@cluster/release';
 import { onTestFinished } from 'vitest';
-import { stopProcess } from './postgres.ts';
 import { installPacked, root } from './testing.ts';
 
 export interface Program {

@@ -1,8 +1,9 @@
 /** Runs the programs of `docs/examples/postgres` from the packed packages, against real PostgreSQL. Skipped where it is not installed. */
 import { once } from 'node:events';
+import { startPostgres, urlOf } from '@cluster/programs/postgres';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { install, installBank } from './postgres-example.ts';
-import { postgresBin, proxyTo, startPostgres, urlOf } from './postgres.ts';
+import { forTest, postgresBin, proxyTo } from './postgres.ts';
 import { packedRelease, packTimeoutMs } from './testing.ts';
 
 const eventually = (check: () => Promise<void>) => vi.waitFor(check, { timeout: 90_000, interval: 100 });
@@ -14,8 +15,11 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
     beforeAll(async () => void (await packedRelease()), packTimeoutMs);
 
     it('reads avoid a lagging, slow or crashed replica, and see the writes of their caller', async () => {
-      const primary = await startPostgres();
-      const [one, two] = [await startPostgres(primary), await startPostgres(primary)];
+      const primary = await startPostgres(forTest);
+      const [one, two] = [
+        await startPostgres({ ...forTest, primary }),
+        await startPostgres({ ...forTest, primary }),
+      ];
       const link = await proxyTo(two);
       const url = await (
         await install('read-replicas.ts')
@@ -56,7 +60,7 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
     });
 
     it('another node finishes a transfer whose coordinator is killed at any step', async () => {
-      const banks = [await startPostgres(), await startPostgres()] as const;
+      const banks = [await startPostgres(forTest), await startPostgres(forTest)] as const;
       for (const bank of banks) await bank.query('CREATE TABLE accounts AS SELECT 1 AS id, 100 AS balance');
       const start = await install('two-phase-commit.ts');
       const seed = await start(...banks.map(({ port }) => urlOf(port))).firstLine;
@@ -104,7 +108,7 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
     });
 
     it('two databases of one server commit together, return ordinary column types, and survive a restart', async () => {
-      const server = await startPostgres();
+      const server = await startPostgres(forTest);
       const names = ['east', 'west'];
       for (const name of names) {
         await server.query(`CREATE DATABASE ${name}`);

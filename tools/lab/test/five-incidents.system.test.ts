@@ -1,17 +1,18 @@
 /** The packed lab in Chromium, on the wrapped traces of real processes that went through five incidents. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { Processes } from '@cluster/programs';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { executablePath } from './chromium.ts';
 import { canMount, sessionId, stageIncidents } from './five-incidents.ts';
 import { patiently, usePackedLab } from './packed-lab.ts';
-import { Processes } from './processes.ts';
 
 describe.skipIf(executablePath === undefined || !canMount)(
   'five incidents (skipped without Chromium, or without the permission to mount a tmpfs)',
   () => {
     const lab = usePackedLab(['balancer', 'raft', 'swim', 'transport']);
-    const processes = new Processes();
+    let processes: Processes;
+    beforeAll(() => void (processes = new Processes(lab.directory())));
     afterAll(() => processes.kill());
 
     test('each cause is at most three clicks away, without a search', { timeout: 600_000 }, async () => {

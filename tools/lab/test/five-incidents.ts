@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { answerCalls, type Processes } from './processes.ts';
+import { answerCalls, type Processes } from '@cluster/programs';
 
 export const sessionId = 'cookie-5f3a91c2';
 
@@ -134,8 +134,7 @@ export async function stageIncidents(directory: string, processes: Processes): P
   writeFileSync(join(directory, 'node.mjs'), program);
   for (const name of names) {
     mkdirSync(join(directory, name));
-    await processes.start(name, {
-      cwd: directory,
+    await processes.fork(name, {
       execPath: 'unshare',
       execArgv: [...withSmallDisk(name), process.execPath],
       // The development CA is kept in the cache directory.
@@ -182,6 +181,6 @@ export async function stageIncidents(directory: string, processes: Processes): P
   while (!(await processes.call<boolean>(full, 'hasFailed'))) await processes.call(writer, 'write', 2 ** 18);
 
   const traces = await all<string>(names, 'dump');
-  processes.kill();
+  await processes.kill();
   return { traces, stalled, full, ...backends };
 }

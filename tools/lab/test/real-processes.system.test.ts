@@ -1,9 +1,9 @@
 /** The packed lab in Chromium, on three real processes of which the leader is killed. */
+import { answerCalls, Processes } from '@cluster/programs';
 import type { Page } from 'playwright-core';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { executablePath } from './chromium.ts';
 import { patiently, usePackedLab } from './packed-lab.ts';
-import { answerCalls, Processes } from './processes.ts';
 
 /** A node with two packages, and so with two live URLs and two traces. The parent relays its Raft messages. */
 const node = `
@@ -51,10 +51,11 @@ const shown = (page: Page): Promise<Record<'table' | 'ring' | 'timeline', readon
 
 describe.skipIf(executablePath === undefined)('three processes and a kill (skipped without Chromium)', () => {
   const lab = usePackedLab(['raft', 'swim']);
-  const processes = new Processes();
+  let processes: Processes;
   const names = ['a', 'b', 'c'];
   const traces: string[] = [];
   let killed = '';
+  beforeAll(() => void (processes = new Processes(lab.directory())));
   afterAll(() => processes.kill());
 
   async function leaderOtherThan(old: string): Promise<string> {
@@ -87,7 +88,7 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
 
   test('live, with two URLs for each node, the killed leader is shown without data', async () => {
     lab.write({ 'node.mjs': node });
-    await Promise.all(names.map((name) => processes.start(name, { cwd: lab.directory() })));
+    await Promise.all(names.map((name) => processes.fork(name)));
     const urls = await Promise.all(names.map((name) => processes.call<readonly string[]>(name, 'urls')));
     const page = await lab.open('--live', ...urls.flat());
     await page.getByText(/^Live: [abc, ]{7}; receiving from 6 of 6 URLs/).waitFor();
@@ -95,7 +96,7 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
 
     killed = await leaderOtherThan('');
     traces.push(...(await processes.call<readonly string[]>(killed, 'dump')));
-    processes.kill([killed]);
+    await processes.kill([killed]);
     await leaderOtherThan(killed);
     await expectOneLeader(page);
     await page.getByText('receiving from 4 of 6 URLs').waitFor();
@@ -110,7 +111,7 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
   test('the same holds in the merged traces, which still show it as the leader before the kill', async () => {
     for (const name of names)
       if (name !== killed) traces.push(...(await processes.call<readonly string[]>(name, 'dump')));
-    processes.kill();
+    await processes.kill();
     const page = await lab.open(...traces);
     await page.getByText(/^Trace of [abc, ]{7}, recorded from \d\d:/).waitFor();
     await expectNoSimulatorControls(page);

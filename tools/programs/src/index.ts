@@ -3,6 +3,7 @@ export { bundle, type BundleOptions, bundleWithSql, sqliteDriver, type OtherChec
 export { etcdMembers } from './etcd.ts';
 export { freePorts } from './free-ports.ts';
 export { ProcessGroup, type Program } from './process-group.ts';
+export { answerCalls, Processes, type Started, stopProcess } from './processes.ts';
 export { historyHas, packagesOf, previousBinding } from './released.ts';
 export { interruptedCode, type RunContext, withRunContext } from './run-context.ts';
 export { type Child, hasCommand, type StartOptions, Supervisor } from './supervisor.ts';

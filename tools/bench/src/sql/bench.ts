@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasCommand, type OtherCheckout } from '@cluster/programs';
+import { findPostgres } from '@cluster/programs/postgres';
 import { startManagerProcesses } from '../manager/processes.ts';
 import { inRounds, type Say, sayRates } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
@@ -24,7 +25,7 @@ import {
 import { sum } from '../statistics.ts';
 import { writeToDqlite } from './dqlite.ts';
 import type { SqlRun, SqlRunOrder, SqlWork } from './load.ts';
-import { findPostgres, startPostgres } from './postgres.ts';
+import { startPostgresQuorum } from './postgres.ts';
 
 export interface SqlBenchOptions {
   readonly rounds: number;
@@ -112,11 +113,9 @@ export async function benchSql(options: SqlBenchOptions, say: Say): Promise<Benc
   const isNeeded = (peer: string): boolean =>
     beside === undefined && cases.some(({ work }) => worksOf[peer]?.includes(work));
   const hasDqlite = isNeeded('dqlite') && hasCommand('dqlite-benchmark', '--help');
-  const postgresBin = isNeeded('PostgreSQL') ? findPostgres() : null;
+  const hasPostgres = isNeeded('PostgreSQL') && findPostgres() !== undefined;
   const notes =
-    postgresBin === null && isNeeded('PostgreSQL')
-      ? ['PostgreSQL is skipped: `pg_config` names no installed server.']
-      : [];
+    !hasPostgres && isNeeded('PostgreSQL') ? ['PostgreSQL is skipped: no server is installed.'] : [];
   const packagesOf = beside === undefined ? null : checkoutWithServer(beside);
   return Workplace.use(async (place) => {
     const node = 'sql/node-program.ts';
@@ -132,7 +131,7 @@ export async function benchSql(options: SqlBenchOptions, say: Say): Promise<Benc
       light: [await startClients('connectLight', url)],
     });
     const ours = await startCluster(place, 'ours', own.node, profile, startHttpClients);
-    const postgres = postgresBin === null ? null : await startPostgres(place, postgresBin);
+    const postgres = hasPostgres ? await startPostgresQuorum(place) : null;
     try {
       const postgresClients = postgres && (await startClients('connectPostgres', postgres.url));
       const contenders: Readonly<Record<string, Run>> = {

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '@cluster/manager';
 import type * as Manager from '@cluster/manager/node';
-import { type Child, freePorts, Supervisor } from '@cluster/programs';
+import { type Child, freePorts, Processes, Supervisor } from '@cluster/programs';
 import { run } from '@cluster/release';
 import { onTestFailed, onTestFinished } from 'vitest';
-import { clusterCommand, commandPackages, Processes } from '../command-processes.ts';
+import { clusterCommand, commandPackages } from '../command-processes.ts';
 import { installPacked, type Project, root } from '../testing.ts';
 
 export type Memory = Record<'heapUsed' | 'external' | 'rssAnon', number>;

@@ -1,7 +1,7 @@
 /** Takes one LevelDB cluster through crashes, a node replacement, a rolling restart, a restore and a recovery. */
 import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { Processes } from '@cluster/programs';
 import { expect } from 'vitest';
-import { Processes } from '../command-processes.ts';
 import type { Project } from '../testing.ts';
 import { command, type CrashPoint, LevelCluster, type Memory, voters } from './cluster.ts';
 import { blobBytes, Workload } from './workload.ts';
