@@ -4,33 +4,22 @@ import {
   cpSync,
   lstatSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
-  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { runCli } from '../src/node/program.ts';
-import { silentLogger } from '@cluster/core';
 import type { Database, StateMachine } from '@cluster/manager';
-import { ClusterNetworkManager } from '@cluster/manager/node';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { afterEach, expect, it } from 'vitest';
 
-let folder = '';
-const running: ClusterNetworkManager[] = [];
-beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'cluster-backup-'));
-  process.env['XDG_CACHE_HOME'] = folder;
-});
-afterEach(async () => {
-  await Promise.all(running.splice(0).map((manager) => manager.stop()));
-  rmSync(folder, { recursive: true });
-});
+const cluster = new TestCluster();
+afterEach(() => cluster.stop());
 
 interface Node {
   readonly manager: ClusterNetworkManager;
@@ -53,16 +42,7 @@ function recorder(): { readonly lines: string[]; readonly stateMachine: StateMac
 /** Alone in its cluster. */
 async function start(nodeId: string, dataDir: string): Promise<Node> {
   const { lines, stateMachine } = recorder();
-  const manager = await ClusterNetworkManager.create({
-    nodeId,
-    voters: [nodeId],
-    dataDir,
-    stateMachine,
-    logger: silentLogger,
-  });
-  running.push(manager);
-  await manager.start();
-  return { manager, lines };
+  return { manager: await cluster.startNode(nodeId, { voters: [nodeId], dataDir, stateMachine }), lines };
 }
 
 const write = (node: Node, line: string): Promise<unknown> => node.manager.propose(Buffer.from(line));
@@ -75,7 +55,7 @@ async function run(...args: string[]): Promise<{ code: number; said: string; rep
 }
 
 it('back up a running node to a file, and bootstrap a new cluster from it', async () => {
-  const [old, file, renewed] = ['old', 'monday.backup', 'renewed'].map((name) => join(folder, name)) as [
+  const [old, file, renewed] = ['old', 'monday.backup', 'renewed'].map((name) => cluster.path(name)) as [
     string,
     string,
     string,
@@ -94,7 +74,7 @@ it('back up a running node to a file, and bootstrap a new cluster from it', asyn
 
   // The application's own call writes the same, over the older file.
   await node.manager.backup(file);
-  const later = join(folder, 'later');
+  const later = cluster.path('later');
   expect((await run('restore', file, later, '--id', 'm2', '--voters', 'm2')).code).toBe(0);
   const second = await start('m2', later);
   await write(second, 'five');
@@ -102,7 +82,7 @@ it('back up a running node to a file, and bootstrap a new cluster from it', asyn
 });
 
 it('recover from the remaining data after quorum loss', async () => {
-  const [old, renewed] = [join(folder, 'old'), join(folder, 'renewed')];
+  const [old, renewed] = [cluster.path('old'), cluster.path('renewed')];
   const node = await start('n1', old);
   await write(node, 'one');
   expect(await run('recover', old, '--to', renewed, '--id', 'n1')).toMatchObject({ code: 1 });
@@ -117,17 +97,17 @@ it('recover from the remaining data after quorum loss', async () => {
 });
 
 it('report the error, and leave an older backup untouched', async () => {
-  const file = join(folder, 'file');
+  const file = cluster.path('file');
   writeFileSync(file, 'an older backup');
-  const nobody = await run('backup', join(folder, 'nobody'), file);
+  const nobody = await run('backup', cluster.path('nobody'), file);
   expect([nobody.code, nobody.said]).toEqual([1, expect.stringContaining('MANAGER_BACKUP_FAILED')]);
-  const damaged = await run('restore', file, join(folder, 'new'), '--id', 'm1', '--voters', 'm1');
+  const damaged = await run('restore', file, cluster.path('new'), '--id', 'm1', '--voters', 'm1');
   expect([damaged.code, damaged.said]).toEqual([2, expect.stringContaining('RAFT_BACKUP_DAMAGED')]);
-  expect(readdirSync(folder)).toEqual(['file']);
+  expect(readdirSync(cluster.path())).toEqual(['file']);
 });
 
 it('keep the older backup when the node stops halfway or hangs', async () => {
-  const [old, stopping, file] = [join(folder, 'old'), join(folder, 'stopping'), join(folder, 'file')];
+  const [old, stopping, file] = [cluster.path('old'), cluster.path('stopping'), cluster.path('file')];
   await write(await start('n1', old), 'one');
   await run('backup', old, file);
   const whole = readFileSync(file);
@@ -146,7 +126,7 @@ it('keep the older backup when the node stops halfway or hangs', async () => {
     said: expect.stringContaining('sent nothing') as string,
   });
   node.close();
-  expect(readdirSync(folder).filter((name) => name.startsWith('file'))).toEqual(['file']);
+  expect(readdirSync(cluster.path()).filter((name) => name.startsWith('file'))).toEqual(['file']);
   const time = expect.stringMatching(/^20\d\d-/) as string;
   expect(await run('backup', 'verify', file)).toMatchObject({
     code: 0,
@@ -160,15 +140,9 @@ it('keep the older backup when the node stops halfway or hangs', async () => {
 });
 
 it('refuse a backup without a quorum, unless it may be stale', async () => {
-  const [dataDir, file] = [join(folder, 'n1'), join(folder, 'file')];
-  const options = { dataDir, queryTimeoutMs: 200, attemptTimeoutMs: 100, logger: silentLogger };
-  const manager = await ClusterNetworkManager.create({
-    ...options,
-    nodeId: 'n1',
-    voters: ['n1', 'n2', 'n3'],
-  });
-  running.push(manager);
-  await manager.start();
+  const [dataDir, file] = [cluster.path('n1'), cluster.path('file')];
+  const options = { dataDir, queryTimeoutMs: 200, attemptTimeoutMs: 100, voters: ['n1', 'n2', 'n3'] };
+  const manager = await cluster.startNode('n1', options);
   expect(await run('backup', dataDir, file)).toMatchObject({
     code: 1,
     said: expect.stringMatching(/knows no leader.*--stale/) as string,
@@ -179,11 +153,11 @@ it('refuse a backup without a quorum, unless it may be stale', async () => {
 });
 
 it('restore into a volume behind a symbolic link, and inspect a WAL without writing', async () => {
-  const [old, file, link] = [join(folder, 'old'), join(folder, 'file'), join(folder, 'link')];
+  const [old, file, link] = [cluster.path('old'), cluster.path('file'), cluster.path('link')];
   const node = await start('n1', old);
   await write(node, 'one');
   await run('backup', old, file);
-  mkdirSync(join(folder, 'volume/lost+found'), { recursive: true });
+  mkdirSync(cluster.path('volume/lost+found'), { recursive: true });
   symlinkSync('volume', link);
   const { ino } = statSync(link);
   expect(await run('restore', file, link, '--id', 'm1', '--voters', 'm1')).toMatchObject({ code: 0 });
@@ -199,7 +173,7 @@ it('restore into a volume behind a symbolic link, and inspect a WAL without writ
 
 it('accept a database directory whose Raft log is in a separate directory', async () => {
   const [old, file, renewed, recovered] = ['old', 'monday.backup', 'renewed', 'recovered'].map((name) =>
-    join(folder, name),
+    cluster.path(name),
   ) as [string, string, string, string];
   /** As `sqlite({ dir })` has it. */
   const startOn = async (dir: string): Promise<Node> => {
@@ -212,10 +186,7 @@ it('accept a database directory whose Raft log is in a separate directory', asyn
       encodeWrite: (sql) => Buffer.from(sql),
       decodeResult: () => ({ columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null }),
     };
-    const manager = await ClusterNetworkManager.create({ nodeId: 'n1', database, logger: silentLogger });
-    running.push(manager);
-    await manager.start();
-    return { manager, lines };
+    return { manager: await cluster.startNode('n1', { database }), lines };
   };
   const node = await startOn(old);
   await write(node, 'one');

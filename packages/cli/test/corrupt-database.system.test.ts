@@ -1,47 +1,20 @@
 // One bit flips in the SQL file of one node. The wrong value must reach no caller, no other node and no backup.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { formatAddress, silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { restoreBackup } from '@cluster/raft/node';
 import { sqlite } from '@cluster/sql';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 
 const patiently = { timeout: 60_000, interval: 20 };
 const slow = { timeoutMs: 60_000 };
 
-let folder = '';
-const running = new Map<string, ClusterNetworkManager>();
-beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'corrupt-database-'));
-});
-afterEach(async () => {
-  await Promise.all([...running.keys()].map(stop));
-  rmSync(folder, { recursive: true });
-});
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }), raft: { logTailEntries: 5 } }));
+afterEach(() => cluster.stop());
 
-async function start(nodeId: string, voters = ['a', 'b', 'c']): Promise<ClusterNetworkManager> {
-  const database = sqlite({ dir: join(folder, nodeId) });
-  const raft = { logTailEntries: 5 };
-  const manager = await ClusterNetworkManager.create({
-    nodeId,
-    voters,
-    database,
-    raft,
-    logger: silentLogger,
-  });
-  const [seed] = running.values();
-  await manager.start();
-  running.set(nodeId, manager);
-  if (seed !== undefined) await manager.joinCluster(formatAddress(seed.gossipAddress));
-  return manager;
-}
-
-async function stop(nodeId: string): Promise<void> {
-  await running.get(nodeId)?.stop();
-  running.delete(nodeId);
-}
+const start = (nodeId: string, voters = ['a', 'b', 'c']): Promise<ClusterNetworkManager> =>
+  cluster.join(nodeId, { voters });
+const stop = (nodeId: string): Promise<void> => cluster.node(nodeId).stop();
 
 const open = (manager: ClusterNetworkManager): Promise<unknown> =>
   manager.query(
@@ -50,7 +23,7 @@ const open = (manager: ClusterNetworkManager): Promise<unknown> =>
   );
 
 function flipBalance(nodeId: string): void {
-  const path = join(folder, nodeId, 'data.db');
+  const path = cluster.path(nodeId, 'data.db');
   const bytes = readFileSync(path);
   bytes.write('9', bytes.indexOf('balance=1000') + 'balance='.length);
   writeFileSync(path, bytes);
@@ -76,17 +49,17 @@ it('the node repairs itself, and then serves a lagging node, a wiped node and a 
 
   await stop('b');
   for (let visit = 0; visit < 30; visit++) await c.query('INSERT INTO visits VALUES (1)', slow);
-  const backup = join(folder, 'backup');
+  const backup = cluster.path('backup');
   await a.backup(backup);
   await stop('c');
   // Only the repaired node has the latest entries, so it leads.
   expect(await balanceAt(await start('b'))).toBe('balance=1000');
   expect(a.leadership.status().role).toBe('leader');
-  rmSync(join(folder, 'c'), { recursive: true });
+  rmSync(cluster.path('c'), { recursive: true });
   expect(await balanceAt(await start('c'))).toBe('balance=1000');
 
-  await Promise.all([...running.keys()].map(stop));
-  await restoreBackup(backup, { dataDir: join(folder, 'm', 'log'), nodeId: 'm', voters: ['m'] });
+  await Promise.all(cluster.nodes.map((node) => node.stop()));
+  await restoreBackup(backup, { dataDir: cluster.path('m', 'log'), nodeId: 'm', voters: ['m'] });
   expect(await balanceAt(await start('m', ['m']))).toBe('balance=1000');
 }, 240_000);
 
@@ -98,6 +71,6 @@ it('a single node does not start, and says what to do', async () => {
     code: 'SQL_CORRUPT',
     advice: expect.stringMatching(/restore a backup.*delete/) as string,
   });
-  for (const suffix of ['corrupt', 'checksums']) rmSync(join(folder, 'm', `data.db-${suffix}`));
+  for (const suffix of ['corrupt', 'checksums']) rmSync(cluster.path('m', `data.db-${suffix}`));
   expect(await balanceAt(await start('m', ['m']))).toBe('balance=9000');
 });

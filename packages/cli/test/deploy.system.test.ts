@@ -1,11 +1,10 @@
 // The files in deploy/: their settings and metrics exist, and the programs that will read them accept them.
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { silentLogger } from '@cluster/core';
-import { askRunning, ClusterNetworkManager, givenSettings } from '@cluster/manager/node';
+import { askRunning, givenSettings } from '@cluster/manager/node';
+import { startCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
 import { expect, it } from 'vitest';
 import { sqlSettings } from '../src/node/sql-port.ts';
@@ -29,24 +28,15 @@ it('they refer only to settings that exist', async () => {
 });
 
 it('they refer only to metrics that a node has', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'deploy-'));
-  const node = await ClusterNetworkManager.create({
-    dataDir,
-    database: sqlite({ dir: join(dataDir, 'sql') }),
-    logger: silentLogger,
-  });
-  try {
-    await node.start();
-    const metrics = await askRunning(dataDir, '/metrics');
-    const named = `${read('alerts.yaml')}${read('dashboard.json')}`.match(
-      /\b(cluster|process|nodejs)_[a-z_]+/g,
-    );
-    expect(new Set(named).size).toBeGreaterThan(15);
-    for (const name of new Set(named)) expect(metrics).toMatch(new RegExp(`^${name}[ {]`, 'm'));
-  } finally {
-    await node.stop();
-    rmSync(dataDir, { recursive: true });
-  }
+  const cluster = await startCluster();
+  const dataDir = cluster.path();
+  await cluster.startNode('a', { dataDir, database: sqlite({ dir: cluster.path('sql') }) });
+  const metrics = await askRunning(dataDir, '/metrics');
+  const named = `${read('alerts.yaml')}${read('dashboard.json')}`.match(
+    /\b(cluster|process|nodejs)_[a-z_]+/g,
+  );
+  expect(new Set(named).size).toBeGreaterThan(15);
+  for (const name of new Set(named)) expect(metrics).toMatch(new RegExp(`^${name}[ {]`, 'm'));
 });
 
 it.skipIf(lacks('promtool'))('Prometheus accepts the alerts', () =>

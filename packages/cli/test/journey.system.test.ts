@@ -18,7 +18,7 @@ const from = process.cwd();
 /** All output and responses. */
 let told = '';
 beforeAll(() => {
-  process.env['XDG_CACHE_HOME'] = folder;
+  vi.stubEnv('XDG_CACHE_HOME', folder);
   vi.stubEnv('CLUSTER_LOG_LEVEL', 'debug');
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
     told += String(text);

@@ -1,17 +1,16 @@
 // The commands for a running cluster, on three real nodes in this process.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
 import type { ClusterStatus } from '@cluster/manager';
-import { askRunning, ClusterNetworkManager } from '@cluster/manager/node';
+import { askRunning, type ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { runCli } from '../src/node/program.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'operate-'));
-const nodes: ClusterNetworkManager[] = [];
-const dataOf = (id: string): string => join(folder, id);
+// The nodes use the development CA, as `cluster node` does.
+const testCluster = new TestCluster({ tls: undefined, gossipKeys: undefined });
+const dataOf = (id: string): string => testCluster.path(id);
 
 async function cluster(...args: string[]): Promise<{ code: number; out: string; err: string }> {
   let [out, err] = ['', ''];
@@ -24,32 +23,23 @@ async function cluster(...args: string[]): Promise<{ code: number; out: string; 
   return { code, out, err };
 }
 
-async function start(nodeId: string, voters: readonly string[]): Promise<ClusterNetworkManager> {
-  const node = await ClusterNetworkManager.create({
-    nodeId,
+const start = (nodeId: string, voters: readonly string[]): Promise<ClusterNetworkManager> =>
+  testCluster.join(nodeId, (dataDir) => ({
     voters,
-    dataDir: dataOf(nodeId),
-    database: sqlite({ dir: join(dataOf(nodeId), 'sql') }),
-    logger: silentLogger,
-  });
-  nodes.push(node);
-  await node.start();
-  return node;
-}
+    dataDir,
+    database: sqlite({ dir: join(dataDir, 'sql') }),
+  }));
 
 beforeAll(async () => {
-  process.env['XDG_CACHE_HOME'] = folder;
+  vi.stubEnv('XDG_CACHE_HOME', testCluster.path());
+  testCluster.defer(() => vi.unstubAllEnvs());
   await (await start('a', ['a'])).leadership.waitForLeader();
 });
-afterAll(async () => {
-  await Promise.all(nodes.map((node) => node.stop()));
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => testCluster.stop());
 
 it('`add` makes a node a voter, and `remove` takes its vote away', async () => {
   const added = cluster('add', 'b', '--data', dataOf('a'));
-  const [a] = nodes as [ClusterNetworkManager];
-  await (await start('b', [])).joinCluster(`127.0.0.1:${a.gossipAddress.port}`);
+  await start('b', []);
   expect(await added).toEqual({
     code: 0,
     out: 'b has caught up and is a voter\n',
@@ -103,7 +93,7 @@ it('`sql` prints a table or JSON, with integers and bytes unchanged', async () =
 });
 
 it('a command reports in one line that no node is running there', async () => {
-  const { code, err } = await cluster('status', '--data', join(folder, 'nothing'));
+  const { code, err } = await cluster('status', '--data', testCluster.path('nothing'));
   expect(code).toBe(1);
   expect(err).toMatch(/^MANAGER_CONNECT_FAILED: No node is running on [^\n]+\n$/);
 });
@@ -112,7 +102,7 @@ it('`config` says where each setting comes from, and hides keys', async () => {
   vi.stubEnv('CLUSTER_RACK', 'r1');
   vi.stubEnv('CLUSTER_GOSSIP_KEYS', Buffer.alloc(32, 7).toString('base64'));
   const { out } = await cluster('config', '--json');
-  vi.unstubAllEnvs();
+  for (const name of ['CLUSTER_RACK', 'CLUSTER_GOSSIP_KEYS']) vi.stubEnv(name, undefined);
   expect(JSON.parse(out)).toEqual([
     { key: 'gossipKeys', value: '(hidden)', from: 'CLUSTER_GOSSIP_KEYS' },
     { key: 'rack', value: 'r1', from: 'CLUSTER_RACK' },
@@ -122,7 +112,7 @@ it('`config` says where each setting comes from, and hides keys', async () => {
 
 it('`node` serves a database until it is stopped, also a node that is added later', async () => {
   const data = dataOf('c');
-  const [{ gossipAddress }] = nodes as [ClusterNetworkManager];
+  const { gossipAddress } = testCluster.node('a');
   const others = ['--voters', 'a,b', '--join', `127.0.0.1:${gossipAddress.port}`];
   const ended = cluster('node', '--id', 'c', '--data', data, '--admin', '127.0.0.1:0', ...others);
   expect(await cluster('add', 'c', '--data', dataOf('a'))).toMatchObject({ code: 0 });
@@ -134,7 +124,7 @@ it('`node` serves a database until it is stopped, also a node that is added late
 });
 
 it('`import` loads a script, also with large blobs', async () => {
-  const file = join(folder, 'dump.sql');
+  const file = testCluster.path('dump.sql');
   const photo = `X'${'ff'.repeat(50_000)}'`;
   writeFileSync(
     file,
@@ -155,16 +145,14 @@ it('`import` loads a script, also with large blobs', async () => {
 });
 
 it('`node` exits with 3 when another process has its name', async () => {
-  const [{ gossipAddress: seed }] = nodes as [ClusterNetworkManager];
+  const { gossipAddress: seed } = testCluster.node('a');
   const join = `127.0.0.1:${seed.port}`;
   const data = dataOf('d');
   const ended = cluster('node', '--id', 'd', '--data', data, '--admin', '127.0.0.1:0', '--join', join);
   const isMember = async (): Promise<void> =>
     expect(JSON.parse(await askRunning(data, '/status'))).toMatchObject({ leaderId: 'a' });
   await vi.waitFor(isMember, { timeout: 30_000, interval: 50 });
-  const other = await ClusterNetworkManager.create({ nodeId: 'd', voters: [], logger: silentLogger });
-  nodes.push(other);
-  await other.start();
+  const other = await testCluster.startNode('d', { voters: [] });
   await other.joinCluster(join);
   const { code, err } = await ended;
   expect(err).toContain('MANAGER_NAME_LOST');
@@ -172,7 +160,7 @@ it('`node` exits with 3 when another process has its name', async () => {
 });
 
 it('`remove --revoke` bans a node permanently, and `revoke` a client', async () => {
-  const [a, b] = nodes as [ClusterNetworkManager, ClusterNetworkManager];
+  const [a, b] = [testCluster.node('a'), testCluster.node('b')];
   await a.query('CREATE TABLE IF NOT EXISTS secrets (text)');
   expect(await cluster('remove', 'b', '--revoke', '--data', dataOf('a'))).toMatchObject({ code: 0, err: '' });
   for (const sql of ['SELECT * FROM secrets', 'INSERT INTO secrets VALUES (1)'])

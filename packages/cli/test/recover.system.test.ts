@@ -1,32 +1,25 @@
 // `cluster recover` on a SQL node whose Raft log was compacted without a snapshot.
-import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { runCli } from '../src/node/program.ts';
 
-async function start(dataDir: string): Promise<ClusterNetworkManager> {
-  const manager = await ClusterNetworkManager.create({
-    nodeId: 'n1',
+const cluster = new TestCluster();
+afterAll(() => cluster.stop());
+
+const start = (dataDir: string): Promise<ClusterNetworkManager> =>
+  cluster.startNode('n1', {
     voters: ['n1'],
     dataDir,
     database: sqlite({ dir: join(dataDir, 'sql'), worker: null }),
     raft: { snapshotEntries: 10, logTailEntries: 0 },
-    logger: silentLogger,
   });
-  onTestFinished(() => manager.stop());
-  await manager.start();
-  return manager;
-}
 
 it('recovers the compacted writes from the database, wherever that is', { timeout: 120_000 }, async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'cluster-recover-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  vi.stubEnv('XDG_CACHE_HOME', folder);
-  const [old, renewed] = [join(folder, 'old'), join(folder, 'renewed')];
+  const [old, renewed] = [cluster.path('old'), cluster.path('renewed')];
   const node = await start(old);
   await node.query('CREATE TABLE t (n)');
   let rows = 0;
@@ -43,7 +36,7 @@ it('recovers the compacted writes from the database, wherever that is', { timeou
       terminal: null,
       colour: false,
     });
-  renameSync(join(old, 'sql'), join(folder, 'elsewhere'));
+  renameSync(join(old, 'sql'), cluster.path('elsewhere'));
   expect([await recover(), said]).toEqual([2, expect.stringContaining('--databases')]);
   expect(await recover('--databases', '../elsewhere')).toBe(0);
   expect(readdirSync(renewed)).not.toContain('scratch');

@@ -1,35 +1,23 @@
 // What a cluster keeps through `cluster restore` and `cluster recover`, and what its earlier positions then mean.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { runCli } from '../src/node/program.ts';
 
-let folder = '';
-beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'cluster-restore-'));
-  vi.stubEnv('XDG_CACHE_HOME', folder);
-  return () => rmSync(folder, { recursive: true });
-});
+const testCluster = new TestCluster();
+afterEach(() => testCluster.stop());
 
 /** Its logs are compacted often, and its databases are in places that no command would guess. */
 async function start(name: string) {
-  const database = (dir: string) => sqlite({ dir: join(folder, `${name}-${dir}`), worker: null });
-  const manager = await ClusterNetworkManager.create({
-    nodeId: 'n1',
+  const database = (dir: string) => sqlite({ dir: testCluster.path(`${name}-${dir}`), worker: null });
+  return testCluster.startNode('n1', {
     voters: ['n1'],
-    dataDir: join(folder, name),
+    dataDir: testCluster.path(name),
     database: database('orders'),
     shards: [{ group: 7, name: 'stock', database: database('inventory') }],
     raft: { snapshotEntries: 10, logTailEntries: 0 },
-    logger: silentLogger,
   });
-  onTestFinished(() => manager.stop());
-  await manager.start();
-  return manager;
 }
 
 async function cluster(...args: string[]) {
@@ -61,7 +49,7 @@ async function expectKept(node: ClusterNetworkManager) {
 
 it('two restores of one backup keep once() keys and revocations, and share no position', async () => {
   let node = await used();
-  const file = join(folder, 'backup');
+  const file = testCluster.path('backup');
   await node.backup(file);
   for (const name of ['first', 'second']) {
     const clientId = await node.openSession();
@@ -69,7 +57,7 @@ it('two restores of one backup keep once() keys and revocations, and share no po
     const position = (await node.query('INSERT INTO t VALUES (1)', write)).index ?? 0;
     await node.stop();
 
-    await cluster('restore', file, join(folder, name), '--id', 'n1', '--voters', 'n1');
+    await cluster('restore', file, testCluster.path(name), '--id', 'n1', '--voters', 'n1');
     node = await start(name);
     const feed = node.changes();
     await expectKept(node);
@@ -103,7 +91,14 @@ it('recover keeps the shards, once() keys and revocations, and names what it los
   const old = await used();
   const { fence } = await old.leases.acquire('job');
   await old.stop();
-  const said = await cluster('recover', join(folder, 'old'), '--to', join(folder, 'new'), '--id', 'n1');
+  const said = await cluster(
+    'recover',
+    testCluster.path('old'),
+    '--to',
+    testCluster.path('new'),
+    '--id',
+    'n1',
+  );
   expect(said).toContain('Raft group 7 is recovered');
   expect(said).toContain('Not recovered: held or awaited locks (1).');
   const node = await start('new');

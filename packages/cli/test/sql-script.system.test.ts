@@ -1,22 +1,19 @@
 // Each script is run by the real `sqlite3` and by `cluster sql`, on the local node and as a remote client. Their output must be equal.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { existsSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { gzipSync } from 'node:zlib';
-import { silentLogger } from '@cluster/core';
-import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { importCsv, importSql, sqlite } from '@cluster/sql';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Context } from '../src/node/context.ts';
 import { runCli } from '../src/node/program.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'sql-script-'));
-const at = (name: string): string => join(directory, name);
+const testCluster = new TestCluster();
+const at = (name: string): string => testCluster.path(name);
 const local = ['--data', at('data')];
 const remote = (clientId: string): string[] => ['--cluster', at(`${clientId}.json`)];
 
@@ -42,27 +39,16 @@ async function cluster(
 
 let node: ClusterNetworkManager;
 beforeAll(async () => {
-  const [clusterName, authority] = ['shop', await createAuthority()];
-  node = await ClusterNetworkManager.create({
-    clusterName,
+  node = await testCluster.startNode('n1', {
     dataDir: at('data'),
-    tls: await issueNodeCertificate(authority, { clusterName, nodeId: 'n1' }),
     clients: { web: {}, report: { may: 'read' } },
     database: sqlite({ dir: at('sql'), resultBytesMax: 500_000 }),
     queryTimeoutMs: 60_000,
-    logger: silentLogger,
   });
-  await node.start();
-  for (const clientId of ['web', 'report']) {
-    const tls = await issueClientCertificate(authority, { clusterName, clientId });
-    const nodes = [{ nodeId: 'n1', address: node.transportAddress }];
-    writeFileSync(at(`${clientId}.json`), JSON.stringify({ clusterName, tls, nodes }));
-  }
+  for (const clientId of ['web', 'report'])
+    writeFileSync(at(`${clientId}.json`), JSON.stringify(await testCluster.clientOptions(clientId)));
 });
-afterAll(async () => {
-  await node.stop();
-  rmSync(directory, { recursive: true });
-});
+afterAll(() => testCluster.stop());
 beforeEach(async () => {
   await importSql(node, 'DROP TABLE IF EXISTS t; DROP TABLE IF EXISTS u; PRAGMA user_version = 0');
 });

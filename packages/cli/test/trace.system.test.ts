@@ -1,19 +1,22 @@
 // `cluster trace` on three embedded managers, which fail one after another.
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { createGzip, gunzipSync, type Gzip } from 'node:zlib';
-import { decodeTrace, diskError, silentLogger } from '@cluster/core';
-import { askRunning, ClusterNetworkManager, type CreateOptions, saveCrashTrace } from '@cluster/manager/node';
+import { decodeTrace, diskError } from '@cluster/core';
+import { askRunning, type ClusterNetworkManager, saveCrashTrace } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { WriteAheadLog } from '@cluster/raft';
 import { sqlite } from '@cluster/sql';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { runCli } from '../src/node/program.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'trace-'));
-const started: ClusterNetworkManager[] = [];
-const node = (id: string): ClusterNetworkManager =>
-  started.findLast(({ nodeId }) => nodeId === id) as ClusterNetworkManager;
+const testCluster = new TestCluster((dataDir, nodeId) => ({
+  dataDir,
+  database: sqlite({ dir: join(dataDir, 'sql') }),
+  queryTimeoutMs: 60_000,
+  ...(nodeId === 'a' && { admin: { bind: '127.0.0.1:0' } }),
+}));
+const node = (id: string): ClusterNetworkManager => testCluster.node(id);
 const textOf = (path = ''): string => gunzipSync(readFileSync(path)).toString();
 const patiently = { timeout: 60_000, interval: 200 };
 
@@ -26,24 +29,6 @@ async function cluster(...args: string[]): Promise<{ code: number; out: string; 
   };
 }
 
-async function start(nodeId: string, options: CreateOptions = {}): Promise<void> {
-  const dataDir = join(root, nodeId);
-  const database = sqlite({ dir: join(dataDir, 'sql') });
-  const manager = await ClusterNetworkManager.create({
-    nodeId,
-    voters: ['a', 'b', 'c'],
-    dataDir,
-    database,
-    logger: silentLogger,
-    queryTimeoutMs: 60_000,
-    ...options,
-  });
-  started.push(manager);
-  await manager.start();
-  if (nodeId === 'b' || nodeId === 'c')
-    await manager.joinCluster(`127.0.0.1:${node('a').gossipAddress.port}`);
-}
-
 interface Collected {
   readonly directory: string;
   readonly files: readonly string[];
@@ -51,12 +36,12 @@ interface Collected {
 }
 
 async function trace(id: string, timeout = '60'): Promise<Collected & { readonly names: readonly string[] }> {
-  const directory = mkdtempSync(join(root, 'out-'));
+  const directory = mkdtempSync(testCluster.path('out-'));
   const { code, out, err } = await cluster(
     'trace',
     directory,
     '--data',
-    join(root, id),
+    testCluster.path(id),
     '--json',
     '--timeout',
     timeout,
@@ -70,16 +55,11 @@ async function trace(id: string, timeout = '60'): Promise<Collected & { readonly
 }
 
 beforeAll(async () => {
-  process.env['XDG_CACHE_HOME'] = root;
-  await start('a', { admin: { bind: '127.0.0.1:0' } });
-  for (const id of ['b', 'c']) await start(id);
+  await testCluster.start(['a', 'b', 'c']);
   await node('a').query("CREATE TABLE t AS SELECT 'secret!secret!secret!secret!' AS a");
-  await node('a').backup(join(root, 'backup'));
+  await node('a').backup(testCluster.path('backup'));
 });
-afterAll(async () => {
-  await Promise.all(started.map((one) => one.stop()));
-  rmSync(root, { recursive: true });
-});
+afterAll(() => testCluster.stop());
 
 it('saves the status and the redacted trace of every node, for their owner only', async () => {
   const { directory, files, names, problems } = await trace('a');
@@ -92,20 +72,20 @@ it('saves the status and the redacted trace of every node, for their owner only'
     expect(statSync(file).mode & 0o777).toBe(0o600);
   }
   expect(readFileSync(join(directory, 'status.json'), 'utf8')).toContain('"nodeId": "a"');
-  expect(await cluster('trace', directory, '--data', join(root, 'a'))).toMatchObject({ code: 2 });
+  expect(await cluster('trace', directory, '--data', testCluster.path('a'))).toMatchObject({ code: 2 });
 });
 
 it('serves no trace on the admin port, and no other file to a peer', async () => {
   const url = `http://127.0.0.1:${node('a').adminAddress?.port}/trace`;
   expect([(await fetch(url)).status, (await fetch(url, { method: 'POST' })).status]).toEqual([404, 405]);
   const request = { nodeId: 'b', file: '../identity.json', offset: 0, timeoutMs: 60_000 };
-  await expect(askRunning(join(root, 'a'), '/trace', request)).rejects.toThrow('no trace named');
+  await expect(askRunning(testCluster.path('a'), '/trace', request)).rejects.toThrow('no trace named');
 });
 
 it('a node keeps responding while it encodes its trace, and the command waits for it', async () => {
   const request = { nodeId: 'b', offset: 0, timeoutMs: 60_000 };
   const ask = async (file: string | null): Promise<{ files: [string]; isPending: boolean }> =>
-    JSON.parse(await askRunning(join(root, 'a'), '/trace', { ...request, file }));
+    JSON.parse(await askRunning(testCluster.path('a'), '/trace', { ...request, file }));
   const end = vi.spyOn(Object.getPrototypeOf(createGzip()) as Gzip, 'end').mockReturnThis();
   expect(await ask((await ask(null)).files[0])).toMatchObject({ isPending: true });
   const collecting = trace('a');
@@ -119,15 +99,18 @@ it('a node keeps responding while it encodes its trace, and the command waits fo
 
 it('collects a crash trace from a running, a stopped and a restarted node', async () => {
   saveCrashTrace(node('b'), new TypeError('boom'));
-  const [saved] = readdirSync(join(root, 'b/traces')) as [string];
-  copyFileSync(join(root, 'b/traces', saved), join(root, 'b/traces', saved.replace(/^\d+/, '2001')));
+  const [saved] = readdirSync(testCluster.path('b/traces')) as [string];
+  copyFileSync(
+    testCluster.path('b/traces', saved),
+    testCluster.path('b/traces', saved.replace(/^\d+/, '2001')),
+  );
   const running = await trace('a');
   expect(running.names).toEqual(['a', 'b-failure', 'b', 'c']);
   expect(readdirSync(join(running.directory, 'older'))).toHaveLength(1);
   const bind = `127.0.0.1:${node('b').gossipAddress.port}`;
   await node('b').stop();
   expect(await trace('b')).toMatchObject({ names: ['b-failure'], problems: [{ nodeId: 'b' }] });
-  await start('b', { bind });
+  await testCluster.join('b', { bind });
   await expect.poll(async () => (await trace('a')).names, patiently).toEqual(['a', 'b-failure', 'b', 'c']);
   expect(decodeTrace(textOf((await trace('a')).files[1])).records.at(-1)).toMatchObject({
     input: { code: 'UNCAUGHT_EXCEPTION', reason: 'TypeError: boom' },
@@ -137,13 +120,15 @@ it('collects a crash trace from a running, a stopped and a restarted node', asyn
 it('works without a quorum, and names the nodes that it cannot reach', async () => {
   await Promise.all([node('b').stop(), node('c').stop()]);
   expect(await trace('a', '3')).toMatchObject({ names: ['a'], problems: [{ nodeId: 'b' }, { nodeId: 'c' }] });
-  expect(await cluster('trace', join(root, 'none'), '--data', join(root, 'c'))).toMatchObject({ code: 1 });
+  expect(await cluster('trace', testCluster.path('none'), '--data', testCluster.path('c'))).toMatchObject({
+    code: 1,
+  });
 });
 
 it('a node saves its trace before it reports a failure, and a restore leaves that in place', async () => {
-  await start('d', { voters: ['d'] });
+  await testCluster.startNode('d', { voters: ['d'] });
   await node('d').query('CREATE TABLE t (a)');
-  const dataDir = join(root, 'd');
+  const dataDir = testCluster.path('d');
   const saved = new Promise((resolve) => {
     node('d').onEvent(({ type }) => {
       if (type === 'LogFailed') resolve(readdirSync(dataDir));
@@ -164,7 +149,15 @@ it('a node saves its trace before it reports a failure, and a restore leaves tha
 
   for (const name of readdirSync(dataDir))
     if (name !== 'traces') rmSync(join(dataDir, name), { recursive: true });
-  const restored = await cluster('restore', join(root, 'backup'), dataDir, '--id', 'd', '--voters', 'd');
+  const restored = await cluster(
+    'restore',
+    testCluster.path('backup'),
+    dataDir,
+    '--id',
+    'd',
+    '--voters',
+    'd',
+  );
   expect(restored).toMatchObject({ code: 0 });
   expect(readdirSync(join(dataDir, 'traces'))).toHaveLength(1);
 });

@@ -1,22 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { StateMachine } from '../src/index.ts';
-import { ClusterNetworkManager, type CreateOptions } from '../src/node/create.ts';
-
-async function started(options: CreateOptions): Promise<ClusterNetworkManager> {
-  const directory = mkdtempSync(join(tmpdir(), 'aliases-'));
-  vi.stubEnv('XDG_CACHE_HOME', directory);
-  const manager = await ClusterNetworkManager.create(options);
-  onTestFinished(async () => {
-    await manager.stop();
-    vi.unstubAllEnvs();
-    rmSync(directory, { recursive: true });
-  });
-  await manager.start();
-  return manager;
-}
+import { startNode } from './test-cluster.ts';
 
 const stateMachine: StateMachine = {
   restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
@@ -25,7 +9,7 @@ const stateMachine: StateMachine = {
 const raft = { snapshotEntries: 4, logTailEntries: 1 };
 
 it('`locks` is `leases`, and its locks, holders and singleton runs have `fencingToken`', async () => {
-  const { locks, leases } = await started({});
+  const { locks, leases } = await startNode({});
   expect(locks).toBe(leases);
   const lock = await locks.acquire('report');
   expect(lock.fence).toBeGreaterThan(0);
@@ -44,7 +28,7 @@ it.each(['snapshots', 'images'])('a state machine takes snapshots through `%s`',
   const take = vi.fn<NonNullable<StateMachine['snapshots']>['take']>((done) =>
     done({ ok: true, value: { next: (give) => give({ ok: true, value: null }), close: () => undefined } }),
   );
-  const manager = await started({
+  const manager = await startNode({
     raft,
     stateMachine: { ...stateMachine, [name]: { take, install: vi.fn() } },
   });
@@ -55,7 +39,7 @@ it.each(['snapshots', 'images'])('a state machine takes snapshots through `%s`',
 it('an unrelated member `snapshots` of a state machine is ignored', async () => {
   const own: object = { snapshots: ['monday'] };
   const log = vi.fn();
-  const manager = await started({ raft, stateMachine: { ...stateMachine, ...own }, logger: { log } });
+  const manager = await startNode({ raft, stateMachine: { ...stateMachine, ...own }, logger: { log } });
   for (let i = 0; i < 10; i++) expect([...(await manager.propose(Uint8Array.of(i))).result]).toEqual([i]);
   expect(JSON.stringify(log.mock.calls)).not.toContain('take');
 });

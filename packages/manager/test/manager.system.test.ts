@@ -24,9 +24,10 @@ let folder: string;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'manager-node-'));
-  process.env['XDG_CACHE_HOME'] = folder;
+  vi.stubEnv('XDG_CACHE_HOME', folder);
   authority = await createAuthority();
 });
+afterAll(() => void vi.unstubAllEnvs());
 afterEach(async () => {
   await Promise.all(open.splice(0).map((one) => one.stop()));
 });

@@ -2,9 +2,10 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, expect, it, vi } from 'vitest';
 
 const cleanUp: string[] = [];
+afterAll(() => void vi.unstubAllEnvs());
 afterEach(async () => {
   vi.restoreAllMocks();
   await Promise.all(cleanUp.splice(0).map((path) => rm(path, { recursive: true, force: true })));
@@ -13,7 +14,7 @@ afterEach(async () => {
 /** What the first example prints, run as it stands. */
 async function run(): Promise<readonly string[]> {
   const cache = await mkdtemp(join(tmpdir(), 'manager-readme-'));
-  process.env['XDG_CACHE_HOME'] = cache;
+  vi.stubEnv('XDG_CACHE_HOME', cache);
   const text = await readFile(join(import.meta.dirname, '../README.md'), 'utf8');
   const example = /```ts\n([\s\S]*?)```/.exec(text)?.[1] ?? '';
   const folder = await mkdtemp(join(import.meta.dirname, '.readme-'));

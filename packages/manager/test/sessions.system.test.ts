@@ -1,78 +1,41 @@
 // Real sockets on loopback: sessions of three managers in this process, called by them and by a client, also while all are restarted.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { type Address, ClusterError, describeError, formatAddress, silentLogger } from '@cluster/core';
+import { ClusterError, describeError } from '@cluster/core';
 import { counter } from '@cluster/sessions/testing';
 import { decode, encode } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterEvent } from '../src/index.ts';
-import { ClusterClient, ClusterNetworkManager } from '../src/node.ts';
-import {
-  type CertificateAndKey,
-  createAuthority,
-  issueClientCertificate,
-  issueNodeCertificate,
-} from '../src/node/authority.ts';
+import type { ClusterClient, ClusterNetworkManager } from '../src/node.ts';
 import type { RestartProgress } from '../src/types.ts';
+import { TestCluster } from './test-cluster.ts';
 
-const clusterName = 'test';
 const ids = ['a', 'b', 'c'];
 const timeoutMs = 30_000;
 const events: ClusterEvent[] = [];
-const running = new Map<string, ClusterNetworkManager>();
-let authority: CertificateAndKey;
-let folder: string;
+const cluster = new TestCluster((dataDir) => ({
+  dataDir,
+  database: new KvDatabase(),
+  swim: { probePeriodMs: 200, pingTimeoutMs: 100, suspectTimeoutMs: 1000, gossipPeriodMs: 50 },
+}));
 let client: ClusterClient;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'sessions-node-'));
-  authority = await createAuthority();
-  for (const id of ids) await start(id);
-  client = await ClusterClient.connect({
-    clusterName,
-    tls: await issueClientCertificate(authority, { clusterName, clientId: 'app' }),
-    nodes: [...running.values()].map((node) => ({ nodeId: node.nodeId, address: node.transportAddress })),
-  });
+  await cluster.start(ids);
+  for (const node of cluster.nodes) void record(node);
+  client = await cluster.connect('app');
 });
-afterAll(async () => {
-  await client?.close();
-  await Promise.all([...running.values()].map((node) => node.stop()));
-  await rm(folder, { recursive: true, force: true });
-});
+afterAll(() => cluster.stop());
 
-async function start(nodeId: string, bind?: Address, transport?: Address): Promise<void> {
-  const node = await ClusterNetworkManager.create({
-    nodeId,
-    clusterName,
-    tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
-    gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
-    logger: silentLogger,
-    voters: ids,
-    dataDir: join(folder, nodeId),
-    database: new KvDatabase(),
-    ...(bind === undefined ? {} : { bind, transport: { bind: transport } }),
-    swim: { probePeriodMs: 200, pingTimeoutMs: 100, suspectTimeoutMs: 1000, gossipPeriodMs: 50 },
-  });
-  await node.start();
-  const seeds = [...running.values()].map((other) => formatAddress(other.gossipAddress));
-  running.set(nodeId, node);
-  if (seeds.length > 0) await node.joinCluster(seeds);
-  void (async () => {
-    for await (const event of node.events()) events.push(event);
-  })();
+async function record(node: ClusterNetworkManager): Promise<void> {
+  for await (const event of node.events()) events.push(event);
 }
 
 /** As a process supervisor does. */
 async function restart(nodeId: string): Promise<void> {
-  const node = running.get(nodeId) as ClusterNetworkManager;
-  const { gossipAddress, transportAddress } = node;
-  await node.leave();
-  await node.stop();
-  running.delete(nodeId);
-  await start(nodeId, gossipAddress, transportAddress);
-  running.get(nodeId)?.sessions.serve(counter);
+  await cluster.node(nodeId).leave();
+  const node = await cluster.restart(nodeId);
+  void record(node);
+  node.sessions.serve(counter);
 }
 
 /** Repeats an operation, and records its failures. */
@@ -106,14 +69,10 @@ class Load {
 
 describe('sessions in a running cluster', () => {
   it('can be called by nodes and clients, inspected, and moved', async () => {
-    const [a, b, c] = ids.map((id) => running.get(id)) as [
-      ClusterNetworkManager,
-      ClusterNetworkManager,
-      ClusterNetworkManager,
-    ];
+    const [a, b, c] = [cluster.node('a'), cluster.node('b'), cluster.node('c')];
     expect(await a.sessions.list()).toEqual([]);
     expect(await b.sessions.get('cart')).toBeNull();
-    for (const node of running.values()) node.sessions.serve(counter);
+    for (const node of cluster.nodes) node.sessions.serve(counter);
     expect(() => a.sessions.serve(counter)).toThrow(
       expect.objectContaining({ code: 'MANAGER_SESSIONS_SERVED' }),
     );
@@ -163,14 +122,14 @@ describe('sessions in a running cluster', () => {
     const progress: RestartProgress[] = [];
     const leadingAtRestart: unknown[] = [];
     const restartFrom = (nodeId: string): Promise<void> =>
-      (running.get(nodeId) as ClusterNetworkManager).rollingRestart({
+      cluster.node(nodeId).rollingRestart({
         restart: ({ id }) => restart(id),
         soakMs: 200,
         onProgress: (one) => {
           progress.push(one);
           // It has transferred the leadership of every Raft group, including the control store.
           const { is_steward: isController = 0, is_leader: isLeader = 0 } =
-            running.get(one.nodeId ?? '')?.getAllMetrics().failover ?? {};
+            cluster.nodes.find(({ nodeId }) => nodeId === one.nodeId)?.getAllMetrics().failover ?? {};
           if (one.step === 'restarting' && isController + isLeader > 0) leadingAtRestart.push(one.nodeId);
         },
       });
@@ -190,7 +149,7 @@ describe('sessions in a running cluster', () => {
     expect(events.some(({ type }) => type === 'SlotMoved')).toBe(true);
     const migrated = (node: ClusterNetworkManager): number =>
       node.getAllMetrics().failover['session_migrations'] ?? 0;
-    expect([...running.values()].some((node) => migrated(node) > 0)).toBe(true);
-    expect(running.get('a')?.getAllMetrics().failover['rolling_restarts']).toBe(1);
+    expect(cluster.nodes.some((node) => migrated(node) > 0)).toBe(true);
+    expect(cluster.node('a').getAllMetrics().failover['rolling_restarts']).toBe(1);
   });
 });

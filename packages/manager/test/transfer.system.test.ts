@@ -1,12 +1,8 @@
 // A program may try to transfer the bytes that it is given to a thread. That must not detach memory that the node still needs.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { formatAddress, silentLogger } from '@cluster/core';
 import { decode, encode } from '@cluster/sim/testing';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import type { StateMachine } from '../src/index.ts';
-import { ClusterNetworkManager } from '../src/node.ts';
+import { startCluster, startNode } from './test-cluster.ts';
 
 /** Tries to transfer the bytes, and responds with their text and their remaining length. */
 function echo(bytes: Uint8Array): Uint8Array {
@@ -22,25 +18,16 @@ function echo(bytes: Uint8Array): Uint8Array {
 const texts = Array.from({ length: 50 }, (_, i) => `text ${i}`.repeat(20));
 const expected = texts.map((text) => `${text} ${text.length}`);
 
-async function started(
-  options: Parameters<typeof ClusterNetworkManager.create>[0] = {},
-): Promise<ClusterNetworkManager> {
-  const node = await ClusterNetworkManager.create({ ...options, logger: silentLogger });
-  onTestFinished(() => node.stop());
-  await node.start();
-  return node;
-}
-
 it('a session handler cannot detach request buffers', async () => {
-  const node = await started();
+  const node = await startNode();
   node.sessions.serve(() => ({ handle: echo }));
   const answers = await Promise.all(texts.map((text) => node.sessions.call('one', encode(text))));
   expect(answers.map(decode)).toEqual(expected);
 });
 
 it('a session caller cannot detach the response buffers of other calls', async () => {
-  const [owner, caller] = [await started(), await started()];
-  await caller.joinCluster(formatAddress(owner.gossipAddress));
+  const cluster = await startCluster();
+  const [owner, caller] = [await cluster.join('a'), await cluster.join('b')];
   owner.sessions.serve(() => ({ handle: (request) => request }));
   await caller.sessions.call('first', encode(''));
   const answers = await Promise.all(texts.map((text, i) => caller.sessions.call(`${i}`, encode(text))));
@@ -51,13 +38,11 @@ it('a session caller cannot detach the response buffers of other calls', async (
 it.each([false, true])(
   'a state machine cannot detach the buffers of the log (on disk: %s)',
   async (isOnDisk) => {
-    const dataDir = mkdtempSync(join(tmpdir(), 'transfer-'));
-    onTestFinished(() => rmSync(dataDir, { recursive: true }));
     const stateMachine: StateMachine = {
       restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
       apply: ({ entries }, done) => done({ ok: true, value: entries.map(({ command }) => echo(command)) }),
     };
-    const node = await started({ stateMachine, nodeId: 'a', ...(isOnDisk && { dataDir }) });
+    const node = await startNode((dataDir) => ({ stateMachine, ...(isOnDisk && { dataDir }) }));
     const answers = await Promise.all(texts.map((text) => node.propose(encode(text))));
     // Each command has its own buffer, so the transfer succeeds, and affects neither the other commands nor the log.
     expect(answers.map(({ result }) => decode(result))).toEqual(texts.map((text) => `${text} 0`));

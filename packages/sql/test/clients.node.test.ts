@@ -1,47 +1,27 @@
 // The permissions of clients outside the cluster, from their point of view.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
-import { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { sqlite } from '../src/node/database.ts';
 
-const clusterName = 'rights';
-const folder = mkdtempSync(join(tmpdir(), 'sql-clients-'));
-const authority = await createAuthority();
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
 let manager: ClusterNetworkManager;
-const clients: ClusterClient[] = [];
-
-async function connect(clientId: string): Promise<ClusterClient> {
-  const nodes = [{ nodeId: 'a', address: manager.transportAddress }];
-  const tls = await issueClientCertificate(authority, { clusterName, clientId });
-  const client = await ClusterClient.connect({ clusterName, tls, nodes });
-  clients.push(client);
-  return client;
-}
 
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({
-    clusterName,
-    tls: await issueNodeCertificate(authority, { clusterName, nodeId: 'a' }),
-    database: sqlite({ dir: folder }),
+  manager = await cluster.startNode('a', {
     clients: { report: { may: 'read' }, shop: { sessions: true, changes: true } },
-    logger: silentLogger,
   });
-  await manager.start();
   await manager.query('CREATE TABLE t (a)');
   manager.sessions.serve(() => ({ handle: (request) => request }));
 });
-afterAll(async () => {
-  await Promise.all(clients.map((client) => client.stop()));
-  await manager.stop();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 
 it('a client can do what it is permitted to, and is told immediately which permission is missing', async () => {
-  const [shop, report, stranger] = [await connect('shop'), await connect('report'), await connect('other')];
+  const [shop, report, stranger] = [
+    await cluster.connect('shop'),
+    await cluster.connect('report'),
+    await cluster.connect('other'),
+  ];
   await shop.query('INSERT INTO t VALUES (1)');
   expect(await shop.sessions.call('s', Uint8Array.of(7))).toEqual(Uint8Array.of(7));
   expect((await report.query('SELECT a FROM t')).rows).toEqual([[1]]);
@@ -66,7 +46,7 @@ it('a client can do what it is permitted to, and is told immediately which permi
 });
 
 it('short queries and session calls create no AbortSignal, which would dominate their cost', async () => {
-  const shop = await connect('shop');
+  const shop = await cluster.connect('shop');
   await shop.sessions.call('often', Uint8Array.of(1));
   const signals = vi.spyOn(AbortController.prototype, 'signal', 'get');
   onTestFinished(() => signals.mockRestore());
@@ -79,7 +59,7 @@ it('short queries and session calls create no AbortSignal, which would dominate 
 });
 
 it('a custom query handler acts on behalf of the requesting client', async () => {
-  const shop = await connect('shop');
+  const shop = await cluster.connect('shop');
   const stop = manager.onMessage('Query', async ({ sql, params, session }, from) => {
     expect(from).toBe('client/shop');
     const { columns, rows, rowsAffected } = await manager.query(sql, {
@@ -98,9 +78,8 @@ it('a custom query handler acts on behalf of the requesting client', async () =>
 });
 
 it('a client with a node certificate is rejected, and the node keeps running', async () => {
-  const tls = await issueNodeCertificate(authority, { clusterName, nodeId: 'a' });
-  const nodes = [{ nodeId: 'a', address: manager.transportAddress }];
-  await expect(ClusterClient.connect({ clusterName, tls, nodes })).rejects.toMatchObject({
+  const tls = await cluster.nodeCertificate('a');
+  await expect(cluster.connect('shop', { tls })).rejects.toMatchObject({
     code: 'MANAGER_CERTIFICATE_MISMATCH',
     message: expect.stringContaining('node a') as string,
   });
@@ -108,14 +87,14 @@ it('a client with a node certificate is rejected, and the node keeps running', a
 });
 
 it('a revoked client is disconnected with the reason, and reconnects when it is readmitted', async () => {
-  const report = await connect('report');
+  const report = await cluster.connect('report');
   await report.query('SELECT 1');
   await manager.revoke('client/report');
   expect(manager.revoked()).toEqual(['client/report']);
-  await expect(connect('report')).rejects.toMatchObject({ code: 'TRANSPORT_CERTIFICATE_REVOKED' });
+  await expect(cluster.connect('report')).rejects.toMatchObject({ code: 'TRANSPORT_CERTIFICATE_REVOKED' });
   await expect(report.query('SELECT 1', { timeoutMs: 1000 })).rejects.toThrow(/revoked/);
-  await (await connect('shop')).query('SELECT 1');
+  await (await cluster.connect('shop')).query('SELECT 1');
   await manager.readmit('client/report');
-  await (await connect('report')).query('SELECT 1');
+  await (await cluster.connect('report')).query('SELECT 1');
   await expect(manager.revoke('report')).rejects.toMatchObject({ code: 'MANAGER_ARGUMENT_INVALID' });
 });

@@ -1,58 +1,40 @@
 // A connection behaves like a connection to one SQLite file, at any node of a cluster.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { createClient } from '@libsql/client';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { type LibsqlClient, libsqlClient, sqlite, type SqliteDatabase } from '../src/node.ts';
 import { serveSql, type SqlServer } from '../src/node/server.ts';
 import { programOfSources } from './support/worker-program.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'sql-connections-'));
-const voters = ['a', 'b', 'c'];
+const cluster: TestCluster = new TestCluster((dir, nodeId) => {
+  const worker = nodeId === 'a' ? programOfSources(cluster.path()) : null;
+  return { database: sqlite({ dir, worker, writeTimeMaxMs: 2000 }), queryTimeoutMs: 30_000 };
+});
 const patient = { transactionMaxMs: 60_000 };
-const nodes: ClusterNetworkManager[] = [];
 const servers: SqlServer[] = [];
 /** Of node a, whose statements run in threads. */
 let client: LibsqlClient;
 beforeAll(async () => {
-  for (const nodeId of [...voters, 'gateway']) {
-    const worker = nodeId === 'a' ? programOfSources(folder) : null;
-    const database = sqlite({ dir: join(folder, nodeId), worker, writeTimeMaxMs: 2000 });
-    const node = await ClusterNetworkManager.create({
-      nodeId,
-      voters,
-      database,
-      logger: silentLogger,
-      queryTimeoutMs: 30_000,
-    });
-    await node.start();
-    const [first] = nodes;
-    if (first !== undefined)
-      await node.joinCluster(`${first.gossipAddress.host}:${first.gossipAddress.port}`);
-    nodes.push(node);
+  await cluster.start(['a', 'b', 'c']);
+  await cluster.join('gateway');
+  for (const node of cluster.nodes)
     servers.push(await serveSql(node, { bind: '127.0.0.1:0', token: 't', ...patient }));
-  }
-  client = libsqlClient(nodes[0] as ClusterNetworkManager, patient);
+  cluster.defer(() => Promise.all(servers.map((server) => server.close())));
+  client = libsqlClient(cluster.node('a'), patient);
   const isUpgraded = ({ database }: ClusterNetworkManager): boolean =>
     database?.rules?.current() === database?.rules?.newest;
-  await vi.waitUntil(() => nodes.slice(0, 3).every(isUpgraded), { timeout: 50_000 });
+  await vi.waitUntil(() => cluster.nodes.slice(0, 3).every(isUpgraded), { timeout: 50_000 });
   // A gateway asks again after a second.
   await vi.waitUntil(
     () =>
-      libsqlClient(nodes[3] as ClusterNetworkManager)
+      libsqlClient(cluster.node('gateway'))
         .execute('VACUUM')
         .catch(() => false),
     { timeout: 50_000 },
   );
 });
-afterAll(async () => {
-  await Promise.all(servers.map((server) => server.close()));
-  await Promise.all(nodes.map((node) => node.stop()));
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 beforeEach(() =>
   client.executeMultiple('DROP TABLE IF EXISTS t; CREATE TABLE t (id INTEGER PRIMARY KEY, a UNIQUE)'),
 );
@@ -125,7 +107,7 @@ it('names the broken view that fails an ALTER TABLE with foreign keys off', asyn
 });
 
 it('a linearizable read by key sees the last write of another node', async () => {
-  const [writer, reader] = nodes as [ClusterNetworkManager, ClusterNetworkManager];
+  const [writer, reader] = cluster.nodes as [ClusterNetworkManager, ClusterNetworkManager];
   for (let a = 1; a <= 30; a++) {
     await writer.query('REPLACE INTO t VALUES (1, ?)', { params: [a] });
     const { rows } = await reader.query('SELECT a FROM t WHERE id = 1', { consistency: 'linearizable' });
@@ -134,7 +116,7 @@ it('a linearizable read by key sees the last write of another node', async () =>
 });
 
 it("a single write is a plain command, unless it needs the connection's counters", async () => {
-  const commands = vi.spyOn(nodes[0]?.database as SqliteDatabase, 'encodeWrite');
+  const commands = vi.spyOn(cluster.nodes[0]?.database as SqliteDatabase, 'encodeWrite');
   onTestFinished(() => void vi.restoreAllMocks());
   const insert = 'INSERT INTO t VALUES (5, 0)';
   await client.execute(insert);
@@ -184,7 +166,7 @@ it('write transactions at all nodes are serializable, with foreign keys on or of
 });
 
 it('a batch is one command without a lock, and a large result makes it an interactive transaction', async () => {
-  const node = nodes[0] as ClusterNetworkManager;
+  const node = cluster.node('a');
   await node.read('SELECT 1');
   const [commands, locks] = [
     vi.spyOn(node.database as SqliteDatabase, 'encodeWrite'),
@@ -229,7 +211,7 @@ it('no statement runs outside a transaction that OR ROLLBACK has ended', async (
     { reason: { code: 'SQLITE_CONSTRAINT' } },
     { reason: { code: 'TRANSACTION_CLOSED' } },
   ]);
-  const twoPhase = await (nodes[1] as ClusterNetworkManager).transactions.begin();
+  const twoPhase = await cluster.node('b').transactions.begin();
   for (const sql of statements) await twoPhase.query(sql).catch(() => undefined);
   await expect(twoPhase.commit()).rejects.toThrow('rolled back');
   expect(await column('SELECT a FROM t')).toEqual([]);
@@ -305,7 +287,7 @@ it('a numbered parameter has the value of the named one with its number', async 
 
 it('returns integers as intMode says, and names the failed statement of a batch', async () => {
   const read = async (intMode: 'number' | 'bigint' | 'string', sql: string): Promise<unknown[]> => {
-    const [result] = await libsqlClient(nodes[1] as ClusterNetworkManager, { intMode }).batch([sql]);
+    const [result] = await libsqlClient(cluster.node('b'), { intMode }).batch([sql]);
     return Array.from(result?.rows[0] ?? []);
   };
   expect(await read('bigint', 'SELECT 1, 1.0')).toEqual([1n, 1]);
@@ -321,7 +303,7 @@ it('captures parameters when the call is made', async () => {
   const bytes = Uint8Array.of(1);
   const writes = [
     client.execute('INSERT INTO t VALUES (1, ?)', [bytes]),
-    (nodes[1] as ClusterNetworkManager).query('INSERT INTO t VALUES (2, hex(?))', { params: [bytes] }),
+    cluster.node('b').query('INSERT INTO t VALUES (2, hex(?))', { params: [bytes] }),
   ];
   bytes[0] = 2;
   await Promise.all(writes);
@@ -336,8 +318,10 @@ it('stops a query that only uncommitted rows make endless, and the transaction c
     code: 'SQL_WRITE_TOO_LONG',
     statementIndex: 1,
   });
-  await expect(nodes[0]?.query(`${cycle}; ${endless}`)).rejects.toMatchObject({ code: 'SQL_WRITE_TOO_LONG' });
-  const twoPhase = await (nodes[0] as ClusterNetworkManager).transactions.begin();
+  await expect(cluster.nodes[0]?.query(`${cycle}; ${endless}`)).rejects.toMatchObject({
+    code: 'SQL_WRITE_TOO_LONG',
+  });
+  const twoPhase = await cluster.node('a').transactions.begin();
   await twoPhase.query(cycle);
   await expect(twoPhase.query(endless)).rejects.toMatchObject({ code: 'SQL_WRITE_TOO_LONG' });
   await twoPhase.commit();
@@ -388,7 +372,7 @@ it('plans reads with the statistics of ANALYZE at every node', async () => {
     INSERT INTO skewed SELECT key, 1 FROM json_each('[${Array(200).fill(0).join()}]')`);
   const indexes = (): Promise<unknown[]> =>
     Promise.all(
-      nodes.slice(0, 3).map(async (node) => {
+      cluster.nodes.slice(0, 3).map(async (node) => {
         const { rows } = await node.read(
           'EXPLAIN QUERY PLAN SELECT * FROM skewed WHERE rare = 1 AND common = 1',
         );

@@ -1,23 +1,19 @@
 // The port as the manager uses it. From sources there are no threads; the demo and the release's test have them.
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatAddress, silentLogger, toPromise } from '@cluster/core';
+import { silentLogger, toPromise } from '@cluster/core';
 import { lockFolder } from '@cluster/core/node';
-import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
-import { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
+import { type ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
+import { startCluster, TestCluster } from '@cluster/manager/testing/cluster';
 import type { StateImages } from '@cluster/transactions';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { sqlite, SqliteDatabase, type SqliteOptions } from '../src/node/database.ts';
 
-let folder = '';
+const cluster = new TestCluster();
 const open: SqliteDatabase[] = [];
-beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'sql-database-'));
-});
 afterEach(async () => {
   await Promise.all(open.splice(0).map((one) => one.released()));
-  rmSync(folder, { recursive: true });
+  await cluster.stop();
 });
 
 class Node {
@@ -25,7 +21,7 @@ class Node {
   index = 0;
 
   constructor(name: string, options: Partial<SqliteOptions> = {}) {
-    this.database = new SqliteDatabase({ dir: join(folder, name), ...options });
+    this.database = new SqliteDatabase({ dir: cluster.path(name), ...options });
     open.push(this.database);
   }
 
@@ -67,7 +63,7 @@ it('a snapshot carries everything to another node, and later writes are not in i
   expect(restored.appliedIndex).toBe(7);
   to.index = 7;
   await to.write('INSERT INTO t VALUES (1, 2)');
-  expect(readdirSync(join(folder, 'from')).filter((name) => name.includes('image'))).toEqual([]);
+  expect(readdirSync(cluster.path('from')).filter((name) => name.includes('image'))).toEqual([]);
 });
 
 it('an oversized result is rejected once, with a workaround that works', async () => {
@@ -132,11 +128,11 @@ it.each([
 it('other users cannot read the database, whatever the umask', async () => {
   const before = process.umask(0);
   try {
-    mkdirSync(join(folder, 'n'), { mode: 0o755 });
+    mkdirSync(cluster.path('n'), { mode: 0o755 });
     const node = new Node('n');
     await node.write('CREATE TABLE t (a)');
     const modes = ['', 'data.db', 'data.db-wal'].map(
-      (name) => statSync(join(folder, 'n', name)).mode & 0o077,
+      (name) => statSync(cluster.path('n', name)).mode & 0o077,
     );
     expect(modes).toEqual([0, 0, 0]);
   } finally {
@@ -168,55 +164,34 @@ it('unconsumed result streams block neither queries nor snapshots, and a queued 
 });
 
 it('a manager and a client read their own writes, on every replica', async () => {
-  const clusterName = 'own-writes';
-  const authority = await createAuthority();
-  const voters = ['n1', 'n2', 'n3'];
-  const managers = await Promise.all(
-    voters.map(async (nodeId) =>
-      ClusterNetworkManager.create({
-        clusterName,
-        tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
-        gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
-        voters,
-        database: sqlite({ dir: join(folder, nodeId) }),
-        strategy: 'round-robin',
-        logger: silentLogger,
-      }),
-    ),
-  );
-  const [first, ...others] = managers as [ClusterNetworkManager, ...ClusterNetworkManager[]];
-  try {
-    await Promise.all(managers.map((manager) => manager.start()));
-    await Promise.all(others.map((manager) => manager.joinCluster(formatAddress(first.gossipAddress))));
-    await first.query('CREATE TABLE t (a)');
-    await using client = await ClusterClient.connect({
-      clusterName,
-      tls: await issueClientCertificate(authority, { clusterName, clientId: 'app' }),
-      nodes: managers.map(({ nodeId, transportAddress }) => ({ nodeId, address: transportAddress })),
-    });
-    const nodes = new Set<string>();
-    const read = async (caller: Pick<ClusterClient, 'query'>, count: number): Promise<void> => {
-      const { rows, nodeId } = await caller.query('SELECT count(*) FROM t');
-      expect(rows).toEqual([[count]]);
-      nodes.add(nodeId);
-    };
-    for (let count = 1; count <= 40; count++) {
-      const caller = count % 2 === 0 ? client : first;
-      await caller.query('INSERT INTO t VALUES (?)', { params: [count] });
-      await read(caller, count);
-    }
-    // Right after a write, reads go to the replicas that have applied it; soon all have. The last write was the client's, so only
-    // the client is sure to see it.
-    while (nodes.size < 3) await read(client, 40);
-  } finally {
-    await Promise.all(managers.map((manager) => manager.stop()));
+  const replicas = await startCluster(['n1', 'n2', 'n3'], (dir) => ({
+    database: sqlite({ dir }),
+    strategy: 'round-robin',
+  }));
+  const first = replicas.node('n1');
+  await first.query('CREATE TABLE t (a)');
+  const client = await replicas.connect('app');
+  const nodes = new Set<string>();
+  const read = async (caller: Pick<ClusterClient, 'query'>, count: number): Promise<void> => {
+    const { rows, nodeId } = await caller.query('SELECT count(*) FROM t');
+    expect(rows).toEqual([[count]]);
+    nodes.add(nodeId);
+  };
+  for (let count = 1; count <= 40; count++) {
+    const caller = count % 2 === 0 ? client : first;
+    await caller.query('INSERT INTO t VALUES (?)', { params: [count] });
+    await read(caller, count);
   }
+  // Right after a write, reads go to the replicas that have applied it; soon all have. The last write was the client's, so only
+  // the client is sure to see it.
+  while (nodes.size < 3) await read(client, 40);
 });
 
 it('a node with no further options finds its data again', async () => {
-  process.env['XDG_CACHE_HOME'] = folder;
+  vi.stubEnv('XDG_CACHE_HOME', cluster.path());
+  onTestFinished(() => void vi.unstubAllEnvs());
   const start = async (): Promise<ClusterNetworkManager> => {
-    const database = sqlite({ dir: join(folder, 'n') });
+    const database = sqlite({ dir: cluster.path('n') });
     const manager = await ClusterNetworkManager.create({ database, logger: silentLogger });
     await manager.start();
     return manager;
@@ -234,54 +209,27 @@ it('a node with no further options finds its data again', async () => {
 });
 
 it('a failed start releases its ports, directories and database for the next start', async () => {
-  const [dataDir, dir] = [join(folder, 'data'), join(folder, 'sql')];
-  const create = (): Promise<ClusterNetworkManager> =>
-    ClusterNetworkManager.create({
-      nodeId: 'n',
-      voters: ['n'],
-      quorum: {},
-      dataDir,
-      database: sqlite({ dir }),
-      logger: silentLogger,
-    });
+  const [dataDir, dir] = [cluster.path('data'), cluster.path('sql')];
+  const options = () => ({ voters: ['n'], quorum: {}, dataDir, database: sqlite({ dir }) });
   // This log opens after the one with the data.
   const lock = await lockFolder(join(dataDir, 'coordinator'), { name: 'raft', owner: 'a test' });
-  const first = await create();
-  await expect(first.start()).rejects.toMatchObject({ code: 'RAFT_DATA_LOCKED' });
+  await expect(cluster.startNode('n', options)).rejects.toMatchObject({ code: 'RAFT_DATA_LOCKED' });
   await lock.release();
-  const second = await create();
-  await second.start();
-  try {
-    await second.query('CREATE TABLE t (a)');
-  } finally {
-    await second.stop();
-  }
+  const second = await cluster.startNode('n', options);
+  await second.query('CREATE TABLE t (a)');
 });
 
 it('a node starts again after a snapshot whose last entries have nothing for the database', async () => {
-  const create = (): Promise<ClusterNetworkManager> =>
-    ClusterNetworkManager.create({
-      nodeId: 'n',
-      voters: ['n'],
-      database: sqlite({ dir: join(folder, 'n') }),
-      logger: silentLogger,
-    });
-  const before = await create();
-  await before.start();
+  const start = () => cluster.startNode('n', (dir) => ({ voters: ['n'], database: sqlite({ dir }) }));
+  const before = await start();
   await before.query('CREATE TABLE t (a)');
   await before.stop();
   // Its first entry after re-election is not a database command.
-  const again = await create();
-  await again.start();
+  const again = await start();
   await again.leadership.waitForLeader();
   await again.read('SELECT 1');
-  await again.backup(join(folder, 'backup'));
+  await again.backup(cluster.path('backup'));
   await again.stop();
-  const after = await create();
-  await after.start();
-  try {
-    expect((await after.query('SELECT count(*) FROM t')).rows).toEqual([[0]]);
-  } finally {
-    await after.stop();
-  }
+  const after = await start();
+  expect((await after.query('SELECT count(*) FROM t')).rows).toEqual([[0]]);
 });

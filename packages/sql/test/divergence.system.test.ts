@@ -1,19 +1,15 @@
 // A replica whose rows differ, although its pages are intact, is outvoted and repaired, whichever role it has.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
 import type { ClusterEvent } from '@cluster/manager';
-import { ClusterNetworkManager } from '@cluster/manager/node';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { startCluster, type TestCluster } from '@cluster/manager/testing/cluster';
+import { expect, it, vi } from 'vitest';
 import { sqlite } from '../src/node.ts';
 
 const voters = ['a', 'b', 'c'];
 const patiently = { timeout: 50_000, interval: 20 };
 const balance = 'SELECT balance FROM accounts';
 
-async function startNode(folder: string, nodeId: string) {
-  const database = sqlite({ dir: join(folder, nodeId) });
+async function startReplica(cluster: TestCluster, nodeId: string) {
+  const database = sqlite({ dir: cluster.path(nodeId) });
   const { stateMachine } = database;
   const apply = stateMachine.apply.bind(stateMachine);
   const node = { database, events: [] as ClusterEvent[], hasBadMemory: false };
@@ -24,23 +20,18 @@ async function startNode(folder: string, nodeId: string) {
     const entries = batch.entries.map((entry) => ({ ...entry, command: flipped(entry.command) }));
     apply(node.hasBadMemory ? { ...batch, entries } : batch, done);
   };
-  const manager = await ClusterNetworkManager.create({ nodeId, voters, database, logger: silentLogger });
+  const manager = await cluster.startNode(nodeId, { voters, database });
   void (async () => {
     for await (const event of manager.events()) if (event.type.startsWith('Replica')) node.events.push(event);
   })();
-  await manager.start();
   return Object.assign(node, { manager });
 }
 
 it.each(['leader', 'follower'])(
   'a %s that has diverged is repaired, and no other replica is',
   async (role) => {
-    const folder = mkdtempSync(join(tmpdir(), 'sql-divergence-'));
-    const nodes = await Promise.all(voters.map((nodeId) => startNode(folder, nodeId)));
-    onTestFinished(async () => {
-      await Promise.all(nodes.map(({ manager }) => manager.stop()));
-      rmSync(folder, { recursive: true });
-    });
+    const cluster = await startCluster();
+    const nodes = await Promise.all(voters.map((nodeId) => startReplica(cluster, nodeId)));
     const { host, port } = nodes[0]!.manager.gossipAddress;
     await Promise.all(nodes.slice(1).map(({ manager }) => manager.joinCluster(`${host}:${port}`)));
     await nodes[0]!.manager.query('CREATE TABLE accounts (balance)', { timeoutMs: 50_000 });

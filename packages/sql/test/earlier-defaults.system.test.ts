@@ -1,25 +1,19 @@
 // Options that keep the behaviour of 0.3.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { createClient } from '@libsql/client/http';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { sqlite } from '../src/node.ts';
+import { sqlite, type SqliteDatabase } from '../src/node.ts';
 import { serveSql } from '../src/node/server.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'sql-defaults-'));
-const database = sqlite({ dir: directory });
+const cluster = new TestCluster();
+let database: SqliteDatabase;
 let manager: ClusterNetworkManager;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({ database, logger: silentLogger });
-  await manager.start();
+  database = sqlite({ dir: cluster.path() });
+  manager = await cluster.startNode('a', { database });
 });
-afterAll(async () => {
-  await manager.stop();
-  rmSync(directory, { recursive: true });
-});
+afterAll(() => cluster.stop());
 
 it.each([
   [{}, '4711.0 5000000000.0 1.5'],

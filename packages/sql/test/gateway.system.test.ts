@@ -1,9 +1,6 @@
 // Interactive transactions at a node without a replica.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import type { DatabaseChannel, DatabaseHost } from '@cluster/transactions/database';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { type LibsqlClient, libsqlClient, sqlite } from '../src/node.ts';
@@ -11,39 +8,24 @@ import { Connection } from '../src/node/clients/connection.ts';
 import { pack } from '../src/packed.ts';
 import { localReplicas } from '../src/node/transactions/local-replica.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'sql-gateway-'));
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }), queryTimeoutMs: 30_000 }));
 const voters = ['a', 'b', 'c'];
 const patient = { transactionMaxMs: 60_000 };
-const nodes: ClusterNetworkManager[] = [];
+let nodes: readonly ClusterNetworkManager[];
 let gateway: ClusterNetworkManager;
 let channel: DatabaseChannel;
 let client: LibsqlClient;
 
 beforeAll(async () => {
-  for (const nodeId of [...voters, 'gateway']) {
-    const database = sqlite({ dir: join(folder, nodeId) });
-    gateway = await ClusterNetworkManager.create({
-      nodeId,
-      voters,
-      database,
-      logger: silentLogger,
-      queryTimeoutMs: 30_000,
-    });
-    await gateway.start();
-    const [first] = nodes;
-    if (first !== undefined)
-      await gateway.joinCluster(`${first.gossipAddress.host}:${first.gossipAddress.port}`);
-    nodes.push(gateway);
-  }
+  await cluster.start(voters);
+  gateway = await cluster.join('gateway');
+  ({ nodes } = cluster);
   channel = localReplicas.get(gateway.database as object)?.host?.channel as DatabaseChannel;
   client = libsqlClient(gateway, patient);
   // It fails until the cluster has agreed on the command version.
   await vi.waitUntil(() => client.execute('VACUUM').catch(() => false), { timeout: 50_000 });
 });
-afterAll(async () => {
-  await Promise.all(nodes.map((node) => node.stop()));
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 beforeEach(() =>
   client.executeMultiple('DROP TABLE IF EXISTS t; CREATE TABLE t (id INTEGER PRIMARY KEY, a UNIQUE)'),
 );

@@ -1,24 +1,18 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
-import { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { TestCluster } from '@cluster/manager/testing/cluster';
+import { afterEach, expect, test, vi } from 'vitest';
 import { newestRules } from '../src/command-version.ts';
 import { sqlite } from '../src/node.ts';
 import { entry, Replica } from './support/replica.ts';
 
-let dir: string;
-beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'sql-keys-'))));
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
+const cluster = new TestCluster();
+afterEach(() => cluster.stop());
 
 const insert = 'INSERT INTO orders (cart) VALUES (?) RETURNING id';
 const table = 'CREATE TABLE orders (id INTEGER PRIMARY KEY, cart NOT NULL)';
 const dayMs = 86_400_000;
 
 test('a key deduplicates a write across a restart for 24 hours of log time, and a failed write does not use it up', () => {
-  const replica = new Replica(join(dir, 'data.db'));
+  const replica = new Replica(cluster.path('data.db'));
   replica.run(table);
   let index = 1;
   const order = (idempotencyKey: string, cart: string | null, afterMs = 0): unknown => {
@@ -39,7 +33,7 @@ test('a key deduplicates a write across a restart for 24 hours of log time, and 
 });
 
 test('a key is rejected while an older node would ignore it', async () => {
-  const database = sqlite({ dir, worker: null });
+  const database = sqlite({ dir: cluster.path(), worker: null });
   database.rules.raise(2);
   await expect(database.encodeIdempotentWrite(insert, ['a'], 'k')).rejects.toMatchObject({
     code: 'SQL_NODES_OUTDATED',
@@ -47,25 +41,11 @@ test('a key is rejected while an older node would ignore it', async () => {
 });
 
 test('nodes and clients share keys, and reads ignore them', async () => {
-  const database = sqlite({ dir });
-  const [authority, clusterName] = [await createAuthority(), 'shop'];
-  const node = await ClusterNetworkManager.create({
-    nodeId: 'a',
-    clusterName,
-    tls: await issueNodeCertificate(authority, { clusterName, nodeId: 'a' }),
-    database,
-    logger: silentLogger,
-  });
-  await node.start();
-  onTestFinished(() => node.stop());
+  const database = sqlite({ dir: cluster.path() });
+  const node = await cluster.startNode('a', { database });
   await node.query(table);
   await vi.waitFor(() => expect(database.rules.current()).toBe(newestRules), 10_000);
-  const client = await ClusterClient.connect({
-    clusterName,
-    tls: await issueClientCertificate(authority, { clusterName, clientId: 'web' }),
-    nodes: [{ nodeId: 'a', address: node.transportAddress }],
-  });
-  onTestFinished(() => client.stop());
+  const client = await cluster.connect('web');
   const options = { params: ['a'], idempotencyKey: "it's 100%27';\n" };
   expect((await node.query(insert, options)).rows).toEqual([[1]]);
   expect((await client.query(insert, options)).rows).toEqual([[1]]);

@@ -1,25 +1,15 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { type CsvImportOptions, importCsv, sqlite } from '../src/node.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'sql-csv-'));
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
 let manager: ClusterNetworkManager;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({
-    database: sqlite({ dir: directory }),
-    logger: silentLogger,
-  });
-  await manager.start();
+  manager = await cluster.startNode('n');
 });
-afterAll(async () => {
-  await manager.stop();
-  rmSync(directory, { recursive: true });
-});
+afterAll(() => cluster.stop());
 beforeEach(async () => {
   await manager.query(`DROP TABLE IF EXISTS t; DROP TABLE IF EXISTS fresh;
     CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT, price REAL, born DATE, active BOOLEAN)`);

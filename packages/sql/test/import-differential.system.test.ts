@@ -1,11 +1,8 @@
 // Each script is loaded by the real `sqlite3` and by importSql(), and the two databases are compared.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import type { SqlValue } from '@cluster/transactions';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { dumpSqlite, importSql, libsqlClient, sqlite } from '../src/node.ts';
@@ -13,20 +10,13 @@ import { DatabaseFile } from '../src/node/sqlite/driver.ts';
 import { quotedName } from '../src/node/sqlite/row-ids.ts';
 
 const lacks = (program: string): boolean => spawnSync(program, ['--version']).status !== 0;
-const folder = mkdtempSync(join(tmpdir(), 'sql-import-'));
-let manager: ClusterNetworkManager;
 let files = 0;
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
+let manager: ClusterNetworkManager;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({
-    database: sqlite({ dir: join(folder, 'n') }),
-    logger: silentLogger,
-  });
-  await manager.start();
+  manager = await cluster.startNode('n');
 });
-afterAll(async () => {
-  await manager.stop();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 beforeEach(async () => {
   const { rows } = await manager.query(
     "SELECT iif(type = 'view', 'VIEW', 'TABLE'), name FROM pragma_table_list WHERE type <> 'shadow' AND name NOT LIKE 'sqlite%'",
@@ -64,7 +54,7 @@ async function contentOf(query: Query): Promise<unknown> {
 }
 
 function loadedBySqlite3(script: string | Buffer): string {
-  const path = join(folder, `${++files}.db`);
+  const path = cluster.path(`${++files}.db`);
   execFileSync('sqlite3', ['-bail', '-cmd', 'PRAGMA synchronous = OFF', path], { input: script });
   return path;
 }

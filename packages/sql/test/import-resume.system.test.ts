@@ -1,10 +1,7 @@
 import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   dumpSqlite,
@@ -18,20 +15,13 @@ import { ImportParts } from '../src/node/import/import-parts.ts';
 import type { Querying } from '../src/node/import/migrate.ts';
 import { DatabaseFile } from '../src/node/sqlite/driver.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'sql-resume-'));
 const createTable = 'CREATE TABLE t (n INTEGER, note TEXT, text TEXT)';
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
 let manager: ClusterNetworkManager;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({
-    database: sqlite({ dir: join(directory, 'n') }),
-    logger: silentLogger,
-  });
-  await manager.start();
+  manager = await cluster.startNode('n');
 });
-afterAll(async () => {
-  await manager.stop();
-  rmSync(directory, { recursive: true });
-});
+afterAll(() => cluster.stop());
 beforeEach(async () => {
   await manager.query(
     `DROP TABLE IF EXISTS t; DROP TABLE IF EXISTS u; DROP TABLE IF EXISTS sql_imports; ${createTable}`,
@@ -187,7 +177,7 @@ it('checks CSV that can be read twice before the first write, and otherwise says
 });
 
 it('starts a database file again only when all its tables are gone', async () => {
-  const path = join(directory, 'old.db');
+  const path = cluster.path('old.db');
   const old = new DatabaseFile(path);
   old.exec(`BEGIN; CREATE TABLE u (a); ${createTable}; ${script()} COMMIT`);
   old.close();

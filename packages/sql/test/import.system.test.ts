@@ -1,30 +1,18 @@
 import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { importSql, migrate, sqlite } from '../src/node.ts';
 import { LegacyImportParts } from '../src/node/legacy/import-parts.ts';
 import { legacyScripts } from './support/legacy-scripts.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'sql-import-'));
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
 let manager: ClusterNetworkManager;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({
-    nodeId: 'n',
-    voters: ['n'],
-    database: sqlite({ dir: join(folder, 'n') }),
-    logger: silentLogger,
-  });
-  await manager.start();
+  manager = await cluster.startNode('n', { voters: ['n'] });
 });
-afterAll(async () => {
-  await manager.stop();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 
 /** As `sqlite3 .dump` writes it: orders refer to customers, which come later. */
 const dump = (count: number): string =>
@@ -222,13 +210,10 @@ it('stops reading a statement soon after the limit of a write', async () => {
 
 it('loads a longer statement if the cluster has a higher limit', async () => {
   const messageBytesMax = 64 * 2 ** 20;
-  await using large = await ClusterNetworkManager.create({
-    database: sqlite({ dir: join(folder, 'large') }),
+  const large = await cluster.startNode('large', {
     raft: { commandBytesMax: 16 * 2 ** 20, messageBytesMax },
     queryTimeoutMs: 60_000,
-    logger: silentLogger,
   });
-  await large.start();
   const rows = Array.from({ length: 12 }, () => `(X'${'ab'.repeat(1e6)}')`);
   await importSql(large, `CREATE TABLE huge (a); INSERT INTO huge VALUES ${rows.join()};`);
   expect((await large.query('SELECT sum(length(a)) FROM huge')).rows).toEqual([[12e6]]);

@@ -1,29 +1,22 @@
 // Transactions concurrent with each other and with single writes: what they may see, in which order they run, and what they cost.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { transactionsError } from '@cluster/transactions';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { type LibsqlClient, type LibsqlTransaction, libsqlClient, sqlite } from '../src/node.ts';
 import { ClusterAccess } from '../src/node/clients/cluster.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'sql-isolation-'));
+const cluster = new TestCluster();
 let node: ClusterNetworkManager;
 let client: LibsqlClient;
 beforeAll(async () => {
-  const database = sqlite({ dir: folder, worker: null });
-  node = await ClusterNetworkManager.create({ database, logger: silentLogger, queryTimeoutMs: 30_000 });
-  await node.start();
+  const database = sqlite({ dir: cluster.path(), worker: null });
+  node = await cluster.startNode('a', { database, queryTimeoutMs: 30_000 });
   await vi.waitUntil(() => database.rules.current() === database.rules.newest, { timeout: 50_000 });
   client = libsqlClient(node, { transactionMaxMs: 60_000 });
 });
-afterAll(async () => {
-  await node.stop();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 beforeEach(() =>
   client.executeMultiple(
     "DROP TABLE IF EXISTS t; CREATE TABLE t (id INTEGER PRIMARY KEY, a UNIQUE, at DEFAULT (unixepoch('subsec')))",

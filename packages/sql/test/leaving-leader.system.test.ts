@@ -1,31 +1,20 @@
 // Clients continue while the leader leaves in the middle of their transactions. `killed-leaders.ts` does the same with killed
 // processes, for any length of time.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import { startCluster } from '@cluster/manager/testing/cluster';
 import { expect, it } from 'vitest';
 import { sqlite } from '../src/node.ts';
 import { serveSql } from '../src/node/server.ts';
 import { faults, schema, workEveryday } from './support/everyday-work.ts';
 
 it('the programs of four clients have no lost, partial or duplicate effects when the leader leaves', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'sql-leader-'));
-  const voters = ['a', 'b', 'c'];
-  const managers = await Promise.all(
-    voters.map(async (nodeId) => {
-      const database = sqlite({ dir: join(folder, nodeId) });
-      const manager = await ClusterNetworkManager.create({ nodeId, voters, database, logger: silentLogger });
-      await manager.start();
-      return manager;
-    }),
-  );
-  const { host, port } = (managers[0] as ClusterNetworkManager).gossipAddress;
-  await Promise.all(managers.slice(1).map((manager) => manager.joinCluster(`${host}:${port}`)));
+  const cluster = await startCluster(['a', 'b', 'c'], (dir) => ({ database: sqlite({ dir }) }));
   const nodes = await Promise.all(
-    managers.map(async (manager) => ({ manager, server: await serveSql(manager, { bind: '127.0.0.1:0' }) })),
+    cluster.nodes.map(async (manager) => ({
+      manager,
+      server: await serveSql(manager, { bind: '127.0.0.1:0' }),
+    })),
   );
+  for (const { server } of nodes) cluster.defer(() => server.close());
   await nodes[0]?.manager.query(schema);
   const leader = nodes.find(({ manager }) => manager.leadership.status().role === 'leader');
   let leaving: Promise<void> | undefined;
@@ -47,7 +36,4 @@ it('the programs of four clients have no lost, partial or duplicate effects when
   const read = async (sql: string): Promise<unknown> =>
     (await left[0]?.manager.query(sql, { consistency: 'linearizable' }))?.rows;
   expect([await read(faults), await read(count)]).toEqual([[], [[12]]]);
-  await Promise.all(left.map(({ server }) => server.close()));
-  await Promise.all(left.map(({ manager }) => manager.stop()));
-  rmSync(folder, { recursive: true });
 });

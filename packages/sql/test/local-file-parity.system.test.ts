@@ -1,29 +1,21 @@
 // What libSQL clients get from a node, compared with what they get from a local file.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { brokenConstraint, silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import { brokenConstraint } from '@cluster/core';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { type Client, createClient, type LibsqlError } from '@libsql/client';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { libsqlClient, sqlite } from '../src/node.ts';
 import { serveSql, type ServeSqlOptions } from '../src/node/server.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'sql-parity-'));
-const file = createClient({ url: `file:${join(directory, 'local.db')}` });
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
+let file: Client;
 let manager: ClusterNetworkManager;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({
-    database: sqlite({ dir: join(directory, 'node') }),
-    logger: silentLogger,
-  });
-  await manager.start();
+  file = createClient({ url: `file:${cluster.path('local.db')}` });
+  cluster.defer(() => file.close());
+  manager = await cluster.startNode('n');
 });
-afterAll(async () => {
-  file.close();
-  await manager.stop();
-  rmSync(directory, { recursive: true });
-});
+afterAll(() => cluster.stop());
 
 async function connect(scheme: string, options: ServeSqlOptions = {}): Promise<Client> {
   const server = await serveSql(manager, { bind: '127.0.0.1:0', ...options });

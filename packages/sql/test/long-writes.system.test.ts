@@ -1,41 +1,32 @@
 // Migrations, long transactions and VACUUM on a cluster. The limits are lowered until an ordinary statement exceeds them.
-import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { newestRules } from '../src/command-version.ts';
 import { libsqlClient, migrate, type MigrationProgress, sqlite } from '../src/node.ts';
 import { programOfSources } from './support/worker-program.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'sql-long-writes-'));
+const cluster = new TestCluster((dir) => ({
+  database: sqlite({ dir, worker, writeTimeMaxMs: 1000 }),
+  queryTimeoutMs: 60_000,
+}));
 const voters = ['a', 'b'];
-const nodes: ClusterNetworkManager[] = [];
-let [a, b] = nodes as [ClusterNetworkManager, ClusterNetworkManager];
+let worker: URL;
+let a: ClusterNetworkManager;
+let b: ClusterNetworkManager;
 beforeAll(async () => {
-  for (const nodeId of voters) {
-    const database = sqlite({
-      dir: join(folder, nodeId),
-      worker: programOfSources(folder),
-      writeTimeMaxMs: 1000,
-    });
-    const config = { nodeId, voters, database, logger: silentLogger, queryTimeoutMs: 60_000 };
-    const node = await ClusterNetworkManager.create(config);
-    await node.start();
-    if (nodes[0] !== undefined)
-      await node.joinCluster(`${nodes[0].gossipAddress.host}:${nodes[0].gossipAddress.port}`);
-    nodes.push(node);
-  }
-  [a, b] = nodes as [ClusterNetworkManager, ClusterNetworkManager];
-  await vi.waitUntil(() => nodes.every(({ database }) => database?.rules?.current() === newestRules), {
-    timeout: 100_000,
-  });
+  worker = programOfSources(cluster.path());
+  await cluster.start(voters);
+  [a, b] = [cluster.node('a'), cluster.node('b')];
+  await vi.waitUntil(
+    () => cluster.nodes.every(({ database }) => database?.rules?.current() === newestRules),
+    {
+      timeout: 100_000,
+    },
+  );
 });
-afterAll(async () => {
-  await Promise.all(nodes.map((node) => node.stop()));
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 beforeEach(async () => {
   await a.query(`DROP TABLE IF EXISTS schema_migrations; DROP TABLE IF EXISTS t; CREATE TABLE t (n);
     INSERT INTO t SELECT key FROM json_each('[${Array(500).fill(0).join()}]')`);
@@ -49,7 +40,7 @@ const rebuild = (seconds: number): string[] => [
   'ALTER TABLE u RENAME TO t',
 ];
 const onEach = (sql: string): Promise<unknown[]> =>
-  Promise.all(nodes.map(async (node) => (await node.read(sql)).rows));
+  Promise.all(cluster.nodes.map(async (node) => (await node.read(sql)).rows));
 
 it('a long migration is applied once when all nodes run it, and reports its progress', async () => {
   const progress: MigrationProgress[] = [];
@@ -72,7 +63,7 @@ it('a migration that never ends blocks no write for long, and can be cancelled',
     signal: cancel.signal,
     onProgress: ({ phase }) => void phases.add(phase),
   });
-  const copies = join(folder, 'a', 'dry-runs');
+  const copies = cluster.path('a', 'dry-runs');
   await vi.waitUntil(() => existsSync(copies) && phases.has('dry-run'), { timeout: 150_000 });
   await a.query('INSERT INTO t VALUES (-1)');
   cancel.abort();
@@ -111,7 +102,7 @@ it('VACUUM frees the space, and renumbers rowids equally on all replicas', async
   await a.query('UPDATE t SET n = zeroblob(10000); DELETE FROM t WHERE rowid % 100 > 0');
   expect(await b.query('vacuum;')).toMatchObject({ columns: [], rows: [] });
   expect(await onEach('SELECT group_concat(rowid) FROM t')).toEqual([[['1,2,3,4,5']], [['1,2,3,4,5']]]);
-  const sizes = (): number[] => voters.map((id) => statSync(join(folder, id, 'data.db')).size);
+  const sizes = (): number[] => voters.map((id) => statSync(cluster.path(id, 'data.db')).size);
   await vi.waitUntil(() => Math.max(...sizes()) < 500_000, { timeout: 60_000 });
   await expect(a.query('DELETE FROM t; VACUUM')).rejects.toMatchObject({ code: 'SQL_NOT_ALLOWED' });
   const client = libsqlClient(a);

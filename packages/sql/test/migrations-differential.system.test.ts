@@ -1,27 +1,21 @@
 // The SQL that migration tools send has the same result over the network, where each call opens a stream, as on one connection to a file.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { type Client, createClient } from '@libsql/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sqlite } from '../src/node.ts';
 import { serveSql, type SqlServer } from '../src/node/server.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'sql-migrations-'));
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
+let files = 0;
 let manager: ClusterNetworkManager;
 let server: SqlServer;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({ database: sqlite({ dir }), logger: silentLogger });
-  await manager.start();
+  manager = await cluster.startNode('n');
   server = await serveSql(manager, { bind: '127.0.0.1:0' });
+  cluster.defer(() => server.close());
 });
-afterAll(async () => {
-  await server.close();
-  await manager.stop();
-  rmSync(dir, { recursive: true });
-});
+afterAll(() => cluster.stop());
 
 const [off, on] = ['PRAGMA foreign_keys = OFF', 'PRAGMA foreign_keys = ON'];
 const extras = Array.from('abcdefgh', (letter) => `extra_${letter}`);
@@ -156,7 +150,7 @@ async function contentOf(client: Client): Promise<unknown[]> {
 
 describe.each(Object.entries(migrations))('%s', (_, { given = '', before = [], statements, isAtomic }) => {
   it.each(Object.entries(ways).slice(isAtomic ? 1 : 0))('%s', async (__, send) => {
-    const file = createClient({ url: `file:${join(mkdtempSync(join(dir, 'file-')), 'local.db')}` });
+    const file = createClient({ url: `file:${cluster.path(`${++files}.db`)}` });
     await file.executeMultiple([off, schema, given, on, ...before, off, ...statements].join(';'));
 
     const { rows } = await manager.query(

@@ -1,10 +1,10 @@
 // What an operator sees of a SQL node: alerts from its real metrics, its log output and its spans.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
-import { ClusterNetworkManager, type CreateOptions } from '@cluster/manager/node';
+import type { CreateOptions } from '@cluster/manager/node';
 import { firingAlerts, lacksPromtool, type Scrape } from '@cluster/manager/testing';
+import { startCluster, startNode } from '@cluster/manager/testing/cluster';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { libsqlClient, sqlite } from '../src/node.ts';
@@ -22,19 +22,15 @@ vi.mock('node:fs/promises', async (original) => ({
 
 async function started(options: CreateOptions = {}) {
   Object.assign(disk, { blocks: 1000, bavail: 900 });
-  const directory = mkdtempSync(join(tmpdir(), 'sql-monitoring-'));
+  const cluster = await startCluster();
+  const directory = cluster.path();
   const warnings: string[] = [];
-  const manager = await ClusterNetworkManager.create({
+  const manager = await cluster.startNode('n', {
     database: sqlite({ dir: join(directory, 'sql') }),
     admin: { bind: '127.0.0.1:0' },
     logger: { log: (level, message) => void (level === 'warn' && warnings.push(message)) },
     ...options,
   });
-  onTestFinished(async () => {
-    await manager.stop();
-    rmSync(directory, { recursive: true });
-  });
-  await manager.start();
   await manager.query('CREATE TABLE t (a UNIQUE)');
   const scrape = async (): Promise<Scrape & { readonly text: string }> => {
     const text = await (await fetch(`http://127.0.0.1:${manager.adminAddress?.port}/metrics`)).text();
@@ -54,13 +50,8 @@ async function identity(days: number, ageDays = 30) {
 }
 
 it('writes to a file system that reports no size, and reports no free space for it', async () => {
-  const { manager } = await started();
   Object.assign(disk, { blocks: 0, bavail: 0 });
-  const other = await ClusterNetworkManager.create({
-    database: sqlite({ dir: `${manager.database?.logDir}-other` }),
-  });
-  onTestFinished(() => other.stop());
-  await other.start();
+  const other = await startNode((dir) => ({ database: sqlite({ dir }) }));
   await other.query('CREATE TABLE t (a)');
   expect(other.prometheus()).not.toContain('disk_free_bytes');
 });

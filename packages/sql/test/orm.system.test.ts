@@ -1,10 +1,9 @@
 // Everyday work with the clients and ORMs that people use, each from npm: in the process, and over HTTP.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
 import { brokenConstraint } from '@cluster/manager';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { type Client, createClient } from '@libsql/client';
 import { LibsqlDialect } from '@libsql/kysely-libsql';
 import { PrismaLibSql } from '@prisma/adapter-libsql';
@@ -17,31 +16,21 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { libsqlClient, sqlite } from '../src/node.ts';
 import { serveSql, type SqlServer } from '../src/node/server.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'sql-clients-'));
+const cluster = new TestCluster();
 const token = 'only for this test';
 let manager: ClusterNetworkManager;
 /** It stays at command version 2, as during a rolling upgrade from 0.3. */
 let upgrading: ClusterNetworkManager;
 let server: SqlServer;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({
-    nodeId: 'n',
-    voters: ['n'],
-    database: sqlite({ dir: join(folder, 'n') }),
-    logger: silentLogger,
-  });
-  await manager.start();
+  manager = await cluster.startNode('n', (dir) => ({ voters: ['n'], database: sqlite({ dir }) }));
   server = await serveSql(manager, { bind: '127.0.0.1:0', token });
-  const database = sqlite({ dir: join(folder, 'upgrading') });
+  cluster.defer(() => server.close());
+  const database = sqlite({ dir: cluster.path('upgrading') });
   Object.assign(database.rules, { newest: 2 });
-  upgrading = await ClusterNetworkManager.create({ database, logger: silentLogger });
-  await upgrading.start();
+  upgrading = await cluster.startNode('upgrading', { database });
 });
-afterAll(async () => {
-  await server.close();
-  await Promise.all([manager.stop(), upgrading.stop()]);
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 
 const clients: Readonly<Record<string, () => Client>> = {
   'in the process': () => libsqlClient(manager),
@@ -184,7 +173,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
   });
 
   it('serves Drizzle: migrations, types and nested transactions', async () => {
-    const folderOfChanges = join(folder, 'drizzle', name);
+    const folderOfChanges = cluster.path('drizzle', name);
     mkdirSync(join(folderOfChanges, 'meta'), { recursive: true });
     const entries = ['first', 'second'].map((tag, idx) => ({
       idx,

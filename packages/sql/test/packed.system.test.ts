@@ -1,10 +1,7 @@
 // Writes as bytes, and several in one entry of the log.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { packPlain, silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { packPlain } from '@cluster/core';
+import { TestCluster } from '@cluster/manager/testing/cluster';
+import { afterEach, expect, it } from 'vitest';
 import { newestRules } from '../src/command-version.ts';
 import { encodeCommand, readCommand } from '../src/commands.ts';
 import type { SqlValue } from '@cluster/transactions';
@@ -12,9 +9,8 @@ import { sqlite } from '../src/node/database.ts';
 import { mayShareEntry, packShared, packWrite, readResult, splitResults } from '../src/packed.ts';
 import { type LoggedEntry, Replica, write } from './support/replica.ts';
 
-let folder = '';
-beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'sql-shared-'))));
-afterEach(() => rmSync(folder, { recursive: true }));
+const cluster = new TestCluster();
+afterEach(() => cluster.stop());
 
 const packed = (index: number, sql: string, ...params: readonly SqlValue[]): LoggedEntry => ({
   index,
@@ -68,7 +64,7 @@ it('bytes that only begin like a write are not a command', () => {
 });
 
 it('writes that share an entry have the same results as alone, and a failed one does not affect the others', () => {
-  const [together, alone] = [new Replica(join(folder, 'a.db')), new Replica(join(folder, 'b.db'))];
+  const [together, alone] = [new Replica(cluster.path('a.db')), new Replica(cluster.path('b.db'))];
   try {
     const schema = [
       write(1, 'CREATE TABLE t (a UNIQUE)'),
@@ -109,7 +105,7 @@ it('writes that share an entry have the same results as alone, and a failed one 
 });
 
 it('a shared entry cannot contain a command that needs its own entry', () => {
-  const replica = new Replica(join(folder, 'a.db'));
+  const replica = new Replica(cluster.path('a.db'));
   const finish = { kind: 'finish', id: 't', outcome: 'committed' } as const;
   const settings = { foreignKeys: false, legacyAlterTable: false } as never;
   const commands = [
@@ -132,12 +128,7 @@ it('a shared entry cannot contain a command that needs its own entry', () => {
 });
 
 it('many writes of one node share an entry, once all members support that', async () => {
-  process.env['XDG_CACHE_HOME'] = folder;
-  await using manager = await ClusterNetworkManager.create({
-    database: sqlite({ dir: join(folder, 'data') }),
-    logger: silentLogger,
-  });
-  await manager.start();
+  const manager = await cluster.startNode('n', (dir) => ({ database: sqlite({ dir }) }));
   await manager.query('CREATE TABLE t (a INTEGER PRIMARY KEY)');
   const insert = (a: number) => manager.query('INSERT INTO t VALUES (?)', { params: [a] });
   let entries = Infinity;
@@ -159,7 +150,7 @@ it('many writes of one node share an entry, once all members support that', asyn
 });
 
 it('a SQL string has the same results on every run, although later runs take the fast path', () => {
-  const [known, always] = [new Replica(join(folder, 'a.db')), new Replica(join(folder, 'b.db'))];
+  const [known, always] = [new Replica(cluster.path('a.db')), new Replica(cluster.path('b.db'))];
   try {
     const schema = `
       CREATE TABLE keys (id INTEGER PRIMARY KEY, a UNIQUE, b DEFAULT (random()));

@@ -8,7 +8,8 @@ import { afterAll, afterEach, expect, it, vi } from 'vitest';
 const text = readFileSync(join(import.meta.dirname, '../README.md'), 'utf8');
 const examples = [...text.matchAll(/```ts\n(.*?)```/gs)].map(([, code = '']) => code);
 const folder = mkdtempSync(join(import.meta.dirname, '.readme-'));
-process.env['XDG_CACHE_HOME'] = folder;
+vi.stubEnv('XDG_CACHE_HOME', folder);
+afterAll(() => void vi.unstubAllEnvs());
 afterEach(() => void vi.restoreAllMocks());
 afterAll(() => rmSync(folder, { recursive: true }));
 

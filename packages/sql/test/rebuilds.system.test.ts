@@ -1,9 +1,7 @@
 // Table rebuilds by a client that opens a stream for each call.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger, toPromise } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import { toPromise } from '@cluster/core';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { type Client, createClient } from '@libsql/client';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { sqlite } from '../src/node.ts';
@@ -11,22 +9,18 @@ import { ClusterAccess, hostOf } from '../src/node/clients/cluster.ts';
 import { type PragmaRecord, statusOf, withEvent } from '../src/node/clients/rebuilds/pragma-record.ts';
 import { serveSql, type SqlServer } from '../src/node/server.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'sql-rebuilds-'));
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
 let manager: ClusterNetworkManager;
 let server: SqlServer;
 let client: Client;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({ database: sqlite({ dir }), logger: silentLogger });
-  await manager.start();
+  manager = await cluster.startNode('n');
   server = await serveSql(manager, { bind: '127.0.0.1:0' });
+  cluster.defer(() => server.close());
   client = createClient({ url: server.url });
   await vi.waitFor(() => turnedOff(25), 30_000);
 });
-afterAll(async () => {
-  await server.close();
-  await manager.stop();
-  rmSync(dir, { recursive: true });
-});
+afterAll(() => cluster.stop());
 
 async function store(value: object, key = 'sql-pragmas/foreign_keys'): Promise<void> {
   const commit = {
@@ -230,15 +224,7 @@ it('rolls back a transaction whose replay has other results', async () => {
 });
 
 it('does not wait for a quorum to record the PRAGMA', async () => {
-  const database = sqlite({ dir: join(dir, 'minority') });
-  const alone = await ClusterNetworkManager.create({
-    nodeId: 'a',
-    voters: ['a', 'b', 'c'],
-    database,
-    logger: silentLogger,
-  });
-  await alone.start();
+  const alone = await cluster.startNode('a', { voters: ['a', 'b', 'c'] });
   const { pragmas } = ClusterAccess.of(alone);
   await expect(pragmas.record(null, 'foreign_keys', { kind: 'set', stream: 'a' })).resolves.toBeUndefined();
-  await alone.stop();
 });

@@ -1,36 +1,22 @@
 // The limits of the SQL server, its shutdown, and the rules of Hrana's specification that well-behaved clients do not exercise.
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { silentLogger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { sqlite } from '../src/node.ts';
 import { serveSql, type ServeSqlOptions, type SqlServer } from '../src/node/server.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'sql-limits-'));
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
 let manager: ClusterNetworkManager;
 beforeAll(async () => {
-  const database = sqlite({ dir: folder });
-  manager = await ClusterNetworkManager.create({
-    nodeId: 'n',
-    voters: ['n'],
-    database,
-    logger: silentLogger,
-    clients: { shop: {} },
-  });
-  await manager.start();
+  manager = await cluster.startNode('n', { voters: ['n'], clients: { shop: {} } });
   await manager.query('CREATE TABLE t (a)');
 });
-afterAll(async () => {
-  await manager.stop();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 
 interface Reply {
   readonly type: string;

@@ -1,44 +1,34 @@
 // The SQL server, as seen by a program that speaks the protocol directly. Third-party clients are in `clients.node.test.ts`.
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
 import { request } from 'node:https';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { silentLogger } from '@cluster/core';
 import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { TestCluster } from '@cluster/manager/testing/cluster';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { sqlite } from '../src/node.ts';
 import { Routes } from '../src/node/server/http-routes.ts';
 import { Streams } from '../src/node/server/streams.ts';
 import { checkedAddress, serveSql, type SqlServer } from '../src/node/server.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'sql-server-'));
+const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
 let manager: ClusterNetworkManager;
 let server: SqlServer;
 beforeAll(async () => {
-  manager = await ClusterNetworkManager.create({
-    nodeId: 'n',
+  manager = await cluster.startNode('n', {
     voters: ['n'],
-    database: sqlite({ dir: join(folder, 'n') }),
-    logger: silentLogger,
     clients: { report: { may: 'read' }, shop: {}, orders: { databases: ['orders'] } },
   });
-  await manager.start();
   await manager.query('CREATE TABLE t (id INTEGER PRIMARY KEY, a REAL)');
   // The first transaction waits for the right to decide, longer than those of this test may last.
   await manager.transactions.run((transaction) => transaction.query('SELECT 1'));
   server = await serveSql(manager, { bind: '127.0.0.1:0', transactionMaxMs: 200 });
+  cluster.defer(() => server.close());
 });
-afterAll(async () => {
-  await server.close();
-  await manager.stop();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => cluster.stop());
 
 const post = async (
   path: string,

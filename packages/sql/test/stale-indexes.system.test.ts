@@ -1,33 +1,24 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import type { Logger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { startCluster } from '@cluster/manager/testing/cluster';
+import { expect, it, vi } from 'vitest';
 import { sqlite } from '../src/node.ts';
 import { DatabaseFile } from '../src/node/sqlite/driver.ts';
 
 const patiently = { timeout: 50_000, interval: 50 };
 
 it('rebuilds the stale indexes, and reports the duplicates that prevent one rebuild', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'sql-stale-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
   const lines: Readonly<Record<string, unknown>>[] = [];
   const logger: Logger = {
     log: (level, message, fields) =>
       void (message.includes('stale index') && lines.push({ level, ...fields })),
   };
-  const start = async (): Promise<ClusterNetworkManager> => {
-    const node = await ClusterNetworkManager.create({
-      nodeId: 'a',
-      database: sqlite({ dir }),
-      queryTimeoutMs: 50_000,
-      logger,
-    });
-    await node.start();
-    return node;
-  };
-  const before = await start();
+  const cluster = await startCluster([], (dir) => ({
+    database: sqlite({ dir }),
+    queryTimeoutMs: 50_000,
+    logger,
+  }));
+  const before = await cluster.startNode('a');
   await before.query(`CREATE TABLE doubled (id, a);
     CREATE UNIQUE INDEX blocked ON doubled (round(a, 1) DESC, id > 0) WHERE id < 9;
     INSERT INTO doubled VALUES (1, 0.33), (2, 0.5), (3, NULL), (4, NULL), (9, 0.5);
@@ -38,13 +29,13 @@ it('rebuilds the stale indexes, and reports the duplicates that prevent one rebu
     INSERT INTO large VALUES ${Array.from({ length: 201 }, (_, n) => `(${n}.33)`).join()}`);
   await before.stop();
   // As if another SQLite version kept more digits.
-  const file = new DatabaseFile(join(dir, 'data.db'));
+  const file = new DatabaseFile(cluster.path('a', 'data.db'));
   file.editSchema(() => file.exec("UPDATE sqlite_schema SET sql = replace(sql, '(a, 1)', '(a, 2)')"));
   file.exec('INSERT INTO doubled VALUES (5, 0.33)');
   file.close();
-  rmSync(join(dir, 'data.db-checksums'));
+  rmSync(cluster.path('a', 'data.db-checksums'));
 
-  await using manager = await start();
+  const manager = await cluster.startNode('a');
   const column = async (sql: string): Promise<unknown[]> =>
     (await manager.query(sql)).rows.map(([first]) => first);
   await vi.waitFor(

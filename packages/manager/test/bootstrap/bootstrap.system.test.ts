@@ -1,37 +1,18 @@
 // Bootstrap with real nodes on loopback, each with a database.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { formatAddress, silentLogger } from '@cluster/core';
 import { restoreBackup } from '@cluster/raft/node';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterNetworkManager, type CreateOptions } from '../../src/node.ts';
 import { KvDatabase } from '@cluster/transactions/testing';
+import { startNode, TestCluster } from '../test-cluster.ts';
 
-const open: ClusterNetworkManager[] = [];
-let folder: string;
+const cluster = new TestCluster(() => ({
+  database: new KvDatabase(),
+  swim: { probePeriodMs: 200, pingTimeoutMs: 100, suspectTimeoutMs: 1000, gossipPeriodMs: 50 },
+}));
+afterEach(() => cluster.stop());
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'bootstrap-'));
-  process.env['XDG_CACHE_HOME'] = folder;
-});
-afterEach(async () => {
-  await Promise.all(open.splice(0).map((one) => one.stop()));
-  await rm(folder, { recursive: true, force: true });
-});
-
-async function start(nodeId: string, options: CreateOptions = {}): Promise<ClusterNetworkManager> {
-  const manager = await ClusterNetworkManager.create({
-    nodeId,
-    database: new KvDatabase(),
-    logger: silentLogger,
-    swim: { probePeriodMs: 200, pingTimeoutMs: 100, suspectTimeoutMs: 1000, gossipPeriodMs: 50 },
-    ...options,
-  });
-  open.push(manager);
-  await manager.start();
-  return manager;
-}
+const start = cluster.startNode.bind(cluster);
 
 const at = (manager: ClusterNetworkManager): string => formatAddress(manager.gossipAddress);
 const read = async (manager: ClusterNetworkManager, key: string): Promise<unknown> =>
@@ -100,7 +81,7 @@ it('two Raft logs that both have writes are not merged, and both nodes report it
 });
 
 it('a node with a data directory accepts writes immediately, and one that has joined peers waits for them after a restart', async () => {
-  const of = (id: string): CreateOptions => ({ dataDir: join(folder, id) });
+  const of = (id: string): CreateOptions => ({ dataDir: cluster.path(id) });
   const first = await start('n1', of('n1'));
   expect(await first.joinCluster([])).toBe(0);
   const second = await start('n2', of('n2'));
@@ -118,14 +99,11 @@ it('a node with a data directory accepts writes immediately, and one that has jo
 });
 
 it('a node without a Raft group is ready unless it has a state machine or sessions', async () => {
-  const options = { voters: [], logger: silentLogger };
-  const [cache, replica, server] = (await Promise.all(
-    [options, { ...options, stateMachine: new KvDatabase().stateMachine }, options].map((one) =>
-      ClusterNetworkManager.create(one),
-    ),
-  )) as [ClusterNetworkManager, ClusterNetworkManager, ClusterNetworkManager];
-  open.push(cache, replica, server);
-  await Promise.all(open.map((node) => node.start()));
+  const [cache, replica, server] = await Promise.all([
+    startNode({ voters: [] }),
+    startNode({ voters: [], stateMachine: new KvDatabase().stateMachine }),
+    startNode({ voters: [] }),
+  ]);
   server.sessions.serve(() => ({ handle: (request) => request }));
   expect(await failing(cache)).toEqual({});
   for (const node of [replica, server]) expect((await failing(node))['log']).toMatch(/^none, .*addNode\(\)$/);
@@ -168,13 +146,15 @@ it.each(['the old node', 'the new node'])(
 );
 
 it('nodes that are created by address grow to three voters, and survive the loss of the first', async () => {
+  vi.stubEnv('XDG_CACHE_HOME', cluster.path());
+  onTestFinished(() => void vi.unstubAllEnvs());
   const nodes: ClusterNetworkManager[] = [];
   for (let i = 0; i < 3; i++) {
     const node = await ClusterNetworkManager.create('127.0.0.1:0', {
       database: new KvDatabase(),
       logger: silentLogger,
     });
-    open.push(node);
+    cluster.defer(() => node.stop());
     await node.start();
     await (nodes[0] === undefined ? node.query('SET key 1') : node.joinCluster(at(nodes[0])));
     nodes.push(node);
@@ -189,14 +169,14 @@ it('nodes that are created by address grow to three voters, and survive the loss
 });
 
 it('voters that were restored from a backup grant locks with `voters: { expect }`', async () => {
-  const source = await start('old', { dataDir: join(folder, 'old') });
+  const source = await start('old', { dataDir: cluster.path('old') });
   await source.query('SET key 1');
-  await source.backup(join(folder, 'backup'));
+  await source.backup(cluster.path('backup'));
   const voters = ['m1', 'm2', 'm3'];
   const nodes: ClusterNetworkManager[] = [];
   for (const nodeId of voters) {
-    const dataDir = join(folder, nodeId);
-    await restoreBackup(join(folder, 'backup'), { dataDir, nodeId, voters });
+    const dataDir = cluster.path(nodeId);
+    await restoreBackup(cluster.path('backup'), { dataDir, nodeId, voters });
     nodes.push(
       await start(nodeId, { dataDir, voters: { expect: 3 }, bootstrap: 'never', join: nodes.map(at) }),
     );

@@ -1,60 +1,33 @@
 // Real sockets and Raft logs on loopback: what callers get when the nodes that sessions and transactions depend on fail.
 // `failure-table.test.ts` has every row, in virtual time.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { formatAddress, silentLogger } from '@cluster/core';
 import { counter } from '@cluster/sessions/testing';
 import { decode, encode, rejection, until } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterEvent } from '../../src/index.ts';
-import { ClusterNetworkManager } from '../../src/node.ts';
+import type { ClusterNetworkManager } from '../../src/node.ts';
+import { TestCluster } from '../test-cluster.ts';
 
-/** Both are needed for a majority. */
-const voters = ['v', 'w'];
-const running = new Map<string, ClusterNetworkManager>();
+const cluster = new TestCluster((dataDir) => ({
+  dataDir,
+  database: new KvDatabase(),
+  // A lease that lapses on a busy machine would lose its backup replicas.
+  coordination: { lives: 'always', lifeTtlMs: 1500 },
+}));
 const events: ClusterEvent[] = [];
-let folder: string;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'failures-'));
-  // Where the development CA is stored.
-  process.env['XDG_CACHE_HOME'] = folder;
-  for (const nodeId of ['v', 'w', 'x']) await start(nodeId);
+  // Both are needed for a majority.
+  await cluster.start(['v', 'w']);
+  await cluster.join('x');
   node('v').onEvent((event) => events.push(event));
 });
-afterAll(async () => {
-  await Promise.all([...running.values()].map((node) => node.stop()));
-  await rm(folder, { recursive: true, force: true });
-});
+afterAll(() => cluster.stop());
 
-async function start(nodeId: string): Promise<ClusterNetworkManager> {
-  const seeds = [...running.values()].map(({ gossipAddress }) => formatAddress(gossipAddress));
-  const node = await ClusterNetworkManager.create({
-    nodeId,
-    clusterName: 'failures',
-    voters,
-    dataDir: join(folder, nodeId),
-    database: new KvDatabase(),
-    // A lease that lapses on a busy machine would lose its backup replicas.
-    coordination: { lives: 'always', lifeTtlMs: 1500 },
-    logger: silentLogger,
-  });
-  running.set(nodeId, node);
-  await node.start();
-  if (seeds.length > 0) await node.joinCluster(seeds);
-  return node;
-}
+const node = (nodeId: string): ClusterNetworkManager => cluster.node(nodeId);
 
 /** Stops abruptly: its lease is left for the other nodes to expire. */
-async function crash(nodeId: string): Promise<void> {
-  const crashed = node(nodeId);
-  running.delete(nodeId);
-  await crashed.stop();
-}
-
-const node = (nodeId: string): ClusterNetworkManager => running.get(nodeId) as ClusterNetworkManager;
+const crash = (nodeId: string): Promise<void> => node(nodeId).stop();
 
 async function told<T extends ClusterEvent['type']>(
   type: T,
@@ -99,7 +72,7 @@ describe('the failure of', () => {
     expect(refused).toMatchObject([{ code: 'MANAGER_SESSION_TIMEOUT' }, { code: 'MANAGER_LIFE_LOST' }]);
     expect((await v.query('GET a')).rows).toEqual([[1]]);
     await leaderless;
-    await start('w');
+    await cluster.join('w');
     expect(Number(await call('cart'))).toBeGreaterThan(1);
     await (await v.transactions.begin({ timeoutMs: 20_000 })).commit();
   });

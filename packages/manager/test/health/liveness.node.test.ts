@@ -1,9 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { silentLogger } from '@cluster/core';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { ClusterNetworkManager } from '../../src/node.ts';
+import { startCluster } from '../test-cluster.ts';
 
 const reset = new Error('connection reset');
 const full = new Error('write failed', { cause: { code: 'ENOSPC' } });
@@ -13,14 +11,11 @@ it.each([
   ['with a log in memory', 200, reset, false],
   ['on a full disk', 200, full, true],
 ])('after a failed apply() %s, /livez returns %i', async (_when, status, error, isDurable) => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'liveness-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const cluster = await startCluster();
   // The second start fails while it replays the log.
   for (let start = 0; start < 2; start++) {
-    const node = await ClusterNetworkManager.create({
-      nodeId: 'a',
-      ...(isDurable && { dataDir }),
-      logger: silentLogger,
+    const node = await cluster.startNode('a', {
+      ...(isDurable && { dataDir: cluster.path() }),
       admin: { bind: '127.0.0.1:0' },
       stateMachine: {
         apply: () => Promise.reject(error),
@@ -28,8 +23,6 @@ it.each([
         restore: () => 0,
       },
     });
-    onTestFinished(() => node.stop());
-    await node.start();
     await expect(node.propose(Uint8Array.of(1), { timeoutMs: 30_000 })).rejects.toThrow(error.message);
     const probe = async (path: string): Promise<number> =>
       (await fetch(`http://127.0.0.1:${node.adminAddress?.port}/${path}`)).status;

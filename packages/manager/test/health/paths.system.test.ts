@@ -1,37 +1,20 @@
 /** Real nodes on loopback, with one link cut; the nemesis does the same with five nodes in separate networks (`relay-link-5`). */
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { formatAddress, silentLogger } from '@cluster/core';
+import { formatAddress } from '@cluster/core';
 import { until } from '@cluster/sim/testing';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { ClusterClient, ClusterNetworkManager, type CreateOptions } from '../../src/node.ts';
-import {
-  type CertificateAndKey,
-  createAuthority,
-  issueClientCertificate,
-  issueNodeCertificate,
-} from '../../src/node/authority.ts';
+import { afterEach, describe, expect, it } from 'vitest';
+import type { ClusterNetworkManager, CreateOptions } from '../../src/node.ts';
 import type { PathMatrix } from '../../src/types.ts';
+import { TestCluster } from '../test-cluster.ts';
 
-const clusterName = 'paths';
-const open: { stop(): Promise<void> }[] = [];
+const cluster = new TestCluster();
 const servers: Server[] = [];
-let authority: CertificateAndKey;
-let folder: string;
 
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'manager-paths-'));
-  process.env['XDG_CACHE_HOME'] = folder;
-  authority = await createAuthority();
-});
 afterEach(async () => {
-  await Promise.all(open.splice(0).map((one) => one.stop()));
+  await cluster.stop();
   for (const server of servers.splice(0)) server.close();
 });
-afterAll(() => rm(folder, { recursive: true, force: true }));
 
 async function listen(port: number, accept: (socket: Socket) => void): Promise<Server> {
   const server = createServer(accept);
@@ -94,12 +77,7 @@ class Link {
 }
 
 async function start(nodeId: string, options: CreateOptions): Promise<ClusterNetworkManager> {
-  const manager = await ClusterNetworkManager.create({
-    nodeId,
-    clusterName,
-    tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
-    gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
-    logger: silentLogger,
+  const manager = await cluster.startNode(nodeId, {
     coordination: false,
     voters: [],
     relay: true,
@@ -108,9 +86,7 @@ async function start(nodeId: string, options: CreateOptions): Promise<ClusterNet
     health: { intervalMs: 300, timeoutMs: 250, lossIntervalMs: 500, bandwidthIntervalMs: 500 },
     ...options,
   });
-  open.push(manager);
   manager.onMessage('Custom', ({ body }) => ({ kind: 'Custom', topic: nodeId, body }));
-  await manager.start();
   return manager;
 }
 
@@ -177,12 +153,7 @@ describe('three nodes, two of which can no longer reach each other', () => {
     const isWhole = ({ nodes: known, paths, missing, oneWay, silent }: PathMatrix): boolean =>
       [known.length, paths.length, missing.length + oneWay.length + silent.length].join() === '3,6,0';
     await until(async () => isWhole(await a.paths()), 'all have measured their paths');
-    const client = await ClusterClient.connect({
-      clusterName,
-      tls: await issueClientCertificate(authority, { clusterName, clientId: 'eve' }),
-      nodes: [{ nodeId: 'c', address: `127.0.0.1:${portC}` }],
-    });
-    open.push({ stop: () => client.stop() });
+    const client = await cluster.connect('eve', { nodes: [{ nodeId: 'c', address: `127.0.0.1:${portC}` }] });
     await until(async () => isWhole(await client.paths()), 'a client is told the same');
   });
 });

@@ -1,12 +1,10 @@
 // The server, its clients and the node are real, on loopback.
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { request } from 'node:http';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterNetworkManager } from '../../src/node.ts';
+import { startNode, TestCluster } from '../test-cluster.ts';
 
 interface Reply {
   readonly status: number;
@@ -36,27 +34,21 @@ const ask = (path: string, { body, ...more }: Call): Promise<Reply> =>
   });
 
 describe('the admin HTTP server', () => {
-  let dataDir: string;
+  const cluster = new TestCluster();
   let node: ClusterNetworkManager;
   let port: number;
   let socketPath: string;
 
   beforeAll(async () => {
-    dataDir = await mkdtemp(join(tmpdir(), 'admin-'));
-    socketPath = join(dataDir, 'admin.sock');
-    node = await ClusterNetworkManager.create({
-      nodeId: 'a',
-      dataDir,
+    socketPath = cluster.path('admin.sock');
+    node = await cluster.startNode('a', {
+      dataDir: cluster.path(),
       version: '1.2',
       admin: { bind: '127.0.0.1:0' },
     });
-    await node.start();
     port = node.adminAddress?.port ?? 0;
   });
-  afterAll(async () => {
-    await node.stop();
-    await rm(dataDir, { recursive: true });
-  });
+  afterAll(() => cluster.stop());
 
   it('answers the probes of an orchestrator, with a line for each check', async () => {
     expect(await ask('/livez', { port })).toMatchObject({ status: 200, text: 'ok\n' });
@@ -67,13 +59,7 @@ describe('the admin HTTP server', () => {
   });
 
   it('is not ready while no majority of the voters runs, and still alive', async () => {
-    const lonely = await ClusterNetworkManager.create({
-      nodeId: 'b',
-      voters: ['b', 'c', 'd'],
-      logger: silentLogger,
-      admin: { bind: '127.0.0.1:0' },
-    });
-    await lonely.start();
+    const lonely = await cluster.startNode('b', { voters: ['b', 'c', 'd'], admin: { bind: '127.0.0.1:0' } });
     const own = lonely.adminAddress?.port ?? 0;
     const ready = await ask('/readyz', { port: own });
     expect(ready.status).toBe(503);
@@ -152,11 +138,10 @@ describe('the admin HTTP server', () => {
 
   it('warns when an optional port is in use, and starts without it', async () => {
     const warnings: string[] = [];
-    await using second = await ClusterNetworkManager.create({
+    const second = await startNode({
       admin: { bind: { host: '127.0.0.1', port }, required: false },
       logger: { log: (level, message) => void (level === 'warn' && warnings.push(message)) },
     });
-    await second.start();
     expect(second.adminAddress).toBeNull();
     expect(warnings).toEqual([expect.stringMatching(/^MANAGER_ADMIN_UNAVAILABLE: /)]);
   });

@@ -1,19 +1,8 @@
 /** A client of a storage engine, over a real connection. */
-import { randomBytes } from 'node:crypto';
 import { getEventListeners } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { expect, it, onTestFinished } from 'vitest';
-import {
-  ClusterClient,
-  ClusterNetworkManager,
-  engineDatabase,
-  type EngineRequest,
-  type QueryEngine,
-} from '../../src/node.ts';
-import { createAuthority, issueClientCertificate, issueNodeCertificate } from '../../src/node/authority.ts';
+import { expect, it } from 'vitest';
+import { engineDatabase, type EngineRequest, type QueryEngine } from '../../src/node.ts';
+import { startCluster } from '../test-cluster.ts';
 
 const wait = { timeoutMs: 30_000 };
 
@@ -24,8 +13,6 @@ function classify({ params }: EngineRequest): 'read' | 'write' {
 }
 
 async function start(read: QueryEngine['read']) {
-  const dir = mkdtempSync(join(tmpdir(), 'engine-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
   const metadata = new Map<string, Uint8Array | null>();
   const open = (): QueryEngine => ({
     apply(batch) {
@@ -39,24 +26,9 @@ async function start(read: QueryEngine['read']) {
     flush: () => undefined,
     close: () => undefined,
   });
-  const [authority, clusterName] = [await createAuthority(), 'engines'];
-  const node = await ClusterNetworkManager.create({
-    clusterName,
-    tls: await issueNodeCertificate(authority, { clusterName, nodeId: 'a' }),
-    gossipKeys: [randomBytes(32).toString('base64')],
-    database: engineDatabase({ dir, open, classify }),
-    logger: silentLogger,
-  });
-  onTestFinished(() => node.stop());
-  await node.start();
-  const client = await ClusterClient.connect({
-    clusterName,
-    tls: await issueClientCertificate(authority, { clusterName, clientId: 'app' }),
-    nodes: [{ nodeId: 'a', address: node.transportAddress }],
-    classify,
-    connectTimeoutMs: wait.timeoutMs,
-  });
-  onTestFinished(() => client.stop());
+  const cluster = await startCluster();
+  const node = await cluster.startNode('a', (dir) => ({ database: engineDatabase({ dir, open, classify }) }));
+  const client = await cluster.connect('app', { classify, connectTimeoutMs: wait.timeoutMs });
   expect(await client.query('KEY', { ...wait, params: ['k', 'v'] })).toMatchObject({ rowsAffected: 1 });
   return { node, client };
 }

@@ -1,25 +1,25 @@
 /** A storage engine behind a manager, as its database and as its state machine. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
 import { type EngineBatch, EngineStateMachine } from '@cluster/raft/node';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import {
-  ClusterNetworkManager,
+  type ClusterNetworkManager,
   type CreateOptions,
   databaseDirectoriesOf,
   engineDatabase,
   type EngineRequest,
   type EngineResult,
 } from '../../src/node.ts';
+import { TestCluster } from '../test-cluster.ts';
 
 const wait = { timeoutMs: 30_000 };
+const cluster = new TestCluster();
+afterEach(() => cluster.stop());
 
 /** Stores only the metadata, and remembers what it is called with. */
 function recordingEngine<Command, Result>(execute: (command: Command) => Result) {
-  const dir = mkdtempSync(join(tmpdir(), 'engine-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = cluster.path();
   const metadata = new Map<string, Uint8Array | null>();
   const [lifecycle, commands] = [[] as string[], [] as Command[]];
   const open = () => {
@@ -41,12 +41,7 @@ function recordingEngine<Command, Result>(execute: (command: Command) => Result)
   return { dir, open, lifecycle, commands };
 }
 
-async function start(options: CreateOptions) {
-  const node = await ClusterNetworkManager.create({ nodeId: 'a', logger: silentLogger, ...options });
-  onTestFinished(() => node.stop());
-  await node.start();
-  return node;
-}
+const start = (options: CreateOptions): Promise<ClusterNetworkManager> => cluster.startNode('a', options);
 
 async function startDatabase(execute: (request: EngineRequest) => EngineResult) {
   const engine = recordingEngine(execute);

@@ -7,12 +7,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silentLogger } from '@cluster/core';
 import { KvDatabase } from '@cluster/transactions/testing';
-import { expect, it, vi } from 'vitest';
+import { beforeAll, expect, it, vi } from 'vitest';
 import { ClusterNetworkManager } from '../../src/node.ts';
 import { searchList, seedsOf } from '../../src/node/seeds.ts';
 
-// No DNS server listens there.
-dns.setServers(['127.0.0.1:1']);
+beforeAll(() => {
+  const servers = dns.getServers();
+  // No DNS server listens there.
+  dns.setServers(['127.0.0.1:1']);
+  return () => dns.setServers(servers);
+});
 const service = 'dns+srv:_gossip._tcp.db.test';
 
 it('a name that does not resolve does not delay the other addresses', async () => {

@@ -1,35 +1,22 @@
 // Real sockets and certificates, on loopback, several nodes in this process.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { formatAddress, MetricsRegistry, silentLogger } from '@cluster/core';
 import { fileDisk, lockFolder, systemClock } from '@cluster/core/node';
 import { openLogFolder } from '@cluster/raft/node';
 import type { Swim } from '@cluster/swim';
 import { until } from '@cluster/sim/testing';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { GroupFoundings } from '../../src/replication/founding/group-foundings.ts';
 import { Logs } from '../../src/replication/raft-groups.ts';
 import { openQuorum } from '../../src/quorum/open-quorum.ts';
 import { parseManagerConfig } from '../../src/config.ts';
 import type { ClusterEvent } from '../../src/index.ts';
-import { ClusterNetworkManager, type CreateOptions } from '../../src/node.ts';
-import { type CertificateAndKey, createAuthority, issueNodeCertificate } from '../../src/node/authority.ts';
+import type { ClusterNetworkManager, CreateOptions } from '../../src/node.ts';
 import { FakeLog, FakeMessenger } from '../fakes.ts';
+import { TestCluster } from '../test-cluster.ts';
 
-const clusterName = 'test';
-const open: ClusterNetworkManager[] = [];
-let authority: CertificateAndKey;
-let folder: string;
-
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'manager-quorum-'));
-  authority = await createAuthority();
-});
-afterEach(async () => {
-  await Promise.all(open.splice(0).map((one) => one.stop()));
-});
-afterAll(() => rm(folder, { recursive: true, force: true }));
+const cluster = new TestCluster();
+afterEach(() => cluster.stop());
 
 const quorum = {
   beatPeriodMs: 100,
@@ -48,24 +35,17 @@ interface Node {
 }
 
 async function start(nodeId: string, seed: Node | undefined, options: CreateOptions): Promise<Node> {
-  const manager = await ClusterNetworkManager.create({
-    nodeId,
-    clusterName,
-    tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
-    gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
-    logger: silentLogger,
-    dataDir: join(folder, nodeId),
+  const manager = await cluster.startNode(nodeId, {
+    dataDir: cluster.path(nodeId),
     swim: { probePeriodMs: 100, pingTimeoutMs: 50, suspectTimeoutMs: 500, gossipPeriodMs: 50 },
     messaging: { drainTimeoutMs: 100 },
     quorum,
     ...options,
   });
-  open.push(manager);
   const events: ClusterEvent[] = [];
   void (async () => {
     for await (const event of manager.events()) events.push(event);
   })();
-  await manager.start();
   if (seed !== undefined) await manager.joinCluster([formatAddress(seed.manager.gossipAddress)]);
   return { manager, events };
 }
@@ -87,7 +67,7 @@ describe('quorum under lease-majority, over the coordinator’s log', () => {
     expect(fourth.manager.quorum?.roster.members).toEqual(['n1', 'n2', 'n3', 'n4']);
 
     const epoch = first.manager.quorum?.epoch ?? 0;
-    await (open.splice(3, 1)[0] as ClusterNetworkManager).stop();
+    await fourth.manager.stop();
     const rest = nodes.slice(0, 3);
     await until(
       () =>
@@ -106,7 +86,7 @@ describe('quorum under lease-majority, over the coordinator’s log', () => {
     expect([first, second].map(votersOf)).toEqual(['n1,n2', 'n1,n2']);
 
     // Without a majority, no node holds it for longer than the lease lasts.
-    await (open.splice(1, 1)[0] as ClusterNetworkManager).stop();
+    await cluster.node('n2').stop();
     await until(() => first.manager.quorum?.holdsQuorum === false, 'quorum is lost');
     expect(first.manager.quorum?.permits('strict', 'write')).toEqual({ allowed: false, reason: 'no_quorum' });
     await until(() => first.events.some(({ type }) => type === 'StoodDown'), 'it stands down');
@@ -117,7 +97,7 @@ describe('quorum under lease-majority, over the coordinator’s log', () => {
 });
 
 it("the quorum's Raft log is closed when the quorum fails to start", async () => {
-  const dataDir = join(folder, 'n1');
+  const dataDir = cluster.path('n1');
   const config = parseManagerConfig({ dataDir, voters: ['n1'], quorum: {} });
   const parts = {
     nodeId: 'n1',

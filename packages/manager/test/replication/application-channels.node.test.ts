@@ -1,10 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
 import { startRaft } from '@cluster/raft/node';
 import { expect, it, onTestFinished } from 'vitest';
 import { ClusterNetworkManager } from '../../src/node.ts';
+import { startCluster } from '../test-cluster.ts';
 
 const wait = { timeoutMs: 30_000 };
 
@@ -17,27 +14,19 @@ function recorder(applied: number[]) {
 }
 
 it("replicates the application's groups over the manager's connections, apart from its main group with the same ID", async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'channels-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const cluster = await startCluster();
   const voters = ['a', 'b'];
   const start = async (nodeId: string) => {
     const applied: Record<string, number[]> = { main: [], 0: [], 1: [] };
     const stateMachine = recorder(applied['main'] ?? []);
-    const manager = await ClusterNetworkManager.create({
-      nodeId,
-      voters,
-      stateMachine,
-      logger: silentLogger,
-    });
-    onTestFinished(() => manager.stop());
-    await manager.start();
+    const manager = await cluster.startNode(nodeId, { voters, stateMachine });
     const groups = await Promise.all(
       [0, 1].map((groupId) =>
         startRaft({
           nodeId,
           groupId,
           voters,
-          dataDir: join(directory, nodeId + groupId),
+          dataDir: cluster.path(nodeId + groupId),
           channel: manager.raftChannel(groupId),
           stateMachine: recorder(applied[groupId] ?? []),
         }),

@@ -1,7 +1,4 @@
 /** Backups that are taken in virtual time under cross-shard transactions, and restored into a real node. */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { packPlain, runTask, unpackPlain } from '@cluster/core';
 import { restoreBackup } from '@cluster/raft/node';
@@ -9,10 +6,10 @@ import { encode } from '@cluster/sim/testing';
 import type { StateImages } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
-import { ClusterNetworkManager } from '../../src/node.ts';
 import { piecesOf, readImage } from '../../src/replication/snapshot-chunks.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { addToBoth, clusterWithEveryRole, roles, voters } from './every-role.ts';
+import { TestCluster } from '../test-cluster.ts';
 
 /** The value of `both` in each database after a restore, and the warnings. The node has no control store to resolve a lock. */
 async function restore(
@@ -20,21 +17,20 @@ async function restore(
   name: string,
   database = new KvDatabase(),
 ): Promise<{ values: unknown[]; warnings: string[] }> {
-  const dataDir = await mkdtemp(join(tmpdir(), 'backup-cut-'));
+  const restored = new TestCluster();
+  const dataDir = restored.path();
   const warnings: string[] = [];
   try {
     const owner = { dataDir, nodeId: 'r1', voters: ['r1'] };
     await restoreBackup(Readable.from([cluster.backups.get(name)]), owner, {
       onWarning: (text) => warnings.push(text),
     });
-    await using manager = await ClusterNetworkManager.create({
+    const manager = await restored.startNode('r1', {
       ...owner,
       coordination: false,
-      log: { level: 'error' },
       database,
       shards: [{ group: 3, name: 'stock', database: new KvDatabase() }],
     });
-    await manager.start();
     const values: unknown[] = [];
     for (const group of [0, 3]) {
       await manager.propose(encode('SET unlocked 1'), { group });
@@ -42,7 +38,7 @@ async function restore(
     }
     return { values, warnings };
   } finally {
-    await rm(dataDir, { recursive: true, force: true });
+    await restored.stop();
   }
 }
 

@@ -1,16 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '@cluster/core';
-import { expect, it, onTestFinished } from 'vitest';
-import { ClusterNetworkManager } from '../../src/node.ts';
+import { expect, it } from 'vitest';
+import { startCluster } from '../test-cluster.ts';
 
 it('reports the sessions that a full restart has lost, and only those', { timeout: 120_000 }, async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'sessions-restart-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+  const cluster = await startCluster([], (dataDir) => ({ dataDir }));
   const run = async (sessionIds: readonly string[]): Promise<unknown[]> => {
-    await using node = await ClusterNetworkManager.create({ nodeId: 'a', dataDir, logger: silentLogger });
-    await node.start();
+    await using node = await cluster.startNode('a');
     node.sessions.serve(() => ({ handle: (request) => request }));
     const outcomes = [];
     for (const id of sessionIds)

@@ -1,20 +1,9 @@
 // Real sockets, on loopback.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { encode, rejection } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createAuthority, issueClientCertificate, issueNodeCertificate } from '../../src/node/authority.ts';
-import { ClusterClient, ClusterNetworkManager } from '../../src/node.ts';
-
-let folder: string;
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'manager-shards-'));
-  // Where the development CA is stored.
-  process.env['XDG_CACHE_HOME'] = folder;
-});
-afterAll(() => rm(folder, { recursive: true, force: true }));
+import { describe, expect, it } from 'vitest';
+import { ClusterNetworkManager } from '../../src/node.ts';
+import { startCluster, startNode } from '../test-cluster.ts';
 
 const shard = (group: number, name: string, database = new KvDatabase()) => ({ group, name, database });
 
@@ -22,12 +11,7 @@ describe('a node with several replicated databases', () => {
   it('accepts commands and reads for each of them', async () => {
     const [main, orders, stock] = [new KvDatabase(), new KvDatabase(), new KvDatabase()];
     const shards = [shard(3, 'orders', orders), shard(4, 'stock', stock)];
-    await using manager = await ClusterNetworkManager.create({
-      database: main,
-      shards,
-      clusterName: 'shards',
-    });
-    await manager.start();
+    const manager = await startNode({ database: main, shards });
     await manager.propose(encode('SET a 1'));
     await manager.propose(encode('SET a 3'), { group: 3 });
     const session = { clientId: await manager.openSession({ group: 4 }), sequence: 1 };
@@ -42,25 +26,14 @@ describe('a node with several replicated databases', () => {
 
   it('gives a client the database that an access rule allows', async () => {
     const [main, orders] = [new KvDatabase(), new KvDatabase()];
-    const authority = await createAuthority();
-    const clusterName = 'shards';
-    await using manager = await ClusterNetworkManager.create({
-      nodeId: 'n',
-      tls: await issueNodeCertificate(authority, { clusterName, nodeId: 'n' }),
+    const cluster = await startCluster();
+    await cluster.startNode('n', {
       database: main,
       shards: [shard(3, 'orders', orders)],
-      clusterName,
       clients: { shop: { databases: ['orders'] }, '*': { databases: ['main'] } },
     });
-    await manager.start();
-    const connect = async (clientId: string): Promise<ClusterClient> =>
-      ClusterClient.connect({
-        clusterName,
-        tls: await issueClientCertificate(authority, { clusterName, clientId }),
-        nodes: [{ nodeId: 'n', address: manager.transportAddress }],
-      });
-    await using shop = await connect('shop');
-    await using other = await connect('other');
+    const shop = await cluster.connect('shop');
+    const other = await cluster.connect('other');
     await other.query('SET a 1');
     expect((await shop.query('ADD a 4')).rows).toEqual([[4]]);
     expect((await shop.query('GET a')).rows).toEqual([[4]]);
@@ -73,12 +46,7 @@ describe('a node with several replicated databases', () => {
   it('runs transactions across all of them, and releases its locks afterwards', async () => {
     const [main, orders, stock] = [new KvDatabase(), new KvDatabase(), new KvDatabase()];
     const shards = [shard(3, 'orders', orders), shard(4, 'stock', stock)];
-    await using manager = await ClusterNetworkManager.create({
-      database: main,
-      shards,
-      clusterName: 'shards',
-    });
-    await manager.start();
+    const manager = await startNode({ database: main, shards });
     const move = () =>
       manager.transactions.run(async (transaction) => {
         await transaction.query('ADD log 1');
