@@ -43,15 +43,24 @@ const projects = [
   })),
 ];
 
+const tags = [{ name: 'fixed-seeds', description: 'TEST_SEED_SHIFT does not apply.' }];
+
 export default defineConfig(({ mode }) => ({
   resolve,
   ssr: { resolve },
   // Each mutant changes a module: no run may see the modules of the one before.
   test:
     mode === 'mutation'
-      ? { ...timeouts, include: files('.test.ts') }
+      ? {
+          ...timeouts,
+          tags,
+          include: files('.test.ts'),
+          exclude: files('.night.test.ts'),
+          setupFiles: [tool('test-setup/fixed-seed.ts')],
+        }
       : {
           ...timeouts,
+          tags,
           reporters: ['default', tool('count-reporter.ts')],
           // Tests with processes and sockets often wait: on two cores three files at a time keep both busy.
           maxWorkers: Math.max(3, availableParallelism() - 1),

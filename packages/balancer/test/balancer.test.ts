@@ -382,7 +382,7 @@ describe('a recorded balancer', () => {
         });
         for (const state of states) expect(plainEqual(state, states[0])).toBe(true);
       }),
-      { numRuns: 60, seed: 11 },
+      { numRuns: 60 },
     );
   });
 

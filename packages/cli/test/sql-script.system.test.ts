@@ -225,7 +225,7 @@ describe('the CSV round trip', () => {
       expect(after).toEqual(before);
       expect(warnings).not.toMatch(inexact);
     });
-    await fc.assert(property, { numRuns: 100, seed: 1 });
+    await fc.assert(property, { numRuns: 100 });
   }, 120_000);
 
   it('is exact or warns for any value in any column', async () => {
@@ -236,7 +236,7 @@ describe('the CSV round trip', () => {
       const { before, after, warnings } = await roundTrip(table);
       return inexact.test(warnings) || isDeepStrictEqual(after, before);
     });
-    expect(await fc.check(property, { numRuns: 150, seed: 1 })).toMatchObject({
+    expect(await fc.check(property, { numRuns: 150 })).toMatchObject({
       failed: false,
       counterexample: null,
     });

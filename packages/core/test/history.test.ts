@@ -174,7 +174,7 @@ describe('a ring with a history', () => {
       // A first gap that leaves no state behind is not marked.
       expect(counts.reduce((sum, count) => sum + count, (stepsOf(dumped)[0]?.seq ?? 1) - 1)).toBe(seq);
     });
-    fc.assert(property, { numRuns: 150, seed: 5 });
+    fc.assert(property, { numRuns: 150 });
   });
 
   it('forgets values and machines that came and went', () => {

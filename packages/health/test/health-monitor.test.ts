@@ -306,7 +306,7 @@ describe('a recorded monitor', () => {
         expect(states.map(({ divergence }) => divergence)).toEqual(states.map(() => null));
         expect(states.every(({ state }) => plainEqual(state, states[0]?.state))).toBe(true);
       }),
-      { numRuns: 60, seed: 4 },
+      { numRuns: 60 },
     );
   });
 

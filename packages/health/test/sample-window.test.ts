@@ -52,7 +52,7 @@ describe('the sample window', () => {
           expect(window.outcomes()).toEqual(outcomes.slice(-size));
         },
       ),
-      { numRuns: 300, seed: 1 },
+      { numRuns: 300 },
     );
   });
 

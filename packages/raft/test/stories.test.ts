@@ -2,6 +2,8 @@
  * Reruns the stories in `test/stories`: each must match its recorded output. `pnpm test --no-check -u stories` updates the
  * recordings.
  */
+// The stories are recorded output.
+// @module-tag fixed-seeds
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

@@ -368,7 +368,6 @@ describe('streams that are written, ended, cancelled and reset in any order', ()
     };
     await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 40 }), run), {
       numRuns: Number(process.env['RUNS'] ?? 80),
-      seed: Number(process.env['SEED'] ?? 7),
     });
     expect(seen).toContain(null);
     expect(seen).toContain('TRANSPORT_BACKPRESSURE');

@@ -10,9 +10,6 @@ export const noCounts: Counts = { passed: 0, failed: 0, skipped: 0 };
 /** The file a test run writes the duration of each test file to. */
 export const durationsFileVariable = 'TEST_DURATIONS_FILE';
 
-/** If it is set, property tests draw random seeds. */
-export const randomSeedsVariable = 'TEST_RANDOM_SEEDS';
-
 /** The directory of a test file's package, as in `packages/raft`. */
 export const packageOf = (file: string): string =>
   /(?:packages|tools)\/[^/]+(?=\/test\/)/.exec(file)?.[0] ?? '.';

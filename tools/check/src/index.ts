@@ -18,6 +18,8 @@ export { optionTypes } from './option-types.ts';
 export { classExamples } from './reference/class-pages.ts';
 export { reference } from './reference/reference.ts';
 export { checkSteps } from './steps.ts';
+export { nightFiles, seededFiles } from './test-files.ts';
+export { seedShiftVariable } from './test-setup/seed-shift.ts';
 export { runTests, type TestOptions } from './tests.ts';
 export { runTurbo } from './turbo.ts';
 export { sourceFiles, workspaceRoot } from './workspace.ts';

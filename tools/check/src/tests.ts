@@ -1,14 +1,6 @@
 import { join } from 'node:path';
 import { type CheckOptions, printLine, runCheck } from './check.ts';
-import {
-  addCounts,
-  countLine,
-  type Counts,
-  countsIn,
-  durationsFileVariable,
-  noCounts,
-  randomSeedsVariable,
-} from './counts.ts';
+import { addCounts, countLine, type Counts, countsIn, durationsFileVariable, noCounts } from './counts.ts';
 import { checkSteps } from './steps.ts';
 import { runProgram, type SubprocessResult, toolPath } from './subprocess.ts';
 import { workspaceRoot } from './workspace.ts';
@@ -79,10 +71,7 @@ export async function runTests(options: TestOptions = {}): Promise<Counts> {
     ],
     {
       cwd: root,
-      env: {
-        [durationsFileVariable]: durations,
-        ...(suite === 'all' && files.length === 0 && { [randomSeedsVariable]: '1' }),
-      },
+      env: { [durationsFileVariable]: durations },
       onLine: (line) => (!isBrief || packageLine.test(line)) && print(line),
     },
   );

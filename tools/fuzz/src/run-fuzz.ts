@@ -10,6 +10,8 @@ export interface FuzzOptions {
   /** Per target. */
   readonly inputs: number;
   readonly seed: number;
+  /** After this time, a target gets no further input. Default: no limit. */
+  readonly targetMsMax?: number;
   /** One input may take this long; the process ends when it takes longer. Default 10,000 ms. */
   readonly inputMsMax?: number;
   /** Memory of the process beyond which the run fails. Default 1,024 MB. */
@@ -64,11 +66,13 @@ export async function runFuzz(targets: readonly FuzzTarget[], options: FuzzOptio
       const row: (typeof rows)[number] = { name: target.name, inputs: 0, rejected: 0 };
       rows.push(row);
       dog.watch(target.name);
+      const endMs = performance.now() + (options.targetMsMax ?? Infinity);
       let subject = await target.make(seed);
       const failedBefore = failures.length;
       const fail = (problem: string): void =>
         void failures.push({ target: target.name, input: row.inputs, problem });
       while (row.inputs < inputs && failures.length - failedBefore < failuresMax) {
+        if (row.inputs > 0 && performance.now() >= endMs) break;
         dog.begin(row.inputs);
         try {
           const verdict = subject.feed(Prng.fromSeed(seed, `${target.name}/${row.inputs}`));

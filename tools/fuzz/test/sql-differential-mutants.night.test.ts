@@ -1,3 +1,5 @@
+// Each search replays a seed that is known to find its planted bug.
+// @module-tag fixed-seeds
 // The differential fuzzer finds each injected bug.
 import { runFuzz } from '@cluster/fuzz';
 import { Executor, LocalReplica, Speculation } from '@cluster/sql/internal';

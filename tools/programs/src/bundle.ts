@@ -2,7 +2,7 @@
  * Bundles programs from the sources at every start (about 0.2 s): a TypeScript loader in each of several processes would cost
  * more memory than what they run, and would be measured with it.
  */
-import { realpathSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { build, type Plugin, stop } from 'esbuild';
@@ -32,6 +32,17 @@ const withoutMsgpackrAddon: Plugin = {
   setup: (bundling) => {
     bundling.onResolve({ filter: /^msgpackr-extract$/ }, ({ path }) => ({ path, namespace: 'absent' }));
     bundling.onLoad({ filter: /./, namespace: 'absent' }, () => ({ contents: 'module.exports = null;' }));
+  },
+};
+
+/** A bundle has its own `Prng`. Under `TEST_SEED_SHIFT`, the test process that loads the bundle shifts that one too. */
+const withShiftedSeeds: Plugin = {
+  name: 'with-shifted-seeds',
+  setup: (bundling) => {
+    bundling.onLoad({ filter: /core[\\/]src[\\/]prng\.ts$/ }, ({ path }) => ({
+      contents: `${readFileSync(path, 'utf8')}globalThis.clusterShiftSeedsOf?.(Prng);`,
+      loader: 'ts',
+    }));
   },
 };
 
@@ -66,6 +77,7 @@ export async function bundle<Name extends string>({
     plugins: [
       withoutMsgpackrAddon,
       ...plugins,
+      ...('clusterShiftSeedsOf' in globalThis ? [withShiftedSeeds] : []),
       ...(packagesOf === undefined ? [] : [importPackagesOf(packagesOf)]),
     ],
     // Bundled CommonJS may still call require for Node's own modules, and ask where it is.

@@ -9,7 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { ClusterError, describeError, type TraceBreak, type TraceHeader } from '@cluster/core';
 import type { OwnWorld } from '@cluster/sim';
 import { OwnRun } from './lab/own.ts';
-import { type SeedsReport, type Violation, writeTrace } from './run-seeds.ts';
+import { type SeedsReport, seedsWithin, type Violation, writeTrace } from './run-seeds.ts';
 import { planSeeds, type RunSimOptions, type SimPlan } from './sim-plan.ts';
 import { tellReports } from './sim-report.ts';
 
@@ -90,7 +90,7 @@ export async function runOwnWorld(world: Named, options: RunSimOptions): Promise
 /** Runs every seed of the range, or every `every`-th. @param traces where the trace of a single seed goes that passes. */
 export async function runOwnSeeds(
   world: Named,
-  { range, failures, err }: Pick<SimPlan, 'range' | 'failures' | 'err'>,
+  { range, failures, err, seconds }: Pick<SimPlan, 'seconds' | 'range' | 'failures' | 'err'>,
   traces?: string,
   every = 1,
 ): Promise<SeedsReport> {
@@ -98,7 +98,7 @@ export async function runOwnSeeds(
   const violations: Violation[] = [];
   let steps = 0;
   let seeds = 0;
-  for (let seed = Math.ceil(range.first / every) * every; seed <= range.last; seed += every) {
+  for (const seed of seedsWithin(range, seconds, every)) {
     seeds++;
     // One after another, because the promises of several seeds in one process would influence each other.
     const attempt = await attemptSeed(world, seed);

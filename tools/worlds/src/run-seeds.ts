@@ -41,6 +41,8 @@ export interface RunSeedsOptions {
   readonly failures: string;
   /** Where the trace of every passing seed goes; none is kept otherwise. */
   readonly traces?: string | undefined;
+  /** After this time, no further seed starts. Default: no limit. */
+  readonly seconds?: number | undefined;
   /** Runs spent on making the script of a failing seed shorter. */
   readonly shrinkRunsMax?: number | undefined;
   /** Called as soon as a seed fails, because shortening its script takes a while. */
@@ -57,12 +59,23 @@ export function parseSeeds(text: string): SeedRange | null {
   return last < first ? null : { first, last };
 }
 
+/** Every `every`-th seed of a range, until the time is up. The first one always runs. */
+export function* seedsWithin({ first, last }: SeedRange, seconds = Infinity, every = 1): Generator<number> {
+  const endMs = performance.now() + seconds * 1000;
+  for (let seed = Math.ceil(first / every) * every; seed <= last; seed += every) {
+    yield seed;
+    if (performance.now() >= endMs) return;
+  }
+}
+
 export function runSeeds(kind: WorldKind, { first, last }: SeedRange, options: RunSeedsOptions): SeedsReport {
   const total = last - first + 1;
   const coverage: Record<string, number> = {};
   const violations: Violation[] = [];
   let steps = 0;
-  for (let seed = first; seed <= last; seed++) {
+  let seeds = 0;
+  for (const seed of seedsWithin({ first, last }, options.seconds)) {
+    seeds++;
     const outcome = runOne(kind, seed, options);
     if (outcome instanceof SimulationFailure) {
       options.onFailure?.(seed, outcome);
@@ -72,13 +85,13 @@ export function runSeeds(kind: WorldKind, { first, last }: SeedRange, options: R
       steps += outcome.steps;
       addCounts(coverage, outcome.coverage);
     }
-    options.onSeed?.(seed - first + 1, total, violations.length);
+    options.onSeed?.(seeds, total, violations.length);
   }
   const missing =
     // A single seed is run for inspection, and need not reach full coverage. Several seeds are a sample, in which each event has to
     // happen.
     total === 1 ? [] : kind.mustHappen.filter((name) => (coverage[name] ?? 0) === 0);
-  return { seeds: total, steps, coverage, missing, violations };
+  return { seeds, steps, coverage, missing, violations };
 }
 
 function runOne(kind: WorldKind, seed: number, { traces }: RunSeedsOptions): SeedResult | SimulationFailure {

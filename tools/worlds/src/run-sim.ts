@@ -9,6 +9,8 @@ import { addCounts } from './world-kind.ts';
 
 /** Every so many seeds of `manager`, `long-writes.ts` runs as well. It takes much longer, and the lab does not load it. */
 const longWritesEvery = 50;
+/** Its part of a time limit. */
+const longWritesShare = 0.25;
 
 /**
  * @param names worlds to run; none = all.
@@ -30,11 +32,12 @@ export async function runSim(
     const tell = (message: string): void => err(`${failurePrefix}${kind.name}: ${message}\n`);
     const onFailure = (_seed: number, failure: SimulationFailure): void =>
       tell(`${failure.message}; shrinking the fault script`);
+    const hasLongWrites = kind.name === 'manager' && kind.bug === undefined;
+    const seconds = (plan.seconds ?? Infinity) * (hasLongWrites ? 1 - longWritesShare : 1);
     const report =
       'runSeeds' in kind
-        ? await kind.runSeeds(range, { failures, traces, onSeed, onFailure: tell, bug: kind.bug })
-        : runSeeds(kind, range, { failures, traces, onSeed, onFailure });
-    const hasLongWrites = kind.name === 'manager' && kind.bug === undefined;
+        ? await kind.runSeeds(range, { failures, traces, seconds, onSeed, onFailure: tell, bug: kind.bug })
+        : runSeeds(kind, range, { failures, traces, seconds, onSeed, onFailure });
     reports.push({ name: kind.name, report: hasLongWrites ? await withLongWrites(report, plan) : report });
   }
   return tellReports(reports, plan);
@@ -42,7 +45,13 @@ export async function runSim(
 
 async function withLongWrites(report: SeedsReport, plan: SimPlan): Promise<SeedsReport> {
   const { longWrites } = await import('./manager/long-writes.ts');
-  const { steps, coverage, violations } = await runOwnSeeds(longWrites, plan, undefined, longWritesEvery);
+  const seconds = (plan.seconds ?? Infinity) * longWritesShare;
+  const { steps, coverage, violations } = await runOwnSeeds(
+    longWrites,
+    { ...plan, seconds },
+    undefined,
+    longWritesEvery,
+  );
   const all = { ...report.coverage };
   addCounts(all, coverage);
   return {

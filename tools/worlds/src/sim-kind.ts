@@ -2,7 +2,7 @@
 import type { RunSeedsOptions, SeedRange, SeedsReport } from './run-seeds.ts';
 import type { WorldKind } from './world-kind.ts';
 
-export interface BundledOptions extends Pick<RunSeedsOptions, 'failures' | 'traces'> {
+export interface BundledOptions extends Pick<RunSeedsOptions, 'failures' | 'traces' | 'seconds'> {
   readonly bug: string | undefined;
   readonly onFailure: (message: string) => void;
   readonly onSeed: NonNullable<RunSeedsOptions['onSeed']>;

@@ -7,6 +7,8 @@ import type { SimKind } from './sim-kind.ts';
 export interface RunSimOptions {
   /** `A..B` or a single seed. */
   readonly seeds: string;
+  /** After this time, a world starts no further seed. Default: no limit. */
+  readonly seconds?: number | undefined;
   /** Folder for traces: of failing seeds always, and of a passing one when a single seed is run. Default `.cluster/failures`. */
   readonly trace?: string | undefined;
   /** Prints one JSON object as the last line of standard output. */
@@ -22,6 +24,7 @@ export interface RunSimOptions {
 /** The seeds to run, and where the output goes. */
 export interface SimPlan {
   readonly range: SeedRange;
+  readonly seconds?: number | undefined;
   /** Where traces of failing seeds go. */
   readonly failures: string;
   readonly out: (text: string) => void;
@@ -42,6 +45,7 @@ export function planSeeds(options: RunSimOptions): SimPlan | null {
   const failures = options.trace ?? join('.cluster', 'failures');
   return {
     range,
+    seconds: options.seconds,
     failures,
     out,
     err,

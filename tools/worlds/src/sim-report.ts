@@ -12,10 +12,13 @@ export interface WorldReport {
   readonly file?: string | undefined;
 }
 
+/** Enough to reach every coverage goal. A sweep with a time limit that runs fewer seeds only reports the goals that it missed. */
+const fullSweepSeeds = 1000;
+
 /** @returns 0 when every check held and coverage is complete, else 1. */
 export function tellReports(
   reports: readonly WorldReport[],
-  { json, out, err, isInstalled }: SimPlan,
+  { json, out, err, isInstalled, seconds }: SimPlan,
 ): number {
   for (const report of reports) printReport(report, json ? err : out, isInstalled);
   const violations = reports.flatMap(({ report }) => report.violations);
@@ -27,7 +30,10 @@ export function tellReports(
     );
     out(`${JSON.stringify({ ...all, missing })}\n`);
   }
-  return violations.length > 0 || missing.length > 0 ? 1 : 0;
+  const lacksCoverage = reports.some(
+    ({ report }) => report.missing.length > 0 && (seconds === undefined || report.seeds >= fullSweepSeeds),
+  );
+  return violations.length > 0 || lacksCoverage ? 1 : 0;
 }
 
 function summary(reports: readonly SeedsReport[], violations: readonly Violation[]): object {
@@ -49,7 +55,10 @@ function printReport(
   const [step, lab] = isInstalled
     ? ['npx cluster-lab step', 'npx cluster-lab']
     : ['pnpm step', file === undefined ? 'pnpm lab' : `pnpm lab ${file}`];
-  out(`${name}: ${report.seeds} seeds, ${report.steps} steps, ${report.violations.length} violations\n`);
+  const missed = report.missing.length === 0 ? '' : `; missed coverage goals: ${report.missing.join(', ')}`;
+  out(
+    `${name}: ${report.seeds} seeds, ${report.steps} steps, ${report.violations.length} violations${missed}\n`,
+  );
   const width = Math.max(...Object.keys(report.coverage).map((key) => key.length), 0);
   for (const [key, count] of Object.entries(report.coverage)) {
     const zero = report.missing.includes(key)

@@ -19,23 +19,26 @@ import { swimWorld } from './swim/swim-world.ts';
 import { transportWorld } from './transport/transport-world.ts';
 import type { WorldKind } from './world-kind.ts';
 
-export const worldKinds: readonly WorldKind[] = [
-  raftWorld,
-  groupsWorld,
-  movesWorld,
-  repairWorld,
-  restoreWorld,
-  swimWorld,
-  metadataWorld,
-  quorumWorld,
-  transportWorld,
-  managerWorld,
-  bootstrapWorld,
-  autopilotWorld,
-  divergenceWorld,
-  comparisonWorld,
-  leaderBalanceWorld,
-  writeQueueWorld,
-  balancerWorld,
-  failoverWorld,
-];
+/** Each world with the machines that it tests, as `pnpm mutate` names them: a whole package, or `package/id`. */
+export const worldMachines: ReadonlyMap<WorldKind, readonly string[]> = new Map([
+  [raftWorld, ['raft']],
+  [groupsWorld, ['raft']],
+  [movesWorld, ['raft']],
+  [repairWorld, ['raft']],
+  [restoreWorld, ['raft']],
+  [swimWorld, ['swim']],
+  [metadataWorld, ['swim/swim.metadata']],
+  [quorumWorld, ['swim/swim.partition']],
+  [transportWorld, ['transport']],
+  [managerWorld, ['leases', 'sessions', 'transactions']],
+  [bootstrapWorld, ['manager/manager.bootstrap']],
+  [autopilotWorld, ['manager/manager.autopilot']],
+  [divergenceWorld, ['manager/manager.divergence']],
+  [comparisonWorld, ['manager/manager.comparison', 'manager/manager.divergence']],
+  [leaderBalanceWorld, ['manager/manager.leaderBalance']],
+  [writeQueueWorld, ['transactions/transactions.interactive', 'transactions/transactions.writeQueue']],
+  [balancerWorld, ['balancer']],
+  [failoverWorld, ['balancer']],
+]);
+
+export const worldKinds: readonly WorldKind[] = [...worldMachines.keys()];

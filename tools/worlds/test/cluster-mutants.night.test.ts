@@ -1,3 +1,5 @@
+// Each search replays seeds that are known to find its planted bug.
+// @module-tag fixed-seeds
 import { describe, expect, test } from 'vitest';
 import { buildCluster } from '../src/cluster/build.ts';
 import { type ClusterMutant, clusterMutants } from '../src/cluster/mutants.ts';

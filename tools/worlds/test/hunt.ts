@@ -12,7 +12,7 @@ export interface Hunt {
   readonly invariant?: string | undefined;
 }
 
-/** The first seed that breaks an invariant, and which; null when none does. */
+/** The first seed that breaks an invariant, and which; null when none does. The ranges are recorded ones, so `TEST_SEED_SHIFT` does not apply. */
 export function hunt(
   world: Pick<WorldKind, 'run'>,
   { first = 1, last, invariant }: Hunt,
@@ -26,11 +26,16 @@ export function hunt(
 }
 
 function failureOf(world: Pick<WorldKind, 'run'>, seed: number): SimulationFailure | null {
+  const shared = globalThis as { clusterSeedShift?: number | undefined };
+  const shift = shared.clusterSeedShift;
+  shared.clusterSeedShift = 0;
   try {
     world.run(seed, { trace: false, started: () => undefined });
     return null;
   } catch (error) {
     if (error instanceof worlds.SimulationFailure) return error;
     throw error;
+  } finally {
+    shared.clusterSeedShift = shift;
   }
 }

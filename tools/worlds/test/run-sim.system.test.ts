@@ -184,3 +184,16 @@ describe.each([raftWorld, swimWorld])('the world of $name', (kind) => {
     expect(first.steps).toBeGreaterThan(500);
   });
 });
+
+describe('a time limit', () => {
+  test('ends the sweep, which then only reports the coverage goals that it missed', async () => {
+    const { code, text } = await sim(toy(0), [], { seeds: '10..5000', seconds: 0 });
+    expect(text).toContain('toy: 1 seeds, 1 steps, 0 violations; missed coverage goals: rare');
+    expect(code).toBe(0);
+  });
+
+  test('excuses neither a violation, nor a goal that a full sweep missed', async () => {
+    expect((await sim(toy(1), [], { seeds: '7..5000', seconds: 0 })).code).toBe(1);
+    expect((await sim(toy(0), [], { seeds: '10..1009', seconds: 3600 })).code).toBe(1);
+  });
+});

@@ -1,18 +1,18 @@
 /**
  * The mutation run: for each exported machine, every mutant against the behaviour tests that create the machine.
  *
- * First each test file runs once unchanged; it must pass, and this records which machines it creates and how long it takes. Then
- * each mutant runs against the files one by one until one fails, starting with the fastest files that have the most kills. No source
+ * Each mutant runs against the files one by one until one fails, starting with those that have the most kills. No source
  * is rewritten (see xstate-mutant.ts), and a worker reuses its vitest: a run costs a fifth of a second.
  */
 import { availableParallelism } from 'node:os';
-import { relative } from 'node:path';
+import { Prng } from '@cluster/core';
 import { exportedMachines } from '../machines.ts';
 import { workspaceRoot } from '../workspace.ts';
-import { behaviourTests } from './behaviour-tests.ts';
+import { type BehaviourTest, behaviourTests } from './behaviour-tests.ts';
 import { type Mutant, mutantsOf } from './mutants.ts';
 import type { MutationWorker } from './mutation-worker.ts';
 import { justifiedSurvivors } from './survivors.ts';
+import { baselineTimeoutMs, Witnesses } from './witnesses.ts';
 import { WorkerPool } from './worker-pool.ts';
 
 export interface MutateOptions {
@@ -21,7 +21,9 @@ export interface MutateOptions {
   readonly only?: readonly string[];
   /** Worker processes. Default: one per core. */
   readonly workers?: number;
-  /** A test file slower than this does not count as a behaviour test, and is skipped. Default: 15 000. */
+  /** Shuffles the mutants, so that runs that are stopped early test different ones. */
+  readonly seed?: number;
+  /** A package's test file that is slower than this is skipped. Default: 15 000. */
   readonly slowFileMs?: number;
   /** A run that lasts longer, and five times longer than without a mutant, is killed and counts as a kill. Default: 20 000. */
   readonly hangMs?: number;
@@ -50,16 +52,6 @@ export interface MutationResult {
   readonly ok: boolean;
 }
 
-/** A test file's results in the baseline run. */
-interface Witness {
-  readonly file: string;
-  readonly durationMs: number;
-  readonly machines: ReadonlySet<string>;
-  kills: number;
-}
-
-const baselineTimeoutMs = 300_000;
-
 /** @throws Error when a test fails without any mutant, or a mutant cannot be made. */
 export async function runMutation(options: MutateOptions = {}): Promise<MutationResult> {
   const { root = workspaceRoot(), only, print = () => {}, slowFileMs = 15_000, hangMs = 20_000 } = options;
@@ -70,52 +62,58 @@ export async function runMutation(options: MutateOptions = {}): Promise<Mutation
   const wanted = exported.filter(({ package: name, machine }) => isWanted(name, machine.id));
   if (wanted.length === 0) throw new RangeError(`no machine matches ${only?.join(', ') ?? 'the workspace'}`);
   const mutants = wanted.flatMap(({ package: name, machine }) => mutantsOf(name, machine));
-  const files = [...new Set(wanted.flatMap(({ package: name }) => behaviourTests(root, name)))];
+  const tests = new Map<string, Candidate[]>();
+  for (const { package: name, machine } of wanted) {
+    const found = await behaviourTests(root, name, machine.id);
+    tests.set(
+      `${name}/${machine.id}`,
+      found.map((test) => ({ test, kills: 0 })),
+    );
+  }
   using pool = new WorkerPool(root, options.workers ?? availableParallelism());
 
-  const all = await baseline(pool, root, files);
-  const witnesses = all.filter(({ durationMs }) => durationMs <= slowFileMs);
-  for (const { file } of all.filter((witness) => !witnesses.includes(witness)))
-    print(`left out, too slow: ${relative(root, file)}`);
-  print(`${mutants.length} mutants of ${wanted.length} machines against ${witnesses.length} test files`);
+  print(`${mutants.length} mutants of ${wanted.length} machines`);
+  const witnesses = new Witnesses(root, slowFileMs, print);
+  const justified = justifiedSurvivors(root);
   const survived = new Set<string>();
-  await pool.each(mutants, async (mutant, worker) => {
-    if (!(await isKilled(mutant, witnesses, worker, hangMs))) survived.add(mutant.id);
+  const order = options.seed === undefined ? mutants : Prng.fromSeed(options.seed).shuffle([...mutants]);
+  let tested = 0;
+  await pool.each(order, async (mutant, worker) => {
+    if (!(await isKilled(mutant, tests.get(machineOf(mutant)) ?? [], witnesses, worker, hangMs))) {
+      survived.add(mutant.id);
+      if (!justified.has(mutant.id)) print(`survived: ${mutant.id}`);
+    }
+    print(`${++tested} of ${mutants.length} mutants tested`);
   });
   return judge(root, mutants, survived, only === undefined);
 }
 
-/** Runs each file unchanged and keeps those that create a machine. */
-async function baseline(pool: WorkerPool, root: string, files: readonly string[]): Promise<Witness[]> {
-  const witnesses: Witness[] = [];
-  await pool.each(files, async (file, worker) => {
-    const reply = await worker.run({ file, mutant: null }, baselineTimeoutMs);
-    if (reply === 'timeout' || !reply.ok) {
-      const why = reply === 'timeout' ? 'it timed out' : reply.failure;
-      throw new Error(`${relative(root, file)} fails without any mutant; fix it first: ${why}`);
-    }
-    const { durationMs, machines } = reply;
-    if (machines.length > 0) witnesses.push({ file, durationMs, machines: new Set(machines), kills: 0 });
-  });
-  return witnesses;
+interface Candidate {
+  readonly test: BehaviourTest;
+  kills: number;
 }
+
+const machineOf = (mutant: Mutant): string => `${mutant.package}/${mutant.machine}`;
 
 async function isKilled(
   mutant: Mutant,
-  witnesses: readonly Witness[],
+  candidates: readonly Candidate[],
+  witnesses: Witnesses,
   worker: MutationWorker,
   hangMs: number,
 ): Promise<boolean> {
-  const machine = `${mutant.package}/${mutant.machine}`;
-  const fitting = witnesses.filter(({ machines }) => machines.has(machine));
-  for (const witness of fitting.toSorted((a, b) => b.kills - a.kills || a.durationMs - b.durationMs)) {
-    const timeoutMs = Math.max(hangMs, 5 * witness.durationMs);
-    const reply = await worker.run({ file: witness.file, mutant }, timeoutMs);
+  for (const candidate of candidates.toSorted((a, b) => b.kills - a.kills)) {
+    const { file } = candidate.test;
+    const witness = await witnesses.of(candidate.test, worker);
+    if (witness === null || !witness.machines.has(machineOf(mutant))) continue;
+    // A new process first transforms the modules, which must not count as a hang.
+    if (!worker.isStarted) await worker.run({ file, mutant: null }, baselineTimeoutMs);
+    const reply = await worker.run({ file, mutant }, Math.max(hangMs, 5 * witness.durationMs));
     if (reply !== 'timeout') {
       if (reply.error !== undefined) throw new Error(reply.error);
       if (reply.ok) continue;
     }
-    witness.kills++;
+    candidate.kills++;
     return true;
   }
   return false;
@@ -129,9 +127,11 @@ export function judge(
   isWhole: boolean,
 ): MutationResult {
   const reasons = justifiedSurvivors(root);
-  const ids = new Set(mutants.map(({ id }) => id));
+  const machines = new Set(mutants.map(machineOf));
   // A partial run reports nothing about the other machines.
-  const outdated = [...reasons.keys()].filter((id) => !survived.has(id) && (isWhole || ids.has(id)));
+  const outdated = [...reasons.keys()].filter(
+    (id) => !survived.has(id) && (isWhole || machines.has(id.replace(/#.*/, ''))),
+  );
   const survivors = mutants
     .filter(({ id }) => survived.has(id))
     .map(({ id }) => ({ mutant: id, reason: reasons.get(id) }));
@@ -146,7 +146,6 @@ export function judge(
 }
 
 function machineRows(mutants: readonly Mutant[], survived: ReadonlySet<string>): MachineRow[] {
-  const machineOf = (mutant: Mutant): string => `${mutant.package}/${mutant.machine}`;
   return [...new Set(mutants.map(machineOf))].map((machine) => {
     const own = mutants.filter((mutant) => machineOf(mutant) === machine);
     return { machine, mutants: own.length, survived: own.filter(({ id }) => survived.has(id)).length };

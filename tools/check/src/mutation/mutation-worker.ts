@@ -18,6 +18,10 @@ export class MutationWorker implements Disposable {
     this.#root = root;
   }
 
+  get isStarted(): boolean {
+    return this.#child !== undefined;
+  }
+
   /** Runs one file, or returns `timeout` after killing a run that lasts longer than `timeoutMs`. */
   async run(request: RunRequest, timeoutMs: number): Promise<RunReply | 'timeout'> {
     this.#child ??= this.#start();

@@ -43,8 +43,9 @@ const vitest = await createVitest(
     // Nothing to print: replies carry the result.
     reporters: [{}],
     silent: true,
-    testTimeout: 15_000,
-    hookTimeout: 15_000,
+    // The parent process enforces the timeouts.
+    testTimeout: 0,
+    hookTimeout: 0,
   },
   { mode: 'mutation', plugins: [mutantPlugin(root)], logLevel: 'silent' },
 );

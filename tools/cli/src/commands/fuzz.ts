@@ -5,6 +5,7 @@ import { integer, type MakeCommand, usageError } from '@cluster/cli/internal';
 interface Options {
   readonly inputs: number;
   readonly seed: number;
+  readonly seconds?: number;
   readonly json?: boolean;
 }
 
@@ -19,8 +20,9 @@ export const fuzzCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option('--inputs <n>', 'number of inputs for each target', integer(1, 1_000_000_000), 100_000)
     .option('--seed <n>', 'random seed; the same seed generates the same inputs', integer(0, 0xffff_ffff), 1)
+    .option('--seconds <s>', 'time limit for each target', integer(1, 1_000_000))
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
-    .action(async (names: string[], { inputs, seed, json }: Options) => {
+    .action(async (names: string[], { inputs, seed, seconds = Infinity, json }: Options) => {
       const { fuzzTargets, runFuzz } = await import('@cluster/fuzz');
       for (const name of names) {
         if (!fuzzTargets.some((target) => target.name === name))
@@ -40,7 +42,7 @@ export const fuzzCommand: MakeCommand = ({ out, err }, done) =>
         toldMs = performance.now();
         err(`${target}: ${count} of ${inputs}\n`);
       };
-      const report = await runFuzz(chosen, { inputs, seed, progress });
+      const report = await runFuzz(chosen, { inputs, seed, targetMsMax: seconds * 1000, progress });
       const say = json ? err : out;
       for (const { name, inputs: fed, rejected, reached = {} } of report.targets) {
         say(`${name}: ${fed} inputs, ${rejected} rejected\n`);

@@ -1,33 +1,72 @@
+import { randomInt } from 'node:crypto';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { chosenFrom, integer, type MakeCommand } from '@cluster/cli/internal';
-import { nightCommands, type NightOptions, nightParts, runAsThis, runNight } from '../night.ts';
+import { runProcessTree } from '../night/process-tree.ts';
+import { resultLines, summaryLines } from '../night/report.ts';
+import { runNight } from '../night/schedule.ts';
+import { type NightOptions, nightParts, nightStages } from '../night/stages.ts';
 
-interface Options extends NightOptions {
+interface Options extends Omit<NightOptions, 'seed'> {
+  readonly minutes: number;
+  readonly seed?: number;
   readonly jobs: number;
-  readonly out: string;
   readonly json?: boolean;
 }
+
+const seedMax = 1_000_000_000;
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export const nightCommand: MakeCommand = ({ out: write, err }, done) =>
   new Command('night')
     .description(
-      'run the nightly tests, for hours: simulation seed sweeps, slow test files, fault injection in real processes, a cluster of 100 managers, and mutation testing',
+      'run the nightly tests with new seeds, within a time budget: a cluster of 100 managers, fault injection in real processes, slow test files, mutation testing, and simulation seed sweeps',
     )
     .argument('[parts...]', `${nightParts.join(', ')}; default: all`)
-    .option('--seeds <n>', 'number of seeds for each world', integer(1, 1_000_000), 20_000)
-    .option('--seconds <s>', 'duration of fault injection in each scenario', integer(5, 3600), 60)
-    .option('--kills <n>', 'number of SIGKILLs to inject', integer(1, 100_000), 500)
-    .option('--jobs <n>', 'number of concurrent simulations', integer(1, 64), availableParallelism())
+    .option('--minutes <n>', 'time budget, which the parts share', integer(1, 10_080), 480)
+    .option('--seed <n>', 'determines all seeds, and what runs first (default: random)', integer(1, seedMax))
+    .option('--seeds <n>', 'maximum number of seeds for each world', integer(1, 1_000_000), 20_000)
+    .option('--seconds <s>', 'maximum duration of fault injection in each scenario', integer(5, 3600), 60)
+    .option('--kills <n>', 'maximum number of SIGKILLs to inject', integer(1, 100_000), 500)
+    .option(
+      '--jobs <n>',
+      'number of concurrent simulations or test files',
+      integer(1, 64),
+      availableParallelism(),
+    )
     .option('--out <directory>', 'directory for logs, traces and histories', join('.cluster', 'night'))
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
-    .action(async (names: string[], { jobs, out, json, ...options }: Options) => {
+    .action(async (names: string[], options: Options) => {
+      const { minutes, seed = randomInt(1, seedMax), jobs, out, json } = options;
+      // `performance.now()` counts from the start of the process, so the budget includes loading it.
+      const endMs = minutes * 60_000;
       const parts = chosenFrom(nightParts, names.length === 0 ? nightParts : names, 'part');
-      const chosen = nightCommands(options, out).filter(({ part }) => parts.includes(part));
-      const say = (line: string): void => (json ? err : write)(`${line}\n`);
-      const commands = await runNight(chosen, { out, jobs, run: runAsThis, say });
-      const ok = commands.every((one) => one.ok);
-      if (json) write(`${JSON.stringify({ ok, commands })}\n`);
-      done(ok ? 0 : 1);
+      const say = (...lines: readonly string[]): void => (json ? err : write)(`${lines.join('\n')}\n`);
+      const title = ['pnpm night', ...names, `--minutes ${minutes} --seed ${seed}`].join(' ');
+      say(title);
+      const stages = await nightStages(parts, { ...options, seed });
+      await mkdir(out, { recursive: true });
+      const interruption = new AbortController();
+      const interrupt = (): void => interruption.abort();
+      for (const signal of signals) process.on(signal, interrupt);
+      const program = [process.execPath, ...process.execArgv, process.argv[1] ?? ''];
+      const report = await runNight(stages, {
+        endMs,
+        nowMs: () => performance.now(),
+        out,
+        jobs,
+        signal: interruption.signal,
+        run: (args, how) => runProcessTree([...program, ...args], how),
+        onStage: (name, seconds) => say('', `${name}: up to ${seconds} s`),
+        onResult: (result) => say(...resultLines(result)),
+      });
+      for (const signal of signals) process.off(signal, interrupt);
+      const { aborted } = interruption.signal;
+      say('', `${aborted ? 'Interrupted' : 'Finished'}: ${title}`, ...summaryLines(report));
+      const line = `${JSON.stringify({ ...report, ok: report.ok && !aborted, seed })}\n`;
+      await writeFile(join(out, 'report.json'), line);
+      if (json) write(line);
+      done(aborted ? 130 : report.ok ? 0 : 1);
     });

@@ -1,8 +1,9 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { integer, type MakeCommand } from '@cluster/cli/internal';
 
 interface Options {
   readonly seeds: string;
+  readonly seconds?: number;
   readonly trace?: string;
   readonly workers: number;
   readonly json?: boolean;
@@ -21,6 +22,14 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
       'directory for the traces of failing seeds; a single seed is always traced',
     )
     .option('--workers <n>', 'number of processes that share the seeds', integer(1, 256), 1)
+    .addOption(
+      new Option(
+        '--seconds <s>',
+        'time limit for each world; missed coverage goals then fail only after 1,000 seeds',
+      )
+        .argParser(integer(1, 1_000_000))
+        .conflicts('workers'),
+    )
     .option('--bug <name>', 'inject a known bug to test the checkers; an unknown name lists the bugs')
     .option('--json', 'print one line of JSON at the end')
     .action(async (worlds: string[], options: Options) => {

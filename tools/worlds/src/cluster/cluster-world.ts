@@ -1,7 +1,7 @@
 /** `pnpm sim cluster`: whole production nodes with SQL, clients, faults and an operator. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Violation, writeTrace } from '../run-seeds.ts';
+import { seedsWithin, type Violation, writeTrace } from '../run-seeds.ts';
 import type { BundledKind } from '../sim-kind.ts';
 import { addCounts } from '../world-kind.ts';
 import { calledMethods } from './api-coverage.ts';
@@ -30,14 +30,16 @@ export const clusterWorld: BundledKind = {
   name,
   mustHappen,
   bugs: Object.keys(clusterMutants),
-  runSeeds: async ({ first, last }, { bug, failures, onFailure, onSeed, traces }) => {
+  runSeeds: async ({ first, last }, { bug, failures, onFailure, onSeed, traces, seconds }) => {
     const { buildCluster } = await import('./build.ts');
     const { runCluster } = await buildCluster(clusterMutants[bug ?? ''] ?? {});
-    const seeds = last - first + 1;
+    const total = last - first + 1;
     const coverage: Record<string, number> = {};
     const violations: Violation[] = [];
     let steps = 0;
-    for (let seed = first; seed <= last; seed++) {
+    let seeds = 0;
+    for (const seed of seedsWithin({ first, last }, seconds)) {
+      seeds++;
       const { timeline, world } = await runCluster(seed, traces !== undefined);
       const { broke } = world;
       const path = join(failures, `${name}-${seed}.log`);
@@ -54,9 +56,9 @@ export const clusterWorld: BundledKind = {
         violations.push({ world: name, seed, invariant, step, message, trace: path });
         onFailure(message);
       }
-      onSeed(seed - first + 1, seeds, violations.length);
+      onSeed(seeds, total, violations.length);
     }
-    const missing = seeds === 1 ? [] : mustHappen.filter((counter) => (coverage[counter] ??= 0) === 0);
+    const missing = total === 1 ? [] : mustHappen.filter((counter) => (coverage[counter] ??= 0) === 0);
     return { seeds, steps, coverage, missing, violations };
   },
 };

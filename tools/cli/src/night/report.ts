@@ -1,0 +1,42 @@
+/** What a night run prints. */
+import type { NightReport, NightResult } from './schedule.ts';
+
+const labels = {
+  passed: 'passed',
+  failed: 'FAILED',
+  unfinished: 'out of time',
+  skipped: 'skipped on this machine',
+} as const;
+const failuresShown = 5;
+
+export function resultLines({
+  name,
+  outcome,
+  seconds,
+  progress,
+  failures,
+  repeat,
+  log,
+}: NightResult): string[] {
+  const headline = `${labels[outcome]}: ${name} (${seconds} s${progress === undefined ? '' : `; ${progress}`})`;
+  if (outcome === 'passed') return [headline];
+  const details = [
+    ...failures.slice(0, failuresShown).map((failure) => failure.trim()),
+    ...(failures.length > failuresShown ? [`and ${failures.length - failuresShown} more`] : []),
+    ...(outcome === 'failed' ? [`repeat: ${repeat}`] : []),
+    `log: ${log}`,
+  ];
+  return [headline, ...details.map((line) => `  ${line}`)];
+}
+
+/** What was not tested, then the failures, then the counts. */
+export function summaryLines({ commands, omitted }: NightReport): string[] {
+  const those = (outcome: NightResult['outcome']): NightResult[] =>
+    commands.filter((one) => one.outcome === outcome);
+  return [
+    ...Object.entries(omitted).map(([stage, names]) => `omitted from ${stage}: ${names.join(', ')}`),
+    ...[...those('skipped'), ...those('unfinished'), ...those('failed')].flatMap((one) => resultLines(one)),
+    `${those('passed').length} passed, ${those('failed').length} failed, ${those('unfinished').length} out of time, ` +
+      `${those('skipped').length} skipped, ${Object.values(omitted).flat().length} omitted`,
+  ];
+}
