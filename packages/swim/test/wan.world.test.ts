@@ -1,6 +1,7 @@
 /** One pool over several datacenters. */
-import type { SwimConfigInput } from '@cluster/swim';
+import { encodeTags, type SwimConfigInput } from '@cluster/swim';
 import { expect, test } from 'vitest';
+import { alive, CoreRig, dead, suspect } from './core-rig.ts';
 import { Pool } from './pool.ts';
 
 const without = { wanTimes: 1 };
@@ -97,6 +98,24 @@ test('when a partition heals, updates from the other side do not get a local mem
       .length;
   });
   expect(deaths).toBe(0);
+});
+
+test.each([
+  ['before', ['east2', 'west1']],
+  ['after', ['west1', 'east2']],
+])('an accusation from a push/pull %s a remote one leaves a local member time to refute', (_, accusers) => {
+  const rig = new CoreRig({ datacenterTag: 'dc' });
+  const metaOf = (name: string): { meta: Uint8Array } => ({ meta: encodeTags({ dc: placeOf(name) }) });
+  rig.start();
+  rig.input({ type: 'TAGS_SET', ...metaOf('east1') });
+  rig.hear(...twoEach.slice(1).map((name) => alive(name, 1, metaOf(name))));
+  // A push/pull accuses a member in its own name.
+  rig.hear(...accusers.map((from) => suspect('east2', 1, from)));
+  rig.hear(dead('east2', 1, 'west1'), dead('east2', 1, 'west2'));
+  rig.run(2900);
+  expect(rig.stateOf('east2')).toBe('suspect');
+  rig.run(15_000);
+  expect(rig.stateOf('east2')).toBe('dead');
 });
 
 test('the failure of a datacenter’s only member is detected remotely, and again after its return', () => {

@@ -264,7 +264,7 @@ export class Membership {
         return this.#eventOf(row, { ...claim, type: 'suspect' }, nowMs);
       case 'suspect': {
         const fresh = this.#suspicionOf(row, claim, nowMs);
-        const next = withAccuser(row.suspicion, fresh);
+        const next = withAccuser(row, fresh);
         return {
           type: 'SUSPECT_HEARD',
           claim,
@@ -351,7 +351,7 @@ export class Membership {
       }
       case 'confirmSuspicion': {
         const { claim } = action.params;
-        row.suspicion = withAccuser(row.suspicion, this.#suspicionOf(row, claim, nowMs));
+        row.suspicion = withAccuser(row, this.#suspicionOf(row, claim, nowMs));
         return this.#parts.spread(claim, out);
       }
       case 'acceptDeath':
@@ -435,11 +435,19 @@ export class Membership {
   }
 }
 
-/** The first accuser near the accused restarts the suspicion, with the shorter timeouts used within a datacenter. */
-const withAccuser = (known: Suspicion | null, fresh: Suspicion): Suspicion =>
-  known === null || (known.isFromAfar === true && fresh.isFromAfar !== true)
-    ? fresh
-    : confirm(known, fresh.accusers[0] as string);
+/**
+ * The first accuser near the accused restarts the suspicion, with the shorter timeouts used within a datacenter. An accusation from a
+ * push/pull (see `claimOf`) may have begun anywhere, so it must not make remote accusers count as local ones, whichever arrives first.
+ */
+function withAccuser({ name, suspicion: known }: MemberRow, fresh: Suspicion): Suspicion {
+  if (known === null) return fresh;
+  const isProbed = ({ accusers }: Suspicion): boolean => accusers.some((accuser) => accuser !== name);
+  const restarts =
+    known.isFromAfar === true
+      ? fresh.isFromAfar !== true && isProbed(fresh)
+      : fresh.isFromAfar === true && !isProbed(known);
+  return restarts ? fresh : confirm(known, fresh.accusers[0] as string);
+}
 
 /** Most claims only repeat the record on file. No state of the machine acts on such a claim, so the machine is skipped. */
 const isStaleClaim = (row: MemberRow, claim: Claim): boolean =>
