@@ -585,6 +585,8 @@ describe('claims about the local member', () => {
   it('an accusation triggers a rate-limited push/pull, to fetch missed updates', () => {
     const rig = CoreRig.with(others, { pushPullPeriodMs: 3_600_000 });
     rig.answering = true;
+    // Past the early push/pull that follows the growth of the pool.
+    rig.run(1000);
     const exchanges = (): number => rig.take().filter(({ type }) => type === 'startExchange').length;
     rig.take();
     rig.hear(suspect('me', 4));
@@ -601,6 +603,19 @@ describe('claims about the local member', () => {
     rig.take();
     rig.hear(alive('me', 9));
     expect(exchanges()).toBe(0);
+  });
+
+  it('a refuted suspicion gets the refutation directly, once that is no longer gossiped', () => {
+    const rig = CoreRig.with(others);
+    rig.answering = true;
+    rig.hear(suspect('me', 4));
+    rig.take();
+    rig.hear(suspect('me', 4));
+    expect(rig.sent('alive')).toEqual([]);
+    rig.run(2000);
+    rig.take();
+    rig.hear(suspect('me', 4));
+    expect(rig.sent('alive')).toMatchObject([{ message: { node: 'me', incarnation: 5 } }]);
   });
 
   it('an accusation triggers no exchange when push/pull is disabled', () => {
@@ -1027,18 +1042,14 @@ describe('joining', () => {
   const answer = (exchange: number, members: readonly PeerRecord[] = []) =>
     ({ type: 'EXCHANGE_ANSWERED', exchange, content: { join: true, members, userState: noBytes } }) as const;
 
-  it.each([
-    [5, 1000],
-    [40, null],
-  ])('is soon followed by another push/pull in a small pool (%i members)', (count, soonMs) => {
+  it.each([2, 5, 40])('is soon followed by another push/pull (%i members)', (count) => {
     const rig = new CoreRig({ pushPullPeriodMs: 30_000 });
     rig.start();
-    const regular = rig.timers.get('pushPull');
     rig.input({ type: 'JOIN', join: 1, seeds });
     const [{ exchange } = { exchange: -1 }] = rig.said('startExchange');
     const members = Array.from({ length: count }, (_, i) => peer(`m${i}`));
     rig.input(answer(exchange, members));
-    expect(rig.timers.get('pushPull')).toBe(soonMs === null ? regular : rig.nowMs + soonMs);
+    expect(rig.timers.get('pushPull')).toBe(rig.nowMs + 1000);
   });
 
   it('contacts every seed and counts those that respond', () => {

@@ -1,6 +1,7 @@
 /** Periodic work besides probing: gossip rounds, push/pull, and attempts to reach dead members again. */
 import type { Sink } from '@cluster/core';
 import type { CheckpointOf } from '@cluster/core/support';
+import { EarlySync } from './early-sync.ts';
 import type { SwimEffect } from './effects.ts';
 import type { Exchanges } from './exchanges.ts';
 import type { Gossip } from './gossip.ts';
@@ -14,14 +15,12 @@ import { protocolMax } from './versions.ts';
 type Out = Sink<SwimEffect>;
 type TimerName = 'gossip' | 'pushPull' | 'reconnect';
 
-const smallPool = 32;
-const firstPushPullMs = 1000;
-
 export class Schedule {
   readonly #context: CoreContext;
   readonly #members: Membership;
   readonly #gossip: Gossip;
   readonly #exchanges: Exchanges;
+  readonly #earlySync = new EarlySync();
   /** When gossip rounds paused because nothing was queued; null while they run. */
   #pausedSinceMs: number | null = null;
 
@@ -35,17 +34,19 @@ export class Schedule {
   /** Starts each timer at a random moment of its period, so that members that start together do not act together. */
   start(out: Out): void {
     this.#pausedSinceMs = null;
+    this.#earlySync.reset(this.#known);
     for (const timer of ['gossip', 'pushPull', 'reconnect'] as const)
       this.#arm(timer, this.#context.prng.float() * this.#periodMs(timer), out);
   }
 
-  /**
-   * Members that join at the same time may miss each other's announcements. So in a small pool, where an exchange is cheap, the
-   * first push/pull comes soon.
-   */
-  joined(out: Out): void {
-    if (this.#members.size <= smallPool)
-      this.#arm('pushPull', Math.min(firstPushPullMs, this.#periodMs('pushPull')), out);
+  /** Brings the next push/pull forward, because gossip may have missed members. */
+  syncEarly(out: Out): void {
+    this.#arm('pushPull', Math.min(this.#earlySync.start(this.#known), this.#periodMs('pushPull')), out);
+  }
+
+  /** Called after each input. */
+  checkGrowth(out: Out): void {
+    if (this.#earlySync.isDue(this.#known)) this.syncEarly(out);
   }
 
   stop(out: Out): void {
@@ -65,7 +66,8 @@ export class Schedule {
         break;
       case 'pushPull':
         this.#pushPull(out);
-        break;
+        this.#arm(timer, this.#earlySync.next(this.#known, this.#periodMs(timer)), out);
+        return true;
       case 'reconnect':
         this.#reconnect(out);
         break;
@@ -87,10 +89,13 @@ export class Schedule {
   }
 
   checkpoint() {
-    return { restsSinceMs: this.#pausedSinceMs };
+    return { restsSinceMs: this.#pausedSinceMs, earlySync: this.#earlySync.checkpoint() };
   }
 
-  restore({ restsSinceMs }: CheckpointOf<Schedule>): void {
+  restore({ restsSinceMs, earlySync }: CheckpointOf<Schedule>): void {
+    // The checkpoints in traces of older releases lack it.
+    if (earlySync === undefined) this.#earlySync.reset(this.#known);
+    else this.#earlySync.restore(earlySync);
     this.#pausedSinceMs = restsSinceMs;
   }
 
@@ -109,6 +114,10 @@ export class Schedule {
   /** Starts a push/pull before it is due. */
   pushPullNow(out: Out): void {
     if (this.#context.options.config.pushPullPeriodMs > 0) this.#pushPull(out);
+  }
+
+  get #known(): number {
+    return this.#members.order.names.length;
   }
 
   #pushPull(out: Out): void {

@@ -187,7 +187,9 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     this.#schedule.resumeGossip(nowMs, out);
     this.#agent.checkLeaving(nowMs, out);
     this.#redial.update(nowMs, out);
-    if (this.#agent.isRunning) this.#rejoin.checkAlone(nowMs, out);
+    if (!this.#agent.isRunning) return;
+    this.#rejoin.checkAlone(nowMs, out);
+    this.#schedule.checkGrowth(out);
   }
 
   get checkpointBytes(): number {
@@ -371,13 +373,14 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
   }
 
   /**
-   * Sends our refutation directly to the member that considers us dead.
+   * Sends our refutation directly to the member that considers us dead, or that still suspects us after we have stopped gossiping it.
    *
    * Deviation: memberlist only gossips a refutation, and ignores an accusation that it has refuted before. A member that has missed
    * the gossip then considers us dead until a push/pull, although it acks our pings.
    */
   #sendRefutation({ type, node, incarnation }: Claim, from: Address, out: Out): void {
-    if (type !== 'dead' || node !== this.#context.self.name || !this.#agent.isRunning) return;
+    if (type === 'alive' || node !== this.#context.self.name || !this.#agent.isRunning) return;
+    if (type === 'suspect' && this.#gossip.has(node)) return;
     const own = this.#agent.peerRecord();
     if (own.incarnation > incarnation) this.#gossip.send(from, [claimOf(own)], false, out);
   }
@@ -462,8 +465,8 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
       this.#merge(input.content, purpose === 'join' || purpose === 'rejoin', nowMs, out);
     } else out.emit({ type: 'countRejected', channel: 'streams', reason: 'versions' });
     if (purpose === 'rejoin' && agree) this.#rejoin.found(nowMs, out);
+    if (agree && (purpose === 'join' || purpose === 'rejoin')) this.#schedule.syncEarly(out);
     if (purpose !== 'join') return;
-    if (agree) this.#schedule.joined(out);
     const seed = exchange.to;
     if (agree) this.#redial.joined(seed, input.content.members, nowMs, out);
     const failure = {
