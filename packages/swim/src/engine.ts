@@ -14,6 +14,7 @@ import {
 } from '@cluster/core';
 import { callUser, rateLimitedLogger } from '@cluster/core/support';
 import { advertised, type SwimConfig } from './config.ts';
+import { detectionBoundMs } from './core/detection-bound.ts';
 import type { SwimEffect, SwimInput } from './core/effects.ts';
 import { type PeerRecord, type PeerState, sameAddress } from './core/messages.ts';
 import { overloadPauseMs } from './core/scaling.ts';
@@ -358,6 +359,11 @@ export class SwimEngine {
   /** `stopped`, `running.settled`, `running.joining`, `leaving` or `left`. */
   get agentState(): string {
     return this.#core.agentState;
+  }
+
+  /** The longest time that a minority of a pool of this size needs to declare the majority dead, with this member's timings. */
+  detectionBoundMs(members: number): number {
+    return detectionBoundMs(this.#config, members);
   }
 
   /** Number of other members by state. Cheap enough to poll, because no list is created. */

@@ -15,6 +15,8 @@ import { describe, expect, it } from 'vitest';
 
 const port = 7946;
 const outlastMs = 5500;
+/** keep-majority with up to five members: the detection bound, then a stability window of the same length. */
+const decidedMs = 2 * 34_000;
 
 /** Lets pending promises settle without advancing simulated time. */
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -26,7 +28,7 @@ class Members {
   readonly acts: string[] = [];
   /** Each member's events, in order. */
   readonly told = new Map<string, string[]>();
-  readonly #swims: Swim[] = [];
+  readonly swims: Swim[] = [];
 
   private constructor(size: number) {
     this.names = Array.from({ length: size }, (_, i) => `n${i + 1}`);
@@ -47,7 +49,7 @@ class Members {
   }
 
   async stop(): Promise<void> {
-    for (const swim of this.#swims) await this.#until(swim.stop());
+    for (const swim of this.swims) await this.#until(swim.stop());
   }
 
   get holders(): readonly string[] {
@@ -76,7 +78,7 @@ class Members {
       return {};
     });
     const swim = await this.#until(starting as unknown as Promise<Swim>);
-    this.#swims.push(swim);
+    this.swims.push(swim);
     const told: string[] = [];
     this.told.set(name, told);
     void listen(swim, told);
@@ -126,7 +128,7 @@ describe('keep-majority over gossip', () => {
       ['n1', 'n2', 'n5'],
       ['n3', 'n4'],
     ]);
-    await members.runFor(25_000);
+    await members.runFor(decidedMs);
     expect(members.holders).toEqual(['n1', 'n2', 'n5']);
     expect(members.states()).toEqual(['upheld', 'upheld', 'downed', 'downed', 'upheld']);
     // With most seeds the owners are told twice what they may take over.
@@ -149,9 +151,36 @@ describe('keep-majority over gossip', () => {
     const members = await Members.start(14, { strategy: 'keep-majority' });
     const near = members.names.slice(0, 8);
     members.world.partition([near, members.names.slice(8)]);
-    await members.runFor(60_000);
+    await members.runFor(2 * 74_000);
     expect(members.holders).toEqual(near);
     expect(members.acts.filter((act) => act.endsWith('unstable'))).toEqual([]);
+    await members.stop();
+  });
+
+  it.each([
+    [{ strategy: 'keep-majority' }, 26_000],
+    [{ strategy: 'keep-majority', stabilityMs: 2000 }, 2000],
+    [{ strategy: 'lease-majority' }, 7000],
+  ] as const)('with %o, three members decide after %i ms', async (config, windowMs) => {
+    const members = await Members.start(3, config, outside);
+    const { world } = members;
+    const isWaiting = (): boolean => members.states()[0] === 'suspected.settling';
+    world.partition([['n1', 'n2'], ['n3']]);
+    world.runWhileNot(isWaiting, decidedMs);
+    const fromMs = world.nowMs;
+    world.runWhileNot(() => !isWaiting(), decidedMs);
+    expect(world.nowMs - fromMs).toBeCloseTo(windowMs, -1);
+    await members.stop();
+  });
+
+  it('stops counting a forgotten member immediately', async () => {
+    const members = await Members.start(2, { strategy: 'keep-majority' });
+    members.world.partition([['n1'], ['n2']]);
+    await members.runFor(10_000);
+    expect(members.holders).toEqual(['n1']);
+    members.swims[1]?.forget('n1');
+    await members.runFor(10);
+    expect(members.quorums.get('n2')?.roster.members).toEqual(['n2']);
     await members.stop();
   });
 
@@ -161,7 +190,7 @@ describe('keep-majority over gossip', () => {
       ['n2', 'n3'],
       ['n1', 'n4'],
     ]);
-    await members.runFor(25_000);
+    await members.runFor(decidedMs);
     expect(members.holders).toEqual(['n1', 'n4']);
     expect(members.states()).toEqual(['upheld', 'downed', 'downed', 'upheld']);
     await members.stop();
@@ -198,11 +227,13 @@ describe('a member’s event stream', () => {
   it('includes partition and quorum events, in order with membership events', async () => {
     const members = await Members.start(3, { strategy: 'keep-majority' });
     members.world.partition([['n1', 'n2'], ['n3']]);
-    await members.runFor(25_000);
+    await members.runFor(decidedMs);
     members.world.heal();
     members.quorums.get('n3')?.rejoin('2');
     await members.runFor(40_000);
-    expect(members.told.get('n1')).toEqual([
+    // If n3 reconnects to n1 first, its member list accuses n2, which refutes.
+    const refuted = ['Suspect n2', 'Updated n2'];
+    expect(members.told.get('n1')?.filter((event) => !refuted.includes(event))).toEqual([
       'Suspect n3',
       'Dead n3',
       'PartitionDetected without n3',

@@ -43,7 +43,11 @@ const shape = z.strictObject({
     .max(600_000)
     .optional()
     .describe('How long reachability must be stable before a partition is resolved.')
-    .meta({ unit: 'ms', advice: 'Default by roster size: 7 s for 5, 10 s for 10, 30 s for 1000 members.' }),
+    .meta({
+      unit: 'ms',
+      advice:
+        'Default by roster size: 7 s for 5, 10 s for 10, 30 s for 1000 members. With keep-majority, at least the failure detection bound: 34 s for 5 members with the default gossip timings.',
+    }),
   unstableRatio: decimal(0.1, 10, 0.75).describe(
     'If members keep flapping for the stability window plus this share of it, the node stands down.',
   ),
@@ -111,9 +115,12 @@ export interface PartitionTimings {
   readonly shrinkAfterMs: number;
 }
 
-/** @param members number of members on the roster, or in the view of gossip if there is no roster. */
-export function timingsFor(config: QuorumConfig, members: number): PartitionTimings {
-  const stableMs = config.stabilityMs ?? stabilityWindowMs(members);
+/**
+ * @param members number of members on the roster, or in the view of gossip if there is no roster.
+ * @param detectionMs keep-majority: the detection bound. No grant or lease expires there, so a minority holds quorum for that long.
+ */
+export function timingsFor(config: QuorumConfig, members: number, detectionMs = 0): PartitionTimings {
+  const stableMs = config.stabilityMs ?? Math.max(stabilityWindowMs(members), detectionMs);
   const { minorityDelayMs, leaseTimeoutMs, shrinkAfterMs } = config;
   return {
     stableMs,

@@ -149,7 +149,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     const { machine, grants, state } = unpackPlain(bytes) as Checkpoint;
     this.#machine.restore(machine);
     this.#grants.restore(grants);
-    this.#state = { ...state };
+    this.#state = { ...emptyState(), ...state };
   }
 
   #handleInput(input: QuorumInput | TimerInput, nowMs: number, out: Out): void {
@@ -207,19 +207,27 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     this.#notifyRostered(nowMs, out);
   }
 
-  #setView({ known, alive }: Of<'VIEW'>, nowMs: number, out: Out): void {
+  #setView(view: Of<'VIEW'>, nowMs: number, out: Out): void {
+    const { alive, left = noNames, detectionMs } = view;
     const state = this.#state;
     state.viewAlive = alive;
     if (this.#evidence !== 'view') return;
+    // A missing member counts until the partition is decided. Otherwise, with a `reapAfterMs` below the stability window, each side
+    // would forget the other and stay active.
+    const reaped = this.#machine.in('rostered.suspected')
+      ? state.missing.filter((name) => !view.known.includes(name) && !left.includes(name))
+      : noNames;
+    state.deferredView = reaped.length > 0 ? view : null;
+    const known = [...view.known, ...reaped];
     state.givenUp = state.givenUp.filter((name) => known.includes(name) && !alive.includes(name));
     if (sameNames(known, state.roster.members)) return;
     state.roster = { epoch: state.roster.epoch + 1, members: known };
-    this.#notifyRostered(nowMs, out);
+    this.#notifyRostered(nowMs, out, detectionMs);
   }
 
-  #notifyRostered(nowMs: number, out: Out): void {
+  #notifyRostered(nowMs: number, out: Out, detectionMs?: number): void {
     const { roster } = this.#state;
-    const timings = timingsFor(this.#config, roster.members.length);
+    const timings = timingsFor(this.#config, roster.members.length, detectionMs);
     if (this.#isRostered()) this.#machine.send({ type: 'ROSTERED', timings }, nowMs, out);
     else this.#machine.send({ type: 'UNROSTERED' }, nowMs, out);
   }
@@ -279,6 +287,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
   /** Updates everything that depends on the time and on received messages. */
   #assess(nowMs: number, out: Out): void {
     const state = this.#state;
+    if (state.deferredView !== null) this.#setView(state.deferredView, nowMs, out);
     const before = state.missing;
     this.#updateSide(nowMs);
     if (!sameNames(before, state.missing)) {

@@ -12,7 +12,15 @@ export type QuorumInput =
   | { readonly type: 'START'; readonly boot: string }
   | { readonly type: 'ROSTER'; readonly roster: Roster }
   /** The view of gossip: members on record that have not left, and those of them that are not dead. */
-  | { readonly type: 'VIEW'; readonly known: readonly string[]; readonly alive: readonly string[] }
+  | {
+      readonly type: 'VIEW';
+      readonly known: readonly string[];
+      readonly alive: readonly string[];
+      /** keep-majority: members on record that have left. */
+      readonly left?: readonly string[];
+      /** keep-majority: the detection bound for a pool of this size. */
+      readonly detectionMs?: number;
+    }
   | { readonly type: 'MESSAGE'; readonly from: string; readonly message: QuorumMessage }
   | {
       readonly type: 'LEASE_ANSWERED';

@@ -1,8 +1,11 @@
 /** Runs the quorum core with its ports, as a callback API. It runs in the simulator as in production. */
 import { ClusterError, describeError, type Done, Driver, type Logger } from '@cluster/core';
 import { callUser, guardedLogger } from '@cluster/core/support';
+import { parseSwimConfig } from '../config.ts';
+import { detectionBoundMs } from '../core/detection-bound.ts';
 import { callPort } from '../engine/guarded-ports.ts';
 import { Listeners } from '../engine/listeners.ts';
+import type { MemberHappening } from '../member.ts';
 import { type QuorumConfig, ruleOf } from './config.ts';
 import type { LeaseAnswer } from './lease-ledger.ts';
 import { decodeQuorumMessage, encodeQuorumMessage, type QuorumMessage } from './messages.ts';
@@ -67,7 +70,7 @@ export class QuorumEngine {
       this.#setRoster(roster.current());
     }
     if (membership !== undefined) {
-      this.#subscriptions.push(membership.onEvent(() => this.#updateView()));
+      this.#subscriptions.push(membership.onEvent((event?: MemberHappening) => this.#updateView(event)));
       this.#updateView();
     }
     this.#dispatch({ type: 'START', boot });
@@ -172,13 +175,21 @@ export class QuorumEngine {
     this.#metrics.roster(this.#core.roster);
   }
 
-  #updateView(): void {
+  #updateView(event?: MemberHappening): void {
     const members = this.#ports.membership?.members() ?? [];
     const known = members.filter(({ state }) => state !== 'Left');
     // A suspect may still refute, so it counts as alive until SWIM declares it dead.
     const alive = known.filter(({ state }) => state !== 'Dead');
     const names = (list: typeof members): string[] => list.map(({ name }) => name);
-    this.#dispatch({ type: 'VIEW', known: names(known), alive: names(alive) });
+    const view = { type: 'VIEW', known: names(known), alive: names(alive) } as const;
+    if (evidenceOf(this.#config.strategy) !== 'view') return this.#dispatch(view);
+    const detectionMs =
+      this.#ports.membership?.detectionBoundMs?.(known.length) ??
+      detectionBoundMs(parseSwimConfig({ name: this.#config.name }), known.length);
+    const left = names(members.filter(({ state }) => state === 'Left'));
+    // After `forget()`, only the event shows that the member was removed on purpose.
+    if (event?.type === 'Left') left.push(event.member?.name);
+    this.#dispatch({ ...view, left, detectionMs });
   }
 
   #receive(from: string, bytes: Uint8Array): void {

@@ -22,6 +22,11 @@ export interface LeasePort {
 export interface MembershipView {
   members(): readonly Pick<Member, 'name' | 'state'>[];
   onEvent(listener: () => void): () => void;
+  /**
+   * The longest time that a minority of a pool of this size needs to declare the majority dead. keep-majority derives its default
+   * `stabilityMs` from it. Default: the bound for the default gossip timings.
+   */
+  detectionBoundMs?(members: number): number;
 }
 
 /** The application's part, which acts on the decisions. */

@@ -1,4 +1,5 @@
 /** The state of the quorum core, besides its grants and its machine. */
+import type { QuorumInput } from './quorum-effects.ts';
 import type { Roster } from './roster.ts';
 
 export const noNames: readonly string[] = [];
@@ -19,6 +20,8 @@ export const emptyState = () => ({
   taken: noNames,
   /** keep-majority: missing members that were taken over. They do not count until they are back. */
   givenUp: noNames,
+  /** keep-majority: the latest view, while the roster still has members that gossip has reaped. */
+  deferredView: null as Extract<QuorumInput, { type: 'VIEW' }> | null,
   held: false,
   heldAtMs: -Infinity,
   partitionOpen: false,
