@@ -28,6 +28,7 @@ import { movesWorldWith } from './moves/moves-world.ts';
 import * as moves from './moves/mutants.ts';
 import * as quorum from './quorum/mutants.ts';
 import { quorumWorldWith } from './quorum/quorum-world.ts';
+import { type SplitMutant, splitMutants, splitWorldWith } from './quorum/split-world.ts';
 import {
   oldTermsCounted,
   readWithoutQuorum,
@@ -43,6 +44,7 @@ import * as repair from './repair/mutants.ts';
 import { repairWorldWith } from './repair/repair-world.ts';
 import * as restore from './restore/mutants.ts';
 import { restoreWorldWith } from './restore/restore-world.ts';
+import { type JoinMutant, joinMutants, joinWorldWith } from './swim/join-world.ts';
 import * as swim from './swim/mutants.ts';
 import { swimWorldWith } from './swim/swim-world.ts';
 import * as transport from './transport/mutants.ts';
@@ -78,8 +80,10 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
   'raft-repair': worldsOf({ ...repair }, repairWorldWith),
   'raft-restore': worldsOf({ ...restore }, restoreWorldWith),
   swim: worldsOf<swim.SwimMutant>({ ...swim }, swimWorldWith),
+  'swim-join': worldsOf<JoinMutant>(joinMutants, joinWorldWith),
   metadata: worldsOf({ collectionUntold }, metadataWorldWith),
   quorum: worldsOf({ ...quorum }, quorumWorldWith),
+  'quorum-split': worldsOf<SplitMutant>(splitMutants, splitWorldWith),
   transport: worldsOf<TransportMutant>({ ...transport }, transportWorldWith),
   manager: {
     ...worldsOf(

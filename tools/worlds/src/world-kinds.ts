@@ -12,9 +12,11 @@ import { writeQueueWorld } from './manager/write-queue-world.ts';
 import { metadataWorld } from './metadata/metadata-world.ts';
 import { movesWorld } from './moves/moves-world.ts';
 import { quorumWorld } from './quorum/quorum-world.ts';
+import { splitWorld } from './quorum/split-world.ts';
 import { raftWorld } from './raft/raft-world.ts';
 import { repairWorld } from './repair/repair-world.ts';
 import { restoreWorld } from './restore/restore-world.ts';
+import { joinWorld } from './swim/join-world.ts';
 import { swimWorld } from './swim/swim-world.ts';
 import { transportWorld } from './transport/transport-world.ts';
 import type { WorldKind } from './world-kind.ts';
@@ -27,8 +29,10 @@ export const worldMachines: ReadonlyMap<WorldKind, readonly string[]> = new Map(
   [repairWorld, ['raft']],
   [restoreWorld, ['raft']],
   [swimWorld, ['swim']],
+  [joinWorld, ['swim/swim.agent']],
   [metadataWorld, ['swim/swim.metadata']],
   [quorumWorld, ['swim/swim.partition']],
+  [splitWorld, ['swim/swim.partition']],
   [transportWorld, ['transport']],
   [managerWorld, ['leases', 'sessions', 'transactions']],
   [bootstrapWorld, ['manager/manager.bootstrap']],

@@ -11,6 +11,8 @@ export * as sessionsMutants from '../src/manager/sessions-mutants.ts';
 export * as transactionsMutants from '../src/manager/transactions-mutants.ts';
 export * as autopilotMutants from '../src/manager/autopilot-mutants.ts';
 export { autopilotInvariants, autopilotWorldWith } from '../src/manager/autopilot-world.ts';
+export { splitInvariants, splitMutants, splitWorldWith } from '../src/quorum/split-world.ts';
+export { joinInvariants, joinMutants, joinWorldWith } from '../src/swim/join-world.ts';
 export { OwnRun } from '../src/lab/own.ts';
 export * as comparisonMutants from '../src/manager/comparison-mutants.ts';
 export { comparisonInvariants, comparisonWorldWith } from '../src/manager/comparison-world.ts';
