@@ -17,5 +17,6 @@ export { benchGroups, groupsDefaults, groupsQuick } from './raft/groups-bench.ts
 export { raftDefaults, raftQuick } from './raft/options.ts';
 export { benchRouting, routingDefaults, routingQuick } from './routing/bench.ts';
 export { benchSwim, swimDefaults, swimQuick } from './swim/bench.ts';
+export { benchJoin, joinDefaults, joinQuick } from './swim/join-bench.ts';
 export { runInterop } from './swim/interop.ts';
 export { benchSql, sqlDefaults, sqlQuick } from './sql/bench.ts';

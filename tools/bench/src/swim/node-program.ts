@@ -1,4 +1,5 @@
 /** A process of members of ours: one that is to be killed, or a group of those that are not. */
+import { formatAddress } from '@cluster/core';
 import type { MembershipEvent, Swim } from '@cluster/swim';
 import { startSwim } from '@cluster/swim/node';
 import { serveParent } from '../process/remote.ts';
@@ -45,6 +46,11 @@ serveParent({
       swim.onQuery('load', ({ from, payload }) => `${from} asked ${text(payload)}`);
       if (seeds.length > 0) await swim.join(seeds);
     }
+  },
+  joinAll: async (seed: string) => {
+    const joiners = [...members.values()].filter(({ self }) => formatAddress(self.address) !== seed);
+    // A failed join shows as an incomplete member list.
+    await Promise.allSettled(joiners.map((swim) => swim.join([seed])));
   },
   sightings: () => sightings.splice(0),
   userEvents: () => userEvents.splice(0),

@@ -56,13 +56,7 @@ export class OurPool extends TestPool {
     const name = `ours ${members.map((seat) => seat.name).join(' ')}`;
     const remote = this.site.place.start(name, this.#program, { core: 0, prefix: this.prefixOf(side) });
     const orders = members.map((seat): MemberOrder => ({
-      config: {
-        preset: 'lan',
-        name: seat.name,
-        bind: { host: seat.host, port: gossipPort },
-        gossipKeys: [gossipKey],
-        tags,
-      },
+      config: memberConfig(seat),
       seeds: this.seedsOf(seat),
     }));
     await remote.call('start', orders);
@@ -70,7 +64,15 @@ export class OurPool extends TestPool {
   }
 }
 
-const chunks = (members: readonly Seat[]): Seat[][] =>
+export const memberConfig = ({ name, host }: Seat): MemberOrder['config'] => ({
+  preset: 'lan',
+  name,
+  bind: { host, port: gossipPort },
+  gossipKeys: [gossipKey],
+  tags,
+});
+
+export const chunks = (members: readonly Seat[]): Seat[][] =>
   Array.from({ length: Math.ceil(members.length / membersOfProcess) }, (_, i) =>
     members.slice(i * membersOfProcess, (i + 1) * membersOfProcess),
   );

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Usage, usageOf } from '../process/usage.ts';
 import type { Foreign } from '../process/workplace.ts';
 import { gossipKey, gossipPort, type Seat, tags, TestPool } from './pool.ts';
+import { rpcPort } from './serf-rpc.ts';
 import { type Sighting, type SightingKind, wallMs } from './sightings.ts';
 
 // Not all concurrently: on two cores, a hundred agents that do not converge quickly never do, because the resulting gossip takes all
@@ -26,6 +27,17 @@ export function sightingOf(observer: string, line: string, atMs: number): Sighti
   return undefined;
 }
 
+export const agentCommand = ({ name, host }: Seat): string[] => [
+  'serf',
+  'agent',
+  `-node=${name}`,
+  `-bind=${host}:${gossipPort}`,
+  `-rpc-addr=${host}:${rpcPort}`,
+  '-profile=lan',
+  `-encrypt=${gossipKey}`,
+  ...Object.entries(tags).flatMap(([tag, value]) => ['-tag', `${tag}=${value}`]),
+];
+
 export class SerfPool extends TestPool {
   readonly name = 'serf';
   readonly #agents = new Map<string, Foreign>();
@@ -48,15 +60,9 @@ export class SerfPool extends TestPool {
   }
 
   async startAlone(seat: Seat): Promise<void> {
-    const { name, host, side } = seat;
-    const args = [
-      'agent',
-      `-node=${name}`,
-      `-bind=${host}:${gossipPort}`,
-      `-rpc-addr=${host}:7373`,
-      '-profile=lan',
-      `-encrypt=${gossipKey}`,
-      ...Object.entries(tags).flatMap(([tag, value]) => ['-tag', `${tag}=${value}`]),
+    const { name, side } = seat;
+    const command = [
+      ...agentCommand(seat),
       ...this.seedsOf(seat).flatMap((seed) => [`-retry-join=${seed}`, '-retry-interval=2s']),
     ];
     const onLine = (line: string): void => {
@@ -64,6 +70,6 @@ export class SerfPool extends TestPool {
       if (sighting !== undefined) this.sightings.add(sighting);
     };
     const options = { prefix: this.prefixOf(side), core: 1, onLine };
-    this.#agents.set(name, this.site.place.startForeign(`serf ${name}`, ['serf', ...args], options));
+    this.#agents.set(name, this.site.place.startForeign(`serf ${name}`, command, options));
   }
 }

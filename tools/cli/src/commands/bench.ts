@@ -37,7 +37,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .description('benchmark the packages against a baseline and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, groups, manager, sql, routing, swim, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
+      'stepper, balancer, transport, raft, groups, manager, sql, routing, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
     .option('--quick', 'smoke test: short runs with unreliable figures')
@@ -77,7 +77,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--nodes <n>',
-      'size of the largest pool: balancer (50), swim (100), sim (1000), cluster (100)',
+      'size of the largest pool: balancer (50), swim and swim-join (100), sim (1000), cluster (100)',
       integer(5, 1000),
     )
     .option(
@@ -93,7 +93,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--seconds <n>',
-      'sim-cost: how long that pool runs (60); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5)',
+      'sim-cost: how long that pool runs (60); swim-join: time limit for each pool (45); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5)',
       integer(1, 3600),
     )
     .option(
@@ -275,6 +275,10 @@ function benchmarks(
     swim: () => {
       const given = { nodes, kills, cutSeconds: flags.cut, idleSeconds: minutes && minutes * 60 };
       return bench.benchSwim(override(base(bench.swimDefaults, bench.swimQuick), given), say);
+    },
+    'swim-join': () => {
+      const given = { nodes, seconds: flags.seconds };
+      return bench.benchJoin(override(base(bench.joinDefaults, bench.joinQuick), given), say);
     },
   };
 }
