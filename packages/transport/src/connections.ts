@@ -266,6 +266,7 @@ export class Connections {
     const isFirst = type === 'sendHello';
     // Only the dialler knows about a relay.
     const more = isFirst && connection.isRelayed ? [relayedCapability] : [];
+    more.push(...(this.#local.admission?.capabilities() ?? []));
     const body = encodeHello({ ...hello, received, capabilities: [...hello.capabilities, ...more] });
     this.#control(connection, encodeFrame(isFirst ? frameTypes.hello : frameTypes.helloAck, body));
   }
@@ -283,7 +284,14 @@ export class Connections {
       return false;
     }
     if (isHello) connection.isRelayed = hello.capabilities.includes(relayedCapability);
-    this.#local.dispatch({ type: isHello ? 'HELLO' : 'HELLO_ACK', connection: connection.id, hello });
+    // The verdict is part of the input, so that a trace replays without the policy.
+    const verdict = this.#local.admission?.validate(hello);
+    this.#local.dispatch({
+      type: isHello ? 'HELLO' : 'HELLO_ACK',
+      connection: connection.id,
+      hello,
+      ...(verdict && { verdict }),
+    });
     return true;
   };
 
@@ -297,7 +305,9 @@ export class Connections {
     if (peer !== null && code !== connectionIdle.code)
       this.#local.log.warn('connection closed by peer', { code, reason }, { peer: peer.key });
     const refusal = { code, reason: `rejected by the peer: ${reason}` };
+    const isFromNode = this.#local.core.isToNode(id);
     this.#local.dispatch({ type: 'REFUSED', connection: id, refusal });
+    if (isFromNode) this.#local.admission?.refused(refusal);
   }
 
   #handshakeFailed(

@@ -4,6 +4,7 @@
  */
 import { type ClusterError, type Clock, Driver, type TraceView } from '@cluster/core';
 import { type DueTimes, guardedLogger } from '@cluster/core/support';
+import type { AdmissionPolicy } from './admission.ts';
 import { PayloadPool } from './buffers.ts';
 import {
   capabilitiesOf,
@@ -51,6 +52,7 @@ export class LocalNode {
   readonly tracesFrames: boolean;
   /** The peers that may have changed since the trace last showed them. */
   readonly touched = new Set<string>();
+  admission: AdmissionPolicy | null = null;
   phase: 'running' | 'draining' | 'closed' = 'running';
   readonly #closing = new AbortController();
 

@@ -8,6 +8,7 @@
  */
 import type { Address, ClusterError, Done, DuplexListener, TraceView } from '@cluster/core';
 import { callUser } from '@cluster/core/support';
+import type { AdmissionPolicy } from './admission.ts';
 import { BulkConnections } from './bulk-connections.ts';
 import { ClientPeers } from './client-peers.ts';
 import type { TransportConfig } from './config.ts';
@@ -265,6 +266,11 @@ export class TransportEngine {
     this.#connections.renew(node);
   }
 
+  /** Applies to the handshakes from now on. */
+  setAdmissionPolicy(policy: AdmissionPolicy): void {
+    this.#local.admission = policy;
+  }
+
   revoke(names: ReadonlySet<string>): void {
     this.#local.ports.streams.revoke?.(names);
   }
@@ -469,6 +475,10 @@ export class TransportEngine {
       return;
     }
     this.#connections.admitted(connection, peer);
+    const { capabilities, role } = attachment;
+    const bootId = this.#local.core.peer(peer.key)?.bootId;
+    if (role === 'node' && bootId != null)
+      this.#local.admission?.admitted({ nodeId: peerOf(peer.key), bootId, capabilities });
     this.#bulk.attached(peer);
     peer.wake();
   }

@@ -1,7 +1,7 @@
 /**
  * Remembers sessions and boots that have ended, so that recorded traffic cannot be replayed: otherwise a session with the old ID
  * would begin, and treat every old message as new. A boot is one start of a peer's process. When a later boot has been admitted, an
- * earlier one is never admitted again.
+ * earlier one is never admitted again, unless an admission policy reinstates it.
  *
  * The history is limited in size and time, and the oldest entries are dropped first. After that, an attacker with the peer's key
  * could replay them.
@@ -40,6 +40,11 @@ export class PastSessions {
   admitted(peer: string, bootId: string, known: string | null, nowMs: number): void {
     const before = known ?? this.#state.lastBoots.get(peer)?.[0] ?? bootId;
     if (before !== bootId) this.#note(this.#state.endedMs, nameOf(peer, before), nowMs, nowMs);
+  }
+
+  /** This boot may be admitted again. Its ended sessions stay ended. */
+  reinstate(peer: string, bootId: string): void {
+    this.#state.endedMs.delete(nameOf(peer, bootId));
   }
 
   /**

@@ -34,10 +34,13 @@ export interface FrameInput {
   readonly attempt?: number;
 }
 
+/** What an admission policy says of a node's process: a refusal, or that it is admitted even if a later process has replaced it. */
+export type Verdict = Refusal | 'reinstate';
+
 /** Something happened to a connection. */
 export type ConnectionInput = { readonly connection: number } & (
   | ({ readonly type: 'DIALLED' } & Certified)
-  | { readonly type: 'HELLO' | 'HELLO_ACK'; readonly hello: Hello }
+  | { readonly type: 'HELLO' | 'HELLO_ACK'; readonly hello: Hello; readonly verdict?: Verdict }
   | { readonly type: 'DIAL_FAILED' | 'REFUSED' | 'BROKEN'; readonly refusal: Refusal }
   /** `redial`: the directory has an address for its peer. */
   | { readonly type: 'CLOSED'; readonly refusal: Refusal; readonly redial: boolean }

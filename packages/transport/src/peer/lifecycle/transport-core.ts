@@ -32,7 +32,7 @@ import {
   outOfPlace,
   tooManyPeers,
 } from './handshake.ts';
-import { lineOf, peerKey, peerOf } from './identity.ts';
+import { bulkKey, lineOf, peerKey, peerOf } from './identity.ts';
 import { PastSessions } from './past-sessions.ts';
 import { Pool } from './pool.ts';
 import { poolEntryMachine } from './pool-entry.machine.ts';
@@ -42,6 +42,7 @@ import type {
   StreamInput,
   TransportEffect,
   TransportInput,
+  Verdict,
 } from './protocol.ts';
 import { connectionIdle, controlFlood, peerLeft, type Refusal, shutDown, superseded } from './refusal.ts';
 import { sessionMachine } from './session.machine.ts';
@@ -139,7 +140,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
           connection.refusal ??= outOfPlace(input.type);
           return { type: 'BROKEN' };
         }
-        const refusal = this.#validateHello(connection, input.hello, nowMs);
+        const refusal = this.#validateHello(connection, input.hello, input.verdict, nowMs);
         connection.refusal ??= refusal;
         if (refusal === null) connection.hello = input.hello;
         return { type: input.type, refusal };
@@ -162,6 +163,12 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       case 'DRAINED':
         return { type: input.type };
     }
+  }
+
+  /** Whether the certificate of an open connection is that of a node of this cluster. */
+  isToNode(connection: number): boolean {
+    const state = this.#state.connections.get(connection);
+    return state?.identity?.role === 'node' && state.refusal === null;
   }
 
   /** What the core knows of a peer. */
@@ -246,7 +253,12 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     return false;
   }
 
-  #validateHello(connection: ConnectionState, hello: Hello, nowMs: number): Refusal | null {
+  #validateHello(
+    connection: ConnectionState,
+    hello: Hello,
+    verdict: Verdict | undefined,
+    nowMs: number,
+  ): Refusal | null {
     const { identity } = connection;
     const key = connection.peer ?? (identity === null ? null : peerKey(identity, hello.line, hello.bootId));
     const peer = key === null ? undefined : this.#state.peers.get(key);
@@ -260,6 +272,10 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     };
     const refusal = judgeAdmission(connection, hello, peer, party);
     if (refusal !== null || key === null) return refusal;
+    if (verdict !== undefined && identity?.role === 'node') {
+      if (verdict !== 'reinstate') return verdict;
+      for (const one of [identity.id, bulkKey(identity.id)]) this.#past.reinstate(one, hello.bootId);
+    }
     return this.#past.judge(key, hello.bootId, connection.dialled ? null : hello.proposedId, nowMs);
   }
 
