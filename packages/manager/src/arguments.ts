@@ -12,7 +12,7 @@ export const certificateName = (name: string): string =>
 
 const priority = rules.oneOf(['Critical', 'High', 'Normal', 'Low']);
 
-const isSeed = (value: unknown): boolean =>
+export const isSeed = (value: unknown): boolean =>
   typeof value === 'string' && (splitAddress(value.trim())?.port ?? 0) > 0;
 const seeds: ValueRule = {
   accepts: (value) => (Array.isArray(value) ? value.every(isSeed) : isSeed(value)),

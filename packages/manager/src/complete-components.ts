@@ -23,6 +23,7 @@ export interface NodeComponents extends Required<
     | 'foundingProblem'
     | 'markStarted'
     | 'messenger'
+    | 'namesakes'
     | 'quorum'
     | 'raftChannel'
     | 'release'
@@ -192,6 +193,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
   quorumLog: () => given.quorum?.log && completeLog(given.quorum.log),
   coordination: given.coordination ? completeCoordination(given.coordination) : null,
   revocations: given.revocations ?? null,
+  namesakes: given.namesakes ?? null,
   tombstones: given.tombstones ?? {
     initial: { storageId: '', tombstones: [] },
     isStored: true,

@@ -12,6 +12,7 @@ import type { BackupOptions } from './replication/backup/backup.ts';
 import type { LogComponent } from './replication/ports.ts';
 
 export type TakeBackup = (options: BackupOptions) => AsyncIterable<Uint8Array>;
+import type { Namesakes } from './removals/namesakes.ts';
 import type { TombstoneFile } from './removals/tombstone-file.ts';
 
 /** All parts of a running manager. */
@@ -34,6 +35,8 @@ export interface Components {
   readonly revocations?: RevocationsComponent | null;
   /** Absent: this node announces no storage ID, and keeps tombstones in memory only. */
   readonly tombstones?: TombstoneFile;
+  /** Absent or null: handshakes carry no storage IDs. @internal */
+  readonly namesakes?: Namesakes | null;
   /** The datacenter of a node, by gossip. `''`: not known. */
   readonly datacenterOf?: (nodeId: string) => string;
   /** The channel of a Raft group that the application runs itself. */

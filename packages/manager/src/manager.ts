@@ -685,20 +685,22 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Adds a node to the Raft groups. The node must be running and have joined. It receives all data as a learner, and
+   * Adds a node to the Raft groups. The node must be running. If it has not joined, pass its gossip address as `addr`:
+   * it is then joined first, with the checks and errors of {@link PortableManager.joinCluster}. It receives all data as a learner, and
    * becomes a voter once it has nearly caught up; with `voter: false` it stays a learner. Call it on any node: a
    * gateway forwards it to a voter. Idempotent. Default timeout: `membershipTimeoutMs`, renewed while the node receives a
    * snapshot.
    * @throws ClusterError `RAFT_CHANGE_INVALID`; `MANAGER_CHANGE_UNFINISHED` after the timeout, when the change may
-   * still complete; `MANAGER_NOT_VOTER` on a gateway that knows no voter of this version; or a transport error if the
-   * node is unreachable.
+   * still complete; `MANAGER_NOT_VOTER` on a gateway that knows no voter of this version;
+   * `TRANSPORT_CERTIFICATE_REVOKED` for a revoked name; `MANAGER_NODE_UNKNOWN` if another node is at `addr`; or a transport
+   * error if the node is unreachable.
    */
   async addNode(
-    node: Pick<NodeInfo, 'id'>,
+    node: Pick<NodeInfo, 'id'> & { readonly addr?: string | undefined },
     options: CallOptions & { readonly voter?: boolean } = {},
   ): Promise<void> {
     calls.check('addNode', { node }, options);
-    await this.#runtime.running('addNode').reconfiguration.add(node.id, options);
+    await this.#runtime.running('addNode').reconfiguration.add(node, options);
   }
 
   /**

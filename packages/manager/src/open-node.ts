@@ -24,7 +24,7 @@ import { engineOf } from '@cluster/transport/engine';
 import type { Components, OnComponentFailed, TakeBackup } from './components.ts';
 import type { MembershipPort } from './membership/ports.ts';
 import { componentDefaults } from './defaults.ts';
-import type { MessengerComponent } from './messaging/ports.ts';
+import { hasOpenConnection, type MessengerComponent } from './messaging/ports.ts';
 import { managerError } from './errors.ts';
 import type { Environment } from './environment.ts';
 import type { CompleteLog } from './replication/ports.ts';
@@ -59,6 +59,7 @@ import { PausedLeader } from './replication/paused-leader.ts';
 import { queuedMsOf } from './base/database-load.ts';
 import { EventLoopWatch } from './base/event-loop-watch.ts';
 import { LatencyWatch } from './base/latency-watch.ts';
+import { guardAdmission } from './removals/admission-adapter.ts';
 import { openTombstoneFile } from './removals/tombstone-file.ts';
 import { raftChannel, withOverload } from './replication/raft-channel.ts';
 import { openRevocations } from './coordination/revocations.ts';
@@ -189,6 +190,7 @@ async function openNode(
     closers.push(() => folder.release());
     throwIfAborted(signal);
 
+    const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
     const directory = new MemberDirectory(config.peers);
     const transport = await ports.startTransport(
       {
@@ -217,6 +219,14 @@ async function openNode(
       new Loopback(nodeId, clock),
       isFar,
     );
+    const namesakes = guardAdmission(transport, {
+      nodeId,
+      bootTag: bootId,
+      stored: tombstones.initial,
+      isOpen: (id) => hasOpenConnection(plain, id),
+      member: (id) => directory.member(id),
+      onReplaced: onFailed,
+    });
     const fair =
       ports.nextTurn === undefined
         ? plain
@@ -226,7 +236,6 @@ async function openNode(
     closers.push(() => foundings.stop());
     throwIfAborted(signal);
 
-    const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
     const swim = await ports.startSwim(
       membershipSettings(parts, tagsOf(config, bootId, tombstones.initial.storageId, transport.local)),
       protocol(scopes.gossip),
@@ -360,6 +369,7 @@ async function openNode(
       coordination,
       revocations,
       tombstones,
+      namesakes,
       balancer: balancerComponent(balancer, paths, clock),
       paths,
       datacenterOf,

@@ -76,7 +76,11 @@ export interface RunningNode {
 }
 
 /** Errors from a peer, or from most members, for a process whose name another process has taken. */
-const nameLostCodes: ReadonlySet<string> = new Set(['TRANSPORT_BOOT_ENDED', 'SWIM_NAME_LOST']);
+const nameLostCodes: ReadonlySet<string> = new Set([
+  'TRANSPORT_BOOT_ENDED',
+  'SWIM_NAME_LOST',
+  'MANAGER_NAME_LOST',
+]);
 
 export class Runtime {
   readonly lifecycle: Lifecycle;
@@ -325,11 +329,12 @@ export class Runtime {
         knownVoters,
         replicas,
         onBug,
+        isRemoved: (id, storage) => components.namesakes?.removedStorages(id).includes(storage.id) === true,
         hasWritten: () => own.data.index > 0,
         onDiscard: () => this.events.noLeader(replicas.mainLog),
       }),
     );
-    const { revocations, tombstones: file } = components;
+    const { namesakes, revocations, tombstones: file } = components;
     const removals = this.#own(
       new Removals({
         context,
@@ -340,6 +345,8 @@ export class Runtime {
         bootstrap,
         revocations,
         file,
+        namesakes,
+        knownVoters,
         onBug,
       }),
     );

@@ -25,7 +25,7 @@ import { Rejoin, type RejoinOptions } from './rejoin.ts';
 import type { ReplaceableQuorum } from './replaceable-quorum.ts';
 import { reportOf } from './reports.ts';
 import { isIn, type StateName } from './states.ts';
-import { StorageMemory } from './storage-memory.ts';
+import { type IsRemoved, StorageMemory } from './storage-memory.ts';
 import {
   foreignPeers,
   hasForeignLog,
@@ -40,6 +40,7 @@ import {
 export interface NodeBootstrapOptions
   extends CallGateOptions, ClusterUsageOptions, GossipPeersOptions, RejoinOptions {
   readonly quorum: (QuorumComponent & Partial<ReplaceableQuorum>) | null;
+  readonly isRemoved: IsRemoved;
   /** The node is about to discard its empty Raft log. */
   readonly onDiscard: () => void;
   readonly onBug: (error: unknown) => void;
@@ -146,7 +147,7 @@ export class NodeBootstrap {
     this.#isAlone = this.#hasAskedSeeds = (context.config.join ?? []).length === 0;
     this.#usage = new ClusterUsage(options, () => this.reconsider());
     this.#peers = new GossipPeers(options, () => this.reconsider());
-    this.#storages = new StorageMemory(options.membership, options.localLogs.stored);
+    this.#storages = new StorageMemory(options.membership, options.localLogs.stored, options.isRemoved);
     const engine = (this.#engine = this.#createEngine());
     const isUsed = (): boolean => this.#usage.isUsed(engine.situation.stored);
     this.gate = new CallGate(options, engine);
@@ -321,7 +322,7 @@ export class NodeBootstrap {
     const { context, coordination, members } = this.#options;
     const { joinTimeoutMs, voters = [] } = context.config;
     const engine = this.#engine;
-    if (members.othersAlive().length === 0) this.#hasJoined = true;
+    if (members.othersAlive().length === 0 && request.isInvitation !== true) this.#hasJoined = true;
     // The first gossip that the others receive must carry the current claim.
     engine.refresh();
     const answered = await members.join(request, () => this.seedsAsked(false));

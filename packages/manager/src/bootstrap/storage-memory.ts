@@ -15,6 +15,9 @@ export type StoredState = BootstrapState & {
   readonly storages?: Readonly<Record<string, Storage>> | undefined;
 };
 
+/** Whether this storage of a node has a tombstone. */
+export type IsRemoved = (nodeId: string, storage: Storage) => boolean;
+
 const reportedMax = 256;
 
 /** @returns null for a release before 0.7. */
@@ -30,12 +33,18 @@ const namesIn = ({ holders, fencedBy, voters = [] }: BootstrapState): ReadonlySe
 
 export class StorageMemory {
   readonly #membership: Pick<MembershipPort, 'member'>;
+  readonly #isRemoved: IsRemoved;
   #state: BootstrapState;
   #remembered: ReadonlyMap<string, Storage>;
   /** Of the nodes that peers wait for. Gossip does not tell a newcomer of dead nodes. */
   readonly #reported = new Map<string, Storage>();
 
-  constructor(membership: Pick<MembershipPort, 'member'>, { storages = {}, ...state }: StoredState) {
+  constructor(
+    membership: Pick<MembershipPort, 'member'>,
+    { storages = {}, ...state }: StoredState,
+    isRemoved: IsRemoved,
+  ) {
+    this.#isRemoved = isRemoved;
     this.#membership = membership;
     this.#state = state;
     this.#remembered = new Map(Object.entries(storages));
@@ -53,7 +62,8 @@ export class StorageMemory {
 
   /**
    * A voter replaces the storage that its name stood for, and so does a proposer that gets a promise. Any other namesake does not: it may
-   * be a voter that has returned without its data.
+   * be a voter that has returned without its data. Nor does a removed storage that still takes itself for a voter: its tombstone would
+   * end the wait for its successor.
    * @returns whether the storages have changed.
    */
   update(state: BootstrapState, proposer: string | null = null): boolean {
@@ -63,7 +73,11 @@ export class StorageMemory {
       const listed = storageOf(this.#membership.member(nodeId));
       const isNewHolder =
         state.holders.includes(nodeId) && (nodeId === proposer || !holders.includes(nodeId));
-      const isCurrent = (listed?.log ?? null) !== null || (isNewHolder && nodeId === proposer);
+      const isVoter =
+        listed !== null &&
+        listed.log !== null &&
+        (listed.id === before.get(nodeId)?.id || !this.#isRemoved(nodeId, listed));
+      const isCurrent = isVoter || (isNewHolder && nodeId === proposer);
       const fresh = (): Storage | null => listed ?? (isNewHolder ? this.#reported.get(nodeId) : null) ?? null;
       const storage = isCurrent ? listed : (before.get(nodeId) ?? fresh());
       if (storage !== null) next.set(nodeId, storage);

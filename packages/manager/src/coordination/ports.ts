@@ -46,6 +46,8 @@ export interface CoordinationPort extends Required<CoordinationComponent> {
 export interface RevocationsComponent {
   names(): readonly string[];
   change(name: string, isRevoked: boolean, deadline: Deadline): Promise<void>;
+  /** Reads the control store, behind which `names()` may lag. */
+  isRevoked?(name: string): Promise<boolean>;
   /** Sets the listener for changes of `names()`. */
   onChange?(listener: () => void): void;
 }

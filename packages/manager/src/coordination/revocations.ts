@@ -52,14 +52,17 @@ export async function openRevocations(options: RevocationsOptions): Promise<Revo
   refuse(names);
   if (names.size > 0) records.start();
 
+  const revisionOf = async (key: string): Promise<number> => {
+    const { entries } = await toPromise<Snapshot>((done) => controlStore.read([key], done));
+    return entries[0]?.revision ?? 0;
+  };
   const change = async (name: string, isRevoked: boolean, deadline: Deadline): Promise<void> => {
     records.start();
     const key = revokedRecord.key(name);
     for (;;) {
       deadline.check('MANAGER_QUERY_TIMEOUT');
       try {
-        const { entries } = await toPromise<Snapshot>((done) => controlStore.read([key], done));
-        const revision = entries[0]?.revision ?? 0;
+        const revision = await revisionOf(key);
         if (revision > 0 === isRevoked) return;
         const put = isRevoked ? [revokedRecord.put(name, { at: nowMs() })] : [];
         const commit = { if: [{ key, revision }], put, remove: isRevoked ? [] : [key] };
@@ -70,5 +73,10 @@ export async function openRevocations(options: RevocationsOptions): Promise<Revo
       }
     }
   };
-  return { names: () => [...names].sort(), change, onChange: (listener) => void (onChange = listener) };
+  return {
+    names: () => [...names].sort(),
+    change,
+    isRevoked: async (name) => (await revisionOf(revokedRecord.key(name))) > 0,
+    onChange: (listener) => void (onChange = listener),
+  };
 }

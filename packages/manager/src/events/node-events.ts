@@ -129,7 +129,8 @@ export class NodeEvents {
   nameLost(cause: ClusterError): ClusterError {
     const { logger, nodeId } = this.#context;
     const message = `Another process has started with the name and certificate of ${nodeId}.`;
-    const error = managerError('MANAGER_NAME_LOST', message, { cause });
+    const error =
+      cause.code === 'MANAGER_NAME_LOST' ? cause : managerError('MANAGER_NAME_LOST', message, { cause });
     logger.log('error', error.line);
     this.publish({ type: 'NameLost', error });
     return error;

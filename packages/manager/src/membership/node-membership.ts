@@ -15,6 +15,8 @@ import { RemovedMembers } from './removed-members.ts';
 export interface JoinRequest {
   readonly seeds: readonly string[];
   readonly signal: AbortSignal | undefined;
+  /** The seed is to join the cluster of this node, rather than the reverse. */
+  readonly isInvitation?: boolean;
 }
 
 export interface NodeMembershipOptions {

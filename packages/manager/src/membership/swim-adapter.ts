@@ -3,6 +3,8 @@ import type { Member, Swim } from '@cluster/swim';
 import type { MembershipChange, MembershipPort, MemberView, MetadataView } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
+const isRunning = ({ state }: Pick<MemberView, 'state'>): boolean => state === 'Alive' || state === 'Suspect';
+
 export function membershipComponent(
   swim: Swim,
   clock: Clock,
@@ -15,7 +17,22 @@ export function membershipComponent(
   let hidden: ReadonlySet<string> = new Set();
   const listed = (): readonly Member[] =>
     hidden.size === 0 ? swim.members() : swim.members().filter(({ name }) => !hidden.has(name));
+  /** The members that the listeners know, and whether they take each for running. */
+  const reported = new Map<string, boolean>();
+  const addRunning = (): void => {
+    for (const member of listed()) if (isRunning(member)) reported.set(member.name, true);
+  };
+  addRunning();
   const publish = (change: MembershipChange): void => {
+    const { type, member } = change;
+    if (member === null) addRunning();
+    else if (type !== 'Reaped') reported.set(member.id, isRunning(member));
+    else {
+      // Applications drop a member on `Left` or `Dead`, so one of them precedes `Reaped`.
+      if (reported.get(member.id) === true)
+        publish({ type: member.state === 'Dead' ? 'Dead' : 'Left', member });
+      reported.delete(member.id);
+    }
     for (const listener of listeners) listener(change);
   };
   const view = (member: Member): MemberView => ({
@@ -32,7 +49,9 @@ export function membershipComponent(
       // Name conflicts, user events and partitions do not change a member.
       if (event.type === 'Conflict' || (event.type !== 'Overflow' && event.member === null)) return;
       if (event.type === 'Overflow') publish({ type: 'Overflow', member: null });
-      else if (!hidden.has(event.member.name)) publish({ type: event.type, member: view(event.member) });
+      // A member may be reaped just before it is hidden, while this event is queued.
+      else if (!hidden.has(event.member.name) || (event.type === 'Reaped' && reported.has(event.member.name)))
+        publish({ type: event.type, member: view(event.member) });
     },
     onError,
   );
@@ -76,7 +95,10 @@ export function membershipComponent(
         const member = before.has(id) === hidden.has(id) ? undefined : swim.member(id);
         if (member === undefined) continue;
         if (hidden.has(id)) publish({ type: 'Reaped', member: { ...view(member), state: 'Left' } });
-        else publish({ type: member.state === 'Alive' ? 'Joined' : member.state, member: view(member) });
+        else {
+          if (isRunning(member)) publish({ type: 'Joined', member: view(member) });
+          if (member.state !== 'Alive') publish({ type: member.state, member: view(member) });
+        }
       }
     },
     setTag: (name, value) => {

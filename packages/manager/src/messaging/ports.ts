@@ -73,6 +73,12 @@ export interface MessengerComponent {
   metrics(): Readonly<Record<string, number>>;
 }
 
+/** Whether a message to the peer needs no dial. */
+export const hasOpenConnection = (
+  messenger: Pick<MessengerComponent, 'isConnected' | 'isIdle'>,
+  peer: string,
+): boolean => messenger.isConnected(peer) && messenger.isIdle?.(peer) !== true;
+
 /** Whether a node is in another datacenter. */
 export type IsFar = (nodeId: string) => boolean;
 

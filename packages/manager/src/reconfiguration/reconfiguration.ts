@@ -22,12 +22,19 @@ import type { NodeChange, RosterRequest } from '../messaging/control-schemas.ts'
 import type { RequireRoster } from '../replication/data-roster.ts';
 import { successorOf, withdraw } from '../voters/autopilot.ts';
 import { forwardToVoter, serveGateways } from './gateway-forwarding.ts';
+import {
+  joinIfUnlisted,
+  type NewNode,
+  notJoined,
+  refuseIfRevoked,
+  retryWhileUnreachable,
+} from './new-node.ts';
 import { whileProgressing } from './while-progressing.ts';
 
 export interface ReconfigurationOptions {
   readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
-  readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'logId' | 'mayForget'>;
+  readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'join' | 'logId' | 'mayForget'>;
   readonly members: NodeMembership;
   readonly membership: MembershipPort;
   readonly replicas: Replicas;
@@ -87,14 +94,31 @@ export class Reconfiguration {
     });
   }
 
-  add(nodeId: string, { voter = true, ...call }: CallOptions & { readonly voter?: boolean }): Promise<void> {
-    const attempt = (): Promise<void> =>
-      this.#change({ call: 'addNode', nodeId, voter }, this.#deadline(call));
+  add(node: NewNode, { voter = true, ...call }: CallOptions & { readonly voter?: boolean }): Promise<void> {
+    const { id: nodeId } = node;
+    const attempt = async (): Promise<void> => {
+      const deadline = this.#deadline(call);
+      if (this.#options.bootstrap.isFenced) throw splitBrain();
+      await refuseIfRevoked(this.#options.revocations, nodeId, deadline);
+      await this.#join(node, deadline);
+      const add = (): Promise<void> => this.#change({ call: 'addNode', nodeId, voter }, deadline);
+      await (node.addr == null ? add() : retryWhileUnreachable(add, this.#options.context, deadline));
+    };
     if (call.timeoutMs !== undefined) return attempt();
     // A node that was removed meanwhile gets no snapshot, and must not be added again.
     const isLearner = (): boolean =>
       this.#options.replicas.data?.log.status().learners.includes(nodeId) ?? true;
     return whileProgressing(attempt, async () => (isLearner() ? this.#options.snapshotsTo(nodeId) : null));
+  }
+
+  async #join(node: NewNode, deadline: Deadline): Promise<void> {
+    const { context, replicas } = this.#options;
+    const voters = (): readonly string[] => replicas.data?.log.status().voters ?? [];
+    const wasSoleVoter = voters().join() === context.nodeId;
+    await joinIfUnlisted(this.#options, node, deadline);
+    // An unused Raft log may be discarded for that of the other node. The caller must not lose its vote by that.
+    if (wasSoleVoter && !voters().includes(context.nodeId))
+      await this.#change({ call: 'addNode', nodeId: context.nodeId, voter: true }, deadline);
   }
 
   async remove(nodeId: string, options: RemoveOptions): Promise<void> {
@@ -156,14 +180,20 @@ export class Reconfiguration {
   }
 
   async #apply(change: NodeChange, deadline: Deadline): Promise<void> {
-    const { bootstrap, quorum, reports, requireRoster } = this.#options;
+    const { bootstrap, quorum, reports, requireRoster, revocations } = this.#options;
     if (bootstrap.isFenced) throw splitBrain();
     if (change.call === 'removeNode') return this.#remove(change, deadline);
     const roster = requireRoster('addNode');
     if (await bootstrap.isRunningForeign(change.nodeId)) throw twoClusters([change.nodeId]);
     const report = reports.all.get(change.nodeId);
     if (typeof report === 'object' && report.replicas.length === 0) throw configuredAsGateway(change.nodeId);
-    await roster.add(change.nodeId, change.voter, deadline);
+    await roster.add(change.nodeId, change.voter, deadline).catch(async (error: unknown) => {
+      // The caller may not have known of the revocation yet.
+      await refuseIfRevoked(revocations, change.nodeId, deadline);
+      throw ClusterError.is(error) && error.code === 'TRANSPORT_PEER_UNKNOWN'
+        ? notJoined(change.nodeId, error)
+        : error;
+    });
     await quorum?.roster.add(change.nodeId, change.voter, deadline);
   }
 

@@ -7,16 +7,18 @@ import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import { knownNode, storageOf } from '../bootstrap/storage-memory.ts';
 import type { CompleteContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
+import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames } from '../membership/node-info.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import { hasOpenConnection, type MessengerComponent } from '../messaging/ports.ts';
 import type { KnownNode, Storage, Tombstone } from '../messaging/removal-schemas.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import type { TombstoneFile } from './tombstone-file.ts';
+import type { Namesakes } from './namesakes.ts';
+import type { Successor, TombstoneFile } from './tombstone-file.ts';
 import { TombstoneStore } from './tombstone-store.ts';
 import { covers } from './tombstones.ts';
 
@@ -29,6 +31,8 @@ export interface RemovalsOptions {
   readonly bootstrap: Pick<Bootstrap, 'awaited' | 'confirmRemoval' | 'forget' | 'logId' | 'onSurveyed'>;
   readonly revocations: RevocationsComponent | null;
   readonly file: TombstoneFile;
+  readonly namesakes: Namesakes | null;
+  readonly knownVoters: KnownVoters;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -44,13 +48,13 @@ export class Removals {
 
   constructor(options: RemovalsOptions) {
     this.#options = options;
-    const { members, membership, messenger } = options;
+    const { knownVoters, members, membership, messenger, replicas } = options;
     this.#store = new TombstoneStore({
       ...options,
-      peers: () =>
-        membership
-          .members()
-          .flatMap(({ id }) => (id !== options.context.nodeId && messenger.isConnected(id) ? id : [])),
+      peers: () => membership.members().flatMap(({ id }) => (id !== options.context.nodeId ? id : [])),
+      isAlive: (id) => members.isOtherAlive(id),
+      dialsIdlePeers: () =>
+        replicas.data !== null || !knownVoters.all().some((id) => members.isOtherAlive(id)),
       isInUse: (tombstone) =>
         this.#isRevoked(tombstone.nodeId) ||
         (!members.isGone(tombstone.nodeId) &&
@@ -63,11 +67,17 @@ export class Removals {
   }
 
   start(): void {
-    const { bootstrap, membership, replicas, revocations } = this.#options;
+    const { bootstrap, membership, namesakes, replicas, revocations } = this.#options;
     this.#announce();
     this.#store.start();
     this.#added([]);
-    membership.onEvent(({ member }) => {
+    if (namesakes !== null)
+      namesakes.onAdmitted = (id) => {
+        if (this.#byNode.has(id)) this.#applyAfter(0);
+      };
+    membership.onEvent(({ type, member }) => {
+      if (type === 'Reaped' && member !== null) this.#store.memberReaped(member.id);
+      else this.#store.memberChanged(member?.id ?? null);
       if (member === null || this.#byNode.has(member.id)) this.#applyAfter(0);
     });
     bootstrap.onSurveyed(() => {
@@ -153,7 +163,24 @@ export class Removals {
     // A revoked node still has the gossip key, so gossip never declares it dead.
     membership.hide(others.filter((id) => this.#isRevoked(id) && !this.#isMember(id)));
     for (const id of this.#released()) bootstrap.forget(id);
+    this.#store.setSuccessors(others.flatMap((id) => this.#successorOf(id) ?? []));
     void this.#renewIfMember();
+  }
+
+  /** The storage that has connected as a member under a removed name. It keeps the name while it is down, until it is no longer a member. */
+  #successorOf(nodeId: string): Successor | null {
+    const { messenger, namesakes, replicas } = this.#options;
+    const status = replicas.data?.log.status();
+    if (namesakes === null || status === undefined) return null;
+    const isMember = this.#isMember(nodeId);
+    if (status.leaderId !== null && !isMember) return null;
+    const connected =
+      isMember && hasOpenConnection(messenger, nodeId) ? namesakes.lastAdmitted(nodeId) : null;
+    const storageId =
+      connected?.storageId ?? this.#store.successors.find((one) => one.nodeId === nodeId)?.storageId;
+    return storageId === undefined || namesakes.removedStorages(nodeId).includes(storageId)
+      ? null
+      : { nodeId, storageId };
   }
 
   /** The removed nodes that bootstrap still waits for. One that is running as a voter would be remembered again at once. */

@@ -6,16 +6,24 @@ import { readStateFile, replaceStateFile } from '../base/state-file.ts';
 import { storageIdSchema, tombstonesSchema } from '../messaging/removal-schemas.ts';
 
 const fileName = 'tombstones.json';
-const schema = z.object({ storageId: storageIdSchema, tombstones: tombstonesSchema });
-type Content = Readonly<z.output<typeof schema>>;
+/** The storage that is a member of the main group under the name of a removed node. */
+const successorSchema = z.object({ nodeId: z.string(), storageId: storageIdSchema });
+export type Successor = Readonly<z.output<typeof successorSchema>>;
+const schema = z.object({
+  storageId: storageIdSchema,
+  tombstones: tombstonesSchema,
+  /** Since 0.8. */
+  successors: z.array(successorSchema).readonly().optional(),
+});
+export type StoredTombstones = Readonly<z.output<typeof schema>>;
 
 /** The stored tombstones of a node. */
 export interface TombstoneFile {
-  readonly initial: Content;
+  readonly initial: StoredTombstones;
   /** False if there was no file to read `initial` from. */
   readonly isStored: boolean;
   /** Writes complete in the order of the calls. */
-  store(content: Content): Promise<void>;
+  store(content: StoredTombstones): Promise<void>;
 }
 
 /** A corrupt file is replaced. That is safe: no tombstone names the new storage ID, and the peers send their tombstones again. */
@@ -24,7 +32,7 @@ export async function openTombstoneFile(
   logger: Logger,
   newStorageId: string,
 ): Promise<TombstoneFile> {
-  let stored: Content | null = null;
+  let stored: StoredTombstones | null = null;
   try {
     const bytes = await readStateFile(disk, fileName);
     stored = bytes && decodeJson(schema, bytes, { expected: 'tombstones', bytesMax: Infinity });

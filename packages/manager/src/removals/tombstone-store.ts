@@ -1,24 +1,34 @@
 /** Keeps the tombstones of a node and the ID of its storage, and runs `tombstones.machine.ts` to store and spread them. */
-import { describeError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
+import { describeError, Driver, MachineCore, type MachineEffect, plainEqual } from '@cluster/core';
 import type { NodeContext } from '../context.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import { hasOpenConnection, type MessengerComponent } from '../messaging/ports.ts';
 import type { Tombstone } from '../messaging/removal-schemas.ts';
-import type { TombstoneFile } from './tombstone-file.ts';
+import type { Namesakes } from './namesakes.ts';
+import type { Successor, TombstoneFile } from './tombstone-file.ts';
 import { type TombstonesEvent, tombstonesMachine } from './tombstones.machine.ts';
 import { keyOf, merged } from './tombstones.ts';
 
 export interface TombstoneStoreOptions {
   readonly context: Pick<NodeContext, 'clock' | 'logger' | 'nodeId' | 'tracer' | 'wallClock'>;
-  readonly messenger: Pick<MessengerComponent, 'handle' | 'isConnected' | 'onPeer' | 'request'>;
+  readonly messenger: Pick<MessengerComponent, 'handle' | 'isConnected' | 'isIdle' | 'onPeer' | 'request'>;
   readonly file: TombstoneFile;
-  /** The other nodes that are connected now. */
+  readonly namesakes: Namesakes | null;
+  /** The other members. */
   readonly peers: () => readonly string[];
+  readonly isAlive: (nodeId: string) => boolean;
+  /** Whether this node reopens idle connections for a new tombstone. If all did, a removal would connect every pair of nodes. */
+  readonly dialsIdlePeers: () => boolean;
   readonly isInUse: (tombstone: Tombstone) => boolean;
   readonly onAdded: (tombstones: readonly Tombstone[]) => void;
   readonly onBug: (error: unknown) => void;
+}
+
+interface Delivered {
+  readonly bootId: string | undefined;
+  readonly tombstones: WeakSet<Tombstone>;
 }
 
 const call = { timeoutMs: 2000, failFast: true } as const;
@@ -28,10 +38,13 @@ export class TombstoneStore {
   readonly #driver: Driver<TombstonesEvent, MachineEffect<typeof tombstonesMachine>>;
   #storageId: string;
   #all: readonly Tombstone[];
+  #successors: readonly Successor[];
   #isStored: boolean;
   #hasWarned = false;
-  /** What each peer has got on its current connection. A peer may lose its disk between two connections. */
-  readonly #delivered = new Map<string, WeakSet<Tombstone>>();
+  /** What each peer has got since its start. It may have lost its disk before that. */
+  readonly #delivered = new Map<string, Delivered>();
+  /** Idle peers that have yet to acknowledge. Nothing else may dial them again, so they are retried whenever they are alive. */
+  readonly #pending = new Set<string>();
   /** Something has changed since the current round began. */
   #isOutdated = false;
   /** Called when the next round has ended. */
@@ -44,6 +57,7 @@ export class TombstoneStore {
     const { context, file, messenger, onBug } = options;
     this.#storageId = file.initial.storageId;
     this.#all = file.initial.tombstones;
+    this.#successors = file.initial.successors ?? [];
     this.#isStored = file.isStored;
     const core = new MachineCore(tombstonesMachine, undefined);
     this.#driver = new Driver({
@@ -60,7 +74,13 @@ export class TombstoneStore {
       void this.#merge(tombstones, from);
     });
     messenger.onPeer(({ up, peer }) => {
-      this.#delivered.delete(peer);
+      const bootId = options.namesakes?.lastAdmitted(peer)?.bootId;
+      if (
+        bootId === undefined ||
+        bootId !== this.#delivered.get(peer)?.bootId ||
+        !messenger.isConnected(peer)
+      )
+        this.#delivered.delete(peer);
       if (up && this.#all.length > 0 && !peer.startsWith('client/')) void this.#outdated();
     });
   }
@@ -94,9 +114,43 @@ export class TombstoneStore {
     void this.#outdated();
   }
 
+  get successors(): readonly Successor[] {
+    return this.#successors;
+  }
+
+  setSuccessors(successors: readonly Successor[]): void {
+    if (plainEqual(successors, this.#successors)) return;
+    this.#successors = successors;
+    this.#changed();
+    void this.#outdated();
+  }
+
+  /** @param nodeId null if any member may have changed. */
+  memberChanged(nodeId: string | null): void {
+    const changed = nodeId === null ? [...this.#pending] : [nodeId];
+    if (changed.some((id) => this.#pending.has(id) && this.#options.isAlive(id))) void this.#outdated();
+  }
+
+  memberReaped(nodeId: string): void {
+    this.#pending.delete(nodeId);
+    this.#delivered.delete(nodeId);
+  }
+
   /** Resolves when the disk and the connected nodes have acknowledged them, or have failed to. Those get them later. */
   add(tombstones: readonly Tombstone[]): Promise<void> {
+    this.#addIdlePeers();
     return this.#merge(tombstones, null);
+  }
+
+  #addIdlePeers(): void {
+    const { messenger, peers } = this.#options;
+    for (const peer of peers()) if (messenger.isIdle?.(peer) === true) this.#pending.add(peer);
+  }
+
+  #changed(): void {
+    const { namesakes } = this.#options;
+    this.#isStored = false;
+    if (namesakes !== null) namesakes.known = { tombstones: this.#all, successors: this.#successors };
   }
 
   #merge(tombstones: readonly Tombstone[], from: string | null): Promise<void> {
@@ -109,15 +163,23 @@ export class TombstoneStore {
     }
     const added = this.#all.filter((one) => !before.has(one));
     if (added.length === 0 && this.#all.length === before.size) return Promise.resolve();
-    this.#isStored = false;
+    this.#changed();
+    if (added.length > 0 && this.#options.dialsIdlePeers()) this.#addIdlePeers();
     onAdded(added);
     return this.#outdated();
   }
 
   #deliveredTo(peer: string): WeakSet<Tombstone> {
-    const delivered = this.#delivered.get(peer) ?? new WeakSet();
-    if (this.#options.messenger.isConnected(peer)) this.#delivered.set(peer, delivered);
-    return delivered;
+    const { messenger, namesakes } = this.#options;
+    const bootId = namesakes?.lastAdmitted(peer)?.bootId;
+    const delivered = this.#delivered.get(peer) ?? { bootId, tombstones: new WeakSet() };
+    if (messenger.isConnected(peer)) this.#delivered.set(peer, delivered);
+    return delivered.tombstones;
+  }
+
+  #isRecipient(peer: string): boolean {
+    const { isAlive, messenger } = this.#options;
+    return hasOpenConnection(messenger, peer) || (this.#pending.has(peer) && isAlive(peer));
   }
 
   #outdated(): Promise<void> {
@@ -132,7 +194,8 @@ export class TombstoneStore {
   async #synchronize(): Promise<void> {
     const waiting = this.#waiting.splice(0);
     this.#isOutdated = false;
-    const peers = this.#all.length === 0 ? [] : this.#options.peers();
+    const peers =
+      this.#all.length === 0 ? [] : this.#options.peers().filter((peer) => this.#isRecipient(peer));
     this.#storing = this.#store();
     const acknowledged = await Promise.all([this.#storing, ...peers.map((peer) => this.#send(peer))]);
     for (const resolve of waiting) resolve();
@@ -143,11 +206,13 @@ export class TombstoneStore {
   }
 
   async #store(): Promise<boolean> {
-    const { context, file } = this.#options;
+    const storageId = this.#storageId;
+    const { context, file, namesakes } = this.#options;
     if (this.#isStored) return true;
     this.#isStored = true;
     try {
-      await file.store({ storageId: this.#storageId, tombstones: this.#all });
+      await file.store({ storageId, tombstones: this.#all, successors: this.#successors });
+      if (!this.#isStopped) namesakes?.storageIdStored(storageId);
       this.#hasWarned = false;
       return true;
     } catch (error) {
@@ -161,6 +226,7 @@ export class TombstoneStore {
   async #send(peer: string): Promise<boolean> {
     const delivered = this.#deliveredTo(peer);
     const missing = this.#all.filter((one) => !delivered.has(one));
+    const wasPending = this.#pending.delete(peer);
     if (missing.length === 0) return true;
     const { type } = await tryControl(
       this.#options.messenger,
@@ -169,7 +235,10 @@ export class TombstoneStore {
       missing,
       call,
     );
-    if (type === 'failed') return false;
+    if (type === 'failed') {
+      if (wasPending) this.#pending.add(peer);
+      return false;
+    }
     for (const one of missing) delivered.add(one);
     return true;
   }

@@ -1,6 +1,6 @@
 /**
- * Spreads the tombstones of removed nodes. A node stores them, and sends each to every connected node that has not acknowledged it on that
- * connection. So they reach a node that was down, paused or partitioned as soon as it is connected to any node that has them, and no leader is
+ * Spreads the tombstones of removed nodes. A node stores them, and sends each to every connected node that has not acknowledged it since
+ * its start. So they reach a node that was down, paused or partitioned as soon as it is connected to any node that has them, and no leader is
  * needed. A node without tombstones sends nothing.
  */
 import { effect } from '@cluster/core';
