@@ -23,6 +23,7 @@ const mustHappen = [
   ['restoreStaging', 'startEmptyCluster', 'wipeQuorum'],
   ['putBackColdCopies', 'bootstrapAgain', 'reuseSessionIds', 'wipeFormerVoter'],
   ['removeRunning', 'removeCrashed', 'removePaused', 'removePartitioned', 'removeRevoked'],
+  ['bootRemovedMachine', 'messageAfterRemoval'],
   ['redeploySeed', 'redeployStateless', 'loseUnusedMajority', 'loseUsedMajority'],
 ].flat();
 

@@ -92,11 +92,10 @@ export class Machine {
   }
 
   /** Copies the data directory of a stopped node. @param directory takes its databases. */
-  copyDisk(directory: string): { putBack(): void } {
-    const disk = this.#world.diskOf(this.name);
-    const names = disk.names.copy();
+  copyDisk(directory: string): { putBack(at?: Machine): void } {
+    const names = this.#world.diskOf(this.name).names.copy();
     copyDatabases(this.databaseDirectory ?? '', directory);
-    return { putBack: () => disk.restore({ names, database: directory }) };
+    return { putBack: (at = this) => this.#world.diskOf(at.name).restore({ names, database: directory }) };
   }
 
   /** `rm -r` in the data directory of a stopped node. */

@@ -225,6 +225,45 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     breaks: [invariants.membersAgree],
     needs: (plan) => endsWith(plan, 'removeRevoked') && plan.voters === 3,
   },
+  reapedWithoutLeaving: {
+    name: 'a revoked node is reaped without `Left`',
+    patches: [
+      { file: 'membership/swim-adapter.ts', find: 'reported.get(member.id) === true', replace: 'false' },
+    ],
+    breaks: [invariants.goneBeforeReaped],
+    needs: (plan) => endsWith(plan, 'removeRevoked') && plan.voters === 3,
+  },
+  revocationNotNamed: {
+    name: '`addNode` reports a revoked node as unknown',
+    patches: [prepend('reconfiguration/new-node.ts', 'function refuseIfRevoked', 'return')],
+    breaks: [invariants.revocationNamed],
+    needs: (plan) => endsWith(plan, 'removeRevoked') && plan.voters === 3,
+  },
+  addressIgnored: {
+    name: '`addNode` ignores the address of a node that has not joined',
+    patches: [prepend('reconfiguration/new-node.ts', 'function joinIfUnlisted', 'return')],
+    breaks: [invariants.addedByAddress],
+    needs: (plan) => endsWith(plan, 'bootRemovedMachine') && plan.voters === 3,
+  },
+  successorDisplaced: {
+    name: 'the later of two processes wins, although its storage was removed',
+    patches: [prepend('removals/namesakes.ts', 'admissionOf', "return 'admit'")],
+    breaks: [invariants.successorKept],
+    needs: (plan) => endsWith(plan, 'bootRemovedMachine') && plan.voters === 3,
+  },
+  deliveriesForgotten: {
+    name: 'tombstones are sent again to every peer whose connection has been idle',
+    patches: [
+      { file: 'removals/tombstone-store.ts', find: 'bootId === undefined', replace: 'true' },
+      prepend(
+        'removals/tombstone-store.ts',
+        '#isRecipient',
+        'return this.#options.messenger.isConnected(peer)',
+      ),
+    ],
+    breaks: [invariants.idleStaysIdle],
+    needs: (plan) => endsWith(plan, 'messageAfterRemoval'),
+  },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',
     patches: [{ file: 'health/checks/quorum.ts', find: 'check(hasLeader,', replace: 'check(true,' }],

@@ -101,7 +101,7 @@ export class NodeProcess extends Process<Manager> {
     };
     const options = { database: main?.database, shards, config, writeBackup, inMemory: main === undefined };
     const manager = countingCalls(
-      simulatedManager({ ...ports, logger }, options),
+      simulatedManager({ ...ports, name: config.nodeId ?? ports.name, logger }, options),
       'manager',
       this.world.counters,
     );

@@ -2,6 +2,7 @@
  * What a seed has drawn before it runs. It does not depend on the code under test, so a sweep can skip the seeds that cannot matter to it.
  */
 import { Prng } from '@cluster/core';
+import { afterRemovals } from './after-removals.ts';
 import { backup, disasters, restoreTwice } from './disaster-recovery.ts';
 import { incidents, loseVoterDuringElections } from './incidents.ts';
 import { drawMix, drawStatelessPlan, type Mix, pick, sample, widenMix } from './mix.ts';
@@ -20,6 +21,7 @@ export const actions = {
   ...historyReplacements,
   loseVoterDuringElections,
   ...removals,
+  ...afterRemovals,
   revoke,
 };
 export type Action = keyof typeof actions;
@@ -69,7 +71,9 @@ function drawLastRound(seed: number, { form, nodes, replaceAfterMs, voters }: Mi
 /** It is drawn last, and only for seeds without another last round, so that no other schedule depends on it. */
 function drawRemoval(seed: number): Round[] {
   const prng = Prng.fromSeed(seed, 'removal');
-  return prng.chance(0.6) ? [{ actions: [pick(prng, Object.keys(removals) as Action[])], test: null }] : [];
+  if (prng.chance(0.6)) return [{ actions: [pick(prng, Object.keys(removals) as Action[])], test: null }];
+  if (prng.chance(0.5)) return [];
+  return [{ actions: [prng.chance(0.75) ? 'bootRemovedMachine' : 'messageAfterRemoval'], test: null }];
 }
 
 export function drawPlan(seed: number): Plan {

@@ -68,6 +68,7 @@ const remove =
       prng,
       others.filter((machine) => machine !== absent),
     );
+    if (condition === 'Revoked') await watchEvents(operator, at, victim);
     const options = { timeoutMs: 120_000, bar: condition === 'Revoked' };
     const result = await at.call((manager) => manager.removeNode(victim.name, options), 130_000);
     if (!result.ok) await deployment.fail(invariants.recovers, `remove ${victim.name}: ${result.error}`);
@@ -77,10 +78,28 @@ const remove =
     bringBack?.();
     deployment.world.perform({ type: 'calm' });
     await expectAgreement(operator, victim);
+    if (condition === 'Revoked') {
+      const added = await at.call((manager) => manager.addNode({ id: victim.name }));
+      if (added.ok || !added.error.includes('is revoked'))
+        await deployment.fail(invariants.revocationNamed, added.ok ? 'it was added' : added.error);
+    }
     victim.kill();
     // The simulation has no TLS, so a revoked node has kept its lease until now. No status shows that it has crashed.
     if (condition === 'Revoked') await operator.wait(failoverMs);
   };
+
+/** As an application that keeps its own list of the members. */
+function watchEvents({ deployment }: Operator, at: Machine, { name }: Machine): Promise<unknown> {
+  return at.call((manager) => {
+    let isListed = manager.getAliveMembers().some(({ id }) => id === name);
+    manager.onEvent((event) => {
+      if (!('node' in event) || event.node.id !== name) return;
+      if (event.type === 'Left' || event.type === 'Dead') isListed = false;
+      if (event.type === 'Reaped' && isListed)
+        void deployment.fail(invariants.goneBeforeReaped, `${at.name} has only reaped ${name}`);
+    });
+  });
+}
 
 /** Every node must list the running ones, and none the removed one. */
 async function expectAgreement(operator: Operator, removed: Machine): Promise<void> {
