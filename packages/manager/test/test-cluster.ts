@@ -87,7 +87,8 @@ export class TestCluster {
   async start(voters: readonly string[]): Promise<void> {
     if (voters.length > 0) this.#voters = { voters };
     const nodes = await Promise.all(voters.map((nodeId) => this.startNode(nodeId)));
-    await Promise.all(nodes.slice(1).map((node) => joinThrough(node, nodes.slice(0, 1))));
+    // One at a time, so that no node has to wait for gossip to learn of another.
+    for (const [at, node] of nodes.entries()) await joinThrough(node, nodes.slice(0, at));
   }
 
   /** Starts a node that joins no other. */
