@@ -13,13 +13,14 @@ const files = (suffix: string): string[] => [`test/**/*${suffix}`, `{packages,to
 
 const tool = (path: string): string => join(import.meta.dirname, 'tools/check/src', path);
 
-/** Importing the packages takes longer than most fast test files, so these share their processes, one file after the other. */
-const fast = {
+/** Importing the packages takes longer than most test files, so these share their processes, one file after the other. */
+const shared = {
   isolate: false,
+  setupFiles: [tool('test-setup/fixed-seed.ts'), tool('test-setup/restore-process.ts')],
   // Simulations allocate much short-lived garbage, and the other workers keep the other cores busy. These flags save a quarter of the CPU time.
   execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc'],
-  expect: { poll: { timeout: timeouts.testTimeout / 2, interval: 10 } },
 };
+const fast = { ...shared, expect: { poll: { timeout: timeouts.testTimeout / 2, interval: 10 } } };
 
 /** The suffix of a test file selects its project: see docs/guides/developing.md. */
 const projects = [
@@ -28,22 +29,31 @@ const projects = [
     name: 'unit',
     include: files('.test.ts'),
     exclude: ['node', 'system', 'night'].flatMap((name) => files(`.${name}.test.ts`)),
-    setupFiles: [tool('test-setup/fixed-seed.ts')],
   },
   {
     ...fast,
     name: 'node',
     include: files('.node.test.ts'),
-    setupFiles: [tool('test-setup/fixed-seed.ts'), tool('test-setup/event-loop-clock.ts')],
+    setupFiles: [...shared.setupFiles, tool('test-setup/event-loop-clock.ts')],
   },
-  ...['system', 'night'].map((name) => ({
-    name,
-    include: files(`.${name}.test.ts`),
+  {
+    ...shared,
+    name: 'system',
+    include: files('.system.test.ts'),
+    exclude: files('.isolated.system.test.ts'),
+  },
+  {
+    name: 'isolated',
+    include: files('.isolated.system.test.ts'),
     setupFiles: [tool('test-setup/fixed-seed.ts')],
-  })),
+  },
+  { name: 'night', include: files('.night.test.ts'), setupFiles: [tool('test-setup/fixed-seed.ts')] },
 ];
 
-const tags = [{ name: 'fixed-seeds', description: 'TEST_SEED_SHIFT does not apply.' }];
+const tags = [
+  { name: 'fixed-seeds', description: 'TEST_SEED_SHIFT does not apply.' },
+  { name: 'night', description: 'Too slow for CI: `pnpm night` runs it.' },
+];
 
 export default defineConfig(({ mode }) => ({
   resolve,

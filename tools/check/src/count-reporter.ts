@@ -41,7 +41,8 @@ export function countResults(modules: readonly TestModule[], errors = 0): Counts
       const { state } = test.result();
       if (state === 'passed') passed++;
       else if (state === 'failed') failedHere++;
-      else skipped++;
+      // The suites of CI leave these out, as they do the night files.
+      else if (!test.tags.includes('night')) skipped++;
     }
     failed += failedHere === 0 && !testModule.ok() ? 1 : failedHere;
   }

@@ -11,11 +11,14 @@ export function testFiles(packageFolder: string): string[] {
 
 export const isNightFile = (file: string): boolean => file.endsWith('.night.test.ts');
 
-/** Relative to the root. */
+const hasNightTag = (file: string): boolean =>
+  /\btags: (?:\[[^\]]*)?'night'/.test(readFileSync(file, 'utf8'));
+
+/** The files with tests that CI leaves out, relative to the root. */
 export const nightFiles = (root: string): string[] =>
   workspacePackages(root)
     .flatMap(({ folder }) => testFiles(folder))
-    .filter((file) => isNightFile(file))
+    .filter((file) => isNightFile(file) || hasNightTag(file))
     .map((file) => relative(root, file));
 
 /** The files of CI that are worth repeating with shifted seeds, by package: property tests, and fast tests that simulate or name a seed. */

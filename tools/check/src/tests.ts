@@ -8,8 +8,8 @@ import { workspaceRoot } from './workspace.ts';
 /** The projects of vitest.config.ts that each suite runs. */
 const projects = {
   regular: ['unit', 'node'],
-  system: ['system'],
-  all: ['unit', 'node', 'system', 'night'],
+  system: ['system', 'isolated'],
+  all: ['unit', 'node', 'system', 'isolated', 'night'],
 } as const;
 
 /** The checks that each suite begins with. */
@@ -67,6 +67,7 @@ export async function runTests(options: TestOptions = {}): Promise<Counts> {
       'run',
       ...selection,
       ...projects[suite].map((one) => `--project=${one}`),
+      ...(suite === 'all' ? [] : ['--tags-filter=!night']),
       ...(isBrief ? briefOptions : []),
     ],
     {

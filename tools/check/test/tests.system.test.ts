@@ -7,6 +7,7 @@ import { addCounts, countLine, countsIn } from '../src/counts.ts';
 import { writeGenerated } from '../src/generated.ts';
 import { reference } from '../src/reference/reference.ts';
 import { checkSteps } from '../src/steps.ts';
+import { nightFiles } from '../src/test-files.ts';
 import { runTests, type TestOptions } from '../src/tests.ts';
 import { workspaceRoot } from '../src/workspace.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
@@ -22,7 +23,7 @@ async function run(files: Readonly<Record<string, string>>, options: TestOptions
     for (const folder of [reference, apiReport]) await writeGenerated(root, folder);
   const printed: string[] = [];
   const counts = await runTests({ ...options, root, print: (line) => printed.push(line) });
-  return { counts, last: printed.at(-1), printed: printed.join('\n') };
+  return { root, counts, last: printed.at(-1), printed: printed.join('\n') };
 }
 
 describe('test', () => {
@@ -61,16 +62,20 @@ describe('test', () => {
     expect((await run({ passing }, { check: false, name: 'no such test' })).counts.failed).toBe(1);
   });
 
-  it('counts each step of the check, and runs the tests after a failing step too', async () => {
-    const { last, printed } = await run({ passing: passing.replace(';', '') }, { suite: 'all' });
-    expect(printed).toContain('FAILED  format');
-    // A workspace that is clean but for that passes every other step.
-    for (const { name } of checkSteps.filter((step) => step.name !== 'format'))
-      expect(printed).toContain(`ok      ${name}`);
-    expect(last).toBe(`${checkSteps.length} passed, 1 failed`);
-  });
+  it(
+    'counts each step of the check, and runs the tests after a failing step too',
+    { tags: 'night' },
+    async () => {
+      const { last, printed } = await run({ passing: passing.replace(';', '') }, { suite: 'all' });
+      expect(printed).toContain('FAILED  format');
+      // A workspace that is clean but for that passes every other step.
+      for (const { name } of checkSteps.filter((step) => step.name !== 'format'))
+        expect(printed).toContain(`ok      ${name}`);
+      expect(last).toBe(`${checkSteps.length} passed, 1 failed`);
+    },
+  );
 
-  it('runs each step of the check in exactly one of the two suites of CI', async () => {
+  it('runs each step of the check in exactly one of the two suites of CI', { tags: 'night' }, async () => {
     const [fast, system] = [
       await run({ passing }, {}),
       await run({ 'passing.system': passing }, { suite: 'system' }),
@@ -95,15 +100,34 @@ describe('test', () => {
   });
 
   it('runs each test file in exactly one suite', async () => {
-    const files = { a: passing, 'b.node': passing, 'c.system': passing, 'd.night': passing };
+    const files = {
+      a: passing,
+      'b.node': passing,
+      'c.system': passing,
+      'd.night': passing,
+      'e.isolated.system': passing,
+    };
     // With a name, the files are listed.
     const ran = async (suite: 'regular' | 'system' | 'all') =>
       (await run(files, { check: false, suite, name: 'passes' })).printed
-        .match(/(?<=test\/)[a-d](?=\.)/g)
+        .match(/(?<=test\/)[a-e](?=\.)/g)
         ?.toSorted();
     expect(await ran('regular')).toEqual(['a', 'b']);
-    expect(await ran('system')).toEqual(['c']);
-    expect(await ran('all')).toEqual(['a', 'b', 'c', 'd']);
+    expect(await ran('system')).toEqual(['c', 'e']);
+    expect(await ran('all')).toEqual(['a', 'b', 'c', 'd', 'e']);
+  });
+
+  it('leaves a test with the night tag to the night run, and does not count it as skipped', async () => {
+    const files = {
+      passing,
+      'a.system': `${passing}it('is slow', { tags: ['fixed-seeds', 'night'] }, () => {});\n`,
+    };
+    const { last, root } = await run(files, { check: false, suite: 'system' });
+    expect(last).toBe('1 passed, 0 failed');
+    expect(nightFiles(root)).toEqual(['packages/swim/test/a.system.test.ts']);
+    expect((await run(files, { check: false, suite: 'all', files: nightFiles(root) })).last).toBe(
+      '2 passed, 0 failed',
+    );
   });
 
   it('runs only the requested files', async () => {
