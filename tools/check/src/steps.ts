@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { apiReport } from './api-report/api-report.ts';
 import { unannouncedMembers } from './api-report/required-members.ts';
 import { chartsFile } from './charts.ts';
@@ -11,6 +12,7 @@ import { optionTypes } from './option-types.ts';
 import { reference } from './reference/reference.ts';
 import { runTool, type SubprocessResult } from './subprocess.ts';
 import { runTurbo } from './turbo.ts';
+import { workspacePackages } from './workspace.ts';
 
 /** One step of `check`. It changes no source file; `fix` says how to fix a failure. */
 export interface CheckStep {
@@ -19,7 +21,7 @@ export interface CheckStep {
   readonly fix: string;
   /** It compiles the whole repository, so it runs with the system tests instead of the fast ones. */
   readonly isSlow?: true;
-  /** @param cache whether turbo may skip unchanged tasks. */
+  /** @param cache whether the step may skip unchanged inputs. */
   run(root: string, cache: boolean): Promise<SubprocessResult>;
 }
 
@@ -83,7 +85,16 @@ export const checkSteps: readonly CheckStep[] = [
     isSlow: true,
     what: 'types of sources, tests and configuration',
     fix: 'pnpm run build',
-    run: (root, cache) => runTurbo(root, ['typecheck', '--output-logs=errors-only'], { cache }),
+    // One process parses each dependency once. Several checkers for one project would each resolve the same types again.
+    run: (root, cache) =>
+      runTool(root, 'tsc', [
+        '-b',
+        '.',
+        ...workspacePackages(root).map(({ folder }) => join(folder, 'tsconfig.test.json')),
+        '--checkers',
+        '1',
+        ...(cache ? [] : ['--force']),
+      ]),
   },
   {
     name: 'diagrams',
