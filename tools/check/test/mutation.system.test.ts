@@ -105,16 +105,20 @@ describe('the mutation run', { timeout: 240_000 }, () => {
     expect(reportLines(result)).toContain('SURVIVED  swim/swim.door#open.after.closing.0#redirect:locked');
   });
 
-  it('kills every mutant of a fully tested machine, including one that loops forever', async () => {
-    const untilOpen = `it('opens at last', () => {
+  it(
+    'kills every mutant of a fully tested machine, including one that loops forever',
+    { tags: 'night' },
+    async () => {
+      const untilOpen = `it('opens at last', () => {
   let state = closed;
   while (state.value !== 'open') [state] = transition(door, state, { type: 'OPEN' });
   expect(state.value).toBe('open');
 });\n`;
-    const root = workspace(doorTests.replace(/it\('opens'.*\n/, untilOpen) + timerTest);
-    const result = await runMutation({ root, workers: 1, hangMs: 1_000 });
-    expect(result).toMatchObject({ mutants: 6, killed: 6, survivors: [], ok: true });
-  });
+      const root = workspace(doorTests.replace(/it\('opens'.*\n/, untilOpen) + timerTest);
+      const result = await runMutation({ root, workers: 1, hangMs: 1_000 });
+      expect(result).toMatchObject({ mutants: 6, killed: 6, survivors: [], ok: true });
+    },
+  );
 
   it('passes when every survivor is justified and there are no other justifications', () => {
     const mutants = mutantsOf('swim', everything);
@@ -126,7 +130,7 @@ describe('the mutation run', { timeout: 240_000 }, () => {
     expect(judge(root, mutants, new Set(), true)).toMatchObject({ outdated: [first], ok: false });
   });
 
-  it('does not start if the tests already fail', async () => {
+  it('does not start if the tests already fail', { tags: 'night' }, async () => {
     const root = workspace(`${doorTests}it('is wrong', () => expect(1).toBe(2));\n`);
     await expect(runMutation({ root, workers: 1 })).rejects.toThrow('door.test.ts fails without any mutant');
   });

@@ -14,19 +14,23 @@ it('the history of concurrent clients is serializable while leaders fail', async
     expect(count).toBeGreaterThan(0);
 });
 
-it('finds the injected bug: rollbacks and constraint errors do not wait for the writes that they saw', async () => {
-  const { prototype } = InteractiveTransactions;
-  const begin = Reflect.get(prototype, 'begin');
-  vi.spyOn(prototype, 'begin').mockImplementation(function (this: InteractiveTransactions, execution) {
-    const transaction = begin.call(this, execution);
-    const start = transaction.startStatement.bind(transaction);
-    return Object.assign(transaction, { startStatement: () => (start(), () => undefined) });
-  });
-  let problem: string | undefined;
-  for (let seed = 1; seed <= 20 && problem === undefined; seed++) {
-    const world = new World({ seed });
-    await Promise.resolve(concurrentSqlWorld.run(world)).catch(() => undefined);
-    problem = world.broke?.invariant;
-  }
-  expect(problem).toBe(serialInvariant);
-}, 900_000);
+it(
+  'finds the injected bug: rollbacks and constraint errors do not wait for the writes that they saw',
+  { tags: 'night', timeout: 900_000 },
+  async () => {
+    const { prototype } = InteractiveTransactions;
+    const begin = Reflect.get(prototype, 'begin');
+    vi.spyOn(prototype, 'begin').mockImplementation(function (this: InteractiveTransactions, execution) {
+      const transaction = begin.call(this, execution);
+      const start = transaction.startStatement.bind(transaction);
+      return Object.assign(transaction, { startStatement: () => (start(), () => undefined) });
+    });
+    let problem: string | undefined;
+    for (let seed = 1; seed <= 20 && problem === undefined; seed++) {
+      const world = new World({ seed });
+      await Promise.resolve(concurrentSqlWorld.run(world)).catch(() => undefined);
+      problem = world.broke?.invariant;
+    }
+    expect(problem).toBe(serialInvariant);
+  },
+);

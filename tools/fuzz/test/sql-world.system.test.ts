@@ -14,7 +14,7 @@ it('interactive transactions are atomic and replicas stay identical while progra
 it.each([
   ['statementOutside', /a transfer is half done/],
   ['entriesSkipped', /n1 has lost|saw \d+ of \d+/],
-] as const)('the injected bug %s is found', async (bug, problem) => {
+] as const)('the injected bug %s is found', { tags: 'night' }, async (bug, problem) => {
   // Any new message between the nodes changes the schedule of a seed, and with it how the bug shows.
   let said = '';
   for (let seed = 1; seed <= 10 && !problem.test(said); seed++) {

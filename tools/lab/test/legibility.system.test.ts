@@ -216,21 +216,25 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     await page.keyboard.press('Escape');
   });
 
-  test('a cluster with transactions, and the help, have no serious violation', async () => {
-    await page.selectOption('[aria-label=Scenario]', 'A coordinator dies');
-    await page.getByRole('button', { name: 'Pause' }).click();
-    await page.press('body', 'End');
-    await page.selectOption('[aria-label=Machine]', { label: 'leases.nodeLease' });
-    expect(await stateTitles()).toContain('acquiring');
-    await page.selectOption('[aria-label=Node]', 'n1');
-    expect(await page.innerText('.context.others')).not.toContain('standing');
-    await page.press('body', '?');
-    await page.getByRole('dialog', { name: 'Keys' }).waitFor();
-    expect(await violations('help')).toEqual([]);
-    await page.press('body', 'Escape');
-    expect(await violations('transactions')).toEqual([]);
-    expect(errors).toEqual([]);
-  });
+  test(
+    'a cluster with transactions, and the help, have no serious violation',
+    { tags: 'night' },
+    async () => {
+      await page.selectOption('[aria-label=Scenario]', 'A coordinator dies');
+      await page.getByRole('button', { name: 'Pause' }).click();
+      await page.press('body', 'End');
+      await page.selectOption('[aria-label=Machine]', { label: 'leases.nodeLease' });
+      expect(await stateTitles()).toContain('acquiring');
+      await page.selectOption('[aria-label=Node]', 'n1');
+      expect(await page.innerText('.context.others')).not.toContain('standing');
+      await page.press('body', '?');
+      await page.getByRole('dialog', { name: 'Keys' }).waitFor();
+      expect(await violations('help')).toEqual([]);
+      await page.press('body', 'Escape');
+      expect(await violations('transactions')).toEqual([]);
+      expect(errors).toEqual([]);
+    },
+  );
 
   describe('a deployed trace opens on the incident after a healed partition', () => {
     let cluster: SlowCluster;
@@ -294,7 +298,7 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       await page.locator('.incident-timeline').waitFor();
     });
 
-    test('heavy queries overload all nodes', async () => {
+    test('heavy queries overload all nodes', { tags: 'night' }, async () => {
       for (const name of names) cluster.at(name).faults.readMs = 1500;
       await cluster.load(25_000, [
         [leader, 'ADD writes 1'],
@@ -311,7 +315,7 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       expect(timeouts.at(-1)).toMatch(/cause: n1, n2, n3 could not keep up/);
     });
 
-    test('apply is slow', async () => {
+    test('apply is slow', { tags: 'night' }, async () => {
       cluster.at(follower).faults.applyMs = 400;
       await cluster.load(15_000, [[leader, 'ADD writes 1']]);
       const { status, sentence } = await firstScreen('slow-apply');
@@ -323,7 +327,7 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       );
     });
 
-    test('a participant never finishes', async () => {
+    test('a participant never finishes', { tags: 'night' }, async () => {
       const { faults, manager } = cluster.at(follower);
       faults.participantHangs = true;
       void manager.transactions

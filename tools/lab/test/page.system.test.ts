@@ -341,42 +341,46 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     );
   });
 
-  test('every key that the help lists does something, and its opposite undoes it', async () => {
-    await openTrace('keys.cltrace', traceWithBug('raft', 'voteNotPersisted', 4));
-    const shown = (): Promise<string> =>
-      page.evaluate(
-        `[document.querySelector('[aria-label=Speed]').value, document.body.outerHTML,
+  test(
+    'every key that the help lists does something, and its opposite undoes it',
+    { tags: 'night' },
+    async () => {
+      await openTrace('keys.cltrace', traceWithBug('raft', 'voteNotPersisted', 4));
+      const shown = (): Promise<string> =>
+        page.evaluate(
+          `[document.querySelector('[aria-label=Speed]').value, document.body.outerHTML,
           document.documentElement.dataset.theme,
           ...[...document.querySelectorAll('canvas')].map((drawing) => drawing.toDataURL())].join()`,
-      );
-    const press = async (key: string): Promise<void> => {
-      const before = await shown();
-      await page.press('body', key);
-      await expect.poll(shown, { message: `after ${key}` }).not.toBe(before);
-    };
-    await page.press('body', 'Escape');
-    await page.getByRole('button', { name: /^Only term/ }).click();
-    const atBreak = await details();
-    const pairs = [
-      ['ArrowLeft', 'ArrowRight'],
-      ['ArrowUp', 'ArrowDown'],
-      ['c', 'b'],
-      ['Home', 'b'],
-    ] as const;
-    for (const [key, opposite] of pairs) {
-      await press(key);
-      expect(await details()).not.toBe(atBreak);
-      await press(opposite);
-      expect(await details()).toBe(atBreak);
-    }
-    for (const key of 'h h t t + - ] [ d d Home 2 Escape ? Escape End'.split(' ')) await press(key);
-    await page.press('body', '/');
-    expect(await page.evaluate('document.activeElement.id')).toBe('search');
-    await page.press('#search', 'Escape');
-    const chooser = page.waitForEvent('filechooser');
-    await page.press('body', 'o');
-    await chooser;
-  });
+        );
+      const press = async (key: string): Promise<void> => {
+        const before = await shown();
+        await page.press('body', key);
+        await expect.poll(shown, { message: `after ${key}` }).not.toBe(before);
+      };
+      await page.press('body', 'Escape');
+      await page.getByRole('button', { name: /^Only term/ }).click();
+      const atBreak = await details();
+      const pairs = [
+        ['ArrowLeft', 'ArrowRight'],
+        ['ArrowUp', 'ArrowDown'],
+        ['c', 'b'],
+        ['Home', 'b'],
+      ] as const;
+      for (const [key, opposite] of pairs) {
+        await press(key);
+        expect(await details()).not.toBe(atBreak);
+        await press(opposite);
+        expect(await details()).toBe(atBreak);
+      }
+      for (const key of 'h h t t + - ] [ d d Home 2 Escape ? Escape End'.split(' ')) await press(key);
+      await page.press('body', '/');
+      expect(await page.evaluate('document.activeElement.id')).toBe('search');
+      await page.press('#search', 'Escape');
+      const chooser = page.waitForEvent('filechooser');
+      await page.press('body', 'o');
+      await chooser;
+    },
+  );
 
   test('names in a trace are rendered as text, and an earlier search does not hide them', async () => {
     const name = '<img src=x onerror=alert(1)>';

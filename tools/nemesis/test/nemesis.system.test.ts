@@ -137,26 +137,30 @@ describe('the nemesis', () => {
     expect([foldersLeft(), processesRunning()]).toEqual([[], []]);
   });
 
-  it('leaves no process, network or directory behind after Ctrl-C during a fault', async () => {
-    const [scenario = ''] = whyNoNamespaces() === null ? ['partition-3'] : ['pause-some-3'];
-    const { child, ended } = startNemesis(scenario, '--seconds', '60', '--out', join(temporary, 'out'));
-    let said = '';
-    await new Promise<void>((resolve) => {
-      child.stdout?.on('data', (text: string) => {
-        said += text;
-        if (/partition: |SIGSTOP/.test(said)) resolve();
+  it(
+    'leaves no process, network or directory behind after Ctrl-C during a fault',
+    { tags: 'night' },
+    async () => {
+      const [scenario = ''] = whyNoNamespaces() === null ? ['partition-3'] : ['pause-some-3'];
+      const { child, ended } = startNemesis(scenario, '--seconds', '60', '--out', join(temporary, 'out'));
+      let said = '';
+      await new Promise<void>((resolve) => {
+        child.stdout?.on('data', (text: string) => {
+          said += text;
+          if (/partition: |SIGSTOP/.test(said)) resolve();
+        });
+        child.once('close', () => resolve());
       });
-      child.once('close', () => resolve());
-    });
-    expect(processesRunning().length).toBeGreaterThanOrEqual(4);
-    child.kill('SIGINT');
-    const { code, stdout } = await ended;
-    expect([code, stdout.trimEnd().split('\n').at(-1)]).toEqual([
-      130,
-      'Interrupted; removed all processes, networks and temporary directories.',
-    ]);
-    expect([foldersLeft(), processesRunning(), networksLeft(child.pid ?? 0)]).toEqual([[], [], []]);
-  });
+      expect(processesRunning().length).toBeGreaterThanOrEqual(4);
+      child.kill('SIGINT');
+      const { code, stdout } = await ended;
+      expect([code, stdout.trimEnd().split('\n').at(-1)]).toEqual([
+        130,
+        'Interrupted; removed all processes, networks and temporary directories.',
+      ]);
+      expect([foldersLeft(), processesRunning(), networksLeft(child.pid ?? 0)]).toEqual([[], [], []]);
+    },
+  );
 
   it('pauses processes and partitions the network for 5 s each; the history is linearizable with ReadIndex and with lease reads', async () => {
     const programs = await bundlePrograms(join(temporary, 'programs'));
@@ -207,7 +211,7 @@ describe('the nemesis', () => {
     expect(result.acknowledgedWrites).toBeGreaterThan(0);
   });
 
-  it('finds planted bugs: stale reads, ignored sessions, lost logs', async () => {
+  it('finds planted bugs: stale reads, ignored sessions, lost logs', { tags: 'night' }, async () => {
     const programs = await bundlePrograms(join(temporary, 'programs'));
     const run = (
       bug: PlantedBug,

@@ -8,7 +8,7 @@ const { bootstrapMutants: mutants, bootstrapWorldWith } = await bundledWorlds();
 
 await describeSeeds('bootstrap', 1, 100);
 
-describe('planted bugs in bootstrap are found', () => {
+describe('planted bugs in bootstrap are found', { tags: 'night' }, () => {
   test.each([
     { mutant: mutants.rivalsIgnored, first: 1, invariant: invariants.firstWrite },
     { mutant: mutants.writtenLogsGivenUp, first: 1, invariant: invariants.nothingLost },

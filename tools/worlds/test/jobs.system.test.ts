@@ -11,6 +11,6 @@ test.each([
   { mutant: jobsMutants.refusalTakenForLoss, invariant: jobInvariants.winnerRuns },
   { mutant: jobsMutants.lossNotReported, invariant: jobInvariants.aborted },
   { mutant: jobsMutants.lockPerNode, invariant: jobInvariants.oneRunner },
-])('a planted bug is found: $mutant.name', ({ mutant, invariant }) => {
+])('a planted bug is found: $mutant.name', { tags: 'night' }, ({ mutant, invariant }) => {
   expect(hunt(managerWorldWith(mutant), { last: 60, invariant })).not.toBeNull();
 });

@@ -29,8 +29,8 @@ test.each([
   { mutant: firstReportDecides, invariant: 'every member supports the command version in use' },
 ])(
   'a planted bug is found: $mutant.name',
+  { tags: ['night', 'fixed-seeds'], timeout: 120_000 },
   ({ mutant, invariant }) => expect(brokenBy(mutant, 100)).toBe(invariant),
-  120_000,
 );
 
 test(

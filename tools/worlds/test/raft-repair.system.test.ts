@@ -7,7 +7,7 @@ const { repairInvariants: invariants, repairMutants: mutants, repairWorldWith } 
 
 await describeSeeds('raft-repair', 1, 25);
 
-describe('planted bugs in log compaction and repair are found', () => {
+describe('planted bugs in log compaction and repair are found', { tags: 'night' }, () => {
   test.each([
     { mutant: mutants.compactedBeforeFlush, invariant: invariants.flushedFirst },
     { mutant: mutants.metadataNotSaved, invariant: invariants.flushedFirst },

@@ -11,7 +11,7 @@ const {
 
 await describeSeeds('write-queue', 1, 50);
 
-describe('planted bugs in the write queue are found', () => {
+describe('planted bugs in the write queue are found', { tags: 'night' }, () => {
   test.each([
     { mutant: mutants.lockTrusted, invariant: invariants.serializable },
     { mutant: mutants.releasedBeforeDrained, invariant: invariants.noConflicts },
