@@ -11,7 +11,11 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        phase: [fast, system, lts]
     # .ci/run installs Debian's packages, and the system tests create network namespaces and mounts.
     container:
       image: node:20-bookworm
@@ -28,5 +32,5 @@ jobs:
         with:
           node-version: 26
           package-manager-cache: false
-      - name: Run CI on the image's Node 20, and on the current LTS
-        run: NODE_LTS="$(command -v node)" PATH="/usr/local/bin:$PATH" .ci/run
+      - name: Run one phase of CI, with the image's Node 20 as the default
+        run: NODE_LTS="$(command -v node)" PATH="/usr/local/bin:$PATH" .ci/run ${{ matrix.phase }}

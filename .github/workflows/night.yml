@@ -28,9 +28,7 @@ jobs:
       - name: Let root read the history of the runner's checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install the programs that the tests run
-        run: |
-          apt-get update -qq
-          apt-get install -y -qq --no-install-recommends chromium etcd-server iproute2 nginx postgresql procps prometheus serf sqlite3
+        run: .ci/install
       - name: Run the nightly tests
         env:
           NIGHT_SEED: ${{ inputs.seed }}
