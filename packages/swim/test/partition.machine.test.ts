@@ -95,6 +95,13 @@ describe('a node', () => {
   });
 });
 
+it.each([0, 1])('a return after a calm period is not flapping, after %i earlier returns', (returns) => {
+  const rig = suspected();
+  if (returns > 0) rig.send(changed(2, 1, 1));
+  expect(rig.send({ ...changed(1, 0, 1), followsCalm: true })).toEqual([]);
+  expect(rig.state).toBe('rostered.suspected.settling');
+});
+
 describe.each(Object.entries(rostered))('a node that is %s', (_name, make) => {
   it('stands down when it is off the roster, and waits to be on it again', () => {
     const rig = make();

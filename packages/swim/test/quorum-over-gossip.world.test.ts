@@ -173,6 +173,21 @@ describe('keep-majority over gossip', () => {
     await members.stop();
   });
 
+  it('stands nobody down if one member is dead, and another one is sometimes unreachable', async () => {
+    const members = await Members.start(10, { strategy: 'keep-majority' });
+    const steady = members.names.slice(0, 8);
+    for (let round = 0; round < 4; round++) {
+      members.world.partition([steady, ['n9'], ['n10']]);
+      await members.runFor(20_000);
+      members.world.heal();
+      members.world.partition([[...steady, 'n9'], ['n10']]);
+      await members.runFor(30_000);
+    }
+    await members.runFor(120_000);
+    expect(members.states().slice(0, 8)).toEqual(steady.map(() => 'upheld'));
+    await members.stop();
+  });
+
   it('stops counting a forgotten member immediately', async () => {
     const members = await Members.start(2, { strategy: 'keep-majority' });
     members.world.partition([['n1'], ['n2']]);

@@ -21,6 +21,8 @@ export type PartitionEvent =
       readonly missing: number;
       readonly lost: number;
       readonly returned: number;
+      /** The previous change is too long ago for this one to count as flapping, although the stability window is still open. */
+      readonly followsCalm?: boolean;
     }
   | {
       readonly type: 'JUDGED';
@@ -62,6 +64,7 @@ export const partitionMachine = setup({
     somebodyIsMissing: ({ event }) => event.type === 'SIDE_CHANGED' && event.missing > 0,
     moreAreLost: ({ event }) => event.type === 'SIDE_CHANGED' && event.lost > 0,
     nobodyIsBack: ({ event }) => event.type === 'SIDE_CHANGED' && event.returned === 0,
+    followsCalm: ({ event }) => event.type === 'SIDE_CHANGED' && event.followsCalm === true,
     isExpendable: ({ event }) => event.type === 'JUDGED' && event.expendable,
     isQuorate: ({ event }) => event.type === 'JUDGED' && event.quorate,
     majorityNeedsLease: ({ event }) => event.type === 'JUDGED' && event.needsLease && event.majority,
@@ -139,17 +142,19 @@ export const partitionMachine = setup({
                 SIDE_CHANGED: [
                   { guard: 'nobodyIsMissing', target: '#partitionWhole', actions: 'reportHealed' },
                   { guard: 'nobodyIsBack', target: '#partitionSuspected', reenter: true },
+                  { guard: 'followsCalm', target: '#partitionSuspected', reenter: true },
                   { target: 'wavering' },
                 ],
               },
             },
             wavering: {
               description:
-                'Some members came back while others were missing. Each change restarts the window, but no longer the deadline.',
+                'Some members came back while others were missing. Each change restarts the window, but the deadline only after a calm period.',
               after: { stabilityWindow: '#partitionDeciding' },
               on: {
                 SIDE_CHANGED: [
                   { guard: 'nobodyIsMissing', target: '#partitionWhole', actions: 'reportHealed' },
+                  { guard: 'followsCalm', target: '#partitionSuspected', reenter: true },
                   { target: 'wavering', reenter: true },
                 ],
               },

@@ -28,6 +28,7 @@ import type { PartitionEventType, QuorumEffect, QuorumInput } from './quorum-eff
 import type { Roster } from './roster.ts';
 import { emptyState, noNames, type QuorumState } from './quorum-state.ts';
 import { sideOf } from './side.ts';
+import { stabilityWindowMs } from './stability.ts';
 import {
   changeObjection,
   type Evidence,
@@ -294,7 +295,18 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       const missing = state.missing.length;
       const lost = state.missing.filter((name) => !before.includes(name)).length;
       const returned = before.length + lost - missing;
-      this.#machine.send({ type: 'SIDE_CHANGED', missing, lost, returned }, nowMs, out);
+      // The derived window of keep-majority can last minutes. Unrelated reboots within it must not stand the whole pool down.
+      const followsCalm =
+        this.#evidence === 'view' &&
+        this.#config.stabilityMs === undefined &&
+        this.#machine.in('rostered.suspected') &&
+        nowMs - state.changedAtMs > stabilityWindowMs(state.roster.members.length);
+      state.changedAtMs = nowMs;
+      this.#machine.send(
+        { type: 'SIDE_CHANGED', missing, lost, returned, ...(followsCalm && { followsCalm }) },
+        nowMs,
+        out,
+      );
     }
     const holds = this.holdsQuorum(nowMs);
     if (holds) state.heldAtMs = nowMs;

@@ -22,6 +22,8 @@ export const emptyState = () => ({
   givenUp: noNames,
   /** keep-majority: the latest view, while the roster still has members that gossip has reaped. */
   deferredView: null as Extract<QuorumInput, { type: 'VIEW' }> | null,
+  /** When `missing` last changed. */
+  changedAtMs: -Infinity,
   held: false,
   heldAtMs: -Infinity,
   partitionOpen: false,
