@@ -85,29 +85,34 @@ export class Namesakes {
     this.onAdmitted(process.nodeId);
   }
 
-  admissionOf({ bootId, nodeId, predecessors, storageId }: Namesake): Admission {
+  admissionOf({ bootId, bootTag, nodeId, predecessors, storageId }: Namesake): Admission {
     const last = this.#admitted.get(nodeId);
     if (last?.bootId === bootId) return 'admit';
     const removed = [...this.removedStorages(nodeId), ...predecessors, ...(last?.predecessors ?? [])];
     const isRemoved = (id: string | null | undefined): boolean => id != null && removed.includes(id);
-    if (storageId !== null && !isRemoved(storageId))
-      return isRemoved(last?.storageId) ? 'reinstate' : 'admit';
+    if (storageId !== null && !isRemoved(storageId)) {
+      const mayBeDisplaced = last?.storageId === null ? removed.length > 0 : isRemoved(last?.storageId);
+      return mayBeDisplaced ? 'reinstate' : 'admit';
+    }
     if (removed.length === 0 && !this.known.tombstones.some((one) => one.nodeId === nodeId)) return 'admit';
 
-    const successor = this.known.successors?.find((one) => one.nodeId === nodeId)?.storageId;
-    const hasSuccessor = successor !== undefined && !isRemoved(successor);
+    const successor = this.known.successors?.find((one) => one.nodeId === nodeId);
+    const hasSuccessor = successor !== undefined && !isRemoved(successor.storageId);
     const member = this.#options.member(nodeId);
     const listed = member?.state === 'Alive' || member?.state === 'Suspect' ? member : undefined;
     const listedId = storageOf(listed)?.id;
+    const listedBoot = listed?.tags[tagNames.boot];
     const isOpen = last !== undefined && this.#options.isOpen(nodeId);
-    const isRunning = isOpen || (last !== undefined && listed?.tags[tagNames.boot] === last.bootTag);
+    const isRunning = isOpen || (last !== undefined && listedBoot === last.bootTag);
     const runningId = last?.storageId ?? listedId;
     // A process before 0.8 may be the removed machine or the downgraded successor. It waits until gossip shows which.
     if (storageId === null) {
-      const mayBeRemoved = listed === undefined || isRemoved(listedId);
+      const mayBeRemoved = listed === undefined || isRemoved(listedId) || listedBoot === successor?.bootTag;
       return (isRunning && !isRemoved(runningId)) || (hasSuccessor && mayBeRemoved) ? 'defer' : 'admit';
     }
     if (hasSuccessor || (isOpen && last.storageId !== null && !isRemoved(last.storageId))) return 'stop';
+    // A node that was added again gossips its new ID before that is durable.
+    if (!isRunning && listedBoot === bootTag) return 'admit';
     const holderId = isRunning ? runningId : (listedId ?? storageId);
     return holderId === storageId ? 'admit' : 'defer';
   }

@@ -176,11 +176,13 @@ export class Removals {
     if (status.leaderId !== null && !isMember) return null;
     const connected =
       isMember && hasOpenConnection(messenger, nodeId) ? namesakes.lastAdmitted(nodeId) : null;
-    const storageId =
-      connected?.storageId ?? this.#store.successors.find((one) => one.nodeId === nodeId)?.storageId;
-    return storageId === undefined || namesakes.removedStorages(nodeId).includes(storageId)
+    const successor =
+      connected?.storageId == null
+        ? this.#store.successors.find((one) => one.nodeId === nodeId)
+        : { nodeId, storageId: connected.storageId, bootTag: connected.bootTag };
+    return successor === undefined || namesakes.removedStorages(nodeId).includes(successor.storageId)
       ? null
-      : { nodeId, storageId };
+      : successor;
   }
 
   /** The removed nodes that bootstrap still waits for. One that is running as a voter would be remembered again at once. */

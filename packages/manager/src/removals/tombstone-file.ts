@@ -7,7 +7,12 @@ import { storageIdSchema, tombstonesSchema } from '../messaging/removal-schemas.
 
 const fileName = 'tombstones.json';
 /** The storage that is a member of the main group under the name of a removed node. */
-const successorSchema = z.object({ nodeId: z.string(), storageId: storageIdSchema });
+const successorSchema = z.object({
+  nodeId: z.string(),
+  storageId: storageIdSchema,
+  /** Of its last process that named the storage in a handshake. */
+  bootTag: z.string().nullable(),
+});
 export type Successor = Readonly<z.output<typeof successorSchema>>;
 const schema = z.object({
   storageId: storageIdSchema,

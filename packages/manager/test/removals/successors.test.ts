@@ -153,12 +153,37 @@ describe('the handshake', () => {
     ['the downgraded successor', { boot: '3', '~st': 'new' }, 'admit'],
   ])('of 0.7 names no storage, and gossip lists %s', (_, tags, admission) => {
     const namesakes = new Namesakes({
-      stored: { ...stored, successors: [{ nodeId: 'c', storageId: 'new' }] },
+      stored: {
+        ...stored,
+        tombstones: [{ nodeId: 'c', storage: { id: 'old', log: null }, atMs: 0 }],
+        successors: [{ nodeId: 'c', storageId: 'new', bootTag: '2' }],
+      },
       isOpen: () => false,
       member: () => tags && memberWith(tags),
       renewConnections,
     });
+    expect(namesakes.admissionOf(unnamed), 'after a restart of this node').toBe(admission);
     namesakes.admitted(successor);
     expect(namesakes.admissionOf(unnamed)).toBe(admission);
+  });
+
+  it('of the successor reinstates it after a process of 0.7 was admitted', () => {
+    const namesakes = new Namesakes({
+      stored,
+      isOpen: () => true,
+      member: () => undefined,
+      renewConnections,
+    });
+    namesakes.admitted(unnamed);
+    expect(namesakes.admissionOf(successor)).toBe('reinstate');
+    expect(namesakes.admissionOf({ ...successor, predecessors: [] })).toBe('admit');
+  });
+
+  it('of a node that was added again may name its old storage, until the new ID is durable', () => {
+    const member = () => memberWith({ boot: '2', '~st': 'new' });
+    const namesakes = new Namesakes({ stored, isOpen: () => false, member, renewConnections });
+    expect(
+      ['2', '3'].map((bootTag) => namesakes.admissionOf({ ...successor, storageId: 'old', bootTag })),
+    ).toEqual(['admit', 'defer']);
   });
 });
