@@ -1,5 +1,5 @@
 /** What `addNode` does before it changes a Raft group: it refuses a revoked node, and joins one that gossip does not list yet. */
-import { ClusterError } from '@cluster/core';
+import { ClusterError, formatAddress } from '@cluster/core';
 import { withFirstAbort } from '@cluster/core/support';
 import { isSeed } from '../arguments.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
@@ -7,7 +7,8 @@ import type { CompleteContext } from '../context.ts';
 import type { RevocationsComponent } from '../coordination/ports.ts';
 import type { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
-import type { MembershipPort } from '../membership/ports.ts';
+import type { MembershipPort, MemberView } from '../membership/ports.ts';
+import { gossipMs } from '../replication/roster.ts';
 
 export interface NewNode {
   readonly id: string;
@@ -17,7 +18,7 @@ export interface NewNode {
 interface JoinParts {
   readonly context: CompleteContext;
   readonly bootstrap: Pick<Bootstrap, 'join'>;
-  readonly membership: Pick<MembershipPort, 'member'>;
+  readonly membership: Pick<MembershipPort, 'member' | 'members'>;
 }
 
 const pollMs = 50;
@@ -46,7 +47,8 @@ export async function refuseIfRevoked(
   const name = `node/${nodeId}`;
   // The local list may lag behind a `readmit()` that has just returned.
   while (revocations?.names().includes(name) === true) {
-    if ((await revocations.isRevoked?.(name).catch(() => true)) !== false)
+    const isRevoked = revocations.isRevoked?.(name).catch(() => true);
+    if (isRevoked === undefined || (await deadline.limit(isRevoked, 'MANAGER_CHANGE_UNFINISHED')))
       throw new ClusterError({
         code: 'TRANSPORT_CERTIFICATE_REVOKED',
         fault: 'caller',
@@ -67,7 +69,20 @@ export async function joinIfUnlisted(
   deadline: Deadline,
 ): Promise<void> {
   const isListed = (): boolean => ['Alive', 'Suspect'].includes(membership.member(id)?.state ?? '');
-  if (addr == null || isListed() || Object.hasOwn(context.config.peers, id)) return;
+  const waitForListing = async (withinMs: number): Promise<void> => {
+    const endMs = context.clock.nowMs() + withinMs;
+    while (
+      !isListed() &&
+      context.clock.nowMs() < endMs &&
+      deadline.leftMs > 0 &&
+      deadline.signal?.aborted !== true
+    )
+      await deadline.sleep(pollMs);
+  };
+  if (addr == null || Object.hasOwn(context.config.peers, id)) return;
+  // It may just have joined through another node.
+  await waitForListing(Math.min(gossipMs, deadline.leftMs / 2));
+  if (isListed()) return;
   if (!isSeed(addr))
     throw managerError(
       'MANAGER_ARGUMENT_INVALID',
@@ -87,14 +102,15 @@ export async function joinIfUnlisted(
   } finally {
     timer.cancel();
   }
-  if (membership.member(id) === undefined)
+  const isAtAddress = ({ address, state }: MemberView): boolean =>
+    state === 'Alive' && formatAddress(address) === addr;
+  if (membership.member(id) === undefined || (!isListed() && membership.members().some(isAtAddress)))
     throw managerError('MANAGER_NODE_UNKNOWN', `Cannot add ${id}: the node at ${addr} has another node ID.`, {
       advice: 'Check the ID and the address. That node has joined the gossip pool.',
       stateChanged: true,
     });
   // A node that was declared dead has to refute that first.
-  while (!isListed() && deadline.leftMs > 0 && deadline.signal?.aborted !== true)
-    await deadline.sleep(pollMs);
+  await waitForListing(Infinity);
   deadline.check('MANAGER_JOIN_FAILED');
 }
 

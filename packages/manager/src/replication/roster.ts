@@ -32,7 +32,7 @@ export interface RosterOptions {
 }
 
 /** Time within which all members learn of a new one. */
-const gossipMs = 3000;
+export const gossipMs = 3000;
 /** These errors are transient. While another change is in progress, possibly from an earlier attempt, this one waits. */
 const transientCodes: ReadonlySet<string> = new Set([
   'MANAGER_NO_LEADER',

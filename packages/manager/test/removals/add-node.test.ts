@@ -29,6 +29,15 @@ it.each([
   expect(votersAt(machines, at)).toBe(expected);
 });
 
+it('ignores an outdated address of a node that is joining through another one', async () => {
+  const machines = await Machines.start();
+  const added = machines.at('c').addNode({ id: 'd', addr: machines.addressOf('x') });
+  await machines.start('d', { voters: [], join: machines.seeds });
+  await machines.world.settle(added);
+  await machines.world.pass(1000);
+  expect(votersAt(machines, 'd')).toBe('a,b,c,d');
+});
+
 it('a wrong address is an error that changes no voter, unless the node has joined', async () => {
   const machines = await Machines.start();
   const { world } = machines;
