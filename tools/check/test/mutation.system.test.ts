@@ -34,7 +34,10 @@ const timerTest = `it('closes by itself', () =>
 
 function workspace(tests: string, others: Readonly<Record<string, string>> = {}): string {
   const { root, plant } = plantedWorkspace();
-  plant('vitest.config.ts', `export default { test: { include: ['packages/*/test/**/*.test.ts'] } };\n`);
+  plant(
+    'vitest.config.ts',
+    `export default { test: { tags: [{ name: 'night' }], include: ['packages/*/test/**/*.test.ts'] } };\n`,
+  );
   plant('packages/swim/src/machines.ts', door);
   plant('packages/swim/test/door.test.ts', tests);
   for (const [path, text] of Object.entries(others)) plant(path, text);

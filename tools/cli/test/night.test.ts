@@ -70,8 +70,10 @@ describe('the nightly run', () => {
       expect([...new Set(commands.map(({ name }) => name.split(' ')[0]))].join(' ')).toBe(
         'scale nemesis kills seeded tests mutation model fuzz sim',
       );
-      expect(new Set(commands.map(({ outcome }) => outcome))).toEqual(new Set(['unfinished']));
-      expect(ok).toBe(true);
+      // Two minutes are too short to tell a hang from a slow start.
+      const outcomes = minutes === 2 ? ['unfinished'] : ['unfinished', 'failed'];
+      expect(new Set(commands.map(({ outcome }) => outcome))).toEqual(new Set(outcomes));
+      expect(ok).toBe(minutes === 2);
     },
   );
 

@@ -19,6 +19,8 @@ export interface FuzzOptions {
   /** Failures after which a target is abandoned. Default: 10. */
   readonly failuresMax?: number;
   readonly progress?: (target: string, inputs: number) => void;
+  /** Called immediately, because the run may be stopped before its report. */
+  readonly onFailure?: (failure: FuzzFailure) => void;
 }
 
 export interface FuzzFailure {
@@ -69,8 +71,11 @@ export async function runFuzz(targets: readonly FuzzTarget[], options: FuzzOptio
       const endMs = performance.now() + (options.targetMsMax ?? Infinity);
       let subject = await target.make(seed);
       const failedBefore = failures.length;
-      const fail = (problem: string): void =>
-        void failures.push({ target: target.name, input: row.inputs, problem });
+      const fail = (problem: string): void => {
+        const failure = { target: target.name, input: row.inputs, problem };
+        failures.push(failure);
+        options.onFailure?.(failure);
+      };
       while (row.inputs < inputs && failures.length - failedBefore < failuresMax) {
         if (row.inputs > 0 && performance.now() >= endMs) break;
         dog.begin(row.inputs);

@@ -155,9 +155,12 @@ export async function runScenario(
   const greed = cluster instanceof ManagerCluster ? cluster.greedReport : null;
   const greedObjection = greed && objectionTo(greed);
   if (greedObjection !== null) failures.push(greedObjection);
+  // Checking the history takes long, and the run may be stopped meanwhile.
+  for (const failure of failures) say(`FAILED: ${failure}`);
+  const printed = failures.length;
   const report = await judge(programs, [history, counters, evidence], signal, failures);
   if (report?.counters === 0 && fault.kind !== 'sql') failures.push('nothing was counted');
-  for (const failure of failures) say(`FAILED: ${failure}`);
+  for (const failure of failures.slice(printed)) say(`FAILED: ${failure}`);
   await writeFile(log, told.map((line) => `${line}\n`).join(''));
   return {
     name,

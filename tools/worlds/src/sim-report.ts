@@ -14,11 +14,13 @@ export interface WorldReport {
 
 /** Enough to reach every coverage goal. A sweep with a time limit that runs fewer seeds only reports the goals that it missed. */
 const fullSweepSeeds = 1000;
+/** The worlds of whole nodes reach their goals in shorter ranges, which are full sweeps if they complete. */
+const fullRangeSeedsMin = 200;
 
 /** @returns 0 when every check held and coverage is complete, else 1. */
 export function tellReports(
   reports: readonly WorldReport[],
-  { json, out, err, isInstalled, seconds }: SimPlan,
+  { json, out, err, isInstalled, range, seconds }: SimPlan,
 ): number {
   for (const report of reports) printReport(report, json ? err : out, isInstalled);
   const violations = reports.flatMap(({ report }) => report.violations);
@@ -30,8 +32,9 @@ export function tellReports(
     );
     out(`${JSON.stringify({ ...all, missing })}\n`);
   }
+  const seedsMin = Math.min(fullSweepSeeds, Math.max(fullRangeSeedsMin, range.last - range.first + 1));
   const lacksCoverage = reports.some(
-    ({ report }) => report.missing.length > 0 && (seconds === undefined || report.seeds >= fullSweepSeeds),
+    ({ report }) => report.missing.length > 0 && (seconds === undefined || report.seeds >= seedsMin),
   );
   return violations.length > 0 || lacksCoverage ? 1 : 0;
 }

@@ -1,4 +1,5 @@
 // Each rule of removals holds in a small cluster, and its planted bug breaks it.
+// @module-tag fixed-seeds
 import { expect, test } from 'vitest';
 import { buildCluster } from '../src/cluster/build.ts';
 import { clusterMutants } from '../src/cluster/mutants.ts';
@@ -32,7 +33,7 @@ test.each([
     for (const bug of bugs) {
       const planted = await buildCluster(clusterMutants[bug]);
       const { broke } = (await planted.runCluster(1, false, plan)).world;
-      expect(clusterMutants[bug]?.breaks, bug).toContain(broke?.invariant);
+      expect(clusterMutants[bug]?.breaks, `the bug ${bug}`).toContain(broke?.invariant);
     }
   },
   900_000,

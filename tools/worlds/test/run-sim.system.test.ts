@@ -194,6 +194,6 @@ describe('a time limit', () => {
 
   test('excuses neither a violation, nor a goal that a full sweep missed', async () => {
     expect((await sim(toy(1), [], { seeds: '7..5000', seconds: 0 })).code).toBe(1);
-    expect((await sim(toy(0), [], { seeds: '10..1009', seconds: 3600 })).code).toBe(1);
+    expect((await sim(toy(0), [], { seeds: '10..209', seconds: 3600 })).code).toBe(1);
   });
 });

@@ -40,6 +40,7 @@ const vitest = await createVitest(
     maxWorkers: 1,
     fileParallelism: false,
     bail: 1,
+    tagsFilter: ['!night'],
     // Nothing to print: replies carry the result.
     reporters: [{}],
     silent: true,

@@ -42,14 +42,19 @@ export const fuzzCommand: MakeCommand = ({ out, err }, done) =>
         toldMs = performance.now();
         err(`${target}: ${count} of ${inputs}\n`);
       };
-      const report = await runFuzz(chosen, { inputs, seed, targetMsMax: seconds * 1000, progress });
       const say = json ? err : out;
+      const report = await runFuzz(chosen, {
+        inputs,
+        seed,
+        targetMsMax: seconds * 1000,
+        progress,
+        onFailure: ({ target, input, problem }) =>
+          say(`FUZZ_CRASH: target ${target}, input ${input}, seed ${seed}: ${problem}\n`),
+      });
       for (const { name, inputs: fed, rejected, reached = {} } of report.targets) {
         say(`${name}: ${fed} inputs, ${rejected} rejected\n`);
         for (const [what, count] of Object.entries(reached)) say(`  ${what}: ${count}\n`);
       }
-      for (const { target, input, problem } of report.failures)
-        say(`FUZZ_CRASH: target ${target}, input ${input}, seed ${seed}: ${problem}\n`);
       say(`${report.crashes} crashes; peak memory ${report.peakMemoryMb} MB.\n`);
       if (json) out(`${JSON.stringify(report)}\n`);
       done(report.crashes === 0 ? 0 : 1);

@@ -23,7 +23,7 @@ export function resultLines({
   const details = [
     ...failures.slice(0, failuresShown).map((failure) => failure.trim()),
     ...(failures.length > failuresShown ? [`and ${failures.length - failuresShown} more`] : []),
-    ...(outcome === 'failed' ? [`repeat: ${repeat}`] : []),
+    ...(outcome === 'skipped' ? [] : [`repeat: ${repeat}`]),
     `log: ${log}`,
   ];
   return [headline, ...details.map((line) => `  ${line}`)];

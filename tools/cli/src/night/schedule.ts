@@ -38,6 +38,10 @@ export interface ScheduleOptions {
   readonly onResult: (result: NightResult) => void;
 }
 
+/** How many shares a command may take. It hangs only if it also exceeds what a slow machine needs to start it and finish one seed. */
+const overrunMax = 3;
+const hangSecondsMin = 180;
+
 const weightOf = (all: readonly { readonly weight?: number }[]): number =>
   all.reduce((sum, { weight = 1 }) => sum + weight, 0);
 
@@ -80,8 +84,8 @@ async function runStage(stage: Stage, seconds: number, options: ScheduleOptions)
       waiting.shift();
       freeAtMs[lane] = nowMs() + share * 1000;
       // A stopped command gives no verdict, so it may overrun its share, but not take all from the others.
-      const timeout = Math.min(left, Math.max(3 * share, seconds / 2));
-      onResult(await runTask(stage, task, task.args(share), timeout * 1000, options));
+      const timeout = Math.min(left, Math.max(overrunMax * share, seconds / 2));
+      onResult(await runTask(stage, task, share, timeout * 1000, options));
     }
   };
   await Promise.all(freeAtMs.map((_, lane) => work(lane)));
@@ -90,11 +94,13 @@ async function runStage(stage: Stage, seconds: number, options: ScheduleOptions)
 
 async function runTask(
   stage: Stage,
-  { name, env = {}, repeat }: Task,
-  args: readonly string[],
+  task: Task,
+  share: number,
   timeoutMs: number,
   { out, run, nowMs, signal }: ScheduleOptions,
 ): Promise<NightResult> {
+  const { name, env = {}, repeat } = task;
+  const args = task.args(share);
   const log = join(out, `${stage.name}-${name.replaceAll('/', '-')}.log`);
   const beganMs = nowMs();
   const failures: string[] = [];
@@ -104,6 +110,11 @@ async function runTask(
   });
   const found = output.match(stage.failures) ?? [];
   failures.push(...found);
+  const isOverdue = timeoutMs >= Math.max(overrunMax * share, hangSecondsMin) * 1000;
+  if (stage.isSelfLimiting === true && code === null && isOverdue && !signal.aborted)
+    failures.push(
+      `It hangs: its share was ${Math.round(share)} s, and it was stopped after ${Math.round(timeoutMs / 1000)} s.`,
+    );
   const outcome = outcomeOf(code, failures.length > 0, stage.skipped?.test(output) === true);
   const variables = Object.entries(env).map(([key, value]) => `${key}=${value}`);
   const whole = [...variables, 'pnpm cluster', ...args.map(quoted)].join(' ');

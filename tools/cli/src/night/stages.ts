@@ -71,10 +71,12 @@ async function scale({ seed }: NightOptions): Promise<Stage[]> {
 
 const faultInjection = {
   alone: true,
+  isSelfLimiting: true,
   secondsMin: 40,
-  failures: /^ *DID NOT HOLD.*/gm,
-  skipped: /^0 held, 0 did not, [1-9]/m,
-};
+  failures: /(?<=FAILED: ).*|^ *DID NOT HOLD.*/gm,
+  // In CI, a scenario that cannot run is a failure.
+  ...(process.env['CI'] === undefined && { skipped: /^0 held, 0 did not, [1-9]/m }),
+} as const;
 /** For starting the nodes of a scenario, and checking its history. */
 const scenarioOverheadSeconds = 25;
 const secondsPerKill = 3;
@@ -115,15 +117,18 @@ function kills({ seed, kills: killsMax, out }: NightOptions): Stage[] {
 
 async function tests({ seed }: NightOptions): Promise<Stage[]> {
   const { nightFiles, seededFiles, seedShiftVariable, workspaceRoot } = await import('@cluster/check');
-  const task = (name: string, files: readonly string[]): Task => ({
+  const task = (name: string, files: readonly string[], shift = seed): Task => ({
     name,
     args: () => ['test', '--no-check', ...files],
-    env: { [seedShiftVariable]: String(seed) },
+    env: { [seedShiftVariable]: String(shift) },
     weight: files.length,
-    repeat: (failure) => `${seedShiftVariable}=${seed} pnpm test --no-check ${failure.split(' ')[2] ?? ''}`,
+    repeat: (failure) => `${seedShiftVariable}=${shift} pnpm test --no-check ${failure.split(' ')[2] ?? ''}`,
   });
   const seeded = [...seededFiles(workspaceRoot())].map(([name, files]) => task(name, files));
-  const slow = nightFiles(workspaceRoot()).map((file) => task(file, [file]));
+  // Tests with the night tag keep the seeds of their file, as in CI. The sweeps give their worlds new ones.
+  const slow = nightFiles(workspaceRoot()).map((file) =>
+    task(file, [file], file.endsWith('.night.test.ts') ? seed : 0),
+  );
   const vitest = {
     failures: /^TEST FAILED: .*/gm,
     progress: /(?<=^vitest total ).*/gm,
@@ -200,6 +205,7 @@ async function sim({ seed, seeds, out }: NightOptions): Promise<Stage[]> {
     },
     {
       name: 'fuzz',
+      isSelfLimiting: true,
       weight: 5,
       alone: false,
       secondsMin: 15,
@@ -210,6 +216,7 @@ async function sim({ seed, seeds, out }: NightOptions): Promise<Stage[]> {
     },
     {
       name: 'sim',
+      isSelfLimiting: true,
       weight: 24,
       alone: false,
       secondsMin: 3,

@@ -19,6 +19,8 @@ export interface Stage {
   readonly weight: number;
   /** One task at a time: real processes have real timeouts, which CPU contention would trigger. */
   readonly alone: boolean;
+  /** Its commands fit their work to their share, so one that far exceeds it hangs. */
+  readonly isSelfLimiting?: true;
   /** The smallest useful share. With less time left, the remaining tasks are omitted. */
   readonly secondsMin: number;
   /** @param seconds the share of the stage. */
