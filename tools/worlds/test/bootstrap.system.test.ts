@@ -8,8 +8,8 @@ const { bootstrapMutants: mutants, bootstrapWorldWith } = await bundledWorlds();
 
 await describeSeeds('bootstrap', 1, 100);
 
-describe('planted bugs in bootstrap are found', { tags: 'night' }, () => {
-  test.each([
+describe('planted bugs in bootstrap are found', () => {
+  const bugs = [
     { mutant: mutants.rivalsIgnored, first: 1, invariant: invariants.firstWrite },
     { mutant: mutants.writtenLogsGivenUp, first: 1, invariant: invariants.nothingLost },
     { mutant: mutants.neverFenced, first: 1, invariant: invariants.oneLog },
@@ -17,13 +17,11 @@ describe('planted bugs in bootstrap are found', { tags: 'night' }, () => {
     { mutant: mutants.promisesSkipped, first: 1, invariant: invariants.oneBootstrap },
     { mutant: mutants.termRepeated, first: 1, invariant: invariants.oneLeader },
     { mutant: mutants.termReset, first: 1, invariant: invariants.risingTerms },
-  ])(
-    '$mutant.name',
-    ({ mutant, first, invariant }) => {
+  ];
+  for (const [i, { mutant, first, invariant }] of bugs.entries())
+    test(mutant.name, { timeout: 60_000, ...(i > 0 && { tags: 'night' }) }, () => {
       expect(hunt(bootstrapWorldWith(mutant), { first, last: first + 500, invariant })?.invariant).toBe(
         invariant,
       );
-    },
-    60_000,
-  );
+    });
 });

@@ -5,12 +5,14 @@ import { hunt } from './hunt.ts';
 
 const { jobsMutants, managerWorldWith } = await bundledWorlds();
 
-test.each([
+const bugs = [
   { mutant: jobsMutants.keyCheckedThenWritten, invariant: jobInvariants.atMostOnce },
   { mutant: jobsMutants.keysExpireEarly, invariant: jobInvariants.atMostOnce },
   { mutant: jobsMutants.refusalTakenForLoss, invariant: jobInvariants.winnerRuns },
   { mutant: jobsMutants.lossNotReported, invariant: jobInvariants.aborted },
   { mutant: jobsMutants.lockPerNode, invariant: jobInvariants.oneRunner },
-])('a planted bug is found: $mutant.name', { tags: 'night' }, ({ mutant, invariant }) => {
-  expect(hunt(managerWorldWith(mutant), { last: 60, invariant })).not.toBeNull();
-});
+];
+for (const [i, { mutant, invariant }] of bugs.entries())
+  test(`a planted bug is found: ${mutant.name}`, { ...(i > 0 && { tags: 'night' }) }, () => {
+    expect(hunt(managerWorldWith(mutant), { last: 60, invariant })).not.toBeNull();
+  });

@@ -7,8 +7,8 @@ const { repairInvariants: invariants, repairMutants: mutants, repairWorldWith } 
 
 await describeSeeds('raft-repair', 1, 25);
 
-describe('planted bugs in log compaction and repair are found', { tags: 'night' }, () => {
-  test.each([
+describe('planted bugs in log compaction and repair are found', () => {
+  const bugs = [
     { mutant: mutants.compactedBeforeFlush, invariant: invariants.flushedFirst },
     { mutant: mutants.metadataNotSaved, invariant: invariants.flushedFirst },
     { mutant: mutants.corruptStateUsed, invariant: invariants.notServed },
@@ -16,7 +16,9 @@ describe('planted bugs in log compaction and repair are found', { tags: 'night' 
     { mutant: mutants.snapshotNotVerified, invariant: 'a snapshot holds what was applied up to its index' },
     { mutant: mutants.corruptLeaderStays, invariant: invariants.repaired },
     { mutant: mutants.compactionForgotten, invariant: invariants.noFilesLeft },
-  ])('$mutant.name', { timeout: 180_000 }, ({ mutant, invariant }) => {
-    expect(hunt(repairWorldWith(mutant), { last: 40, invariant })?.invariant).toBe(invariant);
-  });
+  ];
+  for (const [i, { mutant, invariant }] of bugs.entries())
+    test(mutant.name, { timeout: 180_000, ...(i > 0 && { tags: 'night' }) }, () => {
+      expect(hunt(repairWorldWith(mutant), { last: 40, invariant })?.invariant).toBe(invariant);
+    });
 });

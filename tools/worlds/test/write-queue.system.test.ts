@@ -11,8 +11,8 @@ const {
 
 await describeSeeds('write-queue', 1, 50);
 
-describe('planted bugs in the write queue are found', { tags: 'night' }, () => {
-  test.each([
+describe('planted bugs in the write queue are found', () => {
+  const bugs = [
     { mutant: mutants.lockTrusted, invariant: invariants.serializable },
     { mutant: mutants.releasedBeforeDrained, invariant: invariants.noConflicts },
     { mutant: mutants.timeSliceEndless, invariant: invariants.shortLocks },
@@ -22,11 +22,9 @@ describe('planted bugs in the write queue are found', { tags: 'night' }, () => {
     { mutant: mutants.writersIgnored, invariant: invariants.fair },
     { mutant: mutants.lockNeverKept, invariant: invariants.oneEntry },
     { mutant: mutants.contendedLockKept, invariant: invariants.noConflicts },
-  ])(
-    '$mutant.name',
-    ({ mutant, invariant }) => {
+  ];
+  for (const [i, { mutant, invariant }] of bugs.entries())
+    test(mutant.name, { timeout: 60_000, ...(i > 0 && { tags: 'night' }) }, () => {
       expect(hunt(writeQueueWorldWith(mutant), { last: 100, invariant })?.invariant).toBe(invariant);
-    },
-    60_000,
-  );
+    });
 });
