@@ -91,7 +91,8 @@ describe.skipIf(process.platform !== 'linux')('three processes (Linux only)', ()
     'keep all keys through crashes, a new node, a rolling restart, a restore and a recovery',
     { timeout: 600_000 },
     async () => {
-      const peaks = await runLifecycle(project, 24 * mebibyte, raft);
+      // With so short a Raft log, each restart needs a snapshot. The data still exceeds LevelDB's write buffer.
+      const peaks = await runLifecycle(project, 6 * mebibyte, raft, 16_384);
       // The night test compares these, and would pass without any samples.
       for (const { rssAnon } of peaks.values()) expect(rssAnon).toBeGreaterThan(0);
     },

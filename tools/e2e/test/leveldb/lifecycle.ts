@@ -4,7 +4,7 @@ import { Processes } from '@cluster/programs';
 import { expect } from 'vitest';
 import type { Project } from '../testing.ts';
 import { command, type CrashPoint, LevelCluster, type Memory, voters } from './cluster.ts';
-import { blobBytes, Workload } from './workload.ts';
+import { Workload } from './workload.ts';
 
 export const mebibyte = 2 ** 20;
 
@@ -16,10 +16,11 @@ export async function runLifecycle(
   project: Project,
   dataBytes: number,
   raft: object,
+  blobBytes?: number,
 ): Promise<Map<string, Memory>> {
   const cluster = await LevelCluster.form(project, { raft });
-  const workload = new Workload(await cluster.connect());
-  const quarter = dataBytes / blobBytes / 4;
+  const workload = new Workload(await cluster.connect(), blobBytes);
+  const quarter = dataBytes / workload.blobBytes / 4;
   const fill = async (quarters: number): Promise<void> => {
     for (let left = quarters * quarter; left > 0; left -= 256) {
       await workload.put(Math.min(left, 256));

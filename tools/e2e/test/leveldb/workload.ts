@@ -6,16 +6,16 @@ import type { ClusterClient } from '@cluster/manager/node';
 import { expect } from 'vitest';
 import type { LevelCluster } from './cluster.ts';
 
-export const blobBytes = 65_536;
-
 export class Workload {
+  readonly blobBytes: number;
   readonly #client: ClusterClient;
   readonly #hashes = new Map<string, string>();
   readonly #lists = new Map<string, string>();
   #blobs = 0;
   #deleted = 0;
 
-  constructor(client: ClusterClient) {
+  constructor(client: ClusterClient, blobBytes = 65_536) {
+    this.blobBytes = blobBytes;
     this.#client = client;
   }
 
@@ -24,7 +24,7 @@ export class Workload {
     const end = this.#blobs + count;
     const writer = async (): Promise<void> => {
       while (this.#blobs < end) {
-        const [key, value] = [blobKey(this.#blobs++), randomBytes(blobBytes * 0.75).toString('base64')];
+        const [key, value] = [blobKey(this.#blobs++), randomBytes(this.blobBytes * 0.75).toString('base64')];
         await this.#client.query('PUT', { params: [key, value] });
         this.#hashes.set(key, hash('sha1', value));
       }
