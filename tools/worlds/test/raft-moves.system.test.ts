@@ -8,11 +8,13 @@ const { moveInvariants: invariants, moveMutants: mutants, movesWorldWith } = awa
 await describeSeeds('raft-moves', 1, 25);
 
 describe('planted bugs in the deletion of a replica are found', () => {
-  test.each([
+  const bugs = [
     { mutant: mutants.tombstoneForgotten, invariant: invariants.newIdentity },
     { mutant: mutants.onlyTermKept, invariant: invariants.newIdentity },
     { mutant: mutants.filesRemovedFirst, invariant: invariants.atomicDeletion },
-  ])('$mutant.name', { timeout: 180_000 }, ({ mutant, invariant }) => {
-    expect(hunt(movesWorldWith(mutant), { last: 100, invariant })?.invariant).toBe(invariant);
-  });
+  ];
+  for (const [i, { mutant, invariant }] of bugs.entries())
+    test(mutant.name, { timeout: 180_000, ...(i > 0 && { tags: 'night' }) }, () => {
+      expect(hunt(movesWorldWith(mutant), { last: 100, invariant })?.invariant).toBe(invariant);
+    });
 });
