@@ -52,7 +52,12 @@ export class StallMeter {
   startClock(stalledMsMax: number): Clock {
     this.begin();
     return {
-      nowMs: () => this.#clock.nowMs() - Math.min(this.#stalledMs, stalledMsMax),
+      nowMs: () => {
+        const nowMs = this.#clock.nowMs();
+        // The timer has not yet seen a stall that is still in progress.
+        const currentMs = this.#timer === null ? 0 : this.#currentStallMs(nowMs);
+        return nowMs - Math.min(this.#stalledMs + currentMs, stalledMsMax);
+      },
       setTimer: (delayMs, fire) => this.#clock.setTimer(delayMs, fire),
     };
   }
@@ -76,9 +81,13 @@ export class StallMeter {
     });
   }
 
-  #countStall(nowMs: number): void {
+  #currentStallMs(nowMs: number): number {
     const lateMs = nowMs - this.#tickedMs - tickMs;
-    if (lateMs > lateMsMax) this.#stalledMs += lateMs;
-    if (lateMs >= 0) this.#tickedMs = nowMs;
+    return lateMs > lateMsMax ? lateMs : 0;
+  }
+
+  #countStall(nowMs: number): void {
+    this.#stalledMs += this.#currentStallMs(nowMs);
+    if (nowMs - this.#tickedMs >= tickMs) this.#tickedMs = nowMs;
   }
 }

@@ -37,7 +37,11 @@ describe('time without stalls', () => {
     expect(clock.nowMs()).toBe(virtual.nowMs());
     lateMs = 900;
     virtual.runUntil(virtual.nowMs() + 2100);
-    expect(virtual.nowMs() - clock.nowMs()).toBe(1800);
+    // Two stalls have ended, and a third one is in progress.
+    expect(virtual.nowMs() - clock.nowMs()).toBe(1900);
+    const duringStallMs = clock.nowMs();
+    virtual.runUntil(virtual.nowMs() + 700);
+    expect(clock.nowMs()).toBe(duringStallMs);
     virtual.runUntil(virtual.nowMs() + 9000);
     expect(virtual.nowMs() - clock.nowMs()).toBe(3000);
   });
