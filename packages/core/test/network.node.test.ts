@@ -172,6 +172,30 @@ describe('TCP streams', () => {
     expect(client.stream.remote).toEqual(listener.local);
   });
 
+  // On Linux, a loopback connection is in the backlog when connect() returns.
+  it.runIf(process.platform === 'linux')(
+    'accept the backlog before they serve it, up to 64 connections at a time',
+    async () => {
+      const batches = new Mailbox<number>();
+      let count = 0;
+      const accept = (stream: Duplex): void => {
+        stream.handlers = listenTo(new Mailbox<Event>());
+        closing.push(() => stream.destroy());
+        if (count++ > 0) return;
+        queueMicrotask(() => {
+          batches.put(count);
+          count = 0;
+        });
+      };
+      const listener = await toPromise<DuplexListener>((done) =>
+        tcpStreams().listen({ host: '127.0.0.1', port: 0 }, accept, done),
+      );
+      closing.push(() => listener.close());
+      await Promise.all(Array.from({ length: 70 }, () => dial(listener.local)));
+      expect([await batches.take(), await batches.take()]).toEqual([64, 6]);
+    },
+  );
+
   it('keep earlier reads intact when a handler transfers its bytes', async () => {
     const { listener, accepted } = await listen('127.0.0.1');
     const client = await dial(listener.local);

@@ -2,6 +2,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { assert, type ClusterError } from '../errors.ts';
 import { formatAddress, networkError } from '../port-errors.ts';
 import type { Address, Done, Duplex, DuplexHandlers, DuplexListener, DuplexPort } from '../ports.ts';
+import { AcceptBatch } from './accept-batch.ts';
 import { addressProblem, plainHost } from './ip-address.ts';
 import { receivedBytes } from './mark-shared.ts';
 import { fromNetworkFailure } from './system-error.ts';
@@ -16,12 +17,16 @@ function listen(local: Address, accept: (stream: Duplex) => void, done: Done<Dup
   if (problem) return done({ ok: false, error: problem });
   const refuse = (error: unknown): void =>
     done({ ok: false, error: fromNetworkFailure(error, `Cannot listen on ${formatAddress(local)}`) });
-  const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+  const batch = new AcceptBatch((socket) => {
     const stream = new TcpStream(socket);
     accept(stream);
     assert(stream.handlers !== noHandlers, 'accept has set the handlers of a stream');
     stream.open();
+    socket.resume();
   });
+  const server = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true }, (socket) =>
+    batch.add(socket),
+  );
   server.once('error', refuse);
   try {
     // Under node:cluster, a listener that is not exclusive would be shared with the other workers.
@@ -35,6 +40,7 @@ function listen(local: Address, accept: (stream: Duplex) => void, done: Done<Dup
       const close = (): void => {
         if (!closed) server.close();
         closed = true;
+        batch.flush();
       };
       done({ ok: true, value: { local: { host: address.address, port: address.port }, close } });
     });
