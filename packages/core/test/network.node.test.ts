@@ -174,7 +174,7 @@ describe('TCP streams', () => {
 
   // On Linux, a loopback connection is in the backlog when connect() returns.
   it.runIf(process.platform === 'linux')(
-    'accept the backlog before they serve it, up to 64 connections at a time',
+    'accept the backlog before they serve it, 32 connections at a time',
     async () => {
       const batches = new Mailbox<number>();
       let count = 0;
@@ -191,8 +191,8 @@ describe('TCP streams', () => {
         tcpStreams().listen({ host: '127.0.0.1', port: 0 }, accept, done),
       );
       closing.push(() => listener.close());
-      await Promise.all(Array.from({ length: 70 }, () => dial(listener.local)));
-      expect([await batches.take(), await batches.take()]).toEqual([64, 6]);
+      await Promise.all(Array.from({ length: 40 }, () => dial(listener.local)));
+      expect([await batches.take(), await batches.take()]).toEqual([32, 8]);
     },
   );
 

@@ -7,8 +7,10 @@
 import type { Socket } from 'node:net';
 
 /** A steady stream of connections must not hold back the first ones for ever. */
-const socketsMax = 64;
-const delayMsMax = 2000;
+const socketsMax = 256;
+const delayMsMax = 4000;
+/** A whole batch could exceed the owner's limit of open connections. */
+const servedPerTurn = 32;
 
 export class AcceptBatch {
   readonly #serve: (socket: Socket) => void;
@@ -24,10 +26,10 @@ export class AcceptBatch {
   }
 
   /** Serves the accepted connections now. */
-  flush(): void {
+  flush(countMax = Infinity): void {
     // Serving one may close the listener, which flushes the others.
-    for (let next = this.#sockets.shift(); next !== undefined; next = this.#sockets.shift())
-      this.#serve(next);
+    for (let i = 0; i < countMax && this.#sockets.length > 0; i++)
+      this.#serve(this.#sockets.shift() as Socket);
   }
 
   #serveWhenComplete(countBefore: number, dueMs: number): void {
@@ -35,7 +37,12 @@ export class AcceptBatch {
       const count = this.#sockets.length;
       if (count > countBefore && count < socketsMax && performance.now() < dueMs)
         return this.#serveWhenComplete(count, dueMs);
-      this.flush();
+      this.#serveInTurns();
     });
+  }
+
+  #serveInTurns(): void {
+    this.flush(servedPerTurn);
+    if (this.#sockets.length > 0) setImmediate(() => this.#serveInTurns());
   }
 }
