@@ -19,7 +19,7 @@ describe('planted bugs in bootstrap are found', () => {
     { mutant: mutants.termReset, first: 1, invariant: invariants.risingTerms },
   ];
   for (const [i, { mutant, first, invariant }] of bugs.entries())
-    test(mutant.name, { timeout: 60_000, ...(i > 0 && { tags: 'night' }) }, () => {
+    test(`bug: ${mutant.name}`, { timeout: 60_000, ...(i > 0 && { tags: 'night' }) }, () => {
       expect(hunt(bootstrapWorldWith(mutant), { first, last: first + 500, invariant })?.invariant).toBe(
         invariant,
       );

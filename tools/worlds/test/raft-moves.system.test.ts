@@ -14,7 +14,7 @@ describe('planted bugs in the deletion of a replica are found', () => {
     { mutant: mutants.filesRemovedFirst, invariant: invariants.atomicDeletion },
   ];
   for (const [i, { mutant, invariant }] of bugs.entries())
-    test(mutant.name, { timeout: 180_000, ...(i > 0 && { tags: 'night' }) }, () => {
+    test(`bug: ${mutant.name}`, { timeout: 180_000, ...(i > 0 && { tags: 'night' }) }, () => {
       expect(hunt(movesWorldWith(mutant), { last: 100, invariant })?.invariant).toBe(invariant);
     });
 });

@@ -18,7 +18,7 @@ describe('planted bugs in log compaction and repair are found', () => {
     { mutant: mutants.compactionForgotten, invariant: invariants.noFilesLeft },
   ];
   for (const [i, { mutant, invariant }] of bugs.entries())
-    test(mutant.name, { timeout: 180_000, ...(i > 0 && { tags: 'night' }) }, () => {
+    test(`bug: ${mutant.name}`, { timeout: 180_000, ...(i > 0 && { tags: 'night' }) }, () => {
       expect(hunt(repairWorldWith(mutant), { last: 40, invariant })?.invariant).toBe(invariant);
     });
 });

@@ -24,7 +24,7 @@ describe('planted bugs in the write queue are found', () => {
     { mutant: mutants.contendedLockKept, invariant: invariants.noConflicts },
   ];
   for (const [i, { mutant, invariant }] of bugs.entries())
-    test(mutant.name, { timeout: 60_000, ...(i > 0 && { tags: 'night' }) }, () => {
+    test(`bug: ${mutant.name}`, { timeout: 60_000, ...(i > 0 && { tags: 'night' }) }, () => {
       expect(hunt(writeQueueWorldWith(mutant), { last: 100, invariant })?.invariant).toBe(invariant);
     });
 });
