@@ -1,5 +1,5 @@
 // One node of a partitioned key-value store: `PUT /key` writes, `GET /key` reads, and `GET /` shows the assignment.
-// See docs/guides/sharding.md. It imports ../leveldb/leveldb.ts.
+// See docs/guides/own-partitions.md. It imports ../leveldb/leveldb.ts.
 //
 //   npm install ../cluster/release/single/cluster-{balancer,core,health,leases,manager,raft,sessions,swim,transactions,transport}-*.tgz classic-level
 //   npx tsx server.ts --id n1 --rack a --port 7010 --join 127.0.0.1:7010,127.0.0.1:7020
