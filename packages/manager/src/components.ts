@@ -8,7 +8,7 @@ import type { MessengerComponent } from './messaging/ports.ts';
 import type { BalancerComponent } from './queries/ports.ts';
 import type { QuorumComponent } from './quorum/ports.ts';
 import type { RaftChannel } from './replication/application-channel-adapter.ts';
-import type { BackupOptions } from './replication/backup/backup.ts';
+import type { BackupOptions } from './backup/backup.ts';
 import type { LogComponent } from './replication/ports.ts';
 
 export type TakeBackup = (options: BackupOptions) => AsyncIterable<Uint8Array>;

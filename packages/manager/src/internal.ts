@@ -4,13 +4,13 @@ export { eventText } from './events/event-text.ts';
 export { GracefulLeave } from './leave/graceful-leave.ts';
 export { LeavePermits } from './leave/leave-permits.ts';
 export { CommandVersionUpgrade } from './replication/command-version-upgrade.ts';
-export type { ComparisonEvent, EngineReport } from './replication/divergence/comparison.machine.ts';
-export { DivergenceVote } from './replication/divergence/divergence-vote.ts';
+export type { ComparisonEvent, EngineReport } from './divergence/comparison.machine.ts';
+export { DivergenceVote } from './divergence/divergence-vote.ts';
 export {
   LeaderBalancer,
   type LeaderBalancerOptions,
   leaderBalanceTimeoutsMs,
-} from './replication/leader-balance/leader-balancer.ts';
+} from './leadership/leader-balance/leader-balancer.ts';
 export { PortableManager } from './manager.ts';
 export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './messaging/codec.ts';
 export type { BalancerComponent, Endpoint, PickRequest } from './queries/ports.ts';

@@ -8,7 +8,7 @@ export {
   type CreatePorts,
   type SimpleCreateOptions,
 } from './node/create.ts';
-export type { BackupOptions } from './replication/backup/backup.ts';
+export type { BackupOptions } from './backup/backup.ts';
 export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './node/backup-file.ts';
 export { engineDatabase, type EngineDatabaseOptions, type QueryEngine } from './node/engine-database.ts';
 export type { EngineRequest, EngineResult } from './node/engine-codec.ts';

@@ -55,7 +55,7 @@ import { applicationChannels } from './replication/application-channel-adapter.t
 import { warnOfShardCount } from './replication/databases.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
-import { PausedLeader } from './replication/paused-leader.ts';
+import { PausedLeader } from './leadership/paused-leader.ts';
 import { queuedMsOf } from './base/database-load.ts';
 import { EventLoopWatch } from './base/event-loop-watch.ts';
 import { LatencyWatch } from './base/latency-watch.ts';

@@ -74,7 +74,7 @@ export type { AllMetrics, MetricValues } from './base/metrics.ts';
 export type { SlowResource } from './base/latency-watch.ts';
 export type { NodeActivity, NodeHealth } from './messaging/health-schemas.ts';
 export type { RaftChannel } from './replication/application-channel-adapter.ts';
-export type { Leadership, LeadershipStatus } from './replication/leadership.ts';
+export type { Leadership, LeadershipStatus } from './leadership/leadership.ts';
 export type {
   BroadcastOutcome,
   BroadcastResult,

@@ -10,7 +10,7 @@ import { Deadline } from '../deadline.ts';
 import { asClusterError, codeOf, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
 import { mainGroup } from '../replication/durable-state.ts';
-import { areInDifferentHistories } from '../replication/earlier-history.ts';
+import { areInDifferentHistories } from '../replication/proposals/earlier-history.ts';
 import { decodeChange, emptyAnchor, encodeAnchor } from './wire.ts';
 
 /** Options of `changes()`. */

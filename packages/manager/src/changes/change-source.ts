@@ -5,7 +5,7 @@ import { Deadline } from '../deadline.ts';
 import { codeOf, managerError } from '../errors.ts';
 import type { ClusterMessageInput, MessageOf } from '../messaging/messages.ts';
 import { AppliedWatch } from '../replication/applied-watch.ts';
-import { mayBeOfEarlierHistory } from '../replication/earlier-history.ts';
+import { mayBeOfEarlierHistory } from '../replication/proposals/earlier-history.ts';
 import { anchorBytes, decodeChange, encodeAnchor, encodeChange } from './wire.ts';
 
 type LogMessage = Extract<ClusterMessageInput, { kind: 'ReplicationLog' }>;

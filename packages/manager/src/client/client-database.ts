@@ -8,7 +8,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { OwnWrites, OwnWritesByGroup, ReadNeeds } from '../queries/own-writes.ts';
 import { type RemotePort, RemoteQueries } from '../queries/writes/remote.ts';
 import { Failover } from '../replication/failover.ts';
-import { remoteRelease } from '../replication/result-release.ts';
+import { remoteRelease } from '../replication/proposals/result-release.ts';
 import type { ClientReads, ReadPath } from './client-reads.ts';
 import { ClientTargets } from './client-targets.ts';
 

@@ -8,7 +8,7 @@ import type { CompleteLog, LogChange } from '../replication/ports.ts';
 import type { MembershipChange, MembershipPort } from '../membership/ports.ts';
 import { managerError } from '../errors.ts';
 import type { ManagerMetrics } from '../base/metrics.ts';
-import type { Leadership } from '../replication/leadership.ts';
+import type { Leadership } from '../leadership/leadership.ts';
 import { toNodeInfo } from '../membership/node-info.ts';
 import type { ClusterEvent } from '../types.ts';
 import type { CompleteContext } from '../context.ts';

@@ -1,7 +1,7 @@
 /** Collects the self-reported health of every node for `status()`. */
 import type { CallOptions } from '@cluster/core';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import type { LeadershipStatus } from '../replication/leadership.ts';
+import type { LeadershipStatus } from '../leadership/leadership.ts';
 import type { Survival } from './survival.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { type ControlMessage } from '../messaging/control.ts';

@@ -220,7 +220,7 @@ export const controlMessages = {
   }),
   /** Exchanges the state of the sender's replicas: `replication/voter-reports.ts`. */
   voterReport: since('0.4', { id: extended(4), from: nodes, request: voterReport, response: voterReport }),
-  /** Compares a sample of the rows at one Raft log index: `replication/divergence/divergence-samples.ts`. */
+  /** Compares a sample of the rows at one Raft log index: `divergence/divergence-samples.ts`. */
   dataSample: since('0.4', {
     id: extended(5),
     from: nodes,
@@ -253,7 +253,7 @@ export const controlMessages = {
     request: empty,
     response: json('list of unready nodes', z.array(identity), kibi * kibi),
   }),
-  /** The version of a database's engine, and the state of its full comparison: `replication/engine-versions.ts`. */
+  /** The version of a database's engine, and the state of its full comparison: `divergence/engine-versions.ts`. */
   engine: since('0.5', {
     id: extended(9),
     from: nodes,
@@ -301,7 +301,7 @@ export const controlMessages = {
     ),
     response: json('founding reports', z.array(schemas.foundingReportSchema), perGroupBytesMax),
   }),
-  /** Holds back the writes of explicit sessions for a backup's lock, or resumes them: `replication/backup/write-gate.ts`. */
+  /** Holds back the writes of explicit sessions for a backup's lock, or resumes them: `replication/write-gate.ts`. */
   writeGate: since('0.5', {
     id: extended(14),
     from: nodes,
@@ -349,7 +349,7 @@ export const controlMessages = {
     request: withPayload(json('Raft group call', ofGroup.extend({ type: index }))),
     response: result(withPayload(json('Raft group response', z.object({ isDefault: z.boolean() })))),
   }),
-  /** How many shards a voter leads, and whether it can lead more: `replication/leader-balance`. */
+  /** How many shards a voter leads, and whether it can lead more: `leadership/leader-balance`. */
   leaderReport: since('0.7', {
     id: extended(25),
     from: nodes,
@@ -363,7 +363,7 @@ export const controlMessages = {
     request: json('leadership offer', schemas.leaderOfferSchema),
     response: json('response to a leadership offer', z.enum(['accepted', 'busy', 'refused'])),
   }),
-  /** Releases the cached results of a bound client session: `replication/result-release.ts`. False: a replica does not support that. */
+  /** Releases the cached results of a bound client session: `replication/proposals/result-release.ts`. False: a replica does not support that. */
   releaseResults: since('0.7', {
     id: extended(30),
     from: all,

@@ -11,7 +11,7 @@ import { fileDisk, renameDurably } from '@cluster/core/node';
 import { throwIfAborted } from '@cluster/core/support';
 import { type BackupLog, verifyBackup } from '@cluster/raft/node';
 import { asClusterError, managerError } from '../errors.ts';
-import type { BackupOptions } from '../replication/backup/backup.ts';
+import type { BackupOptions } from '../backup/backup.ts';
 import { listenInFolder, socketOfRunning, whyUnreachable } from './data-socket.ts';
 
 const mebibyte = 1024 * 1024;

@@ -8,7 +8,7 @@ import { type Deadline, messageTimeoutMs } from '../deadline.ts';
 import type { SendMessageOptions } from '../messaging/dispatcher.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../messaging/messages.ts';
 import { markFields } from '../messaging/session-owner.ts';
-import { isSessionLost, sessionLost } from '../replication/writer.ts';
+import { isSessionLost, sessionLost } from '../replication/proposals/writer.ts';
 import type { OwnWrites } from './own-writes.ts';
 import { isWrite } from './statement.ts';
 

@@ -5,7 +5,7 @@ import type { Clock, ClusterError } from '@cluster/core';
 import { type Deadline, renewed, retryPauseMs } from '../deadline.ts';
 import { asClusterError, codeOf, managerError, stoppedMeanwhile } from '../errors.ts';
 import { classify } from '../messaging/peer-support.ts';
-import { afterDoubt } from './write-outcome.ts';
+import { afterDoubt } from './proposals/write-outcome.ts';
 
 /** A node could not refuse a shorter attempt in time, so the outcome of the write would become unknown. */
 const attemptMinMs = 250;

@@ -6,7 +6,7 @@ import { codeOf, managerError } from '../errors.ts';
 import { Freshness } from './freshness.ts';
 import type { Committed, CompleteLog } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
-import { type CommandSource, Proposer, type ProposerOptions, withCommand } from './proposer.ts';
+import { type CommandSource, Proposer, type ProposerOptions, withCommand } from './proposals/proposer.ts';
 import type { Shard } from './shard.ts';
 
 const verdictPollMs = 50;

@@ -20,9 +20,9 @@ import { mainGroup } from './durable-state.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
 import type { CompleteLog, LogChange } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
-import { RemoteLog, serveRemoteLogs } from './remote-log.ts';
+import { RemoteLog, serveRemoteLogs } from './proposals/remote-log.ts';
 import { Replica } from './replica.ts';
-import { ResultRelease } from './result-release.ts';
+import { ResultRelease } from './proposals/result-release.ts';
 import type { Shard } from './shard.ts';
 
 /** An open Raft group of data. Its database is null if another kind of state machine applies it. */

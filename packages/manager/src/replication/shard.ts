@@ -13,8 +13,8 @@ import type { LogPort } from './ports.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { LongWrites } from './progress/long-writes.ts';
-import type { Proposer } from './proposer.ts';
-import { WriteGate } from './backup/write-gate.ts';
+import type { Proposer } from './proposals/proposer.ts';
+import { WriteGate } from './write-gate.ts';
 
 export interface ShardOptions {
   /** Name of the database as a participant. */

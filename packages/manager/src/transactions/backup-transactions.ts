@@ -8,7 +8,7 @@ import {
   transactionRecord,
 } from '@cluster/transactions';
 import { mainParticipant, turnOf } from '@cluster/transactions/database';
-import type { BackupTransactions } from '../replication/backup/backup-cut.ts';
+import type { BackupTransactions } from '../backup/backup-cut.ts';
 
 /** Stands for the node lease in the ID of a backup's lock, which needs none. */
 export const backupLeaseOf = (nodeId: string): string => `${nodeId}.backup`;

@@ -45,7 +45,7 @@ import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { parsePartName } from '../messaging/query-wire.ts';
-import type { BackupTransactions } from '../replication/backup/backup-cut.ts';
+import type { BackupTransactions } from '../backup/backup-cut.ts';
 import { backupLeaseOf, backupTransactions } from './backup-transactions.ts';
 import { TransportParticipants } from './remote-participants.ts';
 import type { Shard, ShardLog } from '../replication/shard.ts';

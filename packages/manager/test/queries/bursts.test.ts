@@ -11,7 +11,7 @@ import type { Committed } from '../../src/replication/ports.ts';
 import { WaitQueue } from '../../src/base/semaphore.ts';
 import { Deadline } from '../../src/deadline.ts';
 import { queryResultSchema } from '../../src/messaging/messages.ts';
-import { Proposer } from '../../src/replication/proposer.ts';
+import { Proposer } from '../../src/replication/proposals/proposer.ts';
 import { ClientReads } from '../../src/client/client-reads.ts';
 import type { Priority } from '../../src/types.ts';
 import { FakeLog, FakeMessenger } from '../fakes.ts';

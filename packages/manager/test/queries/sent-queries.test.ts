@@ -4,7 +4,7 @@ import { Deadline } from '../../src/deadline.ts';
 import { type ClusterMessageInput, queryResultSchema } from '../../src/messaging/messages.ts';
 import { OwnWrites } from '../../src/queries/own-writes.ts';
 import { SentQueries } from '../../src/queries/sent-queries.ts';
-import { Writer } from '../../src/replication/writer.ts';
+import { Writer } from '../../src/replication/proposals/writer.ts';
 import { FakeDatabase } from '../fakes.ts';
 
 function setUp(answer: () => Partial<ClusterMessageInput> = () => ({})) {

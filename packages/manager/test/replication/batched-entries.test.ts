@@ -3,7 +3,7 @@ import type { WriteSharing } from '@cluster/transactions';
 import { expect, test } from 'vitest';
 import type { Committed } from '../../src/replication/ports.ts';
 import { Deadline } from '../../src/deadline.ts';
-import { EntryBatcher } from '../../src/replication/batched-entries.ts';
+import { EntryBatcher } from '../../src/replication/proposals/batched-entries.ts';
 
 const sharing: WriteSharing = {
   mayShare: (command) => !decode(command).startsWith('alone'),

@@ -4,7 +4,7 @@ import { VirtualClock } from '@cluster/sim';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { DiskProblems } from '../../src/replication/disk-problems.ts';
-import { PausedLeader } from '../../src/replication/paused-leader.ts';
+import { PausedLeader } from '../../src/leadership/paused-leader.ts';
 import { FakeLog } from '../fakes.ts';
 
 const full = diskError('DISK_FULL', 'No space.');

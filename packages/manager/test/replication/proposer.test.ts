@@ -3,9 +3,9 @@ import { TokenBuckets } from '@cluster/core/support';
 import { encode, failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { RetryBudget } from '../../src/queries/reads/retry-budget.ts';
-import { Sequencer } from '../../src/replication/sequencer.ts';
+import { Sequencer } from '../../src/replication/proposals/sequencer.ts';
 import { Deadline } from '../../src/deadline.ts';
-import { Proposer } from '../../src/replication/proposer.ts';
+import { Proposer } from '../../src/replication/proposals/proposer.ts';
 import { FakeLog } from '../fakes.ts';
 
 const setUp = (): { log: FakeLog; clock: ManualClock; proposer: Proposer; deadline: Deadline } => {

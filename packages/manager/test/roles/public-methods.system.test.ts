@@ -8,7 +8,7 @@ import { LeaseAccess } from '../../src/coordination/lease-access.ts';
 import { PortableManager } from '../../src/manager.ts';
 import { ClusterMetadata } from '../../src/membership/cluster-metadata.ts';
 import { ClusterNetworkManager } from '../../src/node.ts';
-import { Leadership } from '../../src/replication/leadership.ts';
+import { Leadership } from '../../src/leadership/leadership.ts';
 import { SessionAccess } from '../../src/sessions/session-access.ts';
 import type { Manager, SimulatedCluster } from '../simulated-cluster.ts';
 import { addToBoth, clusterWithEveryRole, leaderOf, roles, serveCounters, voters } from './every-role.ts';

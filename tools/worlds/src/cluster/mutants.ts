@@ -93,9 +93,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   },
   corruptPageAdopted: {
     name: 'a database whose checksums are outdated is trusted although healthy replicas exist',
-    patches: [
-      prepend('replication/divergence/unverified-replica.ts', 'function verdictOn', "return 'accept'"),
-    ],
+    patches: [prepend('divergence/unverified-replica.ts', 'function verdictOn', "return 'accept'")],
     breaks: [invariants.serializable],
     needs: (plan) => startsWith(plan, 'corruptDatabase') && plan.voters === 3 && plan.shards === 0,
   },

@@ -9,7 +9,7 @@ import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import type { ReplicaReport } from '../../messaging/control-schemas.ts';
 import { AppliedWatch } from '../../replication/applied-watch.ts';
-import { mayBeOfEarlierHistory } from '../../replication/earlier-history.ts';
+import { mayBeOfEarlierHistory } from '../../replication/proposals/earlier-history.ts';
 import { longMs } from '../../replication/progress/replica-progress.ts';
 import type { Replica } from '../../replication/replica.ts';
 import { databaseError, requireDatabase } from '../database-error.ts';

@@ -4,7 +4,7 @@ import { type CompleteContext, queryDeadline } from '../../context.ts';
 import { logMissing } from '../../errors.ts';
 import type { InFlightCalls } from '../../messaging/in-flight-calls.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
-import type { RemoteLog } from '../../replication/remote-log.ts';
+import type { RemoteLog } from '../../replication/proposals/remote-log.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import type { ProposeOptions, ProposeResult } from '../options.ts';
 import type { OwnWritesByGroup } from '../own-writes.ts';

@@ -13,8 +13,8 @@ import { orThrow, type Reply } from '../../messaging/peer-support.ts';
 import { type BoundMark, type BoundSession, plainMark } from '../../messaging/session-owner.ts';
 import type { Priority } from '../../types.ts';
 import type { Failover } from '../../replication/failover.ts';
-import { rejectedAt } from '../../replication/write-outcome.ts';
-import { isSessionLost, type Release, sessionLost, Writer } from '../../replication/writer.ts';
+import { rejectedAt } from '../../replication/proposals/write-outcome.ts';
+import { isSessionLost, type Release, sessionLost, Writer } from '../../replication/proposals/writer.ts';
 
 export interface RemoteCall {
   readonly priority?: Priority | undefined;

@@ -1,7 +1,7 @@
 import { silentLogger } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
 import { expect, it } from 'vitest';
-import { PreferredLeader } from '../../src/replication/preferred-leader.ts';
+import { PreferredLeader } from '../../src/leadership/preferred-leader.ts';
 import { FakeLog, member } from '../fakes.ts';
 
 /** n1 leads in the west; n2 and n3 are in the east, which is preferred. */

@@ -1,18 +1,18 @@
 /** Proposes commands through another member of a Raft group, for a node that has no replica or a detached one. */
 import { type CallOptions, ClusterError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
-import type { NodeContext } from '../context.ts';
-import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
-import { type ControlMessage, handleControl, settled, unwrap } from '../messaging/control.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import type { Settled } from '../messaging/control-schemas.ts';
-import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import { type BoundMark, boundOwner, identityIn, withOwner } from '../messaging/session-owner.ts';
-import { Failover, type FailoverOptions } from './failover.ts';
-import type { Committed } from './ports.ts';
-import type { Replica } from './replica.ts';
+import type { NodeContext } from '../../context.ts';
+import { Deadline } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import { type ControlMessage, handleControl, settled, unwrap } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import type { Settled } from '../../messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../../messaging/peer-support.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { type BoundMark, boundOwner, identityIn, withOwner } from '../../messaging/session-owner.ts';
+import { Failover, type FailoverOptions } from '../failover.ts';
+import type { Committed } from '../ports.ts';
+import type { Replica } from '../replica.ts';
 import { remoteRelease } from './result-release.ts';
 import { isSessionLost, type Release, sessionLost, Writer } from './writer.ts';
 

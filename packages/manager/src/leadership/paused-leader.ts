@@ -7,8 +7,8 @@ import { backoffMs } from '@cluster/core/support';
 import { isPause } from '../base/disk-problem.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { ApplyLag, type ApplyLagOptions } from './apply-lag.ts';
-import type { DiskProblems } from './disk-problems.ts';
-import type { CompleteLog } from './ports.ts';
+import type { DiskProblems } from '../replication/disk-problems.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 
 /** A transfer briefly blocks writes, and the other nodes may be paused as well. So attempts back off. */
 const delayMs = { min: 500, max: 30_000 };

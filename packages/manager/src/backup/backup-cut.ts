@@ -15,11 +15,11 @@
 import { type Clock, describeError, toPromise } from '@cluster/core';
 import { backoffMs } from '@cluster/core/support';
 import type { DatabaseTransactions, TransactionOutcome } from '@cluster/transactions';
-import { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
-import { mainGroup } from '../durable-state.ts';
-import type { Replica } from '../replica.ts';
-import type { Shard } from '../shard.ts';
+import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import { mainGroup } from '../replication/durable-state.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { Shard } from '../replication/shard.ts';
 import type { WriteGates } from './write-gates.ts';
 
 /** What a backup needs from distributed transactions. */

@@ -7,9 +7,9 @@ import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
-import { mainGroup, shardsIn } from '../durable-state.ts';
-import type { CompleteLog, CompleteStatus } from '../ports.ts';
-import type { Replicas } from '../replicas.ts';
+import { mainGroup, shardsIn } from '../../replication/durable-state.ts';
+import type { CompleteLog, CompleteStatus } from '../../replication/ports.ts';
+import type { Replicas } from '../../replication/replicas.ts';
 import { LeaderBalancer, leaderBalanceTimeoutsMs as timeoutsMs } from './leader-balancer.ts';
 
 export interface OpenLeaderBalancerOptions {

@@ -1,7 +1,7 @@
 import { VirtualClock } from '@cluster/sim';
 import { expect, it } from 'vitest';
 import { managerError } from '../../src/errors.ts';
-import { LeaderBalancer } from '../../src/replication/leader-balance/leader-balancer.ts';
+import { LeaderBalancer } from '../../src/leadership/leader-balance/leader-balancer.ts';
 
 const ok = <T>(value: T): { readonly ok: true; readonly value: T } => ({ ok: true, value });
 const fit = { boot: 'first', isFit: true, isPreferred: true, isSuspended: false };

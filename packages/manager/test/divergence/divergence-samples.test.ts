@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DivergenceSamples } from '../../src/replication/divergence/divergence-samples.ts';
+import { DivergenceSamples } from '../../src/divergence/divergence-samples.ts';
 
 it.each([
   ['a block of the Raft log', 7],

@@ -7,7 +7,7 @@
  */
 import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
 import { backoffMs } from '@cluster/core/support';
-import type { CompleteLog } from './ports.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { tagNames, unreadyAmong } from '../membership/node-info.ts';

@@ -6,9 +6,9 @@
 import { describeError, type Logger } from '@cluster/core';
 import { backoffMs } from '@cluster/core/support';
 import type { IndexCheck } from '@cluster/transactions';
-import { Deadline } from '../../deadline.ts';
+import { Deadline } from '../deadline.ts';
 import type { ComparisonOptions } from './comparison.ts';
-import type { Replica } from '../replica.ts';
+import type { Replica } from '../replication/replica.ts';
 
 /** The leader goes first, and its rebuild usually repairs every replica. */
 const followerDelayMs = 5000;

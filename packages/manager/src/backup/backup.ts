@@ -2,15 +2,15 @@
 import { ClusterError } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
 import type { Entry } from '@cluster/leases';
-import type { CompleteContext } from '../../context.ts';
-import { managerError } from '../../errors.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import type { CompleteContext } from '../context.ts';
+import { managerError } from '../errors.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
 import { type BackupTransactions, type Cut, discard, tryCut } from './backup-cut.ts';
 import { BackupStreams } from './backup-streams.ts';
-import { controlStoreSeed } from '../durable-state.ts';
-import { backupOfSeed } from '../raft-groups.ts';
-import type { Replica } from '../replica.ts';
-import type { Replicas } from '../replicas.ts';
+import { controlStoreSeed } from '../replication/durable-state.ts';
+import { backupOfSeed } from '../replication/raft-groups.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { Replicas } from '../replication/replicas.ts';
 import { WriteGates } from './write-gates.ts';
 
 /** Options of a backup. */

@@ -7,9 +7,9 @@
  * mismatch is decided by the same majority vote (`divergence.machine.ts`).
  */
 import type { DataSample, ReplicaChecksums } from '@cluster/transactions';
-import { agreedMembers } from '../committed-members.ts';
+import { agreedMembers } from '../replication/committed-members.ts';
 import type { ChecksumRequest } from './divergence-vote.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 
 /** Asks a member to checksum the rows after `cursor` as of a Raft log index, and tells it the leader's result. */
 export interface SampleRequest extends ChecksumRequest {

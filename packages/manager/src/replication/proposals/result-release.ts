@@ -5,18 +5,18 @@
  * bound owner, which no session of `openSession()` has.
  */
 import type { SessionMark } from '@cluster/transactions';
-import type { NodeContext } from '../context.ts';
-import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
-import { handleControl, settled, unwrap } from '../messaging/control.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import { type BoundMark, identityIn } from '../messaging/session-owner.ts';
-import { UniversalSupport } from '../messaging/universal-support.ts';
-import { identityOf } from '../messaging/writer-wire.ts';
-import type { Failover } from './failover.ts';
-import type { CompleteLog } from './ports.ts';
+import type { NodeContext } from '../../context.ts';
+import { Deadline } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import { handleControl, settled, unwrap } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../../messaging/peer-support.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { type BoundMark, identityIn } from '../../messaging/session-owner.ts';
+import { UniversalSupport } from '../../messaging/universal-support.ts';
+import { identityOf } from '../../messaging/writer-wire.ts';
+import type { Failover } from '../failover.ts';
+import type { CompleteLog } from '../ports.ts';
 import type { Release } from './writer.ts';
 
 /** Asks a node to release results. @param group null: that of the sender's default database. */

@@ -7,7 +7,7 @@ import type { Clock, Logger, TimerHandle } from '@cluster/core';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import type { CompleteLog } from './ports.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 
 const pollMs = 1000;
 /** `maxStalenessMs: 0` allows any staleness of reads, but writes must still resume. */

@@ -2,7 +2,7 @@
  * Decides about a replica whose pages could not be verified, because another program has changed its file. With a healthy voter it
  * is replaced by a snapshot. Without one it may be the last replica, so it is accepted.
  */
-import { type PeerReport, replicaIn } from '../fault-tolerance.ts';
+import { type PeerReport, replicaIn } from '../replication/fault-tolerance.ts';
 
 /** How long voters that are down or catching up get to prove healthy. */
 const waitMs = 30_000;

@@ -7,10 +7,10 @@ import { type Clock, ClusterError } from '@cluster/core';
 import { CachedResults } from '@cluster/core/support';
 import { resultBytes } from './result-bytes.ts';
 import { Sequencer } from './sequencer.ts';
-import { WaitQueue } from '../base/semaphore.ts';
-import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
-import type { BoundMark, BoundSession } from '../messaging/session-owner.ts';
+import { WaitQueue } from '../../base/semaphore.ts';
+import { Deadline } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import type { BoundMark, BoundSession } from '../../messaging/session-owner.ts';
 
 const openTimeoutMs = 60_000;
 const heldPauseMs = 5;

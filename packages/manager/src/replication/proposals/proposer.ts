@@ -9,11 +9,11 @@
 import { type Clock, ClusterError, type Done } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import type { SessionMark, WriteSharing } from '@cluster/transactions';
-import type { Committed, LogPort } from './ports.ts';
-import { Deadline, renewed } from '../deadline.ts';
-import { asClusterError, managerError, type ManagerErrorDetails } from '../errors.ts';
-import { type BoundMark, identityIn, plainMark } from '../messaging/session-owner.ts';
-import type { LongWrites } from './progress/long-writes.ts';
+import type { Committed, LogPort } from '../ports.ts';
+import { Deadline, renewed } from '../../deadline.ts';
+import { asClusterError, managerError, type ManagerErrorDetails } from '../../errors.ts';
+import { type BoundMark, identityIn, plainMark } from '../../messaging/session-owner.ts';
+import type { LongWrites } from '../progress/long-writes.ts';
 import { type Release, untilFree, Writer } from './writer.ts';
 import { afterDoubt } from './write-outcome.ts';
 import { mayBeOfEarlierHistory } from './earlier-history.ts';

@@ -4,9 +4,9 @@ import type { DatabaseEngine } from '@cluster/transactions';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { agreedMembers } from './committed-members.ts';
-import type { EngineReport } from './divergence/comparison.machine.ts';
-import type { CompleteLog } from './ports.ts';
+import { agreedMembers } from '../replication/committed-members.ts';
+import type { EngineReport } from './comparison.machine.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 
 /** Short, because the report of a divergence waits for the responses. */
 const timeoutMs = 2000;

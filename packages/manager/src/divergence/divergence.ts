@@ -1,22 +1,22 @@
 /** Finds the replicas of a node that cannot be trusted: those that have diverged from the majority, and unverified ones. */
 import type { TimerHandle } from '@cluster/core';
 import type { ReplicaChecksums } from '@cluster/transactions';
-import type { CompleteContext } from '../../context.ts';
-import { handleControl } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import { tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
-import { agreedMembers } from '../committed-members.ts';
+import type { CompleteContext } from '../context.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { tryControl } from '../messaging/peer-support.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { agreedMembers } from '../replication/committed-members.ts';
 import { Comparison } from './comparison.ts';
 import { DivergenceSamples } from './divergence-samples.ts';
 import { DivergenceVote } from './divergence-vote.ts';
-import { EngineVersions, noEngine } from '../engine-versions.ts';
-import { groupName } from '../fault-tolerance.ts';
+import { EngineVersions, noEngine } from './engine-versions.ts';
+import { groupName } from '../replication/fault-tolerance.ts';
 import { IndexChecks } from './index-checks.ts';
-import type { CompleteLog } from '../ports.ts';
-import type { VoterReports } from '../voter-reports.ts';
-import type { Replicas } from '../replicas.ts';
-import type { Shard } from '../shard.ts';
+import type { CompleteLog } from '../replication/ports.ts';
+import type { VoterReports } from '../replication/voter-reports.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import type { Shard } from '../replication/shard.ts';
 import { verdictOn } from './unverified-replica.ts';
 
 const pollMs = 1000;

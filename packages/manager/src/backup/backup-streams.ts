@@ -1,16 +1,16 @@
 /** Streams a backup from a member to a node without replicas. The reader requests one chunk at a time, which gives backpressure. */
 import { ClusterError, type TimerHandle } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
-import type { CompleteContext } from '../../context.ts';
-import { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
-import { handleControl, settled, unwrap } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import { orThrow, tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
-import { Silence } from '../../messaging/silence.ts';
+import type { CompleteContext } from '../context.ts';
+import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import { handleControl, settled, unwrap } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { orThrow, tryControl } from '../messaging/peer-support.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import { Silence } from '../messaging/silence.ts';
 
-import type { Failover } from '../failover.ts';
+import type { Failover } from '../replication/failover.ts';
 
 interface StreamOptions {
   readonly signal?: AbortSignal | undefined;

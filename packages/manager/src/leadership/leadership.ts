@@ -13,7 +13,7 @@
 import { type CallOptions, type Clock, type ClusterError, EventHub } from '@cluster/core';
 import { aborted, onAbort } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
-import type { CompleteLog } from './ports.ts';
+import type { CompleteLog } from '../replication/ports.ts';
 import { logMissing, managerError } from '../errors.ts';
 import type { FailoverEvent, OverflowEvent, RaftRole } from '../types.ts';
 

@@ -1,12 +1,12 @@
 /** Closes and opens the {@link WriteGate} of every database on all members, for a backup. */
-import type { CompleteContext } from '../../context.ts';
-import { Deadline } from '../../deadline.ts';
-import { handleControl } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import { tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
-import type { Replica } from '../replica.ts';
-import type { Replicas } from '../replicas.ts';
+import type { CompleteContext } from '../context.ts';
+import { Deadline } from '../deadline.ts';
+import { handleControl } from '../messaging/control.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { tryControl } from '../messaging/peer-support.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { Replicas } from '../replication/replicas.ts';
 
 /** How long a backup waits for a member, and for the writes in flight there. */
 const timeoutMs = 1000;

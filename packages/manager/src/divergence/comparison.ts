@@ -1,11 +1,11 @@
 /** Runs `comparison.machine.ts` for one database. */
 import { Driver, MachineCore, type MachineEffect } from '@cluster/core';
 import type { DatabaseEngine } from '@cluster/transactions';
-import type { CompleteContext } from '../../context.ts';
+import type { CompleteContext } from '../context.ts';
 import { type ComparisonEvent, comparisonMachine } from './comparison.machine.ts';
-import type { EngineVersions } from '../engine-versions.ts';
-import type { CompleteLog } from '../ports.ts';
-import type { Shard } from '../shard.ts';
+import type { EngineVersions } from './engine-versions.ts';
+import type { CompleteLog } from '../replication/ports.ts';
+import type { Shard } from '../replication/shard.ts';
 
 const stepTimeoutMs = 30_000;
 
