@@ -681,7 +681,9 @@ export class PortableManager implements AsyncDisposable {
   async rollingRestart(given: Partial<RollingRestartOptions>): Promise<void> {
     const options = given as RollingRestartOptions;
     checkRestartOptions(options);
-    return this.#nodeSessions('rollingRestart').restarts.rollingRestart(options);
+    const restarts =
+      this.#runtime.running('rollingRestart').restarts ?? controlStoreMissing('rollingRestart');
+    return restarts.service.rollingRestart(options);
   }
 
   /**

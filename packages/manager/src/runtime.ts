@@ -45,6 +45,7 @@ import type { CompleteLog } from './replication/ports.ts';
 import { PreferredLeader } from './leadership/preferred-leader.ts';
 import { VoterReports } from './replication/voter-reports.ts';
 import { Replicas } from './replication/replicas.ts';
+import { type NodeRestarts, openRestarts } from './restart/open-restarts.ts';
 import type { NodeSessions } from './sessions/node-sessions.ts';
 import { openSessions } from './sessions/open-sessions.ts';
 import type { NodeTransactions } from './transactions/node-transactions.ts';
@@ -71,6 +72,8 @@ export interface RunningNode {
   readonly transactions: NodeTransactions | null;
   /** Null if `coordination` is false. */
   readonly sessions: NodeSessions | null;
+  /** Null if `coordination` is false. */
+  readonly restarts: NodeRestarts | null;
   readonly backups: Backups;
   readonly departure: Departure;
 }
@@ -386,20 +389,35 @@ export class Runtime {
         tracing: this.#environment.tracing,
         membership,
         messenger,
-        balancer,
         controlStore: coordination,
         datacenterOf: components.datacenterOf,
         events,
         guard,
         inFlight,
         metrics,
-        members,
-        replicas,
-        reports,
-        transactions,
         onBug,
       }),
     );
+    const restarts =
+      coordination &&
+      sessions &&
+      this.#own(
+        openRestarts({
+          context,
+          membership,
+          messenger,
+          balancer,
+          controlStore: coordination,
+          events,
+          metrics,
+          members,
+          replicas,
+          reports,
+          transactions,
+          isLeaving: () => sessions.isLeaving,
+          onBug,
+        }),
+      );
     const queries = this.#own(
       new NodeQueries({
         context,
@@ -487,7 +505,7 @@ export class Runtime {
       bootstrap,
       snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(monitored, {})),
     });
-    return { ...monitored, changes, backups, queries, reconfiguration, removals };
+    return { ...monitored, changes, backups, queries, reconfiguration, removals, restarts };
   }
 
   /** Starts the background work, and passes the events of the components to the features. */
@@ -540,7 +558,7 @@ export class Runtime {
         replicas,
         router: balancer,
         isReady: () => this.health.check(node).ready,
-        isInMaintenance: () => node.backups.isInProgress || node.sessions?.isInRollingRestart === true,
+        isInMaintenance: () => node.backups.isInProgress || node.restarts?.agent.isInProgress === true,
         onBug,
       }),
     );

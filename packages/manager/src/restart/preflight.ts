@@ -2,10 +2,10 @@
  * The checks of a rolling restart: may a node stop, has it drained, has it returned? Each check is pure, and returns
  * the obstacle as a phrase, or null.
  */
-import { failoverRecord, type NodeLeaseRecord, nodeLeaseRecord, type RecordsView } from '@cluster/leases';
-import { type SlotRecord, slotRecord } from '@cluster/sessions';
+import { failoverRecord, nodeLeaseRecord, type RecordsView } from '@cluster/leases';
 import { marginOf } from '../replication/fault-tolerance.ts';
 import type { NodeReport } from '../messaging/control-schemas.ts';
+import { canAnotherServe, slotObstacle, slotsOf } from '../sessions/slot-coverage.ts';
 
 export interface Situation {
   /** The members that have not left the cluster, and whether each seems alive from this node. */
@@ -82,23 +82,6 @@ function groupObstacle(node: string, { reports, committed }: Situation): string 
   return null;
 }
 
-/**
- * Why not every session has an owner and a backup replica. Null also if only one node serves sessions. @param stands
- * whether a lease is valid.
- */
-export function slotObstacle(
-  records: Pick<RecordsView, 'all'>,
-  stands: (lease: string | null) => boolean,
-): string | null {
-  const serving = [...records.all(nodeLeaseRecord).values()].filter(({ value }) => canServe(value));
-  if (serving.length < 2) return null;
-  for (const slot of slotsOf(records)) {
-    if (!stands(slot.owner)) return 'sessions are waiting for a new owner';
-    if (!stands(slot.copy)) return 'sessions are waiting for a backup replica';
-  }
-  return null;
-}
-
 /** What the node still has to hand over before it can stop. */
 export function drainObstacle(node: string, lease: string, { reports, records }: Situation): string | null {
   const report = reports.get(node) ?? null;
@@ -161,13 +144,3 @@ export function restartOrder(
     .sort((a, b) => a.rank - b.rank || (a.id < b.id ? -1 : 1))
     .map(({ id }) => id);
 }
-
-/** Whether any lease except this one can serve sessions. */
-export const canAnotherServe = (records: Pick<RecordsView, 'all'>, lease: string): boolean =>
-  [...records.all(nodeLeaseRecord).values()].some(({ value }) => canServe(value) && value.id !== lease);
-
-/** Whether a lease may own slots. */
-export const canServe = ({ sessions, ended }: NodeLeaseRecord): boolean => sessions && !ended;
-
-const slotsOf = (records: Pick<RecordsView, 'all'>): readonly SlotRecord[] =>
-  [...records.all(slotRecord).values()].map(({ value }) => value);

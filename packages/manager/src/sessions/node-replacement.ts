@@ -11,7 +11,7 @@ import {
   type RecordsView,
 } from '@cluster/leases';
 import { type SessionEngine, slotRecord } from '@cluster/sessions';
-import { canServe, slotObstacle } from '../restart/preflight.ts';
+import { canServe, slotObstacle } from './slot-coverage.ts';
 
 /** Ports and settings of node replacement. */
 export interface NodeReplacementOptions {

@@ -1,7 +1,4 @@
-/**
- * Sessions and rolling restarts on one node: the session engine, its messages, and the services that the manager
- * exposes.
- */
+/** Sessions on one node: the session engine, its messages, and the service that the manager exposes. */
 import type { Clock, Done, Tracer, WallClock } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import type { Coordination } from '@cluster/leases';
@@ -23,13 +20,7 @@ import { typeOf } from '../messaging/message-type.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
-import { RestartAgent, type RestartGroup } from '../restart/agent.ts';
-import { progressOf } from '../restart/progress.ts';
-import { readinessProblem } from '../restart/readiness.ts';
-import { RestartService } from '../restart/service.ts';
-import type { NodeInfo, RestartProgress } from '../types.ts';
 import type { NodeContext } from '../context.ts';
-import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import { type LeftBehind, NodeReplacement, type NodeReplacementOptions } from './node-replacement.ts';
 
 export interface NodeSessionsOptions {
@@ -55,30 +46,20 @@ export interface NodeSessionsOptions {
   /** Counts a call that the node finishes before it leaves. @returns a function to call when it ends. */
   readonly beginCall: () => () => void;
   readonly members: () => readonly MemberView[];
-  readonly node: (id: string) => NodeInfo;
   /** `''`: not known. */
   readonly datacenterOf?: ((id: string) => string) | undefined;
-  /** The Raft groups of this node. */
-  readonly groups: () => readonly RestartGroup[];
-  readonly transactions: () => { readonly count: number; readonly oldestMs: number };
   readonly onMoved: (move: SlotMove) => void;
   readonly onMigrated: () => void;
-  /** Null when no rolling restart is in progress. */
-  readonly onRestartProgress: (progress: RestartProgress | null) => void;
-  readonly onRestarted: () => void;
   readonly onBug: (error: unknown) => void;
 }
 
-const reportTimeoutMs = 2000;
 /** How long the initial slot assignment waits for more nodes. How soon they start does not depend on the lease TTL. */
 const gatherMs = 1000;
 
 export class NodeSessions {
   readonly service: SessionService;
-  readonly restarts: RestartService;
   readonly #options: NodeSessionsOptions;
   readonly #engine: SessionEngine;
-  readonly #agent: RestartAgent;
   readonly #replacement: NodeReplacement;
   #isLeaving = false;
 
@@ -136,43 +117,11 @@ export class NodeSessions {
       homes,
     }))
       coordination.addReconciler(reconciler);
-    this.#agent = new RestartAgent({
-      ...shared,
-      groups: options.groups,
-      transactions: options.transactions,
-      isDeparting: () => this.#isLeaving,
-      onProgress: (record) => options.onRestartProgress(record === null ? null : progressOf(record)),
-    });
-    this.restarts = new RestartService({
-      ...shared,
-      logger: options.logger,
-      node: options.node,
-      onDone: options.onRestarted,
-      isLeaving: () => this.#isLeaving,
-      members: () =>
-        new Map(
-          options
-            .members()
-            .filter(({ state }) => state !== 'Left')
-            .map(({ id, state }) => [id, state === 'Alive']),
-        ),
-      isForgotten: (node) => options.members().every(({ id }) => id !== node),
-      readiness: (to, done) =>
-        void complete(() => readinessProblem(messenger, to, { timeoutMs: reportTimeoutMs }), done),
-      report: (to, done) => {
-        if (to === nodeId) return done({ ok: true, value: this.#agent.report() });
-        const options = { timeoutMs: reportTimeoutMs };
-        void complete(
-          () => tryControl(messenger, to, controlMessages.nodeReport, undefined, options).then(orThrow),
-          done,
-        );
-      },
-    });
     this.#listen();
   }
 
   #listen(): void {
-    const { messenger, coordination } = this.#options;
+    const { messenger } = this.#options;
     for (const message of [controlMessages.sessionCall, controlMessages.sessionRequest])
       handleControl(
         messenger,
@@ -191,15 +140,11 @@ export class NodeSessions {
       async (bytes, { from }) => this.#engine.receiveCopies(bytes, from),
       { lent: true },
     );
-    handleControl(messenger, controlMessages.nodeReport, () => {
-      // A node that is asked for a report has to follow the record of the rolling restart, and takes a lease for it.
-      coordination.records.start();
-      return this.#agent.report();
-    });
   }
 
-  get isInRollingRestart(): boolean {
-    return this.#agent.isInProgress;
+  /** Whether this node has begun to drain its sessions for a leave. */
+  get isLeaving(): boolean {
+    return this.#isLeaving;
   }
 
   /** The node that serves a session, as far as this node knows. Null: no node serves it, or sessions are not in use. */
@@ -226,8 +171,6 @@ export class NodeSessions {
 
   stop(): void {
     this.service.stop();
-    this.#agent.stop();
-    this.restarts.stop();
     this.#replacement.stop();
     this.#engine.stop(managerError('MANAGER_STOPPED', 'This manager has stopped.'));
   }
