@@ -55,6 +55,7 @@ import { applicationChannels } from './replication/application-channel-adapter.t
 import { warnOfShardCount } from './replication/databases.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
+import { LeadershipTransfers } from './replication/leadership-transfers.ts';
 import { PausedLeader } from './leadership/paused-leader.ts';
 import { queuedMsOf } from './base/database-load.ts';
 import { EventLoopWatch } from './base/event-loop-watch.ts';
@@ -251,6 +252,16 @@ async function openNode(
     announceAddresses(transport, membership, clock);
     throwIfAborted(signal);
 
+    // The Raft groups run before the balancer exists.
+    let router: Balancer | null = null;
+    const transfers = new LeadershipTransfers({
+      nodeId,
+      clock,
+      logger,
+      membership,
+      messenger,
+      balancer: { endpoints: () => router?.endpoints() ?? [] },
+    });
     const overloadMs = (): number => parts.eventLoop.overloadMs(directory.size);
     const { disk } = folder;
     parts.diskProblems.watch(databases);
@@ -262,6 +273,7 @@ async function openNode(
       ports,
       folder,
       foundings,
+      transfers,
       channel: withOverload(raftChannel(transport, isFar), overloadMs),
       beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
       onError,
@@ -341,12 +353,12 @@ async function openNode(
       { clock, seed: ports.seed(), metrics, logger: packageLogger(logger), tracer, replicas: parts.replicas },
     );
     closers.push(() => balancer.stop());
+    router = balancer;
     const paths = openPaths(parts, ports, { transport, messenger, membership, directory });
     const ownLogs = (): (CompleteLog | null)[] => [...opened.values(), coordination?.log() ?? null];
     const paused = new PausedLeader({
-      nodeId,
       clock,
-      messenger,
+      transfers,
       problems: parts.diskProblems,
       logs: ownLogs,
       applyLag: {

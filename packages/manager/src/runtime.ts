@@ -41,6 +41,7 @@ import { Divergence } from './divergence/divergence.ts';
 import { mainGroup, shardsIn } from './replication/durable-state.ts';
 import { openLeaderBalancer } from './leadership/leader-balance/open-leader-balancer.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './leadership/leadership.ts';
+import { LeadershipTransfers } from './replication/leadership-transfers.ts';
 import type { CompleteLog } from './replication/ports.ts';
 import { PreferredLeader } from './leadership/preferred-leader.ts';
 import { VoterReports } from './replication/voter-reports.ts';
@@ -59,6 +60,7 @@ export interface RunningNode {
   readonly members: NodeMembership;
   readonly knownVoters: KnownVoters;
   readonly replicas: Replicas;
+  readonly transfers: LeadershipTransfers;
   readonly reports: VoterReports;
   readonly divergence: Divergence;
   readonly bootstrap: Bootstrap;
@@ -315,6 +317,7 @@ export class Runtime {
         replicas,
       }),
     );
+    const transfers = new LeadershipTransfers({ ...context, membership, messenger, balancer });
     const requireRoster = dataRoster({ context, messenger, logs, coordination, replicas, reports });
     const onDiverged = (problem: string): void => this.events.copyDiffers(problem);
     const divergence = this.#own(
@@ -414,6 +417,7 @@ export class Runtime {
           replicas,
           reports,
           transactions,
+          transfers,
           isLeaving: () => sessions.isLeaving,
           onBug,
         }),
@@ -450,6 +454,7 @@ export class Runtime {
         replicas,
         reports,
         transactions,
+        transfers,
         sessions,
         queries,
         onBug,
@@ -505,16 +510,16 @@ export class Runtime {
       bootstrap,
       snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(monitored, {})),
     });
-    return { ...monitored, changes, backups, queries, reconfiguration, removals, restarts };
+    return { ...monitored, changes, backups, queries, reconfiguration, removals, restarts, transfers };
   }
 
   /** Starts the background work, and passes the events of the components to the features. */
   #startFeatures(node: RunningNode): void {
-    const { autopilot, bootstrap, components, knownVoters, members, replicas } = node;
+    const { autopilot, bootstrap, components, knownVoters, members, replicas, transfers } = node;
     const { balancer, coordination, membership, messenger, paths } = components;
     const { events, lifecycle } = this;
     const [context, { admin, traceSaver }] = [this.#context, this.#environment];
-    const { clock, config, logger, nodeId } = context;
+    const { clock, config, nodeId } = context;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
     if (this.#isQuiescenceDisabled) this.disableQuiescence();
     this.#own(this.health).serve(node);
@@ -546,9 +551,7 @@ export class Runtime {
       coordination?.log() ?? null,
     ];
     if (prefer !== undefined)
-      this.#own(
-        new PreferredLeader({ nodeId, clock, logger, membership, messenger, balancer, prefer, logs }),
-      );
+      this.#own(new PreferredLeader({ nodeId, clock, membership, transfers, prefer, logs }));
     this.#own(
       openLeaderBalancer({
         context,
@@ -556,7 +559,7 @@ export class Runtime {
         messenger,
         logs: components.logs,
         replicas,
-        router: balancer,
+        transfers,
         isReady: () => this.health.check(node).ready,
         isInMaintenance: () => node.backups.isInProgress || node.restarts?.agent.isInProgress === true,
         onBug,

@@ -1,5 +1,5 @@
 /** Minimal fake components, for tests of the code above them. */
-import type { ClusterError, Done } from '@cluster/core';
+import { type Clock, type ClusterError, type Done, silentLogger } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import type { Database, SessionMark, SqlValue, StateMachine } from '@cluster/transactions';
@@ -22,6 +22,10 @@ import type {
 } from '../src/membership/ports.ts';
 import { completeStatus } from '../src/replication/complete-status.ts';
 import type { PathsComponent } from '../src/health/ports.ts';
+import {
+  LeadershipTransfers,
+  type LeadershipTransfersOptions,
+} from '../src/replication/leadership-transfers.ts';
 
 type Plan = (
   command: Uint8Array,
@@ -360,3 +364,18 @@ export class FakePaths implements PathsComponent {
     return {};
   }
 }
+
+/** The leadership transfers of n1. By default, all of its peers are fit. */
+export const transfersOf = (
+  clock: Clock,
+  more: Partial<LeadershipTransfersOptions> = {},
+): LeadershipTransfers =>
+  new LeadershipTransfers({
+    nodeId: 'n1',
+    clock,
+    logger: silentLogger,
+    membership: { members: () => [] },
+    messenger: { isConnected: () => true },
+    balancer: { endpoints: () => [] },
+    ...more,
+  });

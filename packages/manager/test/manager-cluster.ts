@@ -43,6 +43,7 @@ const noRaftGroups: OpenCoordinationInput['logs'] = {
   channelOf: () => ({ send: () => undefined, onMessage: () => undefined }),
   openBeside: () => new Promise(() => undefined),
   isStored: async () => false,
+  follow: () => ({ cancel: () => undefined }),
   delete: async () => undefined,
 };
 

@@ -10,7 +10,6 @@ import type { StateMachine } from '@cluster/transactions';
 import { asClusterError } from '../errors.ts';
 import type { CompleteLog, CompleteStatus } from '../replication/ports.ts';
 import { raftGroups } from '../replication/durable-state.ts';
-import { followMembers } from '../replication/follow-members.ts';
 import { logComponent } from '../replication/raft-adapter.ts';
 import { controlStoreStateMachine } from './control-store-state-machine.ts';
 
@@ -26,8 +25,8 @@ export interface ControlStoreGroupOptions {
   readonly logger: Logger;
   /** Whether this node expects to be a founder. Calls then wait at its empty replica, as they do for an election. */
   readonly isAboutToFound: () => boolean;
-  /** `voters.expect`, if the voters are managed automatically. */
-  readonly expectedVoters?: number | undefined;
+  /** Makes the members of the group follow those of the main group. */
+  readonly follow: (log: CompleteLog) => { cancel(): void };
   /** Called when the group's leader changes or is lost. */
   readonly onLeaderChanged: () => void;
   /** Called when the log has opened, and after each of its events. */
@@ -152,7 +151,7 @@ export class ControlStoreGroup {
   }
 
   async #start(): Promise<Opened> {
-    const { channel, clock, data, open, logger, timings } = this.#options;
+    const { channel, follow, open, logger, timings } = this.#options;
     const replica = new RecordsReplica();
     replica.onApplied(() => this.#options.onApplied(replica.records));
     const raft = await open({ channel, stateMachine: controlStoreStateMachine(replica) });
@@ -179,7 +178,7 @@ export class ControlStoreGroup {
       store,
       records: replica.records,
       log,
-      following: followMembers(data, log, clock, this.#options.expectedVoters),
+      following: follow(log),
     };
     this.#options.onChange();
     return this.#opened;

@@ -48,7 +48,7 @@ export interface OpenCoordinationInput {
   readonly commandVersion: () => number;
   /** Returns a new alphanumeric ID at each call. */
   readonly randomId: () => string;
-  readonly logs: Pick<Logs, 'channelOf' | 'delete' | 'isStored' | 'openBeside'>;
+  readonly logs: Pick<Logs, 'channelOf' | 'delete' | 'follow' | 'isStored' | 'openBeside'>;
   /** Absent: the control store is not founded through the main log. */
   readonly foundings?: Pick<GroupFoundings, 'isAboutToFound' | 'openOnDemand'>;
   /** An isolated node neither uses nor serves a control store in Raft: it may belong to the wrong cluster. */
@@ -113,7 +113,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
           data,
           timings,
           logger,
-          expectedVoters: config.autopilot?.expect,
+          follow: (log) => input.logs.follow(data, log),
           onLeaderChanged: () => coordination.leaderChanged(),
           onChange: () => locator?.check(),
           onApplied,

@@ -5,21 +5,20 @@
 import type { Clock, TimerHandle } from '@cluster/core';
 import { backoffMs } from '@cluster/core/support';
 import { isPause } from '../base/disk-problem.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
 import { ApplyLag, type ApplyLagOptions } from './apply-lag.ts';
 import type { DiskProblems } from '../replication/disk-problems.ts';
 import type { CompleteLog } from '../replication/ports.ts';
+import type { LeadershipTransfers } from '../replication/leadership-transfers.ts';
 
 /** A transfer briefly blocks writes, and the other nodes may be paused as well. So attempts back off. */
 const delayMs = { min: 500, max: 30_000 };
 const timeoutMs = 2000;
 
 export interface PausedLeaderOptions {
-  readonly nodeId: string;
   readonly clock: Clock;
   readonly problems: Pick<DiskProblems, 'current' | 'onChange'>;
   readonly logs: () => readonly (CompleteLog | null)[];
-  readonly messenger: Pick<MessengerComponent, 'isConnected'>;
+  readonly transfers: LeadershipTransfers;
   /** Without it, only disk problems cause a transfer. */
   readonly applyLag?: ApplyLagOptions;
 }
@@ -66,16 +65,18 @@ export class PausedLeader {
   }
 
   async #transfer(): Promise<void> {
-    const { logs, messenger, nodeId } = this.#options;
+    const { logs, transfers } = this.#options;
     const led = logs().filter(
       (log): log is CompleteLog => log?.status().role === 'leader' && this.#successors(log).length > 0,
     );
-    const attempt = led.length > 0 ? this.#attempts++ : 0;
-    const transfers = led.map(async (log) => {
-      const others = this.#successors(log).filter((id) => id !== nodeId && messenger.isConnected(id));
-      const to = others[attempt % others.length];
-      if (to !== undefined) await log.transferLeadership(to, { timeoutMs });
-    });
-    await Promise.allSettled(transfers);
+    if (led.length > 0) this.#attempts++;
+    const attempts = led.map((log) =>
+      transfers.attempt(log, {
+        reason: 'paused leader',
+        timeoutMs,
+        accepts: ({ isConnected, nodeId }) => isConnected && this.#successors(log).includes(nodeId),
+      }),
+    );
+    await Promise.all(attempts);
   }
 }

@@ -10,7 +10,7 @@ import type { MembershipPort } from '../membership/ports.ts';
 import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { NodeQueries } from '../queries/node-queries.ts';
-import type { CompleteLog } from '../replication/ports.ts';
+import type { LeadershipTransfers, TransferRequest } from '../replication/leadership-transfers.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeSessions } from '../sessions/node-sessions.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
@@ -30,6 +30,7 @@ export interface LeavingNode {
   readonly messenger: MessengerComponent;
   readonly coordination: Coordination | null;
   readonly replicas: Replicas;
+  readonly transfers: LeadershipTransfers;
   readonly queries: Pick<NodeQueries, 'redirect'>;
   readonly sessions: Pick<NodeSessions, 'drain'> | null;
   readonly transactions: Pick<NodeTransactions, 'metrics'> | null;
@@ -40,7 +41,7 @@ export interface LeavingNode {
 
 /** The steps of a leave that starts now. They share `leaveTimeoutMs`, less the time reserved for the announcement. */
 export function leaveSteps(node: LeavingNode): LeaveSteps {
-  const { context, membership, replicas } = node;
+  const { context, membership } = node;
   const deadline = new Deadline(
     context.clock,
     context.config.leaveTimeoutMs - farewellMs(context.config),
@@ -50,9 +51,7 @@ export function leaveSteps(node: LeavingNode): LeaveSteps {
   return {
     leftMs: () => deadline.leftMs,
     drainSessions: step(() => drainSessions(node, deadline)),
-    transferLeadership: step(async () => {
-      await Promise.all(replicas.all.map(({ log }) => transferLeadership(node, log)));
-    }),
+    transferLeadership: step(() => transferLeadership(node)),
     finishCalls: step(() => finishCalls(node, deadline)),
     releaseLease: step(() => releaseLease(node)),
     announce: step(() => membership.leave()),
@@ -77,24 +76,13 @@ async function drainSessions(
   if (lost.length > 0) lifecycle.leaveCutShort(error);
 }
 
-async function transferLeadership({ context, messenger }: LeavingNode, log: CompleteLog): Promise<void> {
-  const { config, logger, nodeId } = context;
-  if (log.status().role !== 'leader') return;
-  const { followers, voters } = log.status();
-  // Writes wait during a transfer, so it must not go to a voter that is frozen or lagging.
-  const matchIndex = (id: string): number => followers.find((one) => one.nodeId === id)?.matchIndex ?? 0;
-  const [to] = voters
-    .filter((voter) => voter !== nodeId && messenger.isConnected(voter))
-    .toSorted((a, b) => matchIndex(b) - matchIndex(a));
-  if (to === undefined) return;
-  try {
-    await log.transferLeadership(to, { timeoutMs: farewellMs(config) });
-  } catch (error) {
-    logger.log('info', 'leadership transfer failed: the other voters will hold an election', {
-      to,
-      error: describeError(error),
-    });
-  }
+async function transferLeadership({ context, replicas, transfers }: LeavingNode): Promise<void> {
+  const request: TransferRequest = {
+    reason: 'leave',
+    timeoutMs: farewellMs(context.config),
+    accepts: ({ isConnected }) => isConnected,
+  };
+  await Promise.all(replicas.all.map(({ group, log }) => transfers.attempt(log, { ...request, group })));
 }
 
 async function finishCalls(node: LeavingNode, deadline: Deadline): Promise<void> {

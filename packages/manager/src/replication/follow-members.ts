@@ -5,12 +5,13 @@
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import type { CompleteLog, CompleteStatus, MemberChange } from './ports.ts';
+import type { LeadershipTransfers } from './leadership-transfers.ts';
+import { silentMembers, type Successor } from './successors.ts';
 
 const checkIntervalMs = 1000;
 /** A caller is waiting for a change in progress. */
 const soonMs = 50;
 const changeTimeoutMs = 30_000;
-const responsiveMs = 2000;
 /** Limits the leader changes while the main logs of all voters have failed. */
 const transferBackoffMs = 30_000;
 
@@ -44,10 +45,6 @@ export function haveVotes(
   );
 }
 
-/** The members that have not responded to this leader recently. */
-export const silentMembers = ({ followers }: CompleteStatus): readonly string[] =>
-  followers.flatMap(({ nodeId, heardMsAgo }) => ((heardMsAgo ?? Infinity) > responsiveMs ? nodeId : []));
-
 const silentVoters = (status: CompleteStatus): readonly string[] =>
   silentMembers(status).filter((node) => status.voters.includes(node));
 
@@ -80,6 +77,7 @@ export function followMembers(
   data: CompleteLog,
   follower: CompleteLog,
   clock: Clock,
+  transfers: LeadershipTransfers,
   expectedVoters = Infinity,
 ): { cancel(): void } {
   let timer: TimerHandle | null = null;
@@ -94,7 +92,12 @@ export function followMembers(
     const [from, to] = [data.status(), follower.status()];
     if (data.hasFailed()) {
       const isDue = to.role === 'leader' && clock.nowMs() >= nextTransferMs;
-      if (isDue && (await transferLeadership(follower, successors(to)[0])))
+      const request = {
+        reason: 'main log failed',
+        timeoutMs: checkIntervalMs,
+        accepts: isResponsive,
+      } as const;
+      if (isDue && (await transfers.attempt(follower, request)) === 'transferred')
         nextTransferMs = clock.nowMs() + transferBackoffMs;
       return checkAfter(checkIntervalMs);
     }
@@ -103,8 +106,13 @@ export function followMembers(
     // If a change was refused or is late, the next check sees what is left to do.
     if (to.role === 'leader' && from.standing === 'none') {
       // A voter that has left may still be listed in both groups.
-      const others = successors(to);
-      await transferLeadership(follower, others.find((node) => from.voters.includes(node)) ?? others[0]);
+      const remains = (one: Successor): boolean => isResponsive(one) && from.voters.includes(one.nodeId);
+      const accepts = transfers.successors(follower, remains).length > 0 ? remains : isResponsive;
+      await transfers.attempt(follower, {
+        reason: 'removed from the main group',
+        timeoutMs: checkIntervalMs,
+        accepts,
+      });
     } else if (to.role === 'leader' && isAgreed) {
       const changes = changesOf(from, to, expectedVoters);
       if (changes.length > 0)
@@ -125,21 +133,4 @@ export function followMembers(
   };
 }
 
-/** The responsive voters in ring order from the leader, so that repeated transfers reach each of them. */
-function successors(status: CompleteStatus): readonly string[] {
-  const { leaderId, voters } = status;
-  const at = voters.findIndex((node) => node === leaderId) + 1;
-  const silent = silentVoters(status);
-  return [...voters.slice(at), ...voters.slice(0, at)].filter(
-    (node) => node !== leaderId && !silent.includes(node),
-  );
-}
-
-/** @returns whether it has succeeded. */
-async function transferLeadership(log: CompleteLog, to: string | undefined): Promise<boolean> {
-  if (to === undefined) return false;
-  return log.transferLeadership(to, { timeoutMs: checkIntervalMs }).then(
-    () => true,
-    () => false,
-  );
-}
+const isResponsive = ({ isSilent }: Successor): boolean => !isSilent;

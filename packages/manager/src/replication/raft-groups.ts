@@ -23,6 +23,7 @@ import { mainGroup, groupNameOf, raftGroups } from './durable-state.ts';
 import { followMembers } from './follow-members.ts';
 import { awaitFounding, decideFoundings } from './founding/founding-adapter.ts';
 import type { GroupFoundings } from './founding/group-foundings.ts';
+import type { LeadershipTransfers } from './leadership-transfers.ts';
 import { deleteLogsIn, holdsLogIn } from './log-directories.ts';
 import { logComponent } from './raft-adapter.ts';
 
@@ -63,6 +64,7 @@ export interface LogsOptions {
   readonly ports: { readonly clock: Clock; readonly seed: () => number };
   readonly folder: Pick<NodeFolder, 'disk' | 'openLogs'>;
   readonly foundings: GroupFoundings;
+  readonly transfers: LeadershipTransfers;
   readonly diskProblems?: DiskProblems | undefined;
   readonly latency?: LatencyWatch | undefined;
   /** The initial voters of a main log that is still empty. Empty: it waits to be added. Null: the node hosts no groups. */
@@ -216,6 +218,12 @@ export class Logs {
     });
   }
 
+  /** Makes the members of a Raft group follow those of the main group. */
+  follow(data: CompleteLog, log: CompleteLog): { cancel(): void } {
+    const { config, ports, transfers } = this.#options;
+    return followMembers(data, log, ports.clock, transfers, config.autopilot?.expect);
+  }
+
   /** Whether a Raft log has ever been opened in this subdirectory. */
   isStored(name: string): Promise<boolean> {
     return holdsLogIn(this.#options.folder.disk, name);
@@ -230,7 +238,7 @@ export class Logs {
     shards: readonly ReplicatedMachine[],
     data: CompleteLog,
   ): Promise<ReadonlyMap<number, CompleteLog>> {
-    const { onError, ports } = this.#options;
+    const { onError } = this.#options;
     const logs = new Map<number, CompleteLog>();
     if (shards.length === 0) return logs;
     const opened = await this.#openDirectory(raftGroups.shards.folder, this.#wal);
@@ -249,7 +257,7 @@ export class Logs {
           { ofEmptyLog: this.#cofounders, derived: this.#derivedVoters(data) },
         );
         const log = logComponent(raft, onError);
-        const following = followMembers(data, log, ports.clock, this.#options.config.autopilot?.expect);
+        const following = this.follow(data, log);
         const stop = (): Promise<void> => {
           following.cancel();
           return log.stop();

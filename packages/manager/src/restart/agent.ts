@@ -17,6 +17,8 @@ import type { GroupReport, NodeReport } from '../messaging/control-schemas.ts';
 /** A Raft group on this node. */
 export interface RestartGroup {
   report(): GroupReport;
+  /** The voter to ask next; undefined if none should be asked now. Without it, the other voters are asked in turn. */
+  successor?(): string | undefined;
   /** Starts a leadership transfer. The next report shows whether it succeeded. */
   transferLeadership(to: string): void;
 }
@@ -112,9 +114,10 @@ export class RestartAgent {
     this.#attempts++;
     for (const group of groups()) {
       const { isLeader, voters } = group.report();
+      if (!isLeader) continue;
       const others = voters.filter((id) => id !== nodeId);
-      const to = others[this.#attempts % Math.max(1, others.length)];
-      if (isLeader && to !== undefined) group.transferLeadership(to);
+      const to = group.successor ? group.successor() : others[this.#attempts % Math.max(1, others.length)];
+      if (to !== undefined) group.transferLeadership(to);
     }
     this.#timer = clock.setTimer(pauseMs, () => this.#transferLeadership());
   }

@@ -9,11 +9,13 @@ import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import type { GroupReport } from '../messaging/control-schemas.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BalancerPort } from '../queries/ports.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { groupName, replicaIn } from '../replication/fault-tolerance.ts';
+import type { LeadershipTransfers, TransferRequest } from '../replication/leadership-transfers.ts';
 import type { CompleteLog } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
@@ -31,6 +33,7 @@ export interface OpenRestartsOptions {
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly replicas: Replicas;
+  readonly transfers: LeadershipTransfers;
   readonly reports: Pick<VoterReports, 'own'>;
   readonly balancer: BalancerPort;
   readonly transactions: NodeTransactions | null;
@@ -133,7 +136,7 @@ function openAgent(options: OpenRestartsOptions): RestartAgent {
 }
 
 function groupsOf(options: OpenRestartsOptions): readonly RestartGroup[] {
-  const { context, controlStore, replicas } = options;
+  const { context, controlStore, replicas, transfers } = options;
   const isDurable = context.config.dataDir !== undefined;
   const shards = replicas.databases
     .filter(({ group }) => group !== mainGroup)
@@ -146,28 +149,27 @@ function groupsOf(options: OpenRestartsOptions): readonly RestartGroup[] {
   const { own } = options.reports;
   return logs.flatMap(([name, group, log]) => {
     const isSound = ['voting', 'none'].includes(replicaIn(own, group)?.state ?? 'none');
-    return log === null ? [] : [groupOf(name, log, isDurable, isSound)];
+    if (log === null) return [];
+    const request: TransferRequest = { reason: 'rolling restart', timeoutMs: handoverMs, group };
+    return {
+      report: () => reportOf(name, log, isDurable, isSound),
+      successor: () => transfers.choose(log, request),
+      transferLeadership: (to: string) => void transfers.transfer(log, to, request).catch(() => undefined),
+    };
   });
 }
 
 /** @param isSound false for a voter that lacks its data or its vote. It reports no progress, so that no coordinator counts it. */
-function groupOf(name: string, log: CompleteLog, isDurable: boolean, isSound: boolean): RestartGroup {
+function reportOf(name: string, log: CompleteLog, isDurable: boolean, isSound: boolean): GroupReport {
+  const { role, commitIndex, appliedIndex, voters, membersIndex } = log.status();
+  const isChanging = membersIndex > commitIndex;
   return {
-    report: () => {
-      const { role, commitIndex, appliedIndex, voters, membersIndex } = log.status();
-      const isChanging = membersIndex > commitIndex;
-      return {
-        name,
-        isLeader: role === 'leader',
-        isDurable,
-        commitIndex,
-        appliedIndex: isSound ? appliedIndex : 0,
-        voters: [...voters],
-        isChanging,
-      };
-    },
-    transferLeadership: (to) => {
-      log.transferLeadership(to, { timeoutMs: handoverMs }).catch(() => undefined);
-    },
+    name,
+    isLeader: role === 'leader',
+    isDurable,
+    commitIndex,
+    appliedIndex: isSound ? appliedIndex : 0,
+    voters: [...voters],
+    isChanging,
   };
 }

@@ -25,6 +25,7 @@ async function idle(coordination: false | undefined): Promise<Cost> {
       logs: {
         channelOf: () => ({ onMessage: () => undefined }) as never,
         isStored: async () => false,
+        follow: () => ({ cancel: () => undefined }),
         delete: async () => undefined,
         openBeside: () => {
           logs++;

@@ -16,9 +16,14 @@ class Cluster extends SimulatedCluster {
     return database;
   };
 
-  get transfers(): number {
-    return this.infos.filter((line) => line.includes('to balance the leaders')).length;
-  }
+  transfers = 0;
+  override onLog = (_name: string, message: string, fields: unknown): void => {
+    if (
+      message === 'transferred Raft leadership' &&
+      (fields as { reason: string }).reason === 'leader balance'
+    )
+      this.transfers++;
+  };
 
   /** How many shards each of these nodes leads. */
   async spread(names = voters): Promise<readonly number[]> {

@@ -1,8 +1,7 @@
-import { silentLogger } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
 import { expect, it } from 'vitest';
 import { PreferredLeader } from '../../src/leadership/preferred-leader.ts';
-import { FakeLog, member } from '../fakes.ts';
+import { FakeLog, member, transfersOf } from '../fakes.ts';
 
 /** n1 leads in the west; n2 and n3 are in the east, which is preferred. */
 function setUp() {
@@ -16,19 +15,20 @@ function setUp() {
     nodeId: 'n1',
     prefer: 'east',
     clock,
-    logger: silentLogger,
     membership: {
       members: () =>
         ['n1', 'n2', 'n3', 'n4'].map((id) => member(id, { tags: { dc: id === 'n1' ? 'west' : 'east' } })),
     },
-    messenger: { isConnected: (id) => connected.has(id) },
-    balancer: { endpoints: () => endpoints },
+    transfers: transfersOf(clock, {
+      messenger: { isConnected: (id) => connected.has(id) },
+      balancer: { endpoints: () => endpoints },
+    }),
     logs: () => [log, null],
   });
   const pass = async (seconds: number): Promise<void> => {
     for (let second = 0; second < seconds; second++) {
       clock.advance(1000);
-      for (let step = 0; step < 5; step++) await Promise.resolve();
+      await new Promise((resolve) => setImmediate(resolve));
     }
   };
   return { asked, connected, endpoints, leader, log, pass };

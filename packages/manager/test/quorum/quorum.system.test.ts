@@ -12,7 +12,7 @@ import { openQuorum } from '../../src/quorum/open-quorum.ts';
 import { parseManagerConfig } from '../../src/config.ts';
 import type { ClusterEvent } from '../../src/index.ts';
 import type { ClusterNetworkManager, CreateOptions } from '../../src/node.ts';
-import { FakeLog, FakeMessenger } from '../fakes.ts';
+import { FakeLog, FakeMessenger, transfersOf } from '../fakes.ts';
 import { TestCluster } from '../test-cluster.ts';
 
 const cluster = new TestCluster();
@@ -110,6 +110,7 @@ it("the quorum's Raft log is closed when the quorum fails to start", async () =>
   const logs = new Logs({
     ...parts,
     machines: [],
+    transfers: transfersOf(systemClock),
     ports: { clock: systemClock, seed: () => 1 },
     foundings: new GroupFoundings({
       ...parts,

@@ -5,7 +5,7 @@ import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { DiskProblems } from '../../src/replication/disk-problems.ts';
 import { PausedLeader } from '../../src/leadership/paused-leader.ts';
-import { FakeLog } from '../fakes.ts';
+import { FakeLog, transfersOf } from '../fakes.ts';
 
 const full = diskError('DISK_FULL', 'No space.');
 
@@ -69,11 +69,10 @@ it('a paused leader offers its leadership to each voter in turn, until it resume
   const asked: string[] = [];
   log.transferPlan = async (to) => void asked.push(to);
   const leader = new PausedLeader({
-    nodeId: 'n1',
     clock,
     problems,
     logs: () => [log, null],
-    messenger: { isConnected: () => true },
+    transfers: transfersOf(clock),
   });
   ofLog('snapshot', full);
   await pass(5);

@@ -2,7 +2,7 @@ import { failure, ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { followMembers, nextChange } from '../../src/replication/follow-members.ts';
 import type { MemberChange } from '../../src/replication/ports.ts';
-import { FakeLog } from '../fakes.ts';
+import { FakeLog, transfersOf } from '../fakes.ts';
 
 const members = (voters: readonly string[], learners: readonly string[] = []) => ({
   ...new FakeLog().state,
@@ -47,7 +47,7 @@ describe('a Raft group that follows the membership of another', () => {
       if (changes.length === 1) throw failure('RAFT_CHANGE_UNDER_WAY', 'safe');
       own.state = { ...own.state, voters: [...own.state.voters, change.nodeId] };
     };
-    const following = followMembers(data, own, clock);
+    const following = followMembers(data, own, clock, transfersOf(clock));
     data.state = { ...data.state, voters: [...data.state.voters, 'n4'], membersIndex: 9, commitIndex: 8 };
     await clock.advance(1500);
     expect(changes).toEqual([]);
@@ -70,7 +70,7 @@ describe('a Raft group that follows the membership of another', () => {
     own.transferPlan = async (to) => void asked.push(to);
     own.state = { ...own.state, role: 'leader', leaderId: 'n1', voters: ['n1', 'n2', 'n3'] };
     data.state = { ...data.state, standing: 'none', voters: ['n3'] };
-    const following = followMembers(data, own, clock);
+    const following = followMembers(data, own, clock, transfersOf(clock));
     await clock.advance(1010);
     following.cancel();
     expect(asked).toEqual(['n3']);
@@ -86,7 +86,7 @@ describe('a Raft group that follows the membership of another', () => {
     ];
     own.state = { ...own.state, role: 'leader', leaderId: 'n1', voters: ['n1', 'n2', 'n3'], followers };
     data.state = { ...data.state, standing: 'none', voters: ['n2', 'n3'] };
-    const following = followMembers(data, own, clock);
+    const following = followMembers(data, own, clock, transfersOf(clock));
     await clock.advance(1010);
     following.cancel();
     expect(asked).toEqual(['n3']);
@@ -99,9 +99,10 @@ describe('a Raft group that follows the membership of another', () => {
     own.transferPlan = async (to) => void calls.push(to);
     own.changePlan = async (changes) => void calls.push(changes);
     own.state = { ...own.state, role: 'leader', leaderId: 'n2', voters: ['n1', 'n2', 'n3', 'n4'] };
-    const following = followMembers(data, own, clock);
+    const following = followMembers(data, own, clock, transfersOf(clock, { nodeId: 'n2' }));
     await clock.advance(29_000);
     expect(calls).toEqual(['n3']);
+    own.state = { ...own.state, term: 3 };
     await clock.advance(5000);
     following.cancel();
     expect(calls).toEqual(['n3', 'n3']);

@@ -22,6 +22,8 @@ export interface LeaderBalancerOptions {
   readonly voters: () => readonly string[];
   /** The leader of each shard, according to the local replica. */
   readonly leaders: () => ReadonlyMap<number, string | null>;
+  /** The voters that may take over a shard, best first. Default: all voters. */
+  readonly successors?: (group: number) => readonly string[];
   readonly condition: () => Omit<LeaderReport, 'leads'>;
   /** Fails for a node before 0.7, which therefore neither gets nor gives shards. */
   readonly survey: (to: string, done: Done<LeaderReport>) => void;
@@ -128,10 +130,11 @@ export class LeaderBalancer {
   }
 
   #plan(reports: ReadonlyMap<string, LeaderReport>): void {
-    const { clock, nodeId } = this.#options;
-    const to = chooseRecipient(nodeId, this.#stability.observe(reports, clock.nowMs()));
+    const { clock, nodeId, voters, successors = voters } = this.#options;
+    const stable = this.#stability.observe(reports, clock.nowMs());
     const led = this.#ledBy(nodeId).toSorted((a, b) => a - b);
     const group = led.find((one) => one > this.#lastOffered) ?? led[0];
+    const to = group === undefined ? null : chooseRecipient(nodeId, stable, successors(group));
     this.#driver.dispatch({
       type: 'SURVEYED',
       isSuspended: [...reports.values()].some(({ isSuspended }) => isSuspended),

@@ -7,9 +7,16 @@ export const isWorthMoving = (fromLeads: number, toLeads: number): boolean => fr
 /**
  * The voter that leads the fewest shards, if this node leads more than the average; otherwise null.
  * @param stable the reports of the voters that have been fit for long enough, which may include this node.
+ * @param successors the voters that may take the shard, best first. Their order breaks a tie.
  */
-export function chooseRecipient(nodeId: string, stable: ReadonlyMap<string, LeaderReport>): string | null {
-  const all = [...stable];
+export function chooseRecipient(
+  nodeId: string,
+  stable: ReadonlyMap<string, LeaderReport>,
+  successors: readonly string[],
+): string | null {
+  const all = [...stable]
+    .filter(([id]) => id === nodeId || successors.includes(id))
+    .toSorted(([a], [b]) => successors.indexOf(a) - successors.indexOf(b));
   const preferred = all.filter(([, { isPreferred }]) => isPreferred);
   const pool = preferred.length > 0 ? preferred : all;
   const own = pool.find(([id]) => id === nodeId)?.[1];

@@ -11,6 +11,8 @@ import { mainGroup, shardsIn } from '../../replication/durable-state.ts';
 import type { CompleteLog, CompleteStatus } from '../../replication/ports.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { LeaderBalancer, leaderBalanceTimeoutsMs as timeoutsMs } from './leader-balancer.ts';
+import type { LeadershipTransfers } from '../../replication/leadership-transfers.ts';
+import { isFit } from '../../replication/successors.ts';
 
 export interface OpenLeaderBalancerOptions {
   readonly context: CompleteContext;
@@ -19,8 +21,7 @@ export interface OpenLeaderBalancerOptions {
   /** By group, whether or not this node is a member now. */
   readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly replicas: Replicas;
-  /** A node in state `draining` gets no queries, until the rolling restart that has drained it continues. */
-  readonly router: { endpoints(): readonly { readonly nodeId: string; readonly state: string }[] };
+  readonly transfers: LeadershipTransfers;
   /** The result of the health check. A node that leaves, or lags in any Raft group, is not ready. */
   readonly isReady: () => boolean;
   /** Whether a backup or a rolling restart is in progress. */
@@ -37,8 +38,9 @@ function isReconfiguring(groups: readonly CompleteStatus[]): boolean {
 
 /** Null if balancing is disabled, or this node has fewer than two shards. */
 export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBalancer | null {
-  const { context, isInMaintenance, isReady, logs, membership, messenger, onBug, replicas, router } = options;
-  const { clock, config, diskProblems, logger, nodeId, tracer } = context;
+  const { context, isInMaintenance, isReady, logs, membership, messenger, onBug, replicas, transfers } =
+    options;
+  const { clock, config, diskProblems, nodeId, tracer } = context;
   const { balance = true, prefer } = config.leadership ?? {};
   if (!balance || shardsIn(logs).length < 2) return null;
   const call = { timeoutMs: timeoutsMs.request, failFast: true };
@@ -54,19 +56,23 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
           .filter(({ group }) => group !== mainGroup)
           .map(({ group, log }) => [group, log.status().leaderId]),
       ),
+    successors: (group) => {
+      const log = logs.get(group);
+      return log === undefined ? [] : transfers.successors(log, isFit);
+    },
     condition: () => {
-      const isFit =
+      const canLead =
         replicas.mainLog?.position().standing === 'voter' &&
         diskProblems.current.length === 0 &&
-        !router.endpoints().some((one) => one.nodeId === nodeId && one.state === 'draining') &&
+        !transfers.conditions()(nodeId).isDraining &&
         isReady();
       return {
         boot: membership.self().tags[tagNames.boot] ?? '',
-        isFit,
+        isFit: canLead,
         isPreferred: prefer === undefined || prefer === config.datacenter,
         // A node that lags may have outdated configurations for a long time.
         isSuspended:
-          isInMaintenance() || (isFit && isReconfiguring(replicas.all.map(({ log }) => log.status()))),
+          isInMaintenance() || (canLead && isReconfiguring(replicas.all.map(({ log }) => log.status()))),
       };
     },
     survey: (to, done) =>
@@ -86,8 +92,12 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
       ),
     transfer: ({ group, to }, done) =>
       void complete(async () => {
-        await replicas.requireServing(group).log.transferLeadership(to, { timeoutMs: timeoutsMs.transfer });
-        logger.log('info', 'transferred the leadership of a shard to balance the leaders', { group, to });
+        const { log } = replicas.requireServing(group);
+        await transfers.transfer(log, to, {
+          reason: 'leader balance',
+          timeoutMs: timeoutsMs.transfer,
+          group,
+        });
       }, done),
   });
   handleControl(messenger, controlMessages.leaderReport, () => balancer.report());

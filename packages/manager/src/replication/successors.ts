@@ -1,0 +1,57 @@
+/** Ranks the voters that could take over from a Raft leader. Writes wait during a transfer, so a bad choice is a short outage. */
+import type { CompleteStatus } from './ports.ts';
+
+const responsiveMs = 2000;
+
+/** What a node knows of a peer, apart from Raft. These are hints: a transfer to any voter is safe. */
+export interface PeerCondition {
+  readonly isConnected: boolean;
+  /** A rolling restart is taking it down. */
+  readonly isDraining: boolean;
+  readonly isReady: boolean;
+}
+
+export interface Successor extends PeerCondition {
+  readonly nodeId: string;
+  /** It has not responded to the leader recently. A frozen process keeps its connections. */
+  readonly isSilent: boolean;
+  /** How many committed entries it lacks. */
+  readonly lag: number;
+}
+
+/** Whether a peer is worth a transfer that could also be omitted. Lag does not count, because under load a distant voter always has some. */
+export const isFit = ({ isConnected, isDraining, isReady }: PeerCondition): boolean =>
+  isConnected && !isDraining && isReady;
+
+/** The members that have not responded to this leader recently. */
+export const silentMembers = ({ followers }: CompleteStatus): readonly string[] =>
+  followers.flatMap(({ nodeId, heardMsAgo }) => ((heardMsAgo ?? Infinity) > responsiveMs ? nodeId : []));
+
+/**
+ * The other voters, best first: by connection, draining, readiness and lag. Equal ones are in ring order from the leader, so that
+ * leaders that each pass the leadership on reach every voter.
+ */
+export function rankSuccessors(
+  leaderId: string,
+  status: CompleteStatus,
+  conditionOf: (nodeId: string) => PeerCondition,
+): readonly Successor[] {
+  const { commitIndex, followers, voters } = status;
+  const silent = silentMembers(status);
+  const next = voters.indexOf(leaderId) + 1;
+  return [...voters.slice(next), ...voters.slice(0, next)]
+    .filter((nodeId) => nodeId !== leaderId)
+    .map((nodeId): Successor => {
+      const matchIndex = followers.find((one) => one.nodeId === nodeId)?.matchIndex ?? 0;
+      const lag = Math.max(0, commitIndex - matchIndex);
+      return { ...conditionOf(nodeId), nodeId, isSilent: silent.includes(nodeId), lag };
+    })
+    .toSorted(
+      (a, b) =>
+        Number(b.isConnected) - Number(a.isConnected) ||
+        Number(a.isSilent) - Number(b.isSilent) ||
+        Number(a.isDraining) - Number(b.isDraining) ||
+        Number(b.isReady) - Number(a.isReady) ||
+        a.lag - b.lag,
+    );
+}
