@@ -15,10 +15,12 @@ import type { BalancerComponent, BalancerPort } from './queries/ports.ts';
 import { completeStatus } from './replication/complete-status.ts';
 import { mainGroup } from './replication/durable-state.ts';
 import type { CompleteLog, LogComponent } from './replication/ports.ts';
+import { emptyCatalogue } from './replication/catalogue/ports.ts';
 
 export interface NodeComponents extends Required<
   Pick<
     Components,
+    | 'catalogue'
     | 'datacenterOf'
     | 'foundingProblem'
     | 'markStarted'
@@ -199,6 +201,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
     isStored: true,
     store: async () => undefined,
   },
+  catalogue: given.catalogue ?? emptyCatalogue,
   datacenterOf: given.datacenterOf ?? (() => ''),
   foundingProblem: () => given.foundingProblem?.() ?? null,
   raftChannel: (groupId) =>

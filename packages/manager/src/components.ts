@@ -14,6 +14,7 @@ import type { LogComponent } from './replication/ports.ts';
 export type TakeBackup = (options: BackupOptions) => AsyncIterable<Uint8Array>;
 import type { Namesakes } from './removals/namesakes.ts';
 import type { TombstoneFile } from './removals/tombstone-file.ts';
+import type { CatalogueComponent } from './replication/catalogue/ports.ts';
 
 /** All parts of a running manager. */
 export interface Components {
@@ -41,7 +42,9 @@ export interface Components {
   readonly datacenterOf?: (nodeId: string) => string;
   /** The channel of a Raft group that the application runs itself. */
   raftChannel?(groupId: number): RaftChannel;
-  /** Why a Raft group cannot be founded; null if nothing prevents that. */
+  /** Absent: the cluster has no shards. @internal */
+  readonly catalogue?: CatalogueComponent;
+  /** Why a Raft group cannot be founded, or cannot run on this node; null if nothing prevents that. */
   foundingProblem?(): string | null;
   /** Sets the source of the backups that `cluster backup` requests. */
   serveBackups?(take: TakeBackup): void;

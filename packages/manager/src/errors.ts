@@ -116,6 +116,12 @@ export const managerErrors = {
       'Give this node its own dataDir; an empty one is filled from the other replicas. If you renamed the cluster on purpose, delete identity.json from the directory.',
     retry: 'useless',
   },
+  MANAGER_SHARDS_MISMATCH: {
+    fault: 'caller',
+    advice:
+      'Restart the node with the `shards` setting of the cluster. The count and the group of a shard can never change.',
+    retry: 'useless',
+  },
   MANAGER_AUTHORITY_UNREADABLE: {
     fault: 'environment',
     advice: 'Delete the directory of the development CA, or configure `tls`.',

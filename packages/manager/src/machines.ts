@@ -11,6 +11,7 @@ export { leaveMachine } from './leave/leave.machine.ts';
 export { commandVersionMachine } from './replication/command-version.machine.ts';
 export { comparisonMachine } from './divergence/comparison.machine.ts';
 export { divergenceMachine } from './divergence/divergence.machine.ts';
+export { catalogueMachine } from './replication/catalogue/catalogue.machine.ts';
 export { foundingMachine } from './replication/founding/founding.machine.ts';
 export { leaderBalanceMachine } from './leadership/leader-balance/leader-balance.machine.ts';
 export { replicaProgressMachine } from './replication/progress/progress.machine.ts';

@@ -28,7 +28,7 @@ export interface NodePorts {
   readonly randomId: () => string;
   /** Differs from process to process. */
   readonly bootId: string;
-  /** @param databases their locations are recorded for `cluster recover`. */
+  /** @param databases their directories are bound to their groups, and recorded for `cluster recover`. */
   readonly takeFolder: (
     databases: readonly { readonly group: number; readonly database: Database }[],
   ) => Promise<NodeFolder>;

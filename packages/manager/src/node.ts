@@ -13,7 +13,8 @@ export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './n
 export { engineDatabase, type EngineDatabaseOptions, type QueryEngine } from './node/engine-database.ts';
 export type { EngineRequest, EngineResult } from './node/engine-codec.ts';
 export { dataFolderAt } from './node/data-folder.ts';
-export { databaseDirectoriesOf, planRecovery, type RecoveryPlan } from './node/recovery-plan.ts';
+export { databaseDirectoriesOf } from './node/database-directories.ts';
+export { planRecovery, type RecoveryPlan } from './node/recovery-plan.ts';
 /** @internal */
 export { type CollectedTrace, type CollectedTraces, collectTraces } from './node/traces/collect-traces.ts';
 export { saveCrashTrace } from './node/traces/trace-saver.ts';

@@ -68,6 +68,8 @@ import { Relays } from './health/relays.ts';
 import { packageLogger } from './base/package-logger.ts';
 import { scopedMetrics } from './base/scoped-metrics.ts';
 import { mainGroup, shardsIn } from './replication/durable-state.ts';
+import { CatalogueFile } from './replication/catalogue/catalogue-file.ts';
+import { NodeCatalogue } from './replication/catalogue/node-catalogue.ts';
 
 /** Where one of these is smaller than its default, a sender may have to wait for acknowledgements. */
 const senderBounds = [
@@ -85,6 +87,8 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'>
   readonly database: Database | undefined;
   /** All replicated databases, the main one first. */
   readonly shards: readonly Shard[];
+  /** `shards.count`; undefined if the shards were given as an array. */
+  readonly shardCount?: number | undefined;
   /** Applies the main group's Raft log if there is no database. */
   readonly stateMachine: StateMachine | undefined;
   readonly replicas?: ReplicaMap | undefined;
@@ -191,6 +195,12 @@ async function openNode(
     closers.push(() => folder.release());
     throwIfAborted(signal);
 
+    const declared = {
+      count: parts.shardCount ?? null,
+      shards: databases.flatMap(({ group, name }) => (group === mainGroup ? [] : { group, name })),
+    };
+    const catalogueFile = await CatalogueFile.open(folder, declared, logger);
+    await folder.claimDatabases?.();
     const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
     const directory = new MemberDirectory(config.peers);
     const transport = await ports.startTransport(
@@ -235,6 +245,20 @@ async function openNode(
     const messenger = tracing === undefined ? fair : tracedMessenger(fair, tracing);
     const foundings = new GroupFoundings({ nodeId, clock, logger, tracer, messenger, onBug: onError });
     closers.push(() => foundings.stop());
+    let isProvisional = (): boolean => true;
+    const catalogue = new NodeCatalogue({
+      nodeId,
+      clock,
+      logger,
+      tracer,
+      messenger,
+      declared,
+      file: catalogueFile,
+      foundings,
+      isProvisional: () => isProvisional(),
+      onError,
+    });
+    closers.push(() => catalogue.stop());
     throwIfAborted(signal);
 
     const swim = await ports.startSwim(
@@ -266,7 +290,7 @@ async function openNode(
     const { disk } = folder;
     parts.diskProblems.watch(databases);
     closers.push(() => parts.diskProblems.stop());
-    const { logs, opened, localLogs, isolation, onApply } = await openLocalLogs(disk, {
+    const { logs, opened, localLogs, isolation, onApply } = await openLocalLogs(disk, catalogue, {
       ...parts,
       logger: packageLogger(logger),
       machines,
@@ -278,6 +302,7 @@ async function openNode(
       beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
       onError,
     });
+    isProvisional = () => isolation.isProvisional;
     for (const log of opened.values()) closers.push(() => log.stop());
     const log = opened.get(mainGroup) ?? null;
     const shards = new Map(shardsIn(opened));
@@ -386,7 +411,8 @@ async function openNode(
       paths,
       datacenterOf,
       raftChannel: applicationChannels({ transport, messenger: plain, isFar, clock, logger }),
-      foundingProblem: () => foundings.problem,
+      catalogue,
+      foundingProblem: () => catalogue.problem ?? foundings.problem,
       serveBackups: (take) => void (takeBackup = take),
       markStarted: () => void (engineOf(transport).isStarting = false),
       release: async () => {
@@ -394,6 +420,7 @@ async function openNode(
         paused.stop();
         parts.diskProblems.stop();
         await endBackups?.();
+        await catalogueFile.written;
         await folder.release();
       },
     };

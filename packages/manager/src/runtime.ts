@@ -137,6 +137,7 @@ export class Runtime {
           const answered = await this.#started().bootstrap.join(this.#joining);
           // A gateway is ready only once a voter has reported a leader.
           await this.#started().reports.exchanged();
+          await this.#started().components.catalogue.checkJoin();
           return answered;
         },
         leave: () => this.#started().departure.drain(),
@@ -280,7 +281,7 @@ export class Runtime {
   /** Creates the features, each after those that it depends on. */
   #wire(components: NodeComponents): RunningNode {
     const { callers, dispatcher, inFlight, lifecycle, metrics, own } = this;
-    const { balancer, coordination, logs, membership, messenger, quorum } = components;
+    const { balancer, catalogue, coordination, logs, membership, messenger, quorum } = components;
     const [context, guard, events] = [this.#context, this.#guard, this.events.hub];
     const isOpen = (): boolean => lifecycle.isOpen;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
@@ -318,7 +319,15 @@ export class Runtime {
       }),
     );
     const transfers = new LeadershipTransfers({ ...context, membership, messenger, balancer });
-    const requireRoster = dataRoster({ context, messenger, logs, coordination, replicas, reports });
+    const requireRoster = dataRoster({
+      context,
+      catalogue,
+      messenger,
+      logs,
+      coordination,
+      replicas,
+      reports,
+    });
     const onDiverged = (problem: string): void => this.events.copyDiffers(problem);
     const divergence = this.#own(
       new Divergence({ context, messenger, replicas, reports, onDiverged, onBug }),
@@ -379,6 +388,7 @@ export class Runtime {
     const backups = this.#own(
       new Backups({
         context,
+        catalogue,
         messenger,
         replicas,
         transactions: transactions?.forBackups ?? null,
@@ -474,6 +484,7 @@ export class Runtime {
                 replicas,
                 reports,
                 requireRoster,
+                catalogue,
                 bootstrap,
                 isLeaveBlocked: () => departure.isBlocking,
                 isOpen,
@@ -497,6 +508,7 @@ export class Runtime {
     };
     const reconfiguration = new Reconfiguration({
       context,
+      catalogue,
       membership,
       messenger,
       quorum,
@@ -588,6 +600,7 @@ export class Runtime {
       // When nodes hold leases, expired leases are counted as failovers instead.
       events.logChanged(change, coordination?.coordination.isInUse !== true);
     });
+    this.#own(components.catalogue).start(node);
     bootstrap.start();
     node.removals.start();
     autopilot?.observe();

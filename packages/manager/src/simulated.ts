@@ -22,7 +22,12 @@ import type { NodePorts } from './node-ports.ts';
 import { composeNode } from './open-node.ts';
 import { checkSections } from './config-sections.ts';
 import { SimulatedStreams } from './messaging/simulated-streams.ts';
-import { checkDatabases, type DatabasesInput } from './replication/databases.ts';
+import {
+  checkDatabases,
+  type DatabasesInput,
+  isCounted,
+  openCountedShardsSync,
+} from './replication/databases.ts';
 import { inMemoryDirectory } from './replication/open-in-memory.ts';
 import { parseManagerConfig } from './config.ts';
 import type { ManagerConfigInput } from './generated/options.ts';
@@ -94,11 +99,15 @@ export function simulatedManager(ports: SimulatedPorts, options: SimulatedOption
     trace: { steps: 0 },
   });
   const config = checkSections(given, logger);
-  const shards = checkDatabases(options, clock);
+  const { shards: setting } = options;
+  const [shardCount, listed] = isCounted(setting)
+    ? [setting.count, openCountedShardsSync(setting)]
+    : [undefined, setting];
+  const shards = checkDatabases({ database, shards: listed, participants }, clock);
   const metrics = new MetricsRegistry();
   const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
   return new PortableManager({
-    ...composeNode({ ...parts, logger, metrics, tracer }, nodePorts(ports, inMemory)),
+    ...composeNode({ ...parts, shardCount, logger, metrics, tracer }, nodePorts(ports, inMemory)),
     utilization: () => 0,
     ...(writeBackup && { writeBackup }),
   });

@@ -12,6 +12,9 @@ import { backupOfSeed } from '../replication/raft-groups.ts';
 import type { Replica } from '../replication/replica.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { WriteGates } from './write-gates.ts';
+import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
+import { catalogueSeed } from '../replication/catalogue/catalogue-file.ts';
+import { describeShards } from '../replication/catalogue/catalogue.ts';
 
 /** Options of a backup. */
 export interface BackupOptions {
@@ -25,6 +28,7 @@ export interface BackupOptions {
 
 export interface BackupsOptions {
   readonly context: CompleteContext;
+  readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly transactions: BackupTransactions | null;
@@ -55,7 +59,7 @@ export class Backups {
   }
 
   /**
-   * The bytes of a backup file: the kept records of the control store, the log of the main group, then that of each shard.
+   * The bytes of a backup file: the catalogue, the kept records of the control store, the log of the main group, then that of each shard.
    * @throws ClusterError `MANAGER_BACKUP_FAILED`, `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_ABORTED`, or raft's.
    */
   take(options: BackupOptions): AsyncGenerator<Uint8Array> {
@@ -82,11 +86,19 @@ export class Backups {
     const unread: AsyncIterable<Uint8Array>[] = [];
     this.#running++;
     try {
+      const { catalogue, context, keptRecords } = this.#options;
+      const isStale = options.stale === true;
+      // This only saves the snapshots. The check after the cut decides, because a shard may be added meanwhile.
+      if (catalogue.problem !== null) await catalogue.checkBackup(isStale);
       unread.push(...(await this.#cut(replicas, options)));
+      const { retired, ...contents } = await catalogue.checkBackup(isStale);
+      if (retired.length > 0)
+        context.logger.log('warn', `the backup omits the retired ${describeShards(retired)}`);
       // Read after the cut, so that a job whose writes are in the backup has its once() key there too.
-      const seed = controlStoreSeed(await this.#options.keptRecords(options.stale === true));
-      if (seed !== null)
-        yield* backupOfSeed(seed, { nodeId: this.#options.context.nodeId, logs: unread.length });
+      const records = controlStoreSeed(await keptRecords(isStale));
+      const seeds = [catalogueSeed({ ...contents, retired: [] }), records].filter((seed) => seed !== null);
+      for (const seed of seeds)
+        yield* backupOfSeed(seed, { nodeId: context.nodeId, logs: unread.length + seeds.length - 1 });
       for (let backup = unread.shift(); backup !== undefined; backup = unread.shift())
         for await (const chunk of backup) {
           throwIfAborted(options.signal);

@@ -15,6 +15,8 @@ import type { NewLog } from './inputs-and-effects.ts';
 import { type Gate, type GatedCall, type GateOptions, ReplaceableLog } from './replaceable-log.ts';
 import type { Admission } from './states.ts';
 import type { LocalLog } from './survey.ts';
+import type { NodeCatalogue } from '../replication/catalogue/node-catalogue.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 
 export interface LocalLogsOptions {
   readonly nodeId: string;
@@ -22,6 +24,7 @@ export interface LocalLogsOptions {
   readonly admission: Admission;
   /** The logs were on disk before this start, so their content is unknown until they are replayed. */
   readonly isReplaying: boolean;
+  readonly catalogue: Pick<NodeCatalogue, 'awaitsCount' | 'get'>;
   /** Deletes the closed logs and opens new ones, by group. */
   readonly reopen: (as: NewLog, term: number) => Promise<ReadonlyMap<number, CompleteLog>>;
 }
@@ -43,6 +46,13 @@ export class LocalLogs {
     enter: (call, options) => (this.#mayEnter(call) ? null : this.#enterLater(call, options)),
     isMasked: () => this.isIsolated,
     isRemoved: () => this.#isRemoved,
+  };
+  readonly #shardGate: Gate = {
+    ...this.#gate,
+    enter: (call, options) =>
+      call === 'write' && this.#options.catalogue.awaitsCount
+        ? this.#enterWithCount(options)
+        : this.#gate.enter(call, options),
   };
   #admission: Admission;
   /** Something was written to one of the logs, or may have been. It never changes back. */
@@ -67,6 +77,11 @@ export class LocalLogs {
     return isIsolated(this.#admission);
   }
 
+  /** Whether the logs are unused, and bootstrap may be about to discard them. */
+  get isProvisional(): boolean {
+    return !this.#hasContent && this.#admission !== 'open';
+  }
+
   onIsolationChanged(listener: () => void): void {
     this.#isolationListeners.push(listener);
   }
@@ -78,7 +93,7 @@ export class LocalLogs {
 
   /** Puts an open log under the control of bootstrap. */
   wrap(group: number, log: CompleteLog): CompleteLog {
-    const replaceable = new ReplaceableLog(log, this.#gate);
+    const replaceable = new ReplaceableLog(log, group === mainGroup ? this.#gate : this.#shardGate);
     this.#logs.set(group, replaceable);
     return replaceable.component;
   }
@@ -184,6 +199,12 @@ export class LocalLogs {
     this.#hasContent = true;
     this.#refresh();
     return true;
+  }
+
+  async #enterWithCount({ timeoutMs = gateTimeoutMs, signal }: GateOptions): Promise<void> {
+    const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
+    await this.#options.catalogue.get(deadline);
+    await this.#gate.enter('write', { timeoutMs: deadline.leftMs, signal });
   }
 
   async #enterLater(call: GatedCall, { timeoutMs = gateTimeoutMs, signal }: GateOptions): Promise<void> {

@@ -18,13 +18,14 @@ import {
 import { LocalLogs } from './local-logs.ts';
 import type { LocalLogsComponent } from './ports.ts';
 import { restoreOnce } from './restore-once.ts';
+import type { NodeCatalogue } from '../replication/catalogue/node-catalogue.ts';
 
 export interface OpenedLogs {
   readonly logs: Logs;
   /** By group; none on a gateway. */
   readonly opened: ReadonlyMap<number, CompleteLog>;
   readonly localLogs: LocalLogsComponent;
-  readonly isolation: Pick<LocalLogs, 'isIsolated' | 'onIsolationChanged'>;
+  readonly isolation: Pick<LocalLogs, 'isIsolated' | 'isProvisional' | 'onIsolationChanged'>;
   readonly onApply: LocalLogs['onApply'];
 }
 
@@ -57,7 +58,11 @@ const mutable = (channel: RaftChannel, local: LocalLogs): RaftChannel => ({
     channel.onMessage((from, bytes) => (local.isIsolated ? undefined : receive(from, bytes))),
 });
 
-export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'voters'>): Promise<OpenedLogs> {
+export async function openLocalLogs(
+  disk: Disk,
+  catalogue: NodeCatalogue,
+  options: Omit<LogsOptions, 'voters'>,
+): Promise<OpenedLogs> {
   const { config, machines, nodeId, ports } = options;
   const hasVoterList = config.voters !== undefined;
   const hasLog = await holdsLog(disk);
@@ -75,9 +80,11 @@ export async function openLocalLogs(disk: Disk, options: Omit<LogsOptions, 'vote
     clock: ports.clock,
     admission: stored.fencedBy.length > 0 ? 'fenced' : mustDiscover && !hasLog ? 'isolated' : 'held',
     isReplaying: hasLog,
+    catalogue,
     reopen: async (as, term) => {
       const initial = { alone: [nodeId], waiting: [], configured: listed }[as];
       hasJoined = initial.length === 0;
+      await catalogue.discard();
       await deleteLogs(disk, hasJoined, hasVoterList);
       logs.startOver(initial, term);
       return logs.open();

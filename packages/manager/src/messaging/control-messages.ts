@@ -8,6 +8,7 @@
  */
 import * as z from 'zod';
 import type { PathMatrix } from '../types.ts';
+import { catalogueSchema, shardSettingsSchema } from './catalogue-schemas.ts';
 import {
   type Body,
   type ControlMessage,
@@ -402,6 +403,20 @@ export const controlMessages = {
     from: nodes,
     request: empty,
     response: json('node work report', health.nodeWorkSchema, perGroupBytesMax),
+  }),
+  /** The cluster's shards; null if the node cannot confirm them now. */
+  catalogue: since('0.8', {
+    id: extended(36),
+    from: all,
+    request: empty,
+    response: json('shard catalogue', catalogueSchema.nullable(), perGroupBytesMax),
+  }),
+  /** A node's `shards` setting. The request: whether the sender has found the catalogue in the main log outdated. */
+  shardSettings: since('0.8', {
+    id: extended(37),
+    from: nodes,
+    request: flag,
+    response: json('shard settings', shardSettingsSchema, perGroupBytesMax),
   }),
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 

@@ -1,6 +1,7 @@
 /** The manager on Node: real sockets, TLS and disk. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { BalancerConfigInput } from '@cluster/balancer';
 import { type AnyLogger, type Address, type Logger, MetricsRegistry, type SharedTrace } from '@cluster/core';
@@ -28,7 +29,13 @@ import { calls } from '../arguments.ts';
 import { codecHashes, composeNode } from '../open-node.ts';
 import type { QuorumSettings } from '../quorum/open-quorum.ts';
 import { checkSections } from '../config-sections.ts';
-import { checkDatabases, type DatabasesInput } from '../replication/databases.ts';
+import {
+  checkDatabases,
+  type DatabasesInput,
+  isCounted,
+  openCountedShards,
+  shardPlaces,
+} from '../replication/databases.ts';
 import { ConfigProblems } from '../config-problems.ts';
 import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
@@ -38,7 +45,7 @@ import type { Tracing } from '../tracing/tracing.ts';
 import type { ReplicaMap } from '../types.ts';
 import { AdminServer } from './admin.ts';
 import { writeBackupFile } from './backup-file.ts';
-import { folderBesideDatabase } from './data-folder.ts';
+import { folderBesideDatabases } from './data-folder.ts';
 import { seedsOf } from './seeds.ts';
 import { checkParts } from './given-parts.ts';
 import { parseGivenSettings } from './given-settings.ts';
@@ -166,15 +173,16 @@ export class ClusterNetworkManager extends PortableManager {
     );
     const logger = guardedLogger(isLogger(givenLogger) ? givenLogger : standardErrorLogger(given.log));
     const engine = givenMachine instanceof EngineStateMachine ? givenMachine : undefined;
-    const onDisk = [
-      database ?? engine,
-      ...(Array.isArray(shardInputs) ? shardInputs : []).map((shard) => shard?.database),
-    ].find((one) => one?.logDir !== undefined);
+    const [counted, listed] = isCounted(shardInputs) ? [shardInputs, []] : [undefined, shardInputs];
+    let shards =
+      problems.check(() => checkDatabases({ database, shards: listed, participants }, systemClock)) ?? [];
+    const shardLogDirs = shards.flatMap((shard) => shard.database.logDir ?? []);
     const logDir =
       given.dataDir ??
-      (onDisk?.logDir === undefined
-        ? undefined
-        : await problems.checkAsync(folderBesideDatabase(onDisk.logDir)));
+      (await problems.checkAsync(folderBesideDatabases((database ?? engine)?.logDir, shardLogDirs)));
+    const places =
+      counted &&
+      problems.check(() => shardPlaces(counted, logDir === undefined ? null : (name) => join(logDir, name)));
     const checked = checkSections(
       logDir === undefined ? given : { ...given, dataDir: logDir },
       logger,
@@ -187,12 +195,11 @@ export class ClusterNetworkManager extends PortableManager {
           'database and stateMachine cannot be combined: the database is the state machine.',
         ),
       );
-    const shards =
-      problems.check(() => checkDatabases({ database, shards: shardInputs, participants }, systemClock)) ??
-      [];
     const { config, identity } = await withIdentity(checked, input, problems);
     problems.throwIfAny();
     const { nodeId, tls, gossipKeys, load } = identity ?? (await developmentIdentityOf(config));
+    if (counted && places)
+      shards = await openCountedShards(counted, places, { database, participants }, systemClock);
     const stateMachine = givenMachine && toStateMachine(givenMachine);
     const openTo = gossipKeys.length > 0 ? undefined : exposedAddress(config);
     if (openTo !== undefined)
@@ -242,7 +249,10 @@ export class ClusterNetworkManager extends PortableManager {
       onLocked: (dataDir) => void (traceSaver.dataDir = dataDir),
     });
     const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
-    const node = composeNode({ ...parts, logger: recordedLogger, metrics, tracer }, ports);
+    const node = composeNode(
+      { ...parts, shardCount: counted?.count, logger: recordedLogger, metrics, tracer },
+      ports,
+    );
     const manager: ClusterNetworkManager = new ClusterNetworkManager({
       readinessHolds: () => [...manager.#holds].map(({ reason }) => reason),
       onReadinessHolds: (listener) => void (manager.#onHolds = listener),

@@ -92,6 +92,26 @@ export async function folderBesideDatabase(logDir: string): Promise<string> {
   });
 }
 
+/**
+ * The data directory of a node without `dataDir`: beside the database that already has the Raft log. A new log goes beside the main
+ * database, or else the shard with the lowest group. Undefined if no database is on disk.
+ * @throws ClusterError `MANAGER_DATA_UNREADABLE` if several shards have a log.
+ */
+export async function folderBesideDatabases(
+  mainLogDir: string | undefined,
+  shardLogDirs: readonly string[],
+): Promise<string | undefined> {
+  const main = mainLogDir === undefined ? undefined : await folderBesideDatabase(mainLogDir);
+  if (main !== undefined && (await holdsLog(main))) return main;
+  const folders = [...new Set(await Promise.all(shardLogDirs.map(folderBesideDatabase)))];
+  const holds = await Promise.all(folders.map(holdsLog));
+  const used = folders.filter((_, at) => holds[at]);
+  if (used.length <= 1) return used[0] ?? main ?? folders[0];
+  throw managerError('MANAGER_DATA_UNREADABLE', `Found several Raft logs, in ${used.join(' and in ')}.`, {
+    advice: 'Set `dataDir` to the one that this node has used last.',
+  });
+}
+
 async function lockDataDirectory(path: string, nodeId: string): Promise<FolderLock> {
   try {
     await promisify(makeFolder)(path);

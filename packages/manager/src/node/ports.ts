@@ -1,7 +1,7 @@
 /** The ports of a node on Node: TLS sockets and a data directory. */
 import { randomBytes } from 'node:crypto';
 import { describeError, type Logger, type Metrics } from '@cluster/core';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileDisk, markShared, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
 import { type EngineStateMachine, openLogFolder } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
@@ -14,7 +14,7 @@ import { serveBackups } from './backup-file.ts';
 import { takeDataFolder } from './data-folder.ts';
 import { DiskMetrics } from './disk-metrics.ts';
 import { openEtcdStore } from './open-etcd-store.ts';
-import { recordDatabaseDirectories } from './recovery-plan.ts';
+import { checkDatabaseDirectories } from './database-directories.ts';
 import type { CertificateRenewal } from './renewal.ts';
 import type { LoadedTls } from './tls.ts';
 
@@ -58,16 +58,17 @@ export function nodePorts({
         markShared,
       });
     const lock = await takeDataFolder(dataDir, { clusterName, nodeId });
+    const logDirs = new Map(
+      databases.flatMap(({ group, database: { logDir } }) => (logDir === undefined ? [] : [[group, logDir]])),
+    );
+    if (engine !== undefined) logDirs.set(mainGroup, engine.logDir);
+    const claimDatabases = await checkDatabaseDirectories(dataDir, logDirs, logger).catch(
+      async (error: unknown) => {
+        await lock.release();
+        throw error;
+      },
+    );
     onLocked(dataDir);
-    const directories = databases.flatMap(({ group, database: { logDir } }) =>
-      logDir === undefined ? [] : [[group, dirname(logDir)] as const],
-    );
-    if (engine !== undefined) directories.push([mainGroup, dirname(engine.logDir)]);
-    await recordDatabaseDirectories(dataDir, new Map(directories)).catch((error: unknown) =>
-      logger.log('warn', 'cannot record the database directories: `cluster recover` will need --databases', {
-        error: describeError(error),
-      }),
-    );
     await admin.openIn(dataDir).catch((error: unknown) => {
       const problem = { error: describeError(error) };
       logger.log(
@@ -80,6 +81,7 @@ export function nodePorts({
     await diskMetrics.start();
     return {
       disk: fileDisk(dataDir),
+      claimDatabases,
       openLogs: (name, wal = {}, onDiskProblem) =>
         openLogFolder({ dataDir: join(dataDir, name), nodeId, wal, metrics, onDiskProblem }),
       release: async () => {

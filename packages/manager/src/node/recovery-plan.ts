@@ -1,32 +1,35 @@
 /** Finds everything that a recovery from quorum loss can keep of stopped nodes, by the list in `durable-state.ts`. */
-import { readFile, writeFile } from 'node:fs/promises';
-import { join, relative, resolve } from 'node:path';
 import { ClusterError } from '@cluster/core';
+import { fileDisk } from '@cluster/core/node';
 import { RecordsReplica } from '@cluster/leases';
 import type { LogSeed } from '@cluster/raft';
 import { type LogPlace, readSurvivingLog, survivingGroups } from '@cluster/raft/node';
-import * as z from 'zod';
 import { managerError } from '../errors.ts';
 import {
+  catalogueSeedPlace,
   controlStoreSeed,
   mainGroup,
   keptSpans,
   raftGroups,
   recordKinds,
 } from '../replication/durable-state.ts';
+import {
+  catalogueSeed,
+  decodeStoredCatalogue,
+  readCatalogueFile,
+} from '../replication/catalogue/catalogue-file.ts';
+import { type CatalogueRecord, noShards, type ShardInfo } from '../replication/catalogue/catalogue.ts';
+import { databaseDirectoriesOf } from './database-directories.ts';
 
 /** What `recoverLogs()` of `@cluster/raft/node` needs to recover a manager's cluster. */
 export interface RecoveryPlan {
   /** The main group and the shards. */
   readonly logs: readonly LogPlace[];
-  /** The new control store, if the old one has records to keep. */
+  /** The new control store, if the old one has records to keep, and the catalogue of the shards. */
   readonly seeds: readonly LogSeed[];
   /** One sentence for each kind of state that the new cluster will lack. */
   readonly losses: readonly string[];
 }
-
-const databasesFile = 'databases.json';
-const databasesSchema = z.record(z.string(), z.string());
 
 /**
  * Plans the recovery from the data directories of stopped voters. It changes none of them.
@@ -48,13 +51,25 @@ export async function planRecovery(
   const configured = (await Promise.all(dataDirs.map(databaseDirectoriesOf))).flatMap((one) => [
     ...one.keys(),
   ]);
-  const omitted = [...new Set([...stored, ...configured])].filter(
-    (group) => group !== mainGroup && !recovered.includes(group),
+  const catalogue = await survivingCatalogue(dataDirs);
+  const isRecovered = ({ group }: ShardInfo): boolean => recovered.includes(group);
+  // The count decides where keys go, so a counted shard that is lost starts empty.
+  const seed = catalogueSeed(
+    catalogue.count === null
+      ? {
+          count: null,
+          shards: catalogue.shards.filter(isRecovered),
+          retired: catalogue.retired.filter(isRecovered),
+        }
+      : catalogue,
   );
+  const omitted = [
+    ...new Set([...stored, ...configured, ...catalogue.shards.map(({ group }) => group)]),
+  ].filter((group) => group !== mainGroup && !recovered.includes(group));
   const { seeds, losses } = await planControlStore(dataDirs);
   return {
     logs: [raftGroups.data, ...recovered.map((groupId) => ({ groupId, folder }))],
-    seeds,
+    seeds: seed === null ? seeds : [...seeds, seed],
     losses: [
       ...omitted.map(
         (group) =>
@@ -63,6 +78,19 @@ export async function planRecovery(
       ...losses,
     ],
   };
+}
+
+/** If no survivor has stored a confirmed catalogue, the settings of their last start count. */
+async function survivingCatalogue(dataDirs: readonly string[]): Promise<CatalogueRecord> {
+  const files = await Promise.all(dataDirs.map((dataDir) => readCatalogueFile(fileDisk(dataDir))));
+  // A restored directory has only the seed until its first start.
+  const seed = files.every((file) => file === null)
+    ? await readSurvivingLog(dataDirs, catalogueSeedPlace)
+    : null;
+  const stored = [...files, seed?.commands[0]?.command].flatMap(
+    (bytes) => decodeStoredCatalogue(bytes) ?? [],
+  );
+  return (stored.find(({ isConfirmed }) => isConfirmed) ?? stored[0])?.catalogue ?? noShards;
 }
 
 async function planControlStore(dataDirs: readonly string[]): Promise<Omit<RecoveryPlan, 'logs'>> {
@@ -91,25 +119,4 @@ async function planControlStore(dataDirs: readonly string[]): Promise<Omit<Recov
   });
   const seed = controlStoreSeed(replica.records.read(keptSpans).entries);
   return { seeds: seed === null ? [] : [seed], losses };
-}
-
-/** Notes in a data directory where the databases of its Raft groups are. The paths are relative, so that a volume can move. */
-export async function recordDatabaseDirectories(
-  dataDir: string,
-  directories: ReadonlyMap<number, string>,
-): Promise<void> {
-  const paths = [...directories].map(([group, directory]) => [group, relative(dataDir, directory)]);
-  const [file, text] = [join(dataDir, databasesFile), `${JSON.stringify(Object.fromEntries(paths))}\n`];
-  if ((await readFile(file, 'utf8').catch(() => '{}\n')) !== text)
-    await writeFile(file, text, { mode: 0o600 });
-}
-
-/** The database directories of the node on this data directory, by Raft group. Release 0.4 did not record them. */
-export async function databaseDirectoriesOf(dataDir: string): Promise<ReadonlyMap<number, string>> {
-  try {
-    const paths = databasesSchema.parse(JSON.parse(await readFile(join(dataDir, databasesFile), 'utf8')));
-    return new Map(Object.entries(paths).map(([group, path]) => [Number(group), resolve(dataDir, path)]));
-  } catch {
-    return new Map();
-  }
 }

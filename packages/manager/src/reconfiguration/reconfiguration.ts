@@ -30,9 +30,11 @@ import {
   retryWhileUnreachable,
 } from './new-node.ts';
 import { whileProgressing } from './while-progressing.ts';
+import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
 
 export interface ReconfigurationOptions {
   readonly context: CompleteContext;
+  readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
   readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'join' | 'logId' | 'mayForget'>;
   readonly members: NodeMembership;

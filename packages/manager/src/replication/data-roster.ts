@@ -7,9 +7,11 @@ import type { Replicas } from './replicas.ts';
 import { forwardRosterChange } from './roster-wire.ts';
 import { RosterChanges } from './roster.ts';
 import type { VoterReports } from './voter-reports.ts';
+import type { CatalogueComponent } from './catalogue/ports.ts';
 
 export interface DataRosterOptions {
   readonly context: CompleteContext;
+  readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
   readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly coordination: { logStatus(): CompleteStatus | null | undefined } | null;
@@ -21,7 +23,15 @@ export interface DataRosterOptions {
 export type RequireRoster = (what: string) => RosterChanges;
 
 export const dataRoster =
-  ({ context, coordination, logs, messenger, replicas, reports }: DataRosterOptions): RequireRoster =>
+  ({
+    catalogue,
+    context,
+    coordination,
+    logs,
+    messenger,
+    replicas,
+    reports,
+  }: DataRosterOptions): RequireRoster =>
   (what) =>
     new RosterChanges({
       nodeId: context.nodeId,
@@ -31,6 +41,7 @@ export const dataRoster =
       isStopped: () => replicas.isStopped,
       contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
       forward: forwardRosterChange(messenger, 'data'),
+      checkPromotion: (id) => catalogue.checkPromotion(id),
       followers: () => {
         const shards = shardsIn(logs).map(([, shard]) => shard.status());
         const controlStore = coordination?.logStatus();

@@ -1,11 +1,12 @@
 /** Checks the databases that `create()` was given, before anything is opened. */
-import type { Clock, Logger } from '@cluster/core';
+import { type Clock, ClusterError, describeError, type Logger } from '@cluster/core';
 import type { Database, Participant } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import type { ManagerConfig } from '../config.ts';
 import { managerError } from '../errors.ts';
 import { mainGroup } from './durable-state.ts';
 import { Shard } from './shard.ts';
+import { countedShards, firstShardGroup, lastShardGroup, type ShardInfo } from './catalogue/catalogue.ts';
 
 /** A replicated database in addition to the main one, with its own Raft group and its own leader. */
 export interface ShardInput {
@@ -16,26 +17,99 @@ export interface ShardInput {
   readonly database: Database;
 }
 
+/** The argument of {@link CountedShards.open}. */
+export interface ShardPlace extends ShardInfo {
+  /** The directory for the database, inside the node's data directory. */
+  readonly dir: string;
+}
+
+/** A fixed number of shards, among which `shardKey` selects. They have the Raft groups from 3 on, and the names `shard-<group>`. */
+export interface CountedShards {
+  /** From 1 to 256. It must be the same on every node, and can never change. */
+  readonly count: number;
+  /** Creates the database of one shard, such as `({ dir }) => sqlite({ dir })`. */
+  readonly open: (shard: ShardPlace) => Database | PromiseLike<Database>;
+  /** Every voter has a replica of every shard. */
+  readonly replicas?: 'all' | undefined;
+}
+
 export interface DatabasesInput {
   readonly database?: Database | undefined;
   /** Further replicated databases, each with its own Raft group; the same on every voter. */
-  readonly shards?: readonly ShardInput[] | undefined;
+  readonly shards?: readonly ShardInput[] | CountedShards | undefined;
   /** Databases that this cluster does not replicate, by their names in transactions. */
   readonly participants?: Readonly<Record<string, Participant>> | undefined;
 }
 
-/** The group numbers that shards may have. The manager uses the smaller numbers for its own Raft groups. */
-const groups = { first: 3, last: 65_535 };
+type ListedDatabases = Omit<DatabasesInput, 'shards'> & {
+  readonly shards?: readonly ShardInput[] | undefined;
+};
+
 /** The tested numbers. Releases before 0.7 accepted any number, so a larger one is not rejected. */
 const shardsMax = { supported: 256, withDefaultTimeouts: 64 };
 const namePattern = /^[A-Za-z0-9_-]{1,32}$/;
 const calls = ['work', 'prepare', 'finish', 'inDoubt'] as const;
 
-/** @throws ClusterError `MANAGER_CONFIG_INVALID` */
+export const isCounted = (shards: DatabasesInput['shards']): shards is CountedShards =>
+  typeof shards === 'object' && shards !== null && !Array.isArray(shards);
+
+/** @param directoryOf null on a node without a data directory. @throws ClusterError `MANAGER_CONFIG_INVALID` */
+export function shardPlaces(
+  { count, open, replicas = 'all', ...others }: CountedShards,
+  directoryOf: ((name: string) => string) | null,
+): readonly ShardPlace[] {
+  if (!Number.isInteger(count) || count < 1 || count > shardsMax.supported)
+    refuse(
+      `shards.count must be an integer from 1 to ${shardsMax.supported}, not ${typeof count === 'number' ? count : typeof count}`,
+    );
+  if (typeof open !== 'function') refuse('shards.open must be a function that returns a database');
+  if (replicas !== 'all') refuse("shards.replicas must be 'all': every voter has a replica of every shard");
+  for (const name of Object.keys(others)) refuse(`shards.${name} is not a setting`);
+  if (directoryOf === null) refuse('shards.count needs `dataDir`, which holds the directories of the shards');
+  return countedShards(count).map((shard) => ({ ...shard, dir: directoryOf(shard.name) }));
+}
+
+/** As `checkDatabases`. After a failure, it releases the databases that it has opened. */
+export async function openCountedShards(
+  counted: CountedShards,
+  places: readonly ShardPlace[],
+  others: Omit<DatabasesInput, 'shards'>,
+  clock: Clock,
+): Promise<readonly Shard[]> {
+  const shards: ShardInput[] = [];
+  try {
+    for (const place of places) shards.push({ ...place, database: await counted.open(place) });
+    const checked = checkDatabases({ ...others, shards }, clock);
+    const logDirs = checked.flatMap(({ database }) => database.logDir ?? []);
+    if (new Set(logDirs).size < logDirs.length)
+      refuse('two databases have the same directory: shards.open() must use the `dir` that it gets');
+    return checked;
+  } catch (cause) {
+    await Promise.allSettled(shards.map(async ({ database }) => database.released?.()));
+    if (ClusterError.is(cause)) throw cause;
+    throw managerError(
+      'MANAGER_CONFIG_INVALID',
+      `shards.open() failed for ${places[shards.length]?.name}: ${describeError(cause)}.`,
+      { cause },
+    );
+  }
+}
+
+/** For a simulated manager, which is created synchronously. The directories are relative to its disk. */
+export const openCountedShardsSync = (counted: CountedShards): readonly ShardInput[] =>
+  shardPlaces(counted, (name) => name).map((place) => {
+    const database = counted.open(place);
+    if ('then' in Object(database)) refuse('shards.open() of a simulated manager must not return a promise');
+    return { ...place, database: database as Database };
+  });
+
+/** @returns the databases, sorted by group. @throws ClusterError `MANAGER_CONFIG_INVALID` */
 export function checkDatabases(
-  { database, shards = [], participants = {} }: DatabasesInput,
+  { database, shards = [], participants = {} }: ListedDatabases,
   clock: Clock,
 ): readonly Shard[] {
+  if (!Array.isArray(shards as unknown) || shards.some((shard) => !shard))
+    refuse('shards must be { count, open }, or an array of { group, name, database }');
   const names = [...shards.map(({ name }) => name), ...Object.keys(participants)];
   for (const [at, name] of names.entries()) {
     if (typeof name !== 'string' || !namePattern.test(name))
@@ -49,15 +123,17 @@ export function checkDatabases(
     for (const call of calls)
       if (typeof participant?.[call] !== 'function') refuse(`participant ${name} has no method ${call}()`);
   for (const [at, { group, name, database: own }] of shards.entries()) {
-    if (!Number.isInteger(group) || group < groups.first || group > groups.last)
-      refuse(`the group of ${name} must be an integer from ${groups.first} to ${groups.last}`);
+    if (!Number.isInteger(group) || group < firstShardGroup || group > lastShardGroup)
+      refuse(`the group of ${name} must be an integer from ${firstShardGroup} to ${lastShardGroup}`);
     if (shards.findIndex((other) => other.group === group) !== at) refuse(`two shards have group ${group}`);
     if (typeof own?.stateMachine?.apply !== 'function') refuse(`shard ${name} has no database`);
     if (own === database || shards.findIndex((other) => other.database === own) !== at)
       refuse(`the database of ${name} is already used by another Raft group`);
   }
   const main = database === undefined ? [] : [{ group: mainGroup, name: mainParticipant, database }];
-  return [...main, ...shards].map((shard) => new Shard({ ...shard, clock }));
+  return [...main, ...shards.toSorted((a, b) => a.group - b.group)].map(
+    (shard) => new Shard({ ...shard, clock }),
+  );
 }
 
 /** @param databases those of `checkDatabases`. */

@@ -16,6 +16,9 @@ export const raftGroups = {
   shards: { folder: 'shards' },
 } as const;
 
+/** Carries the catalogue of the shards through a restore or recovery. It has the form of a seed, but no Raft group ever runs on it. */
+export const catalogueSeedPlace = { groupId: 1, folder: 'catalogue' } as const;
+
 /** The group of the main database or state machine. Calls use it by default, and all other groups follow its configuration. */
 export const mainGroup: number = raftGroups.data.groupId;
 

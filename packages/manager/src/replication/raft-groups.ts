@@ -44,6 +44,8 @@ export interface NodeFolder {
     wal: WalConfigInput | undefined,
     onDiskProblem?: DiskWatch['onProblem'],
   ): Promise<LogFolder>;
+  /** Binds the database directories to their groups. */
+  claimDatabases?(): Promise<void>;
   release(): Promise<void>;
 }
 

@@ -28,6 +28,8 @@ export interface RosterOptions {
   readonly contact: (nodeId: string, deadline: Deadline) => Promise<unknown>;
   /** Sends a change to the leader. Rejects with the reason if the leader refuses. */
   readonly forward: (to: string, change: RosterChange, call: RosterCall) => Promise<void>;
+  /** Rejects if the node must not get a vote. */
+  readonly checkPromotion?: (nodeId: string) => Promise<void>;
   /** The Raft groups that follow this one, as far as this node knows; null for one that is opening. */
   readonly followers?: () => readonly (CompleteStatus | null)[];
 }
@@ -127,6 +129,10 @@ export class RosterChanges implements RosterComponent {
     checkEpoch(log.status(), epoch);
     // The node already has the requested role.
     if (role === 'leader' && becomes === 'staged' && voters.includes(nodeId)) return;
+    if (role === 'leader' && becomes === 'staged') {
+      await this.#options.checkPromotion?.(nodeId);
+      checkEpoch(log.status(), epoch);
+    }
     if (becomes !== 'removed') return log.changeMembers([{ nodeId, becomes }], { timeoutMs, signal });
     const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
     const others = voters.filter((id) => id !== nodeId);

@@ -19,9 +19,11 @@ import { AutopilotEngine, type LeaderView, type ObservedServer } from './autopil
 import type { Backlog } from './catch-up.ts';
 import type { Liveness } from './downtimes.ts';
 import { bestSpare, type Change, type Server } from './plan.ts';
+import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
 
 export interface AutopilotOptions {
   readonly context: CompleteContext;
+  readonly catalogue: CatalogueComponent;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
@@ -57,6 +59,18 @@ export const isEligible = (
 ): Promise<boolean> =>
   tryControl(messenger, nodeId, controlMessages.autopilot, false, { ...call, ...options }).then(orThrow);
 
+/** A spare before 0.8 offers itself although it lacks a shard. */
+async function mayPromote(
+  { catalogue, messenger }: Pick<AutopilotOptions, 'catalogue' | 'messenger'>,
+  nodeId: string,
+): Promise<boolean> {
+  if (!(await isEligible(messenger, nodeId))) return false;
+  return catalogue.checkPromotion(nodeId).then(
+    () => true,
+    () => false,
+  );
+}
+
 const placeOf = (member?: MemberView): Pick<Server, 'datacenter' | 'rack'> => ({
   datacenter: member?.tags[tagNames.datacenter] ?? '',
   rack: member?.tags[tagNames.rack] ?? '',
@@ -87,9 +101,9 @@ export async function withdraw(
 export async function successorOf(
   nodeId: string,
   { learners, staging, voters }: CompleteStatus,
-  { membership, messenger }: Pick<AutopilotOptions, 'membership' | 'messenger'>,
+  options: Pick<AutopilotOptions, 'catalogue' | 'membership' | 'messenger'>,
 ): Promise<string | null> {
-  const members = membership.members().toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const members = options.membership.members().toSorted((a, b) => (a.id < b.id ? -1 : 1));
   const alive = members.filter((member) => member.state === 'Alive' && isManaged(member));
   const staged = alive.find(({ id }) => staging.includes(id));
   if (staged !== undefined) return staged.id;
@@ -105,7 +119,7 @@ export async function successorOf(
   for (;;) {
     const best = bestSpare(spares, remaining);
     if (best === undefined) return null;
-    if (await isEligible(messenger, best.id).catch(() => false)) return best.id;
+    if (await mayPromote(options, best.id).catch(() => false)) return best.id;
     spares = spares.filter((spare) => spare !== best);
   }
 }
@@ -130,12 +144,13 @@ export class Autopilot {
       onBug,
       view: () => this.#view(),
       followerView: () => this.#followerView(),
-      isEligible: (id, done) => void complete(() => isEligible(messenger, id), done),
+      isEligible: (id, done) => void complete(() => mayPromote(options, id), done),
       change: (change, done) => void complete(() => this.#change(change), done),
     });
     handleControl(messenger, controlMessages.autopilot, (isWithdrawn, { from }) => {
       if (bootstrap.isForeign(from)) return false;
       this.#isWithdrawn ||= isWithdrawn;
+      if (options.catalogue.lacksShardOf(from)) return false;
       // A node that is a member here, and a spare to the leader, belongs to a different cluster or has yet to learn of its removal.
       const isSpare = replicas.openLog !== null && replicas.data === null;
       return isOpen() && isSpare && !this.#isWithdrawn && bootstrap.health?.hasForeignLog !== true;

@@ -35,6 +35,7 @@ const routine: Readonly<Record<string, string>> = {
   'manager.leave':
     'LEAVE_REQUESTED, DRAIN_REQUESTED, PERMITTED, WAIVED, LEADER_MISSING, DENIED, after retry, CALLS_FINISHED, after permitTtl, SESSIONS_DRAINED, LEADERSHIP_TRANSFERRED, LEASE_RELEASED, ANNOUNCED',
   'manager.commandVersion': 'UPGRADE_POSSIBLE, VERSION_REPORTED',
+  'manager.catalogue': 'SETTLED, UNSETTLED, SURVEYED, FETCHED, CONFIRMED, after retry',
   'manager.comparison': 'CHECK_DUE, MEMBERS_REPORTED, STEP_APPLIED, after pause, after settle',
   'manager.divergence': 'MISMATCH, comparing:CHECKSUM_REPORTED, after poll',
   'manager.founding': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',

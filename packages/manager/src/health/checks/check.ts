@@ -36,6 +36,7 @@ export const healthCheckNames = [
  * - `leader`, `quorum`: writes can commit. `replica`: a voter has its data and its vote, in every Raft group.
  * - `database`: queries make progress.
  * - `records`: the control store in etcd is reachable, and no other Raft group waits to be founded or has lost most of its replicas.
+ *   This node's `shards` setting has every shard of the cluster.
  * - `copies`: the data has enough replicas.
  * - `storage`: this node's data directory was not wiped or replaced.
  * - `disk`: nothing on this node waits for disk space or file descriptors.

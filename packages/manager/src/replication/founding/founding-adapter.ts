@@ -7,13 +7,14 @@ import type { MainLogView } from './ports.ts';
 export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): void {
   const { core } = replica;
   const view = (): MainLogView | null => {
-    const { commitIndex, configuration, configurationIndex, leftOut, log, nodeId, role, term } =
+    const { commitIndex, configuration, configurationIndex, leaderId, leftOut, log, nodeId, role, term } =
       replica.status();
     const { voters, outgoing, learners } = configuration;
     if (core.hasFailed || leftOut || ![...voters, ...learners].includes(nodeId)) return null;
     return {
       log,
       term,
+      hasLeader: leaderId !== null,
       voters,
       learners,
       isLeader: role === 'leader',
@@ -27,10 +28,11 @@ export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): v
   replica.onProgress(() => {
     if (core.storagesIndex === seenIndex || core.storagesIndex > core.commitIndex) return;
     seenIndex = core.storagesIndex;
-    foundings.refresh();
+    foundings.mainLogChanged();
   });
   replica.onEvent(({ type }) => {
-    if (type === 'LeaderChanged' || type === 'MembersChanged' || type === 'Failed') foundings.refresh();
+    if (type === 'LeaderChanged' || type === 'MembersChanged' || type === 'Failed')
+      foundings.mainLogChanged();
   });
   foundings.setMainLog({
     view,

@@ -21,6 +21,16 @@ export function encodeFoundings(foundings: Foundings): ReadonlyMap<string, numbe
   return annotations;
 }
 
+/** Replaces the foundings, and keeps all other annotations. */
+export const withFoundings = (
+  annotations: ReadonlyMap<string, number> | undefined,
+  foundings: Foundings,
+): ReadonlyMap<string, number> =>
+  new Map([
+    ...encodeFoundings(foundings),
+    ...[...(annotations ?? [])].filter(([name]) => !name.startsWith('group/')),
+  ]);
+
 export function decodeFoundings(annotations: ReadonlyMap<string, number> = new Map()): Foundings {
   const foundings = new Map<number, Founding>();
   for (const [name, generation] of annotations) {

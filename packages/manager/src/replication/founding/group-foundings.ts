@@ -16,7 +16,7 @@ import type { MessengerComponent } from '../../messaging/ports.ts';
 import { coalescingMs } from '../coalescing.ts';
 import { raftGroups } from '../durable-state.ts';
 import { type FoundingStep, type GroupSurvey, isAbsent, isSettled, nextStep } from './founding-plan.ts';
-import { decodeFoundings, encodeFoundings, type Foundings } from './founding-record.ts';
+import { decodeFoundings, type Foundings, withFoundings } from './founding-record.ts';
 import { type FoundingEvent, foundingMachine } from './founding.machine.ts';
 import type { MainLogView, FoundedReplica, FoundingLog, OnDemandGroup } from './ports.ts';
 
@@ -57,6 +57,7 @@ export class GroupFoundings {
   /** By group: when this node may bootstrap a later generation. */
   readonly #waits = new Map<number, { readonly generation: number; readonly untilMs: number }>();
   #data: FoundingLog | null = null;
+  #onMainLogChanged = (): unknown => undefined;
   #survey: Survey | null = null;
   #isSettled = true;
   #refreshTimer: TimerHandle | null = null;
@@ -86,10 +87,30 @@ export class GroupFoundings {
     });
   }
 
-  /** Sets the replica of the main group, or null once it is closed. Call `refresh` when its view changes. */
+  /** Sets the replica of the main group, or null once it is closed. Call `mainLogChanged` when its view changes. */
   setMainLog(data: FoundingLog | null): void {
     this.#data = data;
+    this.mainLogChanged();
+  }
+
+  get mainLog(): FoundingLog | null {
+    return this.#data;
+  }
+
+  mainLogChanged(): void {
     this.refresh();
+    this.#onMainLogChanged();
+  }
+
+  /** Sets the listener of the catalogue, which shares the annotations. */
+  onMainLogChanged(listener: () => unknown): void {
+    this.#onMainLogChanged = listener;
+  }
+
+  /** Whether the local replica of a group has entries, or may have. */
+  hasEntries(group: number): boolean {
+    const replica = this.#replicas.get(group);
+    return replica !== undefined && replica.report()?.isEmpty !== true;
   }
 
   /** Sets the replica of another group, or null once it is closed. */
@@ -248,7 +269,7 @@ export class GroupFoundings {
         this.#onDemand.get(group)?.discard();
       }
     }
-    this.#record(recorded, changed);
+    this.#record(survey.view, recorded, changed);
   }
 
   /**
@@ -265,13 +286,13 @@ export class GroupFoundings {
   }
 
   /** Appends as many of the changes as the log has room for. A closed founding takes less room, so the rest follows later. */
-  #record(recorded: Foundings, changed: Foundings): void {
+  #record({ annotations }: MainLogView, recorded: Foundings, changed: Foundings): void {
     const news = [...changed]
       .filter(([group, founding]) => founding !== recorded.get(group))
       .toSorted(([, a], [, b]) => Number(a.log === null) - Number(b.log === null));
     while (
       news.length > 0 &&
-      this.#data?.annotate(encodeFoundings(new Map([...recorded, ...news]))) === false
+      this.#data?.annotate(withFoundings(annotations, new Map([...recorded, ...news]))) === false
     )
       news.pop();
     for (const [group, founding] of news)

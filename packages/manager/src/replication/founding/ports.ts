@@ -8,6 +8,7 @@ export interface MainLogView extends Omit<Electorate, 'nodeId'> {
   /** Null until the log ID is committed. */
   readonly log: string | null;
   readonly term: number;
+  readonly hasLeader: boolean;
   /** Whether the configuration and the annotations are committed. */
   readonly isCommitted: boolean;
   readonly annotations: ReadonlyMap<string, number> | undefined;

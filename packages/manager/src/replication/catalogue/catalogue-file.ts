@@ -1,0 +1,134 @@
+/**
+ * A member's copy of the catalogue in its data directory. It lets the node refuse wrong settings before it opens a Raft log.
+ *
+ * A restored or recovered log has no annotations. The catalogue then arrives as a seed, which the first start turns into this file.
+ */
+import {
+  type ClusterError,
+  describeError,
+  type Disk,
+  type Logger,
+  plainEqual,
+  toPromise,
+} from '@cluster/core';
+import { decodeJson, encodeJson } from '@cluster/core/support';
+import * as z from 'zod';
+import { readStateFile, replaceStateFile } from '../../base/state-file.ts';
+import { managerError } from '../../errors.ts';
+import { catalogueRecordSchema } from '../../messaging/catalogue-schemas.ts';
+import { catalogueSeedPlace, type GroupSeed, raftGroups } from '../durable-state.ts';
+import { deleteLogsIn, holdsLogIn } from '../log-directories.ts';
+import type { NodeFolder } from '../raft-groups.ts';
+import { countConflict, describeSetting, nameConflict } from './catalogue-plan.ts';
+import { allShardsOf, type Catalogue, type CatalogueRecord } from './catalogue.ts';
+
+const fileName = 'shards.json';
+const contentsSchema = z.object({
+  catalogue: catalogueRecordSchema,
+  /** False: these are only the node's settings. */
+  isConfirmed: z.boolean(),
+});
+export type StoredCatalogue = z.output<typeof contentsSchema>;
+
+/** @param conflict as of `countConflict`. */
+export const shardsMismatch = (node: string, conflict: string): ClusterError =>
+  managerError('MANAGER_SHARDS_MISMATCH', `${node} ${conflict}.`);
+
+/** @returns null if the bytes are missing or corrupt. The main log has the catalogue too. */
+export function decodeStoredCatalogue(bytes: Uint8Array | null | undefined): StoredCatalogue | null {
+  try {
+    return bytes ? decodeJson(contentsSchema, bytes, { expected: 'catalogue', bytesMax: Infinity }) : null;
+  } catch {
+    return null;
+  }
+}
+
+export const readCatalogueFile = (disk: Disk): Promise<Uint8Array | null> => readStateFile(disk, fileName);
+
+/** What a restored or recovered cluster with this catalogue starts with; null if it has no shards. */
+export const catalogueSeed = (catalogue: CatalogueRecord): GroupSeed | null =>
+  allShardsOf(catalogue).length === 0
+    ? null
+    : { ...catalogueSeedPlace, commands: [encodeJson({ catalogue, isConfirmed: true })] };
+
+async function importSeed(directory: NodeFolder): Promise<void> {
+  const { disk } = directory;
+  const { folder, groupId } = catalogueSeedPlace;
+  if (!(await holdsLogIn(disk, folder))) return;
+  if ((await readCatalogueFile(disk)) === null) {
+    const { ports, close } = await directory.openLogs(folder, undefined);
+    const { entries } = await toPromise<{ readonly entries: readonly { readonly command: Uint8Array }[] }>(
+      (done) => ports.storage.recover(groupId, done),
+    ).finally(close);
+    if (entries[0] !== undefined) await replaceStateFile(disk, fileName, entries[0].command);
+  }
+  await deleteLogsIn(disk, [folder]);
+}
+
+export class CatalogueFile {
+  /** Null until the cluster has confirmed a catalogue with shards. */
+  confirmed: CatalogueRecord | null = null;
+  readonly #disk: Disk;
+  readonly #logger: Logger;
+  readonly #unconfirmed: StoredCatalogue;
+  #written: Promise<void> = Promise.resolve();
+
+  private constructor(disk: Disk, declared: Catalogue, logger: Logger) {
+    this.#disk = disk;
+    this.#logger = logger;
+    this.#unconfirmed = { catalogue: { ...declared, retired: [] }, isConfirmed: false };
+  }
+
+  /** @throws ClusterError `MANAGER_SHARDS_MISMATCH` if the node's settings contradict its data directory. */
+  static async open(directory: NodeFolder, declared: Catalogue, logger: Logger): Promise<CatalogueFile> {
+    await importSeed(directory);
+    const { disk } = directory;
+    const file = new CatalogueFile(disk, declared, logger);
+    const bytes = await readCatalogueFile(disk);
+    const stored = decodeStoredCatalogue(bytes);
+    let conflict: string | null = null;
+    if (stored?.isConfirmed === true && (await holdsLogIn(disk, raftGroups.data.folder))) {
+      const record = (file.confirmed = stored.catalogue);
+      conflict =
+        record.count !== null && declared.shards.length === 0
+          ? `has no shards, but the cluster has ${describeSetting(record)}`
+          : (countConflict(declared, record) ?? nameConflict(declared, record));
+    } else if (bytes === null && (await holdsLogIn(disk, raftGroups.shards.folder))) {
+      // The file is written before the logs of the shards, so these are from a release before 0.8.
+      if (declared.count !== null)
+        conflict = `has ${describeSetting(declared)}, but its data directory holds an array of shards`;
+    } else if ((bytes !== null || declared.shards.length > 0) && !plainEqual(stored, file.#unconfirmed))
+      await file.#write(file.#unconfirmed);
+    if (conflict !== null) throw shardsMismatch('This node', conflict);
+    return file;
+  }
+
+  /** Resolves when no write is in flight. */
+  get written(): Promise<void> {
+    return this.#written;
+  }
+
+  store(catalogue: CatalogueRecord): void {
+    if (allShardsOf(catalogue).length === 0 || plainEqual(catalogue, this.confirmed)) return;
+    this.confirmed = catalogue;
+    this.#write({ catalogue, isConfirmed: true }).catch((error: unknown) =>
+      this.#logger.log(
+        'warn',
+        `cannot write ${fileName}: the next start checks \`shards\` only after it has opened the Raft log`,
+        { error: describeError(error) },
+      ),
+    );
+  }
+
+  async clear(): Promise<void> {
+    if (this.confirmed === null) return;
+    this.confirmed = null;
+    await this.#write(this.#unconfirmed);
+  }
+
+  #write(contents: StoredCatalogue): Promise<void> {
+    const write = this.#written.then(() => replaceStateFile(this.#disk, fileName, encodeJson(contents)));
+    this.#written = write.catch(() => undefined);
+    return write;
+  }
+}

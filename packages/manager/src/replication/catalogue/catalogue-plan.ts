@@ -1,0 +1,124 @@
+/** Derives the catalogue from the main log and the voters' settings, and compares a node's settings with it. */
+import type { ShardSettings } from '../../messaging/catalogue-schemas.ts';
+import {
+  allShardsOf,
+  type Catalogue,
+  type CatalogueRecord,
+  countedRecord,
+  describeShards,
+  noShards,
+  numberedShard,
+  shardIn,
+  type ShardInfo,
+} from './catalogue.ts';
+
+export interface SettingsReport extends ShardSettings {
+  /** The node runs a release before 0.8, so the names of its shards are not known. */
+  readonly isOlder?: boolean;
+}
+
+export interface SettingsSurvey {
+  /** The catalogue in the main log, or else the one that this node has stored. */
+  readonly recorded: CatalogueRecord | null;
+  /** The Raft groups of the shards that have a founding in the main log. */
+  readonly founded: readonly number[];
+  readonly voters: readonly string[];
+  /** By voter. One that did not respond is missing. */
+  readonly reports: ReadonlyMap<string, SettingsReport>;
+}
+
+export const isMajority = ({ voters }: SettingsSurvey, count: number): boolean => 2 * count > voters.length;
+
+export const silentVoters = ({ voters, reports }: SettingsSurvey): readonly string[] =>
+  voters.filter((id) => !reports.has(id));
+
+const majorityValue = <T>(survey: SettingsSurvey, values: readonly T[]): T | undefined =>
+  values.find((value) => isMajority(survey, values.filter((other) => other === value).length));
+
+/** A restored or recovered log has no annotations, but its voters have stored the catalogue. */
+const previousOf = ({ recorded, reports }: SettingsSurvey): CatalogueRecord =>
+  recorded ?? [...reports.values()].find(({ stored }) => stored !== null)?.stored ?? noShards;
+
+const namesOf = ({ reports }: SettingsSurvey, group: number): readonly string[] =>
+  [...reports.values()].flatMap(({ count, isOlder, shards }) =>
+    isOlder === true || count !== null ? [] : (shardIn(shards, group)?.name ?? []),
+  );
+
+/**
+ * Every shard that may hold data, whether or not the voters agree. A shard is added once it has entries or a majority lists it. It is
+ * retired only when every voter reports a list without it: one that is down may still run it.
+ */
+export function shardsInUse(survey: SettingsSurvey): CatalogueRecord {
+  const previous = previousOf(survey);
+  if (previous.count !== null) return previous;
+  const [reports, known] = [[...survey.reports.values()], allShardsOf(previous)];
+  const listed = reports.flatMap(({ shards }) => shards);
+  const groups = new Set([...survey.founded, ...[...known, ...listed].map(({ group }) => group)]);
+  const [shards, retired]: [ShardInfo[], ShardInfo[]] = [[], []];
+  for (const group of [...groups].toSorted((a, b) => a - b)) {
+    const hosts = reports.filter((report) => shardIn(report.shards, group) !== undefined);
+    const before = shardIn(known, group);
+    const exists =
+      before !== undefined ||
+      survey.founded.includes(group) ||
+      isMajority(survey, hosts.length) ||
+      hosts.some(({ started }) => started.includes(group));
+    if (!exists) continue;
+    const names = namesOf(survey, group);
+    const name = majorityValue(survey, names) ?? before?.name ?? names[0] ?? numberedShard(group).name;
+    const isRetired =
+      hosts.length === 0 &&
+      (silentVoters(survey).length === 0 || shardIn(previous.retired, group) !== undefined);
+    (isRetired ? retired : shards).push({ group, name });
+  }
+  return { count: null, shards, retired };
+}
+
+/**
+ * The catalogue that the main log should have. In a cluster that has never had a shard, a majority chooses between a count and a list.
+ * @returns null if the voters disagree.
+ */
+export function nextCatalogue(survey: SettingsSurvey): CatalogueRecord | null {
+  const known = allShardsOf(previousOf(survey));
+  if (known.length === 0) {
+    const agreed = majorityValue(
+      survey,
+      Array.from(survey.reports.values(), ({ count }) => count),
+    );
+    if (agreed === undefined) return null;
+    if (agreed !== null) return countedRecord(agreed);
+  }
+  const next = shardsInUse(survey);
+  const isDisputed = ({ group }: ShardInfo): boolean => {
+    const names = namesOf(survey, group);
+    return (
+      shardIn(known, group) === undefined &&
+      new Set(names).size > 1 &&
+      majorityValue(survey, names) === undefined
+    );
+  };
+  return silentVoters(survey).length > 0 && next.shards.some(isDisputed) ? null : next;
+}
+
+export const describeSetting = ({ count, shards }: Catalogue): string =>
+  count !== null ? `a shard count of ${count}` : shards.length > 0 ? 'an array of shards' : 'no shards';
+
+/** How a node's count contradicts the catalogue, to follow the node's name; null if it does not. */
+export function countConflict(declared: Catalogue, record: CatalogueRecord): string | null {
+  const shards = allShardsOf(record);
+  if (declared.shards.length === 0 || shards.length === 0 || declared.count === record.count) return null;
+  return `has ${describeSetting(declared)}, but the cluster has ${describeSetting({ ...record, shards })}`;
+}
+
+/** As `countConflict`. A shard may be renamed, but a name that moves to another existing shard would reach that shard's data. */
+export function nameConflict(declared: Catalogue, record: CatalogueRecord): string | null {
+  const known = allShardsOf(record);
+  for (const { group, name } of declared.shards) {
+    const current = shardIn(known, group);
+    if (current === undefined || current.name === name) continue;
+    const owner = record.shards.find((shard) => shard.name === name);
+    if (owner !== undefined)
+      return `lists shard ${name} as group ${group}, but the cluster has ${describeShards([current, owner])}`;
+  }
+  return null;
+}

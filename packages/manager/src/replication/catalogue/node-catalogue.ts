@@ -1,0 +1,350 @@
+/** The catalogue at a running node: connects the engine to the peers and the data directory, and refuses what contradicts the catalogue. */
+import { type Clock, type ClusterError, type Logger, plainEqual, type Tracer } from '@cluster/core';
+import { Deadline } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import { handleControl } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import { tryControl } from '../../messaging/peer-support.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import type { GroupFoundings } from '../founding/group-foundings.ts';
+import type { MainLogView } from '../founding/ports.ts';
+import { foundedShards } from './catalogue-annotations.ts';
+import { CatalogueEngine } from './catalogue-engine.ts';
+import { type CatalogueFile, shardsMismatch } from './catalogue-file.ts';
+import {
+  countConflict,
+  describeSetting,
+  isMajority,
+  nameConflict,
+  nextCatalogue,
+  type SettingsReport,
+  type SettingsSurvey,
+  shardsInUse,
+  silentVoters,
+} from './catalogue-plan.ts';
+import {
+  type Catalogue,
+  type CatalogueRecord,
+  describeShards,
+  numberedShard,
+  shardIn,
+  shardsWithout,
+} from './catalogue.ts';
+import type { CatalogueComponent, CataloguePeers } from './ports.ts';
+
+export interface NodeCatalogueOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly tracer: Tracer | undefined;
+  readonly messenger: Pick<MessengerComponent, 'handle' | 'isConnected' | 'request'>;
+  /** This node's `shards` setting. */
+  readonly declared: Catalogue;
+  readonly file: CatalogueFile;
+  readonly foundings: GroupFoundings;
+  /** Whether bootstrap may be about to replace the local log with that of another cluster. */
+  readonly isProvisional: () => boolean;
+  /** Fails the node. */
+  readonly onError: (error: unknown) => void;
+}
+
+const responseMs = 1000;
+const pollMs = 100;
+const call = { timeoutMs: 2 * responseMs, failFast: true, priority: 'High' } as const;
+
+export class NodeCatalogue implements CatalogueComponent {
+  readonly #options: NodeCatalogueOptions;
+  readonly #engine: CatalogueEngine;
+  readonly #waiting = new Set<() => void>();
+  /** Null unless the node is running. */
+  #peers: CataloguePeers | null = null;
+  #record: CatalogueRecord | null = null;
+  #known: Catalogue | null = null;
+  #adoptions = 0;
+  #areNamesChecked = false;
+  #failedFetches = 0;
+  #failure: ClusterError | null = null;
+
+  constructor(options: NodeCatalogueOptions) {
+    this.#options = options;
+    const { clock, file, foundings, messenger, onError } = options;
+    this.#setRecord(file.confirmed);
+    this.#engine = new CatalogueEngine({
+      ...options,
+      log: {
+        view: () => this.#view,
+        barrier: (timeoutMs, done) =>
+          foundings.mainLog === null
+            ? done({ ok: true, value: null })
+            : foundings.mainLog.barrier(timeoutMs, done),
+        annotate: (annotations) => foundings.mainLog?.annotate(annotations) === true,
+      },
+      stored: () => file.confirmed,
+      ask: (to, isOutdated, done) => void this.#ask(to, isOutdated).then(done).catch(onError),
+      fetch: (done) => void this.#fetch().then(done).catch(onError),
+      adopt: (record, isMember) => this.#adopt(record, isMember),
+      onBug: onError,
+    });
+    foundings.onMainLogChanged(() => this.#peers && this.#engine.refresh());
+    handleControl(messenger, controlMessages.shardSettings, (isOutdated) => {
+      if (isOutdated && this.#peers !== null && this.#view?.isLeader === true) this.#engine.request();
+      return this.#ownReport;
+    });
+    handleControl(messenger, controlMessages.catalogue, (_request, { role, signal }) =>
+      // Two nodes that take each other for voters must not pass the request back and forth.
+      role === 'node' && this.#view === null
+        ? null
+        : this.get(new Deadline(clock, responseMs, signal)).catch(() => null),
+    );
+  }
+
+  start(peers: CataloguePeers): void {
+    this.#peers = peers;
+    peers.knownVoters.onAdvertised(() => this.#view === null && this.#reset());
+    this.#engine.refresh();
+  }
+
+  stop(): void {
+    this.#peers = null;
+    this.#failure ??= managerError(
+      'MANAGER_STOPPED',
+      'The node stopped while the call waited for the shard catalogue.',
+    );
+    this.#engine.stop();
+    for (const wake of this.#waiting) wake();
+  }
+
+  /** Call it before bootstrap deletes the Raft logs. */
+  async discard(): Promise<void> {
+    const cleared = this.#options.file.clear();
+    this.#areNamesChecked = false;
+    this.#reset();
+    await cleared;
+  }
+
+  get known(): Catalogue | null {
+    const { file, isProvisional } = this.#options;
+    return this.#failure !== null || (file.confirmed !== null && isProvisional()) ? null : this.#known;
+  }
+
+  async get(deadline: Deadline): Promise<Catalogue> {
+    const { declared } = this.#options;
+    const adoptions = this.#adoptions;
+    for (let attempt = 0; ; attempt++) {
+      if (this.#failure !== null) throw this.#failure;
+      const { known } = this;
+      if (known?.count != null) return known;
+      const isCurrent =
+        adoptions !== this.#adoptions ||
+        (this.#view !== null && (this.#engine.isSettled || plainEqual(known, declared)));
+      if (known !== null && isCurrent && declared.count === null) return known;
+      if (deadline.signal?.aborted === true) throw deadline.ofRead().error('MANAGER_NO_LEADER');
+      if (deadline.leftMs <= 0) {
+        const dispute = this.#dispute;
+        if (dispute !== null) throw shardsMismatch('This node', dispute);
+        throw managerError(
+          'MANAGER_NO_LEADER',
+          'The call timed out before the cluster had confirmed its shards.',
+          { retry: 'safe' },
+        );
+      }
+      if (this.#peers !== null && attempt % (responseMs / pollMs) === 0) this.#engine.request();
+      await deadline.sleep(pollMs, (wake) => {
+        this.#waiting.add(wake);
+        return () => void this.#waiting.delete(wake);
+      });
+    }
+  }
+
+  /** Whether writes to a shard have to wait: under a wrong count, they could go to a shard that the cluster will not have. */
+  get awaitsCount(): boolean {
+    const { count } = this.#options.declared;
+    return count !== null && this.#record?.count !== count;
+  }
+
+  get problem(): string | null {
+    const { declared, foundings } = this.#options;
+    const conflict = this.#dispute ?? (this.#record && nameConflict(declared, this.#record));
+    if (conflict !== null) return `this node ${conflict}`;
+    if (foundings.mainLog === null) return null;
+    const missing = shardsWithout(this.#record?.shards ?? [], declared.shards);
+    return missing.length === 0 ? null : `this node's \`shards\` setting lacks ${describeShards(missing)}`;
+  }
+
+  async checkJoin(): Promise<void> {
+    const { clock, declared } = this.#options;
+    if (declared.shards.length > 0 && this.#view === null && this.#otherVoters.length > 0)
+      await this.get(new Deadline(clock, responseMs, undefined)).catch(() => undefined);
+    if (this.#failure?.code === 'MANAGER_SHARDS_MISMATCH') throw this.#failure;
+  }
+
+  async checkPromotion(nodeId: string): Promise<void> {
+    const { declared } = this.#options;
+    const view = this.#view;
+    const expected = [
+      ...declared.shards,
+      ...(this.#record?.shards ?? []),
+      ...foundedShards(view?.annotations).map(numberedShard),
+    ];
+    if (view === null || expected.length === 0) return;
+    const candidate = await this.#ask(nodeId, false);
+    if (candidate === null)
+      throw managerError('MANAGER_NO_ENDPOINT', `${nodeId} has not reported its shards.`, { retry: 'safe' });
+    const record = this.#record ?? { ...declared, retired: [] };
+    let conflict =
+      countConflict(candidate, record) ?? (candidate.isOlder ? null : nameConflict(candidate, record));
+    if (conflict === null && shardsWithout(expected, candidate.shards).length > 0) {
+      const survey = await this.#survey(view);
+      const listed = [...survey.reports.values()].flatMap(({ shards }) => shards);
+      // A shard that is being retired must not prevent the replacement of the last voter that has listed it.
+      const missing = shardsWithout(shardsInUse(survey).shards, candidate.shards).filter(
+        ({ group }) => shardIn(listed, group) !== undefined || !isMajority(survey, survey.reports.size),
+      );
+      if (missing.length > 0) conflict = `lacks ${describeShards(missing)}`;
+    }
+    if (conflict !== null) throw shardsMismatch(`Cannot promote ${nodeId}: it`, conflict);
+  }
+
+  lacksShardOf(voter: string): boolean {
+    const { shards } = this.#options.declared;
+    const lacks =
+      this.#fromVoterReport(voter)?.started.some((group) => shardIn(shards, group) === undefined) === true;
+    // The health report then names the shard.
+    if (lacks && this.problem === null) this.#engine.request();
+    return lacks;
+  }
+
+  /** A shard takes writes before the main log records it, so the voters are polled each time. */
+  async checkBackup(isStale: boolean): Promise<CatalogueRecord> {
+    const { declared, nodeId } = this.#options;
+    const refuse = (problem: string, advice: string): ClusterError =>
+      managerError('MANAGER_BACKUP_FAILED', `${nodeId} cannot take a complete backup: ${problem}.`, {
+        advice,
+      });
+    const view = this.#view;
+    if (view === null) throw refuse('it is not a member of the main group', 'Take the backup on a voter.');
+    const survey = await this.#survey(view);
+    const record = nextCatalogue(survey) ?? shardsInUse(survey);
+    const missing = shardsWithout(record.shards, declared.shards);
+    if (missing.length > 0)
+      throw refuse(
+        `its \`shards\` setting lacks ${describeShards(missing)}`,
+        'Correct the setting, or take the backup on a node that has every shard. A shard is retired only once all voters run without it.',
+      );
+    const retired = shardsWithout(record.retired, declared.shards);
+    if (!isStale && retired.length > 0 && !isMajority(survey, survey.reports.size))
+      throw refuse(
+        `${silentVoters(survey).join(', ')} did not confirm the retirement of ${describeShards(retired)}`,
+        'Retry, or take the backup on the leader.',
+      );
+    return { ...declared, retired };
+  }
+
+  get #view(): MainLogView | null {
+    return this.#options.foundings.mainLog?.view() ?? null;
+  }
+
+  get #otherVoters(): readonly string[] {
+    return this.#peers?.knownVoters.all().filter((id) => id !== this.#options.nodeId) ?? [];
+  }
+
+  /** Why this node's settings are not confirmed although the voters respond. */
+  get #dispute(): string | null {
+    const { disagreement } = this.#engine;
+    if (disagreement !== null)
+      return `waits for a majority of the voters to have the same \`shards\`: ${disagreement}`;
+    return this.awaitsCount && this.#record !== null
+      ? `has ${describeSetting(this.#options.declared)}, but the cluster has ${describeSetting(this.#record)}`
+      : null;
+  }
+
+  get #ownReport(): SettingsReport {
+    const { declared, file, foundings } = this.#options;
+    const started = declared.shards.flatMap(({ group }) => (foundings.hasEntries(group) ? group : []));
+    return { ...declared, started, log: this.#view?.log ?? null, stored: file.confirmed };
+  }
+
+  #setRecord(record: CatalogueRecord | null): void {
+    this.#record = record;
+    this.#known = record && { count: record.count, shards: record.shards };
+  }
+
+  #reset(): void {
+    this.#setRecord(this.#options.file.confirmed);
+    if (this.#peers !== null) this.#engine.reset();
+  }
+
+  #adopt(record: CatalogueRecord, isMember: boolean): void {
+    const { clock, declared, file, logger, onError } = this.#options;
+    if (this.#failure !== null) return;
+    const retired = shardsWithout(record.retired, this.#record?.retired ?? []);
+    if (retired.length > 0)
+      logger.log(
+        'warn',
+        `retired ${describeShards(retired)}, which no voter lists: the files stay, and backups omit them`,
+      );
+    if (isMember) file.store(record);
+    // A rename that is being rolled out must not stop the nodes that it has yet to reach.
+    const conflict =
+      countConflict(declared, record) ?? (this.#areNamesChecked ? null : nameConflict(declared, record));
+    this.#areNamesChecked = true;
+    this.#adoptions++;
+    this.#setRecord(record);
+    for (const wake of this.#waiting) wake();
+    if (conflict === null) return;
+    const failure = (this.#failure = shardsMismatch('This node', conflict));
+    // The caller may be a step of Raft, or the node's start.
+    clock.setTimer(0, () => this.#peers && onError(failure));
+  }
+
+  #survey(view: MainLogView): Promise<SettingsSurvey> {
+    return new Promise((resolve) => this.#engine.survey(view, resolve));
+  }
+
+  async #ask(to: string, isOutdated: boolean): Promise<SettingsReport | null> {
+    const { messenger, nodeId } = this.#options;
+    if (to === nodeId) return this.#ownReport;
+    const reply = await tryControl(messenger, to, controlMessages.shardSettings, isOutdated, {
+      ...call,
+      timeoutMs: responseMs,
+    });
+    if (reply.type !== 'response') return reply.type === 'unsupported' ? this.#fromVoterReport(to) : null;
+    const { log } = reply.value;
+    // What a node has stored in a different cluster does not count.
+    return log !== null && log === this.#view?.log ? reply.value : { ...reply.value, stored: null };
+  }
+
+  /** The shards of a node before 0.8. One before 0.4 reports none, and is taken to have those of this node, as its release required. */
+  #fromVoterReport(nodeId: string): SettingsReport | null {
+    const report = this.#peers?.reports.all.get(nodeId);
+    if (report === undefined) return null;
+    const own = this.#options.declared.shards;
+    const base = { count: null, log: null, stored: null, isOlder: true };
+    if (typeof report !== 'object') return { ...base, shards: own, started: [] };
+    // A node whose main log has failed reports no other group.
+    if (report.replicas[0]?.state === 'failed') return null;
+    const replicas = report.replicas
+      .flatMap(({ group: name, state }) =>
+        name.startsWith('shard ') ? { group: Number(name.slice('shard '.length)), state } : [],
+      )
+      .toSorted((a, b) => a.group - b.group);
+    return {
+      ...base,
+      shards: replicas.map(({ group }) => shardIn(own, group) ?? numberedShard(group)),
+      started: replicas.flatMap(({ group, state }) => (state === 'voting' ? group : [])),
+    };
+  }
+
+  async #fetch(): Promise<Catalogue | null> {
+    const { messenger } = this.#options;
+    const connected = this.#otherVoters.filter((id) => messenger.isConnected(id));
+    const voters = connected.length > 0 ? connected : this.#otherVoters;
+    const to = voters[this.#failedFetches % voters.length];
+    if (to === undefined) return null;
+    const reply = await tryControl(messenger, to, controlMessages.catalogue, undefined, call);
+    if (reply.type === 'response' && reply.value !== null) return reply.value;
+    this.#failedFetches++;
+    const older = reply.type === 'unsupported' ? this.#fromVoterReport(to) : null;
+    return older && { count: null, shards: older.shards };
+  }
+}
