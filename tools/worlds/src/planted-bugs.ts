@@ -14,6 +14,8 @@ import { comparisonWorldWith } from './manager/comparison-world.ts';
 import * as divergence from './manager/divergence-mutants.ts';
 import { divergenceWorldWith } from './manager/divergence-world.ts';
 import { keyCheckedThenWritten, lossNotReported } from './manager/jobs-mutants.ts';
+import * as catalogue from './manager/catalogue-mutants.ts';
+import { catalogueWorldWith } from './manager/catalogue-world.ts';
 import * as leaderBalance from './manager/leader-balance-mutants.ts';
 import { leaderBalanceWorldWith } from './manager/leader-balance-world.ts';
 import { managerWorldWith } from './manager/manager-world.ts';
@@ -112,6 +114,7 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
   divergence: worldsOf({ ...divergence }, divergenceWorldWith),
   comparison: worldsOf({ ...comparison }, comparisonWorldWith),
   'leader-balance': worldsOf({ ...leaderBalance }, leaderBalanceWorldWith),
+  catalogue: worldsOf({ ...catalogue }, catalogueWorldWith),
   'write-queue': worldsOf({ ...writeQueue }, writeQueueWorldWith),
   balancer: worldsOf({ queuesIgnored }, balancerWorldWith),
   'balancer-failover': worldsOf({ ...failover }, failoverWorldWith),

@@ -6,6 +6,7 @@ import { autopilotWorld } from './manager/autopilot-world.ts';
 import { bootstrapWorld } from './manager/bootstrap-world.ts';
 import { comparisonWorld } from './manager/comparison-world.ts';
 import { divergenceWorld } from './manager/divergence-world.ts';
+import { catalogueWorld } from './manager/catalogue-world.ts';
 import { leaderBalanceWorld } from './manager/leader-balance-world.ts';
 import { managerWorld } from './manager/manager-world.ts';
 import { writeQueueWorld } from './manager/write-queue-world.ts';
@@ -40,6 +41,7 @@ export const worldMachines: ReadonlyMap<WorldKind, readonly string[]> = new Map(
   [divergenceWorld, ['manager/manager.divergence']],
   [comparisonWorld, ['manager/manager.comparison', 'manager/manager.divergence']],
   [leaderBalanceWorld, ['manager/manager.leaderBalance']],
+  [catalogueWorld, ['manager/manager.catalogue']],
   [writeQueueWorld, ['transactions/transactions.interactive', 'transactions/transactions.writeQueue']],
   [balancerWorld, ['balancer']],
   [failoverWorld, ['balancer']],

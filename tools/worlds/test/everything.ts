@@ -23,6 +23,8 @@ export { movesWorldWith } from '../src/moves/moves-world.ts';
 export * as moveMutants from '../src/moves/mutants.ts';
 export * as failoverMutants from '../src/balancer/failover-mutants.ts';
 export { failoverInvariants, failoverWorldWith } from '../src/balancer/failover-world.ts';
+export * as catalogueMutants from '../src/manager/catalogue-mutants.ts';
+export { catalogueInvariants, catalogueWorldWith } from '../src/manager/catalogue-world.ts';
 export * as leaderBalanceMutants from '../src/manager/leader-balance-mutants.ts';
 export { leaderBalanceInvariants, leaderBalanceWorldWith } from '../src/manager/leader-balance-world.ts';
 export { repairInvariants } from '../src/repair/invariants.ts';
