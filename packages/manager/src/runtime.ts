@@ -221,7 +221,12 @@ export class Runtime {
       return 0;
     }
     this.#joining = request;
-    return this.lifecycle.join();
+    return this.lifecycle.join().catch((error: Error) => {
+      // Wrong `shards` fail the node as soon as it learns the catalogue, which may be before the join has ended.
+      throw ClusterError.is(error.cause) && error.cause.code === 'MANAGER_SHARDS_MISMATCH'
+        ? error.cause
+        : error;
+    });
   }
 
   /** The leadership for reports. Unlike `leadership`, reading it leaves the Raft group quiesced. */
