@@ -110,20 +110,29 @@ export class CatalogueEngine {
     this.refresh();
   }
 
-  /** Requests the settings of all voters of this view. */
-  survey({ annotations, voters }: MainLogView, done: (survey: SettingsSurvey) => void): void {
+  /** Requests the settings of all voters of this view. @param isEnough ends the survey before all have responded. */
+  survey(
+    { annotations, voters }: MainLogView,
+    done: (survey: SettingsSurvey) => void,
+    isEnough?: (survey: SettingsSurvey) => boolean,
+  ): void {
     const { ask, stored } = this.#options;
     const recorded = catalogueIn(annotations) ?? stored();
+    const founded = foundedShards(annotations);
     const responses = new Map<string, SettingsReport | null>();
+    let isDone = false;
     for (const voter of voters)
       ask(voter, this.#isOutdated, (response) => {
-        if (responses.set(voter, response).size < voters.length) return;
+        if (isDone) return;
+        responses.set(voter, response);
         // In the same order at every member, so that all break a tie in the same way.
         const reports = voters.flatMap((id) => {
           const report = responses.get(id);
           return report ? [[id, report] as const] : [];
         });
-        done({ recorded, founded: foundedShards(annotations), voters, reports: new Map(reports) });
+        const survey = { recorded, founded, voters, reports: new Map(reports) };
+        isDone = responses.size === voters.length || isEnough?.(survey) === true;
+        if (isDone) done(survey);
       });
   }
 

@@ -139,7 +139,7 @@ export class NodeCatalogue implements CatalogueComponent {
         (this.#view !== null && (this.#engine.isSettled || plainEqual(known, declared)));
       if (known !== null && isCurrent && declared.count === null) return known;
       if (deadline.signal?.aborted === true) throw deadline.ofRead().error('MANAGER_NO_LEADER');
-      if (deadline.leftMs <= 0) {
+      if (deadline.leftMs <= 0 || (attempt > 1 && this.#engine.disagreement !== null)) {
         const dispute = this.#dispute;
         if (dispute !== null) throw shardsMismatch('This node', dispute);
         throw managerError(
@@ -223,7 +223,13 @@ export class NodeCatalogue implements CatalogueComponent {
       });
     const view = this.#view;
     if (view === null) throw refuse('it is not a member of the main group', 'Take the backup on a voter.');
-    const survey = await this.#survey(view);
+    // A shard that takes writes runs on a majority, so a silent minority need not delay the backup.
+    const survey = await this.#survey(
+      view,
+      (sofar) =>
+        isMajority(sofar, sofar.reports.size) &&
+        shardsWithout(shardsInUse(sofar).shards, declared.shards).length === 0,
+    );
     const record = nextCatalogue(survey) ?? shardsInUse(survey);
     const missing = shardsWithout(record.shards, declared.shards);
     if (missing.length > 0)
@@ -297,8 +303,8 @@ export class NodeCatalogue implements CatalogueComponent {
     clock.setTimer(0, () => this.#peers && onError(failure));
   }
 
-  #survey(view: MainLogView): Promise<SettingsSurvey> {
-    return new Promise((resolve) => this.#engine.survey(view, resolve));
+  #survey(view: MainLogView, isEnough?: (survey: SettingsSurvey) => boolean): Promise<SettingsSurvey> {
+    return new Promise((resolve) => this.#engine.survey(view, resolve, isEnough));
   }
 
   async #ask(to: string, isOutdated: boolean): Promise<SettingsReport | null> {
