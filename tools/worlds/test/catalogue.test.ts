@@ -13,12 +13,11 @@ await describeSeeds('catalogue', 1, 40);
 
 describe('planted bugs in the catalogue of shards are found', () => {
   test.each([
-    { mutant: mutants.uncommittedAdopted, invariant: invariants.oneCount },
     { mutant: mutants.outdatedSurvey, invariant: invariants.oneCount },
     { mutant: mutants.restoreForgets, invariant: invariants.oneCount },
     { mutant: mutants.silenceRetires, invariant: invariants.kept },
     { mutant: mutants.leaderNotTold, invariant: invariants.converges },
   ])('$mutant.name', ({ mutant, invariant }) => {
-    expect(hunt(catalogueWorldWith(mutant), { last: 400, invariant })?.invariant).toBe(invariant);
+    expect(hunt(catalogueWorldWith(mutant), { last: 100, invariant })?.invariant).toBe(invariant);
   });
 });

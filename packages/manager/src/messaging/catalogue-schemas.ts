@@ -4,6 +4,7 @@ import * as z from 'zod';
 const group = z.int().min(0).max(65_535);
 const shards = z.array(z.object({ group, name: z.string().regex(/^[\w-]{1,32}$/) })).readonly();
 
+/** The cluster's shards. */
 export const catalogueSchema = z.object({ count: z.int().min(1).max(65_535).nullable(), shards });
 export const catalogueRecordSchema = catalogueSchema.extend({ retired: shards });
 

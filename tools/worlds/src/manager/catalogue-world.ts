@@ -75,6 +75,7 @@ class Run {
   #committed: Annotations = new Map();
   #pending: Annotations[] = [];
   #leader = 'n1';
+  #wasRestored = false;
   #count: number | null = null;
 
   constructor(seed: number, { trace, started, nodes, watched }: SeedOptions, mutant: CatalogueMutant) {
@@ -149,6 +150,13 @@ class Run {
     const [world, prng] = [this.#world, this.#prng];
     const name = prng.pick(this.#voters.filter((id) => world.isUp(id)));
     if (name === undefined) return;
+    if (this.#pending.length > 0 && name !== this.#leader && prng.chance(0.2)) {
+      // The leader is lost with its disk while an entry is in flight, and the voters return with other settings.
+      if (this.#committed.size > 0 || !this.#wasRestored) this.#stored.delete(this.#leader);
+      const setting = this.#anySetting('n1');
+      for (const id of this.#voters) if (world.isUp(id)) this.#restart(id, setting);
+      return this.#elect(name);
+    }
     if (prng.chance(0.15)) this.#commit();
     if (prng.chance(0.25)) {
       // A restored cluster whose voters are wiped before its first commit has lost its data too.
@@ -159,6 +167,7 @@ class Run {
     const backup = catalogueIn(this.#committed);
     if (backup !== null && prng.chance(0.01)) {
       world.counters.add('restores');
+      this.#wasRestored = true;
       [this.#committed, this.#pending] = [new Map(), []];
       for (const id of this.#voters) this.#stored.set(id, backup);
       for (const id of this.#voters) if (world.isUp(id)) this.#restart(id, this.#anySetting(id));

@@ -12,6 +12,7 @@ import {
 import { type CatalogueEvent, catalogueMachine } from './catalogue.machine.ts';
 import { allShardsOf, type Catalogue, type CatalogueRecord, noShards, shardIn } from './catalogue.ts';
 
+/** The ports of {@link CatalogueEngine}. */
 export interface CatalogueEngineOptions {
   readonly nodeId: string;
   readonly clock: Clock;
@@ -46,6 +47,7 @@ const barrierMs = 5000;
 const premisesOf = ({ log, voters, annotations }: MainLogView): string =>
   JSON.stringify([log, voters, catalogueIn(annotations), foundedShards(annotations)]);
 
+/** Learns the catalogue and, on the leader, records it. */
 export class CatalogueEngine {
   readonly #options: CatalogueEngineOptions;
   readonly #driver: Driver<CatalogueEvent, Effect>;

@@ -38,6 +38,7 @@ export const noShards: CatalogueRecord = { count: null, shards: [], retired: [] 
 /** A counted shard, or one whose name is not known. */
 export const numberedShard = (group: number): ShardInfo => ({ group, name: `shard-${group}` });
 
+/** The shards of `shards: { count }`. */
 export const countedShards = (count: number): ShardInfo[] =>
   Array.from({ length: count }, (_, at) => numberedShard(firstShardGroup + at));
 
