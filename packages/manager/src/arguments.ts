@@ -41,17 +41,19 @@ const shortText: ValueRule = {
   expected: 'a string of 1 to 256 characters',
 };
 const group = rules.whole(0);
+/** `hasShardKey` validates the key. */
+const shard = { group, shardKey: rules.any };
 const sending = {
   ...waitRules,
-  group,
+  ...shard,
   priority,
   ack: rules.oneOf(['handled', 'received']),
   failFast: rules.flag,
 };
-const streaming = { ...waitRules, group, params: rules.any };
+const streaming = { ...waitRules, ...shard, params: rules.any };
 const querying = {
   ...waitRules,
-  group,
+  ...shard,
   /** See sql-values.ts. */
   params: rules.any,
   rows: rules.oneOf(['arrays', 'objects']),
@@ -72,7 +74,7 @@ const routing = {
   priority,
   sessionId: rules.text,
   key: rules.text,
-  group,
+  ...shard,
   params: rules.any,
   readOnly: rules.flag,
 };
@@ -125,17 +127,19 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     onMessage: { topic: shortText },
     sendMessage: sending,
     broadcastMessage: sending,
-    propose: { ...waitRules, group, session },
-    openSession: { ...waitRules, group },
-    barrier: { ...waitRules, group },
+    propose: { ...waitRules, ...shard, session },
+    openSession: { ...waitRules, ...shard },
+    barrier: { ...waitRules, ...shard },
+    shards: waitRules,
+    shardOf: { ...waitRules, ...shard, name: rules.name },
     paths: waitRules,
     status: waitRules,
     backup: { signal: rules.signal, stale: rules.flag },
     dumpTrace: { values: rules.flag },
-    changes: { signal: rules.signal, group, fromIndex: rules.whole(1) },
+    changes: { signal: rules.signal, ...shard, fromIndex: rules.whole(1) },
     read: {
       ...waitRules,
-      group,
+      ...shard,
       consistency: rules.oneOf(['linearizable', 'lease', 'stale']),
       params: rules.any,
       minIndex: rules.whole(0),
@@ -161,11 +165,12 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       queryTimeoutMs: rules.timeoutMs,
       attemptTimeoutMs: rules.timeoutMs,
       logger: rules.any,
+      shardKey: { accepts: () => false, expected: 'omitted: pass it to each call' },
     },
     'client.query': { ...querying, local: rules.flag },
     'client.rows': streaming,
-    'client.explainRoute': { group, key: rules.text, sessionId: rules.text },
-    'client.openSession': { ...waitRules, group },
+    'client.explainRoute': { ...shard, key: rules.text, sessionId: rules.text },
+    'client.openSession': { ...waitRules, ...shard },
     'client.paths': waitRules,
   },
 });

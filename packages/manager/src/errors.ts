@@ -192,6 +192,10 @@ export const managerErrors = {
       'Check `group`. To serve it, a node needs release 0.7 or later and the group in `shards`, and for a client it must have no `Query` handler.',
     retry: 'useless',
   },
+  MANAGER_SHARD_UNKNOWN: {
+    fault: 'caller',
+    advice: 'Use a shard that shards() lists, and pass the same `shards` to every node that uses it.',
+  },
   MANAGER_NO_HANDLER: {
     fault: 'caller',
     advice:

@@ -7,13 +7,16 @@ import {
   type AppliedEntry,
   type AsObjects,
   type Database,
+  type DatabaseManager,
   type QueryResult,
   type QueryRows,
   type RowObjects,
+  type ShardOptions,
+  type ShardSelector,
   type SqlValue,
   Transactions,
 } from '@cluster/transactions';
-import { withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/database';
+import { hasShardKey, withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/database';
 import { calls, certificateName } from './arguments.ts';
 import type { AllMetrics } from './base/metrics.ts';
 import type { ChangeOptions } from './changes/change-feed.ts';
@@ -21,8 +24,9 @@ import { isWildcard, splitAddress } from './config.ts';
 import { queryDeadline } from './context.ts';
 import { LeaseAccess } from './coordination/lease-access.ts';
 import type { RevocationsComponent } from './coordination/ports.ts';
+import { attachDatabases } from './database-hosts.ts';
 import type { Environment } from './environment.ts';
-import { asClusterError, controlStoreMissing, managerError } from './errors.ts';
+import { controlStoreMissing, managerError } from './errors.ts';
 import { allMetrics, type HealthSummary } from './health/all-metrics.ts';
 import type { ClusterStatus } from './health/cluster-status.ts';
 import type { HealthReport } from './health/health-check.ts';
@@ -50,9 +54,11 @@ import { SiblingOptions } from './sibling-options.ts';
 import type { SqlStreams } from './transactions/sql-streams.ts';
 import { endingPromptly } from './queries/reads/row-iterator.ts';
 import type { RowsOptions } from './queries/reads/row-streams.ts';
+import { ShardResolver, unknownShard } from './queries/shard-resolver.ts';
 import type { QuorumView } from './quorum/ports.ts';
 import type { RaftChannel } from './replication/application-channel-adapter.ts';
 import type { BackupOptions } from './backup/backup.ts';
+import type { ShardInfo } from './replication/catalogue/catalogue.ts';
 import { mainGroup } from './replication/durable-state.ts';
 import type { Leadership } from './leadership/leadership.ts';
 import { checkRestartOptions, type RollingRestartOptions } from './restart/service.ts';
@@ -72,8 +78,8 @@ import type {
   RoutingStrategy,
 } from './types.ts';
 
-/** The frequent calls record their errors themselves, at no cost when they succeed. The last two are only parts of other calls. */
-const unwatched = ['query', 'read', 'rows', 'propose', 'sendMessage', 'forClient', 'assertOpen'];
+/** The frequent calls record their errors themselves, at no cost when they succeed. The last three are only parts of other calls. */
+const unwatched = ['query', 'read', 'rows', 'propose', 'sendMessage', 'forClient', 'forShard', 'assertOpen'];
 
 const noEndpoint = (): never => {
   throw managerError('MANAGER_NO_ENDPOINT', 'No node that could serve the query is alive and connected.');
@@ -101,6 +107,8 @@ export class PortableManager implements AsyncDisposable {
   readonly #spans: CallSpans | undefined;
   readonly #rejected: RejectedCalls | undefined;
   readonly #siblingOptions: SiblingOptions;
+  readonly #shards: ShardResolver;
+  readonly #databases: ReadonlyMap<string, DatabaseManager>;
   readonly #sendRejected = (error: unknown): void => this.#rejected?.record('sendMessage', error);
   readonly #proposeRejected = (error: unknown): void => this.#rejected?.record('propose', error);
 
@@ -116,12 +124,21 @@ export class PortableManager implements AsyncDisposable {
     this.#environment = environment;
     this.#runtime = runtime;
     this.#siblingOptions = new SiblingOptions(environment.logger);
+    this.#shards = new ShardResolver({
+      clock: environment.clock,
+      queryTimeoutMs: environment.config.queryTimeoutMs,
+      catalogue: (call) => this.#readable(call).components.catalogue,
+      configured: environment.shards ?? [],
+    });
     this.#spans = environment.tracing && new CallSpans(environment.tracing);
     this.#lifecycle = runtime.lifecycle;
     this.database = environment.database;
     this.leadership = runtime.leadership;
     this.transactions = new Transactions(
-      (call) => (runtime.running(call).transactions ?? controlStoreMissing(call)).parts,
+      (call) => ({
+        ...(runtime.running(call).transactions ?? controlStoreMissing(call)).parts,
+        shardOf: (selector, options) => this.#shards.resolve(call, selector, options),
+      }),
       () => runtime.own.transactionEnded(),
       (work, sql) =>
         this.#traced(
@@ -147,24 +164,7 @@ export class PortableManager implements AsyncDisposable {
     this.#rejected?.watch(this, '', unwatched);
     for (const part of ['leadership', 'locks', 'metadata', 'sessions', 'transactions'] as const)
       this.#rejected?.watch(this[part], `${part}.`);
-    this.database?.attach?.({
-      manager: this,
-      channel: runtime.gatewayChannel,
-      tracer: environment.tracer,
-      logger: environment.logger,
-      metrics: environment.metrics,
-      spans: this.#spans,
-      wroteElsewhere: () => runtime.own.data.transactionEnded(),
-      onBug: (error) => runtime.lifecycle.componentFailed(asClusterError(error)),
-      controlStore: () =>
-        this.state === 'stopping' ||
-        this.state === 'stopped' ||
-        this.state === 'failed' ||
-        this.state === 'left'
-          ? null
-          : (runtime.node?.components.coordination?.coordination.controlStore ?? null),
-      hasReplica: () => (runtime.node?.replicas.serving(mainGroup) ?? null) !== null,
-    });
+    this.#databases = attachDatabases(this, runtime, environment, this.#spans);
   }
 
   /** The name of this node. */
@@ -258,7 +258,11 @@ export class PortableManager implements AsyncDisposable {
     this.#siblingOptions.check('routeQuery', options);
     const { queries } = this.#runtime.running('routeQuery');
     throwIfAborted(options.signal);
-    return queries.route(sql, options) ?? noEndpoint();
+    return this.#shards.inGroup(
+      'routeQuery',
+      options,
+      async (call) => queries.route(sql, call) ?? noEndpoint(),
+    );
   }
 
   /**
@@ -271,7 +275,10 @@ export class PortableManager implements AsyncDisposable {
     calls.check('explainRoute', { sql }, options);
     const { queries } = this.#runtime.running('explainRoute');
     throwIfAborted(options.signal);
-    return (await queries.explain(sql, options)) ?? noEndpoint();
+    return (
+      (await this.#shards.inGroup('explainRoute', options, (call) => queries.explain(sql, call))) ??
+      noEndpoint()
+    );
   }
 
   /**
@@ -298,7 +305,9 @@ export class PortableManager implements AsyncDisposable {
       const result = await this.#traced(
         ({ queryText }) => statementSpan(sql, queryText),
         (span) => {
-          const call = this.#runtime.inFlight.during(() => queries.query(sql, options));
+          const call = this.#runtime.inFlight.during(() =>
+            this.#shards.inGroup('query', options, (resolved) => queries.query(sql, resolved)),
+          );
           return span === undefined ? call : withNodeId(span, call);
         },
       );
@@ -307,6 +316,32 @@ export class PortableManager implements AsyncDisposable {
       this.#rejected?.record('query', error);
       throw error;
     }
+  }
+
+  /** Lists the shards of the cluster by Raft group, without the main database. Default timeout: `queryTimeoutMs`. */
+  async shards(options: CallOptions = {}): Promise<readonly ShardInfo[]> {
+    calls.check('shards', {}, options);
+    return this.#shards.list(options);
+  }
+
+  /**
+   * Returns the shard with a `shardKey`, `group` or `name`. Without any, it returns the main database: group 0, named `main`.
+   * @throws ClusterError `MANAGER_SHARD_UNKNOWN`, `MANAGER_ARGUMENT_INVALID`
+   */
+  async shardOf(options: CallOptions & ShardSelector): Promise<ShardInfo> {
+    calls.check('shardOf', {}, options ?? null);
+    hasShardKey('shardOf', options);
+    return this.#shards.resolve('shardOf', options, options);
+  }
+
+  /**
+   * For SQL clients and servers: this manager with a shard in place of its main database. Applications do not need it.
+   * @throws ClusterError `MANAGER_SHARD_UNKNOWN` unless the shard is in this node's `shards`.
+   */
+  forShard(name: string): DatabaseManager {
+    const manager = this.#databases.get(name);
+    if (manager === undefined) throw unknownShard(name);
+    return manager;
   }
 
   /** The client permissions passed to `create()`; undefined if clients are unrestricted. */
@@ -400,7 +435,11 @@ export class PortableManager implements AsyncDisposable {
             return dispatcher.send(nodeId, message, options, true, this.#sendRejected);
           const sent = openEnvelope(message, options);
           return inFlight
-            .during(() => queries.sendMessage(nodeId, sent.message, sent.options))
+            .during(() =>
+              this.#shards.inGroup('sendMessage', sent.options, (call) =>
+                queries.sendMessage(nodeId, sent.message, call),
+              ),
+            )
             .then(sent.correlate, (error: unknown) => {
               this.#sendRejected(error);
               throw error;
@@ -464,11 +503,14 @@ export class PortableManager implements AsyncDisposable {
         this.#siblingOptions.check('propose', options);
       }
       const { writes } = this.#runtime.running('propose').queries;
-      if (this.#environment.tracing === undefined)
+      if (this.#environment.tracing === undefined && !('shardKey' in options))
         return writes.propose(command, options, this.#proposeRejected);
       return this.#traced(
         () => callSpan('propose'),
-        () => writes.propose(command, options, this.#proposeRejected),
+        () =>
+          this.#shards.inGroup('propose', options, (call) =>
+            writes.propose(command, call, this.#proposeRejected),
+          ),
       );
     });
   }
@@ -480,12 +522,14 @@ export class PortableManager implements AsyncDisposable {
    * @throws ClusterError `MANAGER_NOT_VOTER` on a node without a replica, `MANAGER_LOG_FAILED`; without a quorum, `RAFT_TIMEOUT`,
    * `RAFT_NO_LEADER` or `MANAGER_QUERY_TIMEOUT`.
    */
-  async barrier(options: CallOptions & { readonly group?: number } = {}): Promise<number> {
+  async barrier(options: CallOptions & ShardOptions = {}): Promise<number> {
     calls.check('barrier', {}, options);
     this.#siblingOptions.check('barrier', options);
     const { queries } = this.#runtime.running('barrier');
     const deadline = queryDeadline(this.#environment, options).ofRead();
-    return this.#runtime.inFlight.during(() => queries.barrier(options.group ?? mainGroup, deadline));
+    return this.#runtime.inFlight.during(() =>
+      this.#shards.inGroup('barrier', options, ({ group = mainGroup }) => queries.barrier(group, deadline)),
+    );
   }
 
   /**
@@ -497,19 +541,21 @@ export class PortableManager implements AsyncDisposable {
   changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
     calls.check('changes', {}, options);
     this.#siblingOptions.check('changes', options);
-    return this.#runtime.running('changes').changes.follow(options);
+    return this.#runtime.running('changes').changes.follow(options, this.#shards);
   }
 
   /**
    * Opens a client session, which makes retries idempotent for writes that you number yourself. Resolves to its client
    * ID; the first sequence number is 1. A session belongs to one Raft group: `group` as for `propose`.
    */
-  async openSession(options: CallOptions & { readonly group?: number } = {}): Promise<number> {
+  async openSession(options: CallOptions & ShardOptions = {}): Promise<number> {
     calls.check('openSession', {}, options);
     this.#siblingOptions.check('openSession', options);
-    return this.#runtime
-      .running('openSession')
-      .queries.openSession(options.group ?? mainGroup, queryDeadline(this.#environment, options));
+    const { queries } = this.#runtime.running('openSession');
+    const deadline = queryDeadline(this.#environment, options);
+    return this.#shards.inGroup('openSession', options, ({ group = mainGroup }) =>
+      queries.openSession(group, deadline),
+    );
   }
 
   /**
@@ -528,7 +574,10 @@ export class PortableManager implements AsyncDisposable {
       const { reads } = this.#runtime.running('read').queries;
       return await this.#traced(
         ({ queryText }) => statementSpan(text, queryText),
-        () => this.#runtime.inFlight.during(() => reads.read(sql, params, options)),
+        () =>
+          this.#runtime.inFlight.during(() =>
+            this.#shards.inGroup('read', options, (call) => reads.read(sql, params, call)),
+          ),
       );
     } catch (error) {
       this.#rejected?.record('read', error);
@@ -551,7 +600,8 @@ export class PortableManager implements AsyncDisposable {
       calls.check('rows', { sql: text }, options);
       this.#siblingOptions.check('rows', options);
       const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
-      const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, options);
+      const call = 'shardKey' in options ? await this.#shards.withGroup('rows', options) : options;
+      const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, call);
       const { tracing } = this.#environment;
       yield* tracing === undefined ? rows : inSpan(tracing, statementSpan(text, tracing.queryText), rows);
     } catch (error) {

@@ -31,7 +31,8 @@ import { InFlightCalls } from './messaging/in-flight-calls.ts';
 import { ClientGuard } from './queries/client-permissions.ts';
 import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWritesByGroup } from './queries/own-writes.ts';
-import { GatewayChannel, SqlStreamChannel } from './transactions/sql-streams.ts';
+import { GatewayChannels } from './transactions/gateway-channels.ts';
+import { SqlStreamChannel } from './transactions/sql-streams.ts';
 import { Removals } from './removals/removals.ts';
 import { Reconfiguration } from './reconfiguration/reconfiguration.ts';
 import { Backups } from './backup/backup.ts';
@@ -100,7 +101,7 @@ export class Runtime {
   /** The writes of this manager, which its reads must see. */
   readonly own = new OwnWritesByGroup();
   readonly sqlStreams = new SqlStreamChannel();
-  readonly gatewayChannel = new GatewayChannel();
+  readonly gatewayChannels = new GatewayChannels();
   /** Null before the start. */
   node: RunningNode | null = null;
   readonly #environment: Environment;
@@ -372,7 +373,7 @@ export class Runtime {
     );
     const changes = this.#own(new NodeChanges({ context, dispatcher, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
-    this.gatewayChannel.open(messenger, context.nodeId, replicas.dataLocator);
+    this.gatewayChannels.open({ nodeId: context.nodeId, messenger, replicas });
     if (coordinationSettings(context.config.coordination)?.nodeLeases === 'always')
       coordination?.coordination.lease.need({});
     const transactions =

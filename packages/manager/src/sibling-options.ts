@@ -24,6 +24,7 @@ interface Given {
   readonly local?: unknown;
   readonly participant?: unknown;
   readonly rows?: unknown;
+  readonly shardKey?: unknown;
 }
 
 const unsupported = (call: Call, option: keyof Given, advice: string): Error =>
@@ -39,9 +40,13 @@ export class SiblingOptions {
 
   /** @throws ClusterError `MANAGER_ARGUMENT_INVALID` */
   check(call: Call, options: object): void {
-    const { group, idempotencyKey, local, participant = mainParticipant, rows }: Given = options;
-    if (participant !== mainParticipant && group === undefined)
-      throw unsupported(call, 'participant', 'Outside a transaction, select a shard with `group`.');
+    const { group, idempotencyKey, local, participant = mainParticipant, rows, shardKey }: Given = options;
+    if (participant !== mainParticipant && group === undefined && shardKey === undefined)
+      throw unsupported(
+        call,
+        'participant',
+        'Outside a transaction, select a shard with `group` or `shardKey`.',
+      );
     if (call === 'propose' && idempotencyKey !== undefined)
       throw unsupported(
         call,
@@ -50,6 +55,8 @@ export class SiblingOptions {
       );
     if (call === 'broadcastMessage' && (group ?? 0) !== 0)
       throw unsupported(call, 'group', 'Send a shard query with query() or sendMessage().');
+    if (call === 'broadcastMessage' && 'shardKey' in options)
+      throw unsupported(call, 'shardKey', 'Send a shard query with query() or sendMessage().');
     if (rows === 'objects' && (call === 'read' || call === 'rows')) this.#warn(call, 'rows');
     if (local === true && (call === 'query' || call === 'rows')) this.#warn(call, 'local');
   }

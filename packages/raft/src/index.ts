@@ -17,6 +17,7 @@ export type { BackupLabel } from './backup/format.ts';
 export { backupOfSeed, type LogSeed } from './backup/seed.ts';
 export { groupChannels, type GroupChannelsOptions } from './channels.ts';
 export { type RaftConfig, raftConfigSchema, type WalConfig, walConfigSchema } from './config.ts';
+export { crc32c } from './crc32c.ts';
 export type { RaftConfigInput, WalConfigInput } from './generated/options.ts';
 export type { Configuration } from './core/configuration.ts';
 export type { MemberChange, MemberKind } from './core/configuration-changes.ts';

@@ -38,7 +38,12 @@ const delimiter = {
   expected: 'one character',
 };
 
+/** `selectorIn` validates the key. */
+const shard = { group: rules.whole(0), shardKey: rules.any };
+const inPath = 'omitted: a client selects a shard with the path /shards/<name>/';
+
 const importOptions = {
+  ...shard,
   onProgress: rules.any,
   onResume: callback,
   foreignKeys: rules.flag,
@@ -80,6 +85,7 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       worker: rules.any,
     },
     migrate: {
+      ...shard,
       onProgress: callback,
       signal: rules.signal,
     },
@@ -92,9 +98,11 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       decimal: { accepts: (value) => value === '.' || value === ',', expected: "'.' or ','" },
       nullText: { accepts: (value) => typeof value === 'string', expected: 'a string' },
     },
-    libsqlClient: { transactionMaxMs: rules.whole(1), consistency, intMode },
+    libsqlClient: { ...shard, transactionMaxMs: rules.whole(1), consistency, intMode },
     drain: { timeoutMs: rules.whole(0) },
     serveSql: {
+      group: { accepts: (value) => value === 0, expected: inPath },
+      shardKey: { accepts: () => false, expected: inPath },
       transactionMaxMs: rules.whole(1),
       consistency,
       bind: rules.name,

@@ -16,7 +16,8 @@ export {
   type TransactionEngineOptions,
 } from './coordinator/transaction-engine.ts';
 export { transactionsError, type TransactionsErrorCode, transactionsErrors } from './errors.ts';
-export type { DatabaseChannel, DatabaseHost, DatabaseSpans } from './ports/database-host.ts';
+export type { DatabaseChannel, DatabaseHost, DatabaseManager, DatabaseSpans } from './ports/database-host.ts';
+export type { ShardKey, ShardOptions, ShardSelector } from './ports/shard-selector.ts';
 export {
   applyTransactionEntry,
   type DatabaseTransactions,
@@ -67,6 +68,7 @@ export {
   type StatementOptions,
   type Transaction,
   type TransactionManager,
+  type TransactionOptions,
   type TransactionParts,
   Transactions,
 } from './service.ts';

@@ -19,6 +19,7 @@ import { settleOnce } from './outcome/settle.ts';
 import { parseTransactionId } from './outcome/transaction-id.ts';
 import { transactionRecord } from './outcome/transaction-record.ts';
 import { mainParticipant, type TransactionOutcome } from './ports/participant.ts';
+import { hasShardKey, type ShardKey, type ShardOptions, type ShardSelector } from './ports/shard-selector.ts';
 import { RetryQueues } from './retry-queues.ts';
 import { hashOf } from './sql/digest.ts';
 import { hasParameter, withNumbers } from './sql/sql-text.ts';
@@ -31,6 +32,14 @@ export interface StatementOptions {
   readonly params?: SqlParams;
   /** The database that runs the statement: a name from `participants` or `shards`. Default: the `database` of the cluster. */
   readonly participant?: string;
+  /** Runs the statement in the shard of this key. Default: the `shardKey` of the transaction. */
+  readonly shardKey?: ShardKey;
+}
+
+/** Options of a transaction. */
+export interface TransactionOptions extends CallOptions {
+  /** Statements that select no database run in the shard of this key. */
+  readonly shardKey?: ShardKey;
 }
 
 /** A transaction across one or more databases. */
@@ -43,7 +52,7 @@ export interface Transaction {
   query(
     sql: string,
     options?: StatementOptions | SqlParams,
-    where?: Pick<StatementOptions, 'participant'>,
+    where?: Pick<StatementOptions, 'participant' | 'shardKey'>,
   ): Promise<QueryResult>;
   /**
    * Resolves when the transaction is certainly committed in all databases.
@@ -62,12 +71,12 @@ export interface TransactionManager {
    * @param options `timeoutMs`: how long the transaction may stay open before it is aborted; default `queryTimeoutMs`. `signal` aborts it.
    * @throws ClusterError `MANAGER_COORDINATION_REQUIRED`, `MANAGER_LIFE_LOST`, `MANAGER_OVERLOADED`
    */
-  begin(options?: CallOptions): Promise<Transaction>;
+  begin(options?: TransactionOptions): Promise<Transaction>;
   /**
    * Runs `body` in a transaction, which is committed when `body` resolves and aborted when it rejects. After a conflict, `body` is retried
    * until the timeout, so its side effects must be idempotent.
    */
-  run<T>(body: (transaction: Transaction) => Promise<T>, options?: CallOptions): Promise<T>;
+  run<T>(body: (transaction: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   /** Returns the ids of prepared transactions whose outcome this node does not know, or for which a participant's `finish` fails. */
   inDoubt(): Promise<readonly string[]>;
 }
@@ -87,6 +96,8 @@ export interface TransactionParts {
   readonly mayAppear: (participant: string) => boolean;
   /** Whether every member of the main database's Raft group supports transactions. */
   readonly mainIsReady: () => boolean;
+  /** Resolves a shard key. Without it, keys are rejected. */
+  readonly shardOf?: (selector: ShardSelector, options: CallOptions) => Promise<{ readonly name: string }>;
   readonly nodeId: string;
   readonly timeoutMs: number;
 }
@@ -104,9 +115,11 @@ const mayNotDecide = {
   retry: 'safe',
 } as const;
 const callSchema = callOptions(callOptionSchemas);
+const transactionSchema = callOptions({ ...callOptionSchemas, shardKey: z.unknown().optional() });
 const statementSchema = callOptions({
   params: z.unknown().optional(),
   participant: z.string().min(1).optional(),
+  shardKey: z.unknown().optional(),
 });
 const reasonSchema = z.looseObject({ reason: z.string().min(1) });
 
@@ -139,30 +152,34 @@ export class Transactions implements TransactionManager {
     this.#around = around;
   }
 
-  async begin(options: CallOptions = {}): Promise<Transaction> {
-    check(callSchema, options, 'transactions.begin(options)');
+  async begin(options: TransactionOptions = {}): Promise<Transaction> {
+    check(transactionSchema, options, 'transactions.begin(options)');
     const parts = this.#parts('transactions.begin');
-    return this.#begin(parts, deadlineOf(parts, options));
+    return this.#begin(parts, deadlineOf(parts, options), targetOf('transactions.begin', options));
   }
 
-  async run<T>(body: (transaction: Transaction) => Promise<T>, options: CallOptions = {}): Promise<T> {
+  async run<T>(body: (transaction: Transaction) => Promise<T>, options: TransactionOptions = {}): Promise<T> {
     return this.#around(() => this.#run(body, options));
   }
 
-  async #run<T>(body: (transaction: Transaction) => Promise<T>, options: CallOptions): Promise<T> {
+  async #run<T>(body: (transaction: Transaction) => Promise<T>, options: TransactionOptions): Promise<T> {
     if (typeof body !== 'function')
       throw argumentError(invalid, 'transactions.run(body) must be a function', body);
-    check(callSchema, options, 'transactions.run(options)');
+    check(transactionSchema, options, 'transactions.run(options)');
     const parts = this.#parts('transactions.run');
     const deadline = deadlineOf(parts, options);
+    const target = targetOf('transactions.run', options);
     let place: ReturnType<RetryQueues['enter']> | null = null;
     let takesTurn = false;
     try {
       for (let limitMs = pauseMs.first; ; limitMs = backoffMs(limitMs, 1, pauseMs.longest)) {
-        const transaction = await this.#begin(parts, deadline);
+        const transaction = await this.#begin(parts, deadline, target);
         try {
           // Without the lock, it would only be refused again.
-          if (takesTurn) await transaction.query('BEGIN IMMEDIATE').catch(() => undefined);
+          if (takesTurn)
+            await transaction
+              .query('BEGIN IMMEDIATE', { participant: mainParticipant })
+              .catch(() => undefined);
           const result = await resultOf(Promise.resolve(body(transaction)), transaction, deadline);
           if (transaction.isOpen) await transaction.commit();
           return result;
@@ -218,7 +235,11 @@ export class Transactions implements TransactionManager {
     }
   }
 
-  async #begin(parts: TransactionParts, deadline: Deadline<TransactionsErrorCode>): Promise<OpenTransaction> {
+  async #begin(
+    parts: TransactionParts,
+    deadline: Deadline<TransactionsErrorCode>,
+    target: ShardSelector,
+  ): Promise<OpenTransaction> {
     throwIfAborted(deadline.signal);
     const { lease, engine } = parts;
     parts.needLease();
@@ -242,6 +263,7 @@ export class Transactions implements TransactionManager {
       deadline,
       this.#onCommit,
       this.#around,
+      target,
     );
   }
 }
@@ -256,6 +278,8 @@ class OpenTransaction implements Transaction {
   readonly #deadline: Deadline<TransactionsErrorCode>;
   readonly #onCommit: () => void;
   readonly #around: Around;
+  /** For statements that select no database. */
+  readonly #target: ShardSelector;
   /** Stops waiting for the signal. */
   #release = (): void => undefined;
   #last: Promise<unknown> = Promise.resolve();
@@ -267,7 +291,9 @@ class OpenTransaction implements Transaction {
     deadline: Deadline<TransactionsErrorCode>,
     onCommit: () => void,
     around: Around,
+    target: ShardSelector,
   ) {
+    this.#target = target;
     this.#around = around;
     this.#parts = parts;
     this.#onCommit = onCommit;
@@ -283,7 +309,7 @@ class OpenTransaction implements Transaction {
   async query(
     text: string,
     given?: StatementOptions | SqlParams,
-    where: Pick<StatementOptions, 'participant'> = {},
+    where: Pick<StatementOptions, 'participant' | 'shardKey'> = {},
   ): Promise<QueryResult> {
     this.#assertOpen();
     check(statementSchema, where, 'query(options)');
@@ -291,17 +317,20 @@ class OpenTransaction implements Transaction {
       throw argumentError(invalid, 'query(sql) must be a non-empty string', text);
     const options = { ...where, ...(isOptions(text, given) ? given : { params: given }) };
     check(statementSchema, options, 'query(options)');
+    const own = targetOf('query', options);
+    const target = Object.keys(own).length > 0 ? own : this.#target;
     // Outside a transaction, `group` selects a shard. Ignoring it here would write to the main database.
-    if (options.participant === undefined && 'group' in options && (options.group ?? 0) !== 0)
+    if (target.name === undefined && target.shardKey === undefined && (target.group ?? 0) !== 0)
       throw argumentError(
         invalid,
-        'query(options.group) must be omitted: a transaction selects a shard with `participant`',
-        options.group,
+        `${target === own ? 'query' : 'transaction'}(options.group) must be omitted: a transaction selects a shard with \`participant\` or \`shardKey\``,
+        target.group,
       );
-    const { participant = mainParticipant } = options;
     const { sql, params } = withNumbers(text, options.params, 'query(params)');
-    this.databases.add(participant);
     const work = async (): Promise<StatementResult> => {
+      const participant =
+        target.shardKey === undefined ? (target.name ?? mainParticipant) : await this.#shardOf(target);
+      this.databases.add(participant);
       if (participant === mainParticipant) await this.#mainIsReady();
       else await this.#isDeclared(participant);
       const leftMs = Math.max(1, this.#deadline.leftMs);
@@ -347,6 +376,14 @@ class OpenTransaction implements Transaction {
     this.#isOpen = false;
     this.#release();
     this.#parts.engine.abort(this.id, reason);
+  }
+
+  async #shardOf(selector: ShardSelector): Promise<string> {
+    const { shardOf } = this.#parts;
+    if (shardOf === undefined)
+      throw argumentError(invalid, 'query(options.shardKey) needs a cluster with shards');
+    const { leftMs: timeoutMs, signal } = this.#deadline;
+    return (await shardOf(selector, { timeoutMs, signal })).name;
   }
 
   /** Waits for the node that has the database, if it may have joined just now. */
@@ -403,7 +440,17 @@ class OpenTransaction implements Transaction {
 function isOptions(sql: string, given: StatementOptions | SqlParams | undefined): given is StatementOptions {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) return false;
   if ('params' in given) return !isSqlValue(given.params);
-  return 'participant' in given && !hasParameter(sql, 'participant');
+  return ['participant', 'shardKey'].some((name) => name in given && !hasParameter(sql, name));
+}
+
+/** The options that select a database. @throws ClusterError `MANAGER_ARGUMENT_INVALID` */
+function targetOf(call: string, options: ShardOptions & { readonly participant?: string }): ShardSelector {
+  const { group, participant: name, shardKey } = options;
+  return {
+    ...(hasShardKey(call, options) && shardKey !== undefined && { shardKey }),
+    ...(group !== undefined && { group }),
+    ...(name !== undefined && call === 'query' && { name }),
+  };
 }
 
 /**

@@ -5,10 +5,11 @@
  */
 import type { Clock, ClusterError } from '@cluster/core';
 import { interruptible } from '@cluster/core/support';
-import type { AppliedEntry } from '@cluster/transactions';
+import type { AppliedEntry, ShardKey } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, codeOf, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
+import type { ShardResolver } from '../queries/shard-resolver.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { areInDifferentHistories } from '../replication/proposals/earlier-history.ts';
 import { decodeChange, emptyAnchor, encodeAnchor } from './wire.ts';
@@ -19,6 +20,8 @@ export interface ChangeOptions {
   readonly fromIndex?: number;
   /** The Raft group: 0 for `database` (default), or that of a shard. */
   readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
   readonly signal?: AbortSignal;
 }
 
@@ -35,26 +38,39 @@ export interface ChangeFeedOptions {
   ) => Promise<ClusterMessage | undefined>;
   /** Learns of each change before the reader does, so that a query after a change sees it. */
   readonly own: { of(group: number): { observed(index: number): void } };
+  readonly shards: Pick<ShardResolver, 'inGroup' | 'resolve'>;
   /** False once the manager leaves or stops. */
   readonly isOpen: () => boolean;
 }
 
 const pauseMs = 100;
+const catalogueWaitMs = 1000;
 /** Once half of the replicas have compacted an index: how long to wait for the others, which may still have it. */
 const lastReplicaWaitMs = 5000;
 
 /** Ends when the signal aborts or the manager stops. @throws ClusterError `MANAGER_CHANGES_GONE`, `MANAGER_RIGHT_MISSING` */
-export const followChanges = (
+export function followChanges(
   feed: ChangeFeedOptions,
-  { fromIndex, group = mainGroup, signal: given }: ChangeOptions,
-): AsyncGenerator<AppliedEntry, void, undefined> =>
-  interruptible(given, (signal) => {
-    const reader = new ChangeReader(feed, group, signal);
+  given: ChangeOptions,
+): AsyncGenerator<AppliedEntry, void, undefined> {
+  return interruptible(given.signal, (signal) => {
+    const open = async ({
+      fromIndex,
+      group = mainGroup,
+    }: ChangeOptions): Promise<AsyncIterable<AppliedEntry>> => {
+      const reader = new ChangeReader(feed, group, signal);
+      return reader.from(fromIndex ?? (await reader.read(0))?.nextIndex ?? 0);
+    };
     // The feed starts at this call, not at the first `next()`, which reports the error.
-    const start = fromIndex ?? reader.read(0).then((page) => page?.nextIndex ?? 0);
-    Promise.resolve(start).catch(() => undefined);
-    return reader.from(start);
+    const opening = feed.shards.inGroup('changes', { ...given, signal }, open);
+    opening.catch(() => undefined);
+    return (async function* () {
+      yield* await opening.catch((error: unknown) =>
+        signal.aborted || !feed.isOpen() ? [] : Promise.reject(error),
+      );
+    })();
   });
+}
 
 interface Page {
   readonly changes: readonly AppliedEntry[];
@@ -76,8 +92,8 @@ class ChangeReader {
     this.#signal = signal;
   }
 
-  async *from(start: number | Promise<number>): AsyncGenerator<AppliedEntry, void, undefined> {
-    for (let page = await this.read(await start); page !== null; page = await this.read(page.nextIndex))
+  async *from(start: number): AsyncGenerator<AppliedEntry, void, undefined> {
+    for (let page = await this.read(start); page !== null; page = await this.read(page.nextIndex))
       for (const change of page.changes) {
         if (!this.#isWanted()) return;
         this.#feed.own.of(this.#group).observed(change.index);
@@ -101,6 +117,8 @@ class ChangeReader {
         const refusal = remotePermissionError(error);
         if (refusal !== undefined) throw refusal;
         this.#failures++;
+        // Otherwise the feed of an unknown shard would retry forever.
+        if (this.#group !== mainGroup && this.#anchor === null) await this.#checkShard();
         if (codeOf(error) === 'RAFT_CHANGES_GONE' && to !== undefined) {
           without.add(to);
           // A replica that is down may still have a compacted index, but none from before a restore.
@@ -116,6 +134,18 @@ class ChangeReader {
       }
     }
     return null;
+  }
+
+  async #checkShard(): Promise<void> {
+    try {
+      await this.#feed.shards.resolve(
+        'changes',
+        { group: this.#group },
+        { signal: this.#signal, timeoutMs: catalogueWaitMs },
+      );
+    } catch (error) {
+      if (codeOf(error) === 'MANAGER_SHARD_UNKNOWN') throw error;
+    }
   }
 
   async #request(to: string | undefined, fromIndex: number): Promise<Page> {

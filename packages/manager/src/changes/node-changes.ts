@@ -49,7 +49,7 @@ export class NodeChanges {
       });
   }
 
-  follow(options: ChangeOptions): AsyncIterableIterator<AppliedEntry> {
+  follow(options: ChangeOptions, shards: ChangeFeedOptions['shards']): AsyncIterableIterator<AppliedEntry> {
     const {
       context: { clock, nodeId },
       dispatcher,
@@ -62,6 +62,7 @@ export class NodeChanges {
         clock,
         isOpen,
         own,
+        shards,
         // The local replica comes first: reading it needs no network.
         sources: (group) => {
           const others = replicas.locate(replicas.databaseOf(group) === null ? mainGroup : group).peers();

@@ -4,14 +4,22 @@
  */
 import type { CallOptions, Clock, ClusterError } from '@cluster/core';
 import { EventStreams, randomCaller, sessionCalls, SessionCalls, type Sessions } from '@cluster/sessions';
-import type { AppliedEntry, AsObjects, QueryResult, RowObjects, SqlValue } from '@cluster/transactions';
-import { withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/database';
+import type {
+  AppliedEntry,
+  AsObjects,
+  QueryResult,
+  RowObjects,
+  ShardOptions,
+  ShardSelector,
+  SqlValue,
+} from '@cluster/transactions';
+import { hasShardKey, withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/database';
 import { calls } from '../arguments.ts';
 import { type ChangeOptions, followChanges } from '../changes/change-feed.ts';
 import { patienceMs } from '../changes/change-source.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { type Deadline, renewableDeadline } from '../deadline.ts';
-import { asClusterError, managerError, remotePermissionError } from '../errors.ts';
+import { asClusterError, codeOf, managerError, remotePermissionError } from '../errors.ts';
 import { MessageCodec } from '../messaging/codec.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { messageTypeIds } from '../messaging/messages.ts';
@@ -20,15 +28,22 @@ import { OwnWritesByGroup } from '../queries/own-writes.ts';
 import type { QueryOptions } from '../queries/options.ts';
 import { endingPromptly } from '../queries/reads/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../queries/reads/row-streams.ts';
+import { ShardResolver } from '../queries/shard-resolver.ts';
+import type { ShardInfo } from '../replication/catalogue/catalogue.ts';
 import { SiblingOptions } from '../sibling-options.ts';
 import type { PathMatrix, RoutingStrategy } from '../types.ts';
 import type { MetricValues } from '../base/metrics.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
+import { ClientCatalogue } from './client-catalogue.ts';
 import { ClientDatabase } from './client-database.ts';
 import { ClientReads, type ClientRouting } from './client-reads.ts';
 import { ClientSender } from './client-sender.ts';
 
 const releaseOnStopMs = 1000;
+const withoutShardConnections: ReadonlySet<unknown> = new Set([
+  'MANAGER_MESSAGE_REFUSED',
+  'MANAGER_GROUP_UNAVAILABLE',
+]);
 
 /** Options of a client's query. */
 export interface ClientQueryOptions extends QueryOptions {
@@ -62,6 +77,7 @@ export class PortableClient implements AsyncDisposable {
   readonly #reads: ClientReads;
   readonly #own = new OwnWritesByGroup();
   readonly #siblingOptions: SiblingOptions;
+  readonly #shards: ShardResolver;
   #closed = false;
   #released: Promise<unknown> | null = null;
 
@@ -86,6 +102,17 @@ export class PortableClient implements AsyncDisposable {
       messenger,
       attemptTimeoutMs,
       nodes: () => parts.nodes,
+    });
+    const nodes = (): readonly string[] => {
+      this.assertOpen();
+      return [...new Set([...this.#reads.view.candidates(), ...parts.nodes])];
+    };
+    const catalogue = new ClientCatalogue({ clock, messenger, attemptTimeoutMs, nodes });
+    this.#shards = new ShardResolver({
+      clock,
+      queryTimeoutMs: timeoutMs,
+      catalogue: () => catalogue,
+      configured: [],
     });
     const sender = new ClientSender({ clock, messenger, attemptTimeoutMs, targets: () => parts.nodes });
     const shared = { clock, caller: randomCaller(), send: sender.send };
@@ -130,6 +157,10 @@ export class PortableClient implements AsyncDisposable {
   async query(text: string, options: ClientQueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('client.query', { sql: text }, options);
     this.#siblingOptions.check('client.query', options);
+    return this.#shards.inGroup('query', options, (call) => this.#query(text, call));
+  }
+
+  async #query(text: string, options: ClientQueryOptions & Partial<AsObjects>): Promise<unknown> {
     const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
     const { consistency: level = 'read-your-writes', key, minIndex: required = 0, local = false } = options;
     const { idempotencyKey, session, sessionId, priority } = options;
@@ -169,17 +200,34 @@ export class PortableClient implements AsyncDisposable {
    */
   async explainRoute(
     sql: string,
-    options: Pick<QueryOptions, 'group' | 'key' | 'sessionId'> = {},
+    options: Pick<QueryOptions, 'group' | 'key' | 'sessionId' | 'shardKey'> = {},
   ): Promise<string> {
     calls.check('client.explainRoute', { sql }, options);
     this.assertOpen();
-    const explanation = this.#reads.explain(this.#database(options.group).readPath, {
+    const { group } = await this.#shards.withGroup('explainRoute', options);
+    const explanation = this.#reads.explain(this.#database(group).readPath, {
       ...options,
       sql,
       readOnly: true,
     });
     if (explanation === null) throw managerError('MANAGER_NO_ENDPOINT', 'The client knows no node address.');
     return explanation;
+  }
+
+  /** Lists the shards of the cluster by Raft group, without the main database. Default timeout: `queryTimeoutMs`. */
+  async shards(options: CallOptions = {}): Promise<readonly ShardInfo[]> {
+    calls.check('shards', {}, options);
+    return this.#shards.list(options);
+  }
+
+  /**
+   * Returns the shard with a `shardKey`, `group` or `name`. Without any, it returns the main database: group 0, named `main`.
+   * @throws ClusterError `MANAGER_SHARD_UNKNOWN`, `MANAGER_ARGUMENT_INVALID`
+   */
+  async shardOf(options: CallOptions & ShardSelector): Promise<ShardInfo> {
+    calls.check('shardOf', {}, options ?? null);
+    hasShardKey('shardOf', options);
+    return this.#shards.resolve('shardOf', options, options);
   }
 
   /** Changes the load balancing strategy for subsequent reads. */
@@ -213,7 +261,7 @@ export class PortableClient implements AsyncDisposable {
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
     this.assertOpen();
     const { nodes } = this.#parts;
-    const { messenger } = this.#database(options.group);
+    const { messenger } = this.#database((await this.#shards.withGroup('rows', options)).group);
     this.#reads.view.refresh();
     const route = this.#reads.balancer.pick({ candidates: this.#reads.view.candidates() });
     route?.done({ ok: null });
@@ -229,30 +277,38 @@ export class PortableClient implements AsyncDisposable {
    * Opens a client session for writes that you number yourself, for example to retry one idempotently after your process
    * restarts. A session belongs to one Raft group: `group` as for `query`.
    */
-  async openSession(options: CallOptions & { readonly group?: number } = {}): Promise<number> {
+  async openSession(options: CallOptions & ShardOptions = {}): Promise<number> {
     calls.check('client.openSession', {}, options);
     this.#siblingOptions.check('openSession', options);
-    return this.#database(options.group).remote.openWriter(null, this.#deadline(options));
+    const deadline = this.#deadline(options);
+    return this.#shards.inGroup('openSession', options, ({ group }) =>
+      this.#database(group).remote.openWriter(null, deadline),
+    );
   }
 
   /**
    * For `cluster sql`: sends a request to `serveConnection` of a node's database, once. Applications do not need it.
    * @param nodeId null: the first node that can be reached and has such connections.
+   * @param group default: the main database, if that is the client's default database.
    * @returns null if no node has them.
    */
   async requestConnection(
     request: Uint8Array,
     nodeId: string | null,
     timeoutMs: number,
+    group?: number,
   ): Promise<{ readonly nodeId: string; readonly response: Uint8Array } | null> {
     this.assertOpen();
-    const { messenger, nodes } = this.#parts;
+    const { nodes } = this.#parts;
+    const { messenger } = this.#database(group);
     let failure: ClusterError | null = null;
     for (const to of nodeId === null ? new Set([...this.#reads.view.inOrder(), ...nodes]) : [nodeId]) {
       const call = { timeoutMs, failFast: true };
       const reply = await tryControl(messenger, to, controlMessages.connection, request, call);
       if (reply.type === 'response' && reply.value.length > 0) return { nodeId: to, response: reply.value };
       if (reply.type !== 'failed') continue;
+      // A node before 0.8 has no connections to shards.
+      if (group !== undefined && withoutShardConnections.has(codeOf(reply.error))) continue;
       failure = asClusterError(reply.error);
       if (failure.retry !== 'safe') break;
     }
@@ -298,6 +354,7 @@ export class PortableClient implements AsyncDisposable {
     return followChanges(
       {
         clock,
+        shards: this.#shards,
         isOpen: () => !this.#closed,
         own: { of: (group) => this.#databases.get(group)?.own ?? this.#own.of(group) },
         sources: () => {

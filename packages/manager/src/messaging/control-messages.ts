@@ -181,6 +181,13 @@ export const controlMessages = {
   }),
   /** A gateway's interactive SQL transaction, encoded by the database. */
   gatewayTransaction: since('0.4', { id: 61, from: nodes, ...binary }),
+  /** As `gatewayTransaction`, for the database of a shard. */
+  shardTransaction: since('0.8', {
+    id: extended(40),
+    from: nodes,
+    request: withPayload(json('shard transaction', ofGroup)),
+    response: binary.response,
+  }),
   /** A request of an open stream of `serveSql()`, forwarded to its node. */
   sqlStream: since('0.4', { id: 62, from: nodes, ...binary }),
   /** Exchanges progress during a long write. */

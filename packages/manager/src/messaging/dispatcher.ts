@@ -1,6 +1,7 @@
 /** Typed messages over the transport: registers their handlers, and sends them. */
 import type { CallOptions, Clock, ClusterError, Done, Outcome } from '@cluster/core';
 import { complete, failureOf, isPromise } from '@cluster/core/support';
+import type { ShardKey } from '@cluster/transactions';
 import type { BeginCall, ByteResponder, DirectMessenger, MessengerComponent, PeerContext } from './ports.ts';
 import { asClusterError, managerError, resultUndeliverable } from '../errors.ts';
 import type { Priority } from '../types.ts';
@@ -36,6 +37,8 @@ export interface SendMessageOptions extends CallOptions {
   readonly failFast?: boolean;
   /** For `sendMessage` with a `Query`: the Raft group of its database, as for `query()`. A shard's query bypasses `Query` handlers. */
   readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
 }
 
 /** The result of a broadcast at one node. */

@@ -1,6 +1,6 @@
 /** Options and results of the public methods, where they need a type of their own. */
 import type { CallOptions } from '@cluster/core';
-import type { SessionMark, SqlParams } from '@cluster/transactions';
+import type { SessionMark, SqlParams, ShardKey } from '@cluster/transactions';
 import type { Priority } from '../types.ts';
 
 /** The consistency level of a read; see {@link QueryOptions.consistency}. */
@@ -13,6 +13,8 @@ export interface QueryOptions extends CallOptions {
    * or a client's default database.
    */
   readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
   /** Positional parameters (`?`) as an array, or named parameters (`:name`) as an object. */
   readonly params?: SqlParams;
   /**
@@ -57,6 +59,8 @@ export interface RouteOptions {
    * leader.
    */
   readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
   /** The parameters of the statement, for a database whose classification depends on them. */
   readonly params?: SqlParams;
   /**
@@ -70,6 +74,8 @@ export interface RouteOptions {
 export interface ProposeOptions extends CallOptions {
   /** The Raft group: 0 for `database` (default), or that of a shard. */
   readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
   /** Default: the manager's own client session. */
   readonly session?: SessionMark;
 }
@@ -86,6 +92,8 @@ export interface ProposeResult {
 export interface ReadOptions extends CallOptions {
   /** The Raft group: 0 for `database` (default), or that of a shard. */
   readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
   /**
    * `linearizable` (default), `stale`, or `lease`, which is linearizable by the leader lease if `raft.leaseReads` is on.
    */

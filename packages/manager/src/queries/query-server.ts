@@ -211,12 +211,15 @@ export class QueryServer {
         })),
       };
     });
-    handleControl(messenger, controlMessages.connection, (bytes, { role, from }) => {
+    server.handle(controlMessages.connection, (bytes, { role, from }, group) => {
       assertOpen('connection');
       const identity = identityOf(role, from);
-      // A connection would bypass the application's handler, and knows only the main database.
-      const isOffered = !dispatcher.hasHandler('Query') && guard.databaseOf(identity) === mainParticipant;
-      const database = isOffered ? this.#options.context.database : null;
+      // A connection would bypass the application's handler. Without a group, its client expects the main database.
+      const isOffered =
+        role === 'client' &&
+        !dispatcher.hasHandler('Query') &&
+        (group !== undefined || guard.databaseOf(identity) === mainParticipant);
+      const database = isOffered ? replicas.databaseOf(group ?? mainGroup) : null;
       return database?.serveConnection?.(bytes, identity.slice('client/'.length)) ?? new Uint8Array(0);
     });
     server.handle(controlMessages.rows, (request, peer, group) => {

@@ -8,6 +8,14 @@ import type { CompleteLog } from '../../src/replication/ports.ts';
 import { type ClusterMessage, replicationLogSchema } from '../../src/messaging/messages.ts';
 import { OwnWritesByGroup } from '../../src/queries/own-writes.ts';
 import { FakeLog } from '../fakes.ts';
+import { ShardResolver } from '../../src/queries/shard-resolver.ts';
+
+const mainOnly = new ShardResolver({
+  clock: new ManualClock(),
+  queryTimeoutMs: 1000,
+  configured: [],
+  catalogue: () => ({ known: null, get: async () => ({ count: null, shards: [] }) }),
+});
 
 const change = (index: number): AppliedEntry => ({
   index,
@@ -39,6 +47,7 @@ function setUp(nodes: Readonly<Record<string, CompleteLog>>, options: ChangeOpti
     {
       clock,
       own,
+      shards: mainOnly,
       isOpen: () => isOpen,
       sources: () => Object.keys(nodes),
       ask: async (to, question, signal) => {
@@ -140,6 +149,7 @@ describe('the change feed', () => {
       {
         clock,
         own: new OwnWritesByGroup(),
+        shards: mainOnly,
         isOpen: () => true,
         sources: () => ['a', 'b'],
         ask: async (to) => ({

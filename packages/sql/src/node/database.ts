@@ -41,6 +41,7 @@ import { LongWork } from './apply/long-work.ts';
 import { checkVacuumSpace } from './apply/vacuum-space.ts';
 import { isVacuum } from './apply/vacuum.ts';
 import type { Applied } from './apply/worker/engine.ts';
+import { shardHosts } from './clients/cluster.ts';
 import { serveGateways } from './clients/gateway-service.ts';
 import { type Open, ReplicaFiles } from './files/replica-files.ts';
 import { BlockChecksums, endOfBlock } from './integrity/block-checksums.ts';
@@ -449,6 +450,12 @@ export class SqliteDatabase implements Database {
   attach(host: DatabaseHost): void {
     this.#local.host = host;
     serveGateways(host, this.#disk);
+  }
+
+  /** Called instead of `attach` for the database of a shard. */
+  attachShard(host: DatabaseHost): void {
+    this.attach(host);
+    if (host.manager.shard !== undefined) shardHosts.set(host.manager.shard.manager, host);
   }
 
   /** Called by the manager for `cluster sql`. */

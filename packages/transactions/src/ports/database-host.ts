@@ -2,6 +2,7 @@ import type { Clients, Logger, Metrics, Tracer } from '@cluster/core';
 import type { ControlStore } from '@cluster/leases';
 import type { TransactionManager } from '../service.ts';
 import type { QueryResult, QueryRows, SqlParams, SqlValue } from '../sql/sql.ts';
+import type { ShardSelector } from './shard-selector.ts';
 
 /** The calls of a `ClusterNetworkManager` through which a database serves its own clients. */
 export interface DatabaseManager {
@@ -25,6 +26,14 @@ export interface DatabaseManager {
   forClient?<T>(name: string, work: () => Promise<T>): Promise<T>;
   /** The database of this node. */
   readonly database?: unknown;
+  /** The shard to which these calls go, and the manager of the whole node. Absent for the main database. */
+  readonly shard?: { readonly group: number; readonly name: string; readonly manager: DatabaseManager };
+  /** Lists the shards of the cluster. */
+  shards?(): Promise<readonly { readonly group: number; readonly name: string }[]>;
+  /** Resolves a shard key, a Raft group or a name. */
+  shardOf?(selector: ShardSelector): Promise<{ readonly group: number; readonly name: string }>;
+  /** The same calls for a shard. Without it, only this database can be used. */
+  forShard?(name: string): DatabaseManager;
 }
 
 /** Carries requests between the databases of different nodes. Clients cannot send on it. */
@@ -51,7 +60,7 @@ export interface DatabaseSpans {
 
 /** The node that a database belongs to. With it, a gateway's database can run interactive transactions on the replica of another node. */
 export interface DatabaseHost {
-  /** The `ClusterNetworkManager`. */
+  /** The `ClusterNetworkManager`, or for a shard the result of its `forShard()`. */
   readonly manager: DatabaseManager;
   readonly channel: DatabaseChannel;
   readonly tracer: Tracer | undefined;

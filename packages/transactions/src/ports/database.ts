@@ -219,6 +219,8 @@ export interface DatabaseWriting {
   readonly transactions?: DatabaseTransactions;
   /** Called for the main database when its manager is created. */
   attach?(host: DatabaseHost): void;
+  /** As `attach`, for the database of a shard. The calls of `host.manager` go to that shard. */
+  attachShard?(host: DatabaseHost): void;
   /**
    * Serves a request of `cluster sql`, in the database's own encoding.
    * @param client the name of a client, whose permissions the database must check; null: it has all.

@@ -4,7 +4,7 @@
  */
 import { type CallOptions, type Clock, ClusterError, type TimerHandle } from '@cluster/core';
 import { failureOf, Shares } from '@cluster/core/support';
-import type { SqlParams, SqlValue } from '@cluster/transactions';
+import type { SqlParams, SqlValue, ShardKey } from '@cluster/transactions';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { asClusterError, managerError } from '../../errors.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
@@ -17,6 +17,8 @@ export interface RowsOptions extends Pick<CallOptions, 'signal'> {
   readonly params?: SqlParams;
   /** The Raft group: 0 for `database`, or that of a shard. Default: 0, or a client's default database. */
   readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
   /** Limits the wait for the snapshot and for each page from another node, not the whole stream. */
   readonly timeoutMs?: number | undefined;
 }

@@ -2,7 +2,7 @@
  * The database as an in-process `Client` of `@libsql/client`, for ORMs and other code that takes one. The types mirror that package, which
  * need not be installed.
  */
-import type { SqlValue } from '@cluster/transactions';
+import type { ShardOptions, SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
 import type { SqlSuccess } from '../../results.ts';
 import { initialCounters } from '../../script.ts';
@@ -12,6 +12,7 @@ import { type BoundStatement, numbered } from './bind.ts';
 import type { SqlCluster } from './cluster.ts';
 import { Connection, type ConnectionOptions, newConnectionState } from './connection.ts';
 import { defaultFlags } from './pragmas.ts';
+import { selectedManager, selectorIn } from './selected-database.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 /** A value in a result. */
@@ -70,7 +71,7 @@ export interface LibsqlClient {
 }
 
 /** Options of `libsqlClient()`. */
-export interface LibsqlClientOptions extends ConnectionOptions {
+export interface LibsqlClientOptions extends ConnectionOptions, ShardOptions {
   /**
    * How integers are returned, as in `@libsql/client`: with `number`, one beyond 2^53 throws a `RangeError`. Default: a number where that
    * is exact, and otherwise a `bigint`.
@@ -84,6 +85,7 @@ const beginModes = { write: 'immediate', read: 'readonly', deferred: 'deferred' 
 
 /**
  * Creates a client for a running manager: `drizzle({ client: libsqlClient(manager) })`. Closing it does not stop the manager.
+ * With `group` or `shardKey`, all its calls use that shard.
  */
 export function libsqlClient(manager: SqlCluster, options: LibsqlClientOptions = {}): LibsqlClient {
   calls.check('libsqlClient', { manager }, options);
@@ -94,12 +96,14 @@ class InProcessClient implements LibsqlClient {
   readonly protocol = 'file';
   closed = false;
   readonly #cluster: SqlCluster;
+  readonly #selector: ShardOptions | null;
   readonly #options: LibsqlClientOptions;
   /** Each call has a connection of its own, but `last_insert_rowid()` and `changes()` carry over, as with a `file:` URL. */
   #counters = initialCounters;
 
   constructor(cluster: SqlCluster, options: LibsqlClientOptions) {
     this.#cluster = cluster;
+    this.#selector = selectorIn('libsqlClient', options);
     this.#options = options;
   }
 
@@ -133,7 +137,7 @@ class InProcessClient implements LibsqlClient {
   }
 
   async transaction(mode: LibsqlTransactionMode = 'write'): Promise<LibsqlTransaction> {
-    const connection = this.#connect();
+    const connection = await this.#connect();
     await connection.execute({ sql: `BEGIN ${beginModeOf(mode)}`, params: [] });
     connection.requiresTransaction = true;
     return new InProcessTransaction(connection, this.#options.intMode);
@@ -157,7 +161,7 @@ class InProcessClient implements LibsqlClient {
 
   /** A transaction that the work leaves open is rolled back. */
   async #call<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
-    const connection = this.#connect();
+    const connection = await this.#connect();
     const before = connection.state.counters;
     try {
       return await work(connection);
@@ -167,9 +171,15 @@ class InProcessClient implements LibsqlClient {
     }
   }
 
-  #connect(): Connection {
+  async #connect(): Promise<Connection> {
     if (this.closed) throw new SqliteError('CLIENT_CLOSED', 'the client is closed');
-    return new Connection(this.#cluster, this.#options, null, {
+    const cluster =
+      this.#selector === null
+        ? this.#cluster
+        : await selectedManager(this.#cluster, this.#selector).catch((error: unknown) =>
+            Promise.reject(SqliteError.from(error)),
+          );
+    return new Connection(cluster, this.#options, null, {
       ...newConnectionState(),
       counters: this.#counters,
     });

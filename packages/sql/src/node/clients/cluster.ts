@@ -49,13 +49,18 @@ const replicaCheckedMs = 1000;
 /** The outcome of a script, and the node that has served it. */
 export type Served = ScriptOutcome & { readonly nodeId: string };
 
-/** Null if the manager's database is not ours. */
-export const hostOf = (cluster: SqlCluster): DatabaseHost | null =>
-  localReplicas.get(cluster.database as object)?.host ?? null;
+/** The host of one shard of each manager, which may have no main database. */
+export const shardHosts = new WeakMap<SqlCluster, DatabaseHost>();
+
+/** Where a node's log output, metrics and traces go. Null if none of its databases is ours. */
+export const hostOf = (
+  cluster: SqlCluster,
+): Pick<DatabaseHost, 'logger' | 'metrics' | 'spans' | 'tracer'> | null =>
+  localReplicas.get(cluster.database as object)?.host ?? shardHosts.get(cluster) ?? null;
 
 const accesses = new WeakMap<SqlCluster, ClusterAccess>();
 
-/** The state that all SQL connections of one manager share. */
+/** The state that all SQL connections to one database of a manager share. */
 export class ClusterAccess {
   readonly cluster: SqlCluster;
   /** Those of the manager's database, if that is ours. */
@@ -82,7 +87,11 @@ export class ClusterAccess {
     const clock = (this.clock = this.ports.clock);
     this.#scripts = new ScriptSupport(cluster, local, clock);
     this.spans = local?.host?.spans;
-    this.pragmas = new SharedPragmas(() => local?.host?.controlStore?.() ?? null, this.ports);
+    this.pragmas = new SharedPragmas(
+      () => local?.host?.controlStore?.() ?? null,
+      this.ports,
+      cluster.shard?.group,
+    );
     this.transactions = new InteractiveTransactions({
       nodeId: cluster.nodeId ?? '',
       clock,

@@ -7,7 +7,6 @@
 import { ClusterError } from '@cluster/core';
 import { refusalFor } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/database';
 import { connectionDefaults } from '../../defaults.ts';
 import { noRows, type SqlColumn, type SqlResult, type SqlSuccess } from '../../results.ts';
 import {
@@ -44,6 +43,7 @@ import { isRead, isWrite, type OpenTransaction } from './open-transaction.ts';
 import { defaultFlags, meaningOf } from './pragmas.ts';
 import { ForeignKeyPolicy, oneConnectionAdvice, type PolicyState } from './rebuilds/foreign-key-policy.ts';
 import { TransactionHistory } from './rebuilds/transaction-history.ts';
+import { databaseNameOf } from './selected-database.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
 import { checkCommands } from './syntax-errors.ts';
 import { LocalTransaction } from './transaction.ts';
@@ -100,6 +100,8 @@ export interface ResultLimit {
 export class Connection {
   /** Whose connection it is; null: it has all permissions. */
   readonly client: string | null;
+  /** `main`, or the name of its shard. */
+  readonly database: string;
   readonly state: ConnectionState;
   /** Whether statements are rejected outside a transaction, so that none runs in autocommit mode after an unexpected rollback. */
   requiresTransaction = false;
@@ -130,6 +132,7 @@ export class Connection {
   ) {
     this.#access = ClusterAccess.of(cluster);
     this.client = client;
+    this.database = databaseNameOf(cluster);
     this.state = state;
     this.#transactionMaxMs = transactionMaxMs;
     this.#consistency = consistency;
@@ -617,7 +620,7 @@ export class Connection {
 
   #refusal(to: 'read' | 'write'): ClusterError | null {
     if (this.client === null) return null;
-    return refusalFor(this.#access.cluster.clients, this.client, { to, database: mainParticipant });
+    return refusalFor(this.#access.cluster.clients, this.client, { to, database: this.database });
   }
 }
 

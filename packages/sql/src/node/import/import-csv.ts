@@ -8,7 +8,7 @@ import { type CsvBatch, csvBatches, type CsvFormat, type CsvRow } from './csv-ro
 import { type Conversion, conversionFor, type CsvColumn, type Decimal } from './csv-values.ts';
 import { decodeText, type TextInput } from './decode-text.ts';
 import { type ImportPart, ImportParts } from './import-parts.ts';
-import type { Querying } from './migrate.ts';
+import { type Querying, selectedDatabase } from './migrate.ts';
 import { type ImportOptions, type ImportResult, PartLoader } from './part-loader.ts';
 import type { ScriptStatement } from './script-reader.ts';
 
@@ -32,12 +32,13 @@ export interface CsvImportResult extends ImportResult {
  * @throws ClusterError `SQL_ARGUMENT_INVALID`, or the error of the database for a row; its message names the line.
  */
 export async function importCsv(
-  cluster: Querying,
+  manager: Querying,
   table: string,
   csv: TextInput | (() => TextInput),
   options: CsvImportOptions = {},
 ): Promise<CsvImportResult> {
-  calls.check('importCsv', { manager: cluster, table, csv }, options);
+  calls.check('importCsv', { manager, table, csv }, options);
+  const cluster = await selectedDatabase('importCsv', manager, options);
   const open = (): AsyncGenerator<string> => {
     const script = typeof csv === 'function' ? csv() : csv;
     calls.check('importCsv', { script }, options);

@@ -5,7 +5,7 @@ import { LegacyImportParts } from '../legacy/import-parts.ts';
 import { decodeText, type TextInput } from './decode-text.ts';
 import { type ImportPart, ImportParts } from './import-parts.ts';
 import { schemaWarnings } from './import-warnings.ts';
-import type { Querying } from './migrate.ts';
+import { type Querying, selectedDatabase } from './migrate.ts';
 import { type ImportOptions, type ImportResult, PartLoader } from './part-loader.ts';
 import { LineEndings, ScriptReader } from './script-reader.ts';
 import { StatementLimit } from './statement-limit.ts';
@@ -13,16 +13,17 @@ import { StatementLimit } from './statement-limit.ts';
 /**
  * Loads a script as `sqlite3` would, such as the output of its `.dump` or of `dumpSqlite()`. It holds only a chunk in memory. After an
  * error or a crash, call it again with the same script to resume.
- * @param cluster a manager or a client
+ * @param manager a manager or a client
  * @param script a string, bytes or a stream. Bytes are UTF-8, or UTF-16 with a byte order mark, and may be gzipped.
  * @throws ClusterError the error of the database for a statement; its message names the line.
  */
 export async function importSql(
-  cluster: Querying,
+  manager: Querying,
   script: TextInput,
   options: ImportOptions = {},
 ): Promise<ImportResult> {
-  calls.check('importSql', { manager: cluster, script }, options);
+  calls.check('importSql', { manager, script }, options);
+  const cluster = await selectedDatabase('importSql', manager, options);
   const { foreignKeys = importDefaults.foreignKeys } = options;
   const loader = new PartLoader(cluster, null, options);
   const current = new ScriptParts(new ScriptReader(), foreignKeys);

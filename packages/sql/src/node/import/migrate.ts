@@ -2,11 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';
 import { onAbort } from '@cluster/core/support';
-import type { QueryResult, SqlValue } from '@cluster/transactions';
+import type { DatabaseManager, QueryResult, ShardOptions, SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
 import { outdated } from '../../errors.ts';
 import { dropsTable, takeSettings } from '../../declared-settings.ts';
 import { parseStatements } from '../../statements.ts';
+import { selectedManager, selectorIn } from '../clients/selected-database.ts';
 import { localReplicas } from '../transactions/local-replica.ts';
 import { controlStatement } from '../sqlite/control-statements.ts';
 import { decodeText } from './decode-text.ts';
@@ -28,6 +29,18 @@ export interface Querying {
   ): Promise<Pick<QueryResult, 'columns' | 'rows' | 'rowsAffected'>>;
 }
 
+/** The manager or client, with all its queries in the database that the options select. */
+export async function selectedDatabase(
+  call: string,
+  cluster: Querying,
+  options: ShardOptions,
+): Promise<Querying> {
+  const selector = selectorIn(call, options);
+  if (selector === null) return cluster;
+  if ('forShard' in cluster) return selectedManager(cluster as DatabaseManager, selector);
+  return { query: (sql, given) => cluster.query(sql, { ...given, ...selector }) };
+}
+
 /** What `migrate()` is doing. */
 export interface MigrationProgress {
   /** The number of the migration, from 1. It is 0 until the applied ones are known. */
@@ -46,7 +59,7 @@ export interface MigrationProgress {
 }
 
 /** Options of `migrate()`. */
-export interface MigrateOptions {
+export interface MigrateOptions extends ShardOptions {
   /** Ends the call, and a dry run. A migration that is already in the Raft log is still applied. */
   readonly signal?: AbortSignal | undefined;
   /** Called when a migration begins and ends, and every second in between. */
@@ -75,7 +88,11 @@ export async function migrate(
   options: MigrateOptions = {},
 ): Promise<number> {
   calls.check('migrate', { changes }, options);
-  const run = new MigrationRun(cluster, await Promise.all(changes.map(textOf)), options);
+  const run = new MigrationRun(
+    await selectedDatabase('migrate', cluster, options),
+    await Promise.all(changes.map(textOf)),
+    options,
+  );
   const timer = setInterval(() => run.report(), progressMs);
   try {
     return await run.applyAll();

@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError, describeError } from '@cluster/core';
+import type { ShardOptions } from '@cluster/transactions';
 import { initialCounters, packScript, type PragmaStep, readOutcome, scriptSql } from '../../script.ts';
 import { succeeded } from '../clients/sqlite-error.ts';
 import { type InputKind, invalidInput, reworded } from './import-errors.ts';
@@ -31,7 +32,7 @@ export interface ImportResult extends ImportProgress {
 }
 
 /** Options of an import. */
-export interface ImportOptions {
+export interface ImportOptions extends ShardOptions {
   /** Called after each chunk of the script, a few hundred kilobytes. */
   readonly onProgress?: (progress: ImportProgress) => void;
   /** Whether foreign keys are enforced unless the script turns them off, as in 0.3. Default false, as in `sqlite3`. */

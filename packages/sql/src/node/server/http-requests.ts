@@ -3,12 +3,13 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { HttpError, invalidRequest } from './http-error.ts';
-import { checkRoute, failure, type Response, type Routes } from './http-routes.ts';
+import { checkRoute, failure, type Request, type Response, type Routes } from './http-routes.ts';
 import { parseJson } from './json-input.ts';
 import { chunkLength, chunksOf } from './json-output.ts';
 import type { Lease } from './memory-budget.ts';
 import { ResponseLimit } from './response-limit.ts';
 import { requestBytesMax, requestOverheadBytes, type ServerLimits, stalledMaxMs, stallMs } from './limits.ts';
+import { parsePath } from './shard-paths.ts';
 import { shuttingDown, type Streams } from './streams.ts';
 import type { Tokens } from './tokens.ts';
 
@@ -89,9 +90,10 @@ export class HttpRequests {
 
   /** @returns whether the connection stays open. */
   async #answer(request: IncomingMessage, response: ServerResponse, activity: Activity): Promise<boolean> {
-    const { limits, streams, tokens } = this.#options;
+    const { limits, routes, streams, tokens } = this.#options;
     const { socket } = request;
-    const route = routeOf(request);
+    const { shard, path } = parsePath(request.url);
+    const route = `${request.method} ${path}`;
     let limit: ResponseLimit | undefined;
     let answer: Response;
     let mayStayOpen = true;
@@ -100,16 +102,21 @@ export class HttpRequests {
       if (/^(?:GET|HEAD) \/v[123]$/.test(route)) {
         if (streams.isDraining) throw shuttingDown();
         answer = { status: 200, lines: [{}] };
+      } else if (route === 'GET /shards' && shard === null) {
+        const client = tokens.clientOf(request, request.headers.authorization ?? '');
+        mayStayOpen = limits.authenticate(socket, client, true);
+        answer = await routes.shards(client, request.url);
       } else {
         const client = tokens.clientOf(request, request.headers.authorization ?? '');
-        checkRoute(route);
+        checkRoute(route, shard);
+        const { database } = streams.callerOf(client, shard);
         mayStayOpen = limits.authenticate(socket, client, true);
         // Node emits pipelined requests concurrently, but a POST must not overtake an earlier one (RFC 9112, 9.3.2). If an earlier
         // response closes the connection, the client may retry this request, so it must not run (9.6).
         if (activity.answered !== undefined && !((await activity.answered) && socket.writable)) return false;
         const own = (limit = new ResponseLimit(limits.responses.lease(socket, client), limits.querySlots));
         answer = await streams.traced(request, route, () =>
-          this.#execute(request, { route, client }, own, activity),
+          this.#execute(request, { route, client, database }, own, activity),
         );
       }
     } catch (error) {
@@ -130,7 +137,7 @@ export class HttpRequests {
   /** @throws HttpError */
   async #execute(
     request: IncomingMessage,
-    { route, client }: { readonly route: string; readonly client: string | null },
+    { route, client, database }: Omit<Request, 'body'>,
     limit: ResponseLimit,
     activity: Activity,
   ): Promise<Response> {
@@ -141,7 +148,7 @@ export class HttpRequests {
       const small = bufferedBody(request, lease);
       const body =
         small === null ? await this.#read(request, lease, activity).then(parseJson) : parseJson(small);
-      const given = { route, client, body };
+      const given = { route, client, database, body };
       const response = await routes.answer(given, limit);
       // A client that timed out while it waited for the write lock would otherwise hold that lock now.
       if (!request.socket.writable) await routes.abandon(given, response, limit);
@@ -194,12 +201,6 @@ export class HttpRequests {
     const baton = batonPattern.exec(start.toString('latin1', 0, batonSearchBytes))?.[1];
     return baton !== undefined && this.#options.streams.mayBeInTransaction(baton);
   }
-}
-
-/** The method and the path, without the query string and trailing slashes. */
-function routeOf({ method, url = '' }: IncomingMessage): string {
-  const [path = ''] = url.split('?', 1);
-  return `${method} ${path.replace(/(?<!\/)\/*$/, '')}`;
 }
 
 /** The body, if it has arrived with its headers and fits into the budget. Otherwise it has to be streamed. */

@@ -16,11 +16,12 @@ import { parsed } from './json-input.ts';
 import { chunksOf } from './json-output.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import { ResponseLimit, responseTooLarge } from './response-limit.ts';
-import { expired, ownerOf, type Streams } from './streams.ts';
+import { type Caller, describeShards, malformedShardUrl } from './shard-paths.ts';
+import { databaseIn, expired, ownerOf, type Streams } from './streams.ts';
 
-/** A request of an authenticated client. */
+/** A request of an authenticated client, as it is forwarded. Its baton names the database. */
 const request = z.object({ route: z.string(), client: z.string().nullable(), body: z.unknown() });
-export type Request = z.output<typeof request>;
+export type Request = z.output<typeof request> & Caller;
 
 export interface Response {
   readonly status: number;
@@ -39,9 +40,10 @@ const otherNodes = { destroyed: false, destroy: (): void => undefined };
 const servers = new WeakMap<SqlCluster, Set<Routes>>();
 
 /** @throws HttpError */
-export function checkRoute(route: string): void {
-  if (!routes.test(route))
-    throw new HttpError(404, 'NOT_FOUND', 'This server supports Hrana 1, 2 and 3, in JSON.');
+export function checkRoute(route: string, shard: string | null): void {
+  if (routes.test(route)) return;
+  if (/^v[123]$/.test(shard ?? '')) throw malformedShardUrl();
+  throw new HttpError(404, 'NOT_FOUND', 'This server supports Hrana 1, 2 and 3, in JSON.');
 }
 
 export const failure = (error: unknown, streams: Streams): Response => ({
@@ -62,7 +64,7 @@ export class Routes {
     cluster.sqlStreams?.serve(async (bytes) => {
       const forwarded = request.parse(JSON.parse(Buffer.from(bytes).toString()));
       const limit = new ResponseLimit(responses.lease(otherNodes, forwarded.client));
-      return this.#atOwner(forwarded, limit)
+      return this.#atOwner({ ...forwarded, database: databaseIn(batonIn(forwarded)) }, limit)
         .then(encoded)
         .catch((error: unknown) => encoded(failure(error, streams)))
         .finally(() => limit.lease.release());
@@ -71,7 +73,12 @@ export class Routes {
 
   /** @throws HttpError */
   async answer(given: Request, limit: ResponseLimit): Promise<Response> {
-    const owner = ownerOf(batonIn(given));
+    const baton = batonIn(given);
+    if (baton !== undefined && databaseIn(baton) !== given.database)
+      throw invalidRequest(
+        `The baton belongs to database ${databaseIn(baton)}, not to ${given.database}. Nothing was executed.`,
+      );
+    const owner = ownerOf(baton);
     if (owner === null) return this.#answer(given, limit);
     try {
       const response = await this.#forward(owner, given, limit);
@@ -84,12 +91,22 @@ export class Routes {
     return this.#answer(given, limit, true);
   }
 
+  /** @throws HttpError */
+  async shards(client: string | null, url: string | undefined): Promise<Response> {
+    return { status: 200, lines: [await describeShards(this.#cluster, client, url)] };
+  }
+
   /** @param owner the node that keeps the stream, which may be this one. @throws HttpError */
   async #forward(owner: string, given: Request, limit: ResponseLimit): Promise<Response> {
     const { nodeId, sqlStreams } = this.#cluster;
     if (sqlStreams === undefined || owner === nodeId) return this.#atOwner(given, limit);
     try {
-      const answer = await sqlStreams.forward(owner, Buffer.from(JSON.stringify(given)), forwardTimeoutMs);
+      const { route, client, body } = given;
+      const answer = await sqlStreams.forward(
+        owner,
+        Buffer.from(JSON.stringify({ route, client, body })),
+        forwardTimeoutMs,
+      );
       limit.add(2 * answer.length);
       return JSON.parse(Buffer.from(answer).toString()) as Response;
     } catch (error) {
@@ -100,12 +117,12 @@ export class Routes {
   }
 
   /** Rolls back the transaction of a client that has disconnected before this response, and so lacks its baton. */
-  async abandon({ client }: Request, { lines }: Response, limit: ResponseLimit): Promise<void> {
+  async abandon({ client, database }: Request, { lines }: Response, limit: ResponseLimit): Promise<void> {
     const baton = Array.isArray(lines) ? batonIn({ body: lines[0] }) : undefined;
     if (ownerOf(baton) === null) return;
     const body = { baton, requests: [{ type: 'close' }] };
     // After a failure, the stream expires.
-    await this.answer({ route: 'POST /v2/pipeline', client, body }, limit).catch(() => undefined);
+    await this.answer({ route: 'POST /v2/pipeline', client, database, body }, limit).catch(() => undefined);
   }
 
   close(): void {
@@ -127,13 +144,13 @@ export class Routes {
   }
 
   async #linesOf(
-    { route, client, body }: Request,
+    { route, client, database, body }: Request,
     limit: ResponseLimit,
     isExpired: boolean,
   ): Promise<Response['lines']> {
-    const streams = this.#streams;
+    const [streams, caller] = [this.#streams, { client, database }];
     const take = (baton: string | undefined, onlyCloses = false): HranaStream =>
-      isExpired ? streams.replace(baton ?? '', client) : streams.take(baton, client, onlyCloses);
+      isExpired ? streams.replace(baton ?? '', caller) : streams.take(baton, caller, onlyCloses);
     if (route.endsWith('/cursor')) {
       const { baton, batch } = parsed(cursorRequest, body);
       const stream = take(baton);
@@ -164,7 +181,7 @@ export class Routes {
     }
     // Version 1 has a connection for each request.
     const one = route.endsWith('/execute') ? parsed(executeRequest, body) : parsed(batchRequest, body);
-    const stream = streams.take(undefined, client);
+    const stream = streams.take(undefined, caller);
     const answer = await stream.answer(
       'stmt' in one ? { type: 'execute', ...one } : { type: 'batch', ...one },
       limit,

@@ -8,10 +8,13 @@
  *
  * A stateless stream with foreign keys off also carries its ID for `ForeignKeyPolicy`. Nodes of 0.6 would reject a longer stateless baton,
  * so this one has the form that they forward to the node that issued it.
+ *
+ * The baton of a shard's stream ends with `@` and the name of the shard, and is valid only there.
  */
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { Shares } from '@cluster/core/support';
+import { mainParticipant } from '@cluster/transactions/database';
 import { hostOf, type SqlCluster } from '../clients/cluster.ts';
 import {
   Connection,
@@ -24,6 +27,7 @@ import { errorOf, type HranaOptions, HranaStream } from './hrana.ts';
 import { HttpError } from './http-error.ts';
 import type { Flag } from '../clients/pragmas.ts';
 import { type OnRejected, rejectionRecorder } from './rejections.ts';
+import { type Caller, callerOf, managerOf } from './shard-paths.ts';
 import { StoredSql } from './stored-sql.ts';
 
 /** How long a stream may wait for its next request. */
@@ -37,6 +41,10 @@ const fresh = 'fresh';
 const flagOrder: readonly Flag[] = ['foreign_keys', 'defer_foreign_keys', 'legacy_alter_table'];
 const stateless = /^state:(-?\d{1,19}):(\d{1,18}):([01]{3})$/;
 const withKeysOff = /^node:[^:]+:off\.([\w-]{1,32})\.([01]):(state:.*)$/;
+const shardSuffix = /@([\w-]{1,32})$/;
+
+/** The name of the database in which the stream runs. */
+export const databaseIn = (baton = ''): string => shardSuffix.exec(baton)?.[1] ?? mainParticipant;
 
 function batonOf({ counters, flags }: ConnectionState): string {
   const bits = flagOrder.map((name) => Number(flags[name])).join('');
@@ -46,7 +54,8 @@ function batonOf({ counters, flags }: ConnectionState): string {
 const initialBaton = batonOf(newConnectionState());
 
 /** Null for the baton of a stream that a node keeps. */
-function stateOf(baton: string): ConnectionState | null {
+function stateOf(given: string): ConnectionState | null {
+  const baton = given.replace(shardSuffix, '');
   if (baton === fresh) return newConnectionState();
   const [, id, hasWritten, settings = baton] = withKeysOff.exec(baton) ?? [];
   const [, rowId, changes, bits] = stateless.exec(settings) ?? [];
@@ -105,6 +114,11 @@ export class Streams {
     return error;
   }
 
+  /** @param shard the one in the path of the request. @throws HttpError */
+  callerOf(client: string | null, shard: string | null): Caller {
+    return callerOf(this.#cluster, client, shard);
+  }
+
   /** Runs work that counts against the client's fair share. */
   serve<T>(client: string | null, work: () => Promise<T>): Promise<T> {
     return (client === null ? undefined : this.#cluster.forClient?.(client, work)) ?? work();
@@ -157,7 +171,7 @@ export class Streams {
 
   /** Opens a stream, which has to be passed to {@link keep} or {@link end}. @throws HttpError */
   open(
-    client: string | null,
+    { client, database }: Caller,
     state?: ConnectionState,
     store: StoredSql = this.newStore(client),
     Kind: typeof Connection = Connection,
@@ -170,9 +184,10 @@ export class Streams {
         `The client has reached its limit of ${open} open streams.`,
       );
     }
+    const cluster = managerOf(this.#cluster, database);
     this.#shares.add(client ?? '');
     const stream = new HranaStream(
-      new Kind(this.#cluster, this.#options, client, state),
+      new Kind(cluster, this.#options, client, state),
       store,
       this.#options,
       this.#onRejected,
@@ -182,22 +197,22 @@ export class Streams {
   }
 
   /** Continues a stream, as {@link open}. @param onlyCloses such a request is served while the server drains. @throws HttpError */
-  take(baton: string | undefined, client: string | null, onlyCloses = false): HranaStream {
+  take(baton: string | undefined, caller: Caller, onlyCloses = false): HranaStream {
     const state = stateOf(baton ?? fresh);
     const found = this.#idle.get(baton ?? '');
     if (this.isDraining && !onlyCloses && found?.stream.connection.isAutocommit !== false)
       throw shuttingDown();
-    if (state !== null) return this.open(client, state);
-    if (found?.stream.connection.client !== client) throw expired();
+    if (state !== null) return this.open(caller, state);
+    if (found?.stream.connection.client !== caller.client) throw expired();
     clearTimeout(found.timer);
     this.#idle.delete(baton ?? '');
     return found.stream;
   }
 
   /** As {@link open}, in place of an expired stream. It gets a new baton only by executing `ROLLBACK`. @throws HttpError */
-  replace(baton: string, client: string | null): HranaStream {
+  replace(baton: string, caller: Caller): HranaStream {
     const state = stateOf(baton.split(':').slice(3).join(':')) ?? undefined;
-    const stream = this.open(client, state, undefined, LostConnection);
+    const stream = this.open(caller, state, undefined, LostConnection);
     this.#replaced.set(stream, baton);
     return stream;
   }
@@ -206,7 +221,9 @@ export class Streams {
   keep(stream: HranaStream): string {
     const expiredBaton = stream.connection.isAutocommit ? undefined : this.#replaced.get(stream);
     this.#replaced.delete(stream);
-    const baton = expiredBaton ?? this.#batonFor(stream);
+    const { database } = stream.connection;
+    const baton =
+      expiredBaton ?? this.#batonFor(stream) + (database === mainParticipant ? '' : `@${database}`);
     if (expiredBaton !== undefined || ownerOf(baton) === null || this.#isClosed) {
       void this.end(stream);
       return baton;

@@ -11,6 +11,7 @@ import { chunkLength } from './json-output.ts';
 import { ResponseLimit } from './response-limit.ts';
 import { requestBytesMax, type ServerLimits } from './limits.ts';
 import { SqliteError } from '../clients/sqlite-error.ts';
+import { type Caller, shardOfSocket } from './shard-paths.ts';
 import type { StoredSql } from './stored-sql.ts';
 import { shuttingDown, type Streams } from './streams.ts';
 import type { Tokens } from './tokens.ts';
@@ -89,8 +90,7 @@ export class WebSockets {
   }
 }
 
-interface Login {
-  readonly client: string | null;
+interface Login extends Caller {
   readonly store: StoredSql;
 }
 
@@ -172,8 +172,9 @@ class Session {
       const client = tokens.clientOf(this.#request, `Bearer ${token}`);
       if (this.#login !== null && this.#login.client !== client)
         throw new HttpError(401, 'TOKEN_WRONG', 'The token belongs to another client.');
+      const caller = streams.callerOf(client, shardOfSocket(this.#request.url));
       this.#channel.authenticate(client);
-      this.#login ??= { client, store: streams.newStore(client) };
+      this.#login ??= { ...caller, store: streams.newStore(client) };
       void this.#channel.send({ type: 'hello_ok' }).then(this.#channel.hold(0));
     } catch (error) {
       void this.#channel.send({ type: 'hello_error', error: streams.rejection(error) });
@@ -232,12 +233,15 @@ class Session {
   /** Everything up to the first `await` runs in the order of the messages. */
   async #execute(request: { readonly type: string }, exchange: Exchange): Promise<object> {
     const { streams } = this.#options;
-    const { client, store, limit } = exchange;
+    const { store, limit } = exchange;
     switch (request.type) {
       case 'open_stream': {
         const { stream_id: streamId } = parsed(ofStream, request);
         if (this.#open.has(streamId)) throw invalidRequest(`Stream ${streamId} is already open.`);
-        this.#open.set(streamId, { stream: streams.open(client, undefined, store), last: Promise.resolve() });
+        this.#open.set(streamId, {
+          stream: streams.open(exchange, undefined, store),
+          last: Promise.resolve(),
+        });
         return {};
       }
       case 'close_stream': {

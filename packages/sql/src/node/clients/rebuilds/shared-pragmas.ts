@@ -23,24 +23,26 @@ const readMaxMs = 5000;
 const retryMs = 250;
 const queuedMax = 1000;
 
-const keyOf = (client: string | null, name: SharedPragma): string =>
-  `sql-pragmas/${name}${client === null ? '' : `/${client}`}`;
+const keyOf = (group: number, client: string | null, name: SharedPragma): string =>
+  `sql-pragmas/${group === 0 ? '' : `${group}/`}${name}${client === null ? '' : `/${client}`}`;
 
-/** The records of all clients, as one node uses them. */
+/** The records of all clients of one database, as one node uses them. */
 export class SharedPragmas {
+  readonly #group: number;
   readonly #store: () => Store | null;
   readonly #ports: Pick<SqlPorts, 'clock' | 'wallClock'>;
   /** The events that are not stored yet, by key. */
   readonly #queues = new Map<string, Queued[]>();
 
-  constructor(store: () => Store | null, ports: Pick<SqlPorts, 'clock' | 'wallClock'>) {
+  constructor(store: () => Store | null, ports: Pick<SqlPorts, 'clock' | 'wallClock'>, group = 0) {
+    this.#group = group;
     this.#store = store;
     this.#ports = ports;
   }
 
   /** Never fails. While the control store is unavailable, the write is retried in the background. */
   record(client: string | null, name: SharedPragma, event: PragmaEvent): Promise<void> {
-    const key = keyOf(client, name);
+    const key = keyOf(this.#group, client, name);
     const queue = this.#queues.get(key) ?? [];
     return new Promise((resolve) => {
       const timer = this.#ports.clock.setTimer(event.stream ? waitMaxMs : resetWaitMaxMs, resolve);
@@ -51,7 +53,7 @@ export class SharedPragmas {
   }
 
   async status(client: string | null, name: SharedPragma): Promise<PragmaStatus> {
-    const key = keyOf(client, name);
+    const key = keyOf(this.#group, client, name);
     const untilMs = this.#ports.clock.nowMs() + readMaxMs;
     while (this.#ports.clock.nowMs() < untilMs) {
       const queued = [...(this.#queues.get(key) ?? [])];

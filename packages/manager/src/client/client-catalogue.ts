@@ -1,0 +1,75 @@
+/** A client's copy of the shard catalogue. */
+import type { Clock } from '@cluster/core';
+import type { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
+import { tryControl } from '../messaging/peer-support.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { Catalogue, CatalogueSource } from '../replication/catalogue/catalogue.ts';
+
+/** A cluster's shard count never changes, but a client may outlive its cluster, and then reach a rebuilt one. */
+const freshMs = 1000;
+const pauseMs = 100;
+
+export interface ClientCatalogueOptions {
+  readonly clock: Clock;
+  readonly messenger: Pick<MessengerComponent, 'request'>;
+  /** In the order in which to ask them. @throws ClusterError once the client has stopped. */
+  readonly nodes: () => readonly string[];
+  readonly attemptTimeoutMs: number;
+}
+
+export class ClientCatalogue implements CatalogueSource {
+  readonly #options: ClientCatalogueOptions;
+  #last: { readonly catalogue: Catalogue; readonly from: string; readonly atMs: number } | null = null;
+  /** Concurrent calls share it. */
+  #round: Promise<Catalogue | null> | null = null;
+  #failure: unknown;
+
+  constructor(options: ClientCatalogueOptions) {
+    this.#options = options;
+  }
+
+  get known(): Catalogue | null {
+    const last = this.#last;
+    return last !== null && this.#options.clock.nowMs() - last.atMs < freshMs ? last.catalogue : null;
+  }
+
+  async get(deadline: Deadline): Promise<Catalogue> {
+    for (;;) {
+      this.#round ??= this.#askNodes().finally(() => (this.#round = null));
+      const catalogue = await deadline.limit(this.#round, 'MANAGER_QUERY_TIMEOUT');
+      if (catalogue !== null) return catalogue;
+      await deadline.sleep(pauseMs);
+      deadline.check('MANAGER_QUERY_TIMEOUT', this.#failure);
+    }
+  }
+
+  /** Null: no node could confirm a catalogue now. */
+  async #askNodes(): Promise<Catalogue | null> {
+    const { attemptTimeoutMs: timeoutMs, clock, messenger } = this.#options;
+    const preferred = this.#last?.from;
+    const nodes = this.#options.nodes().toSorted((a, b) => Number(b === preferred) - Number(a === preferred));
+    let areOutdated = nodes.length > 0;
+    this.#failure = undefined;
+    for (const from of nodes) {
+      const reply = await tryControl(messenger, from, controlMessages.catalogue, undefined, {
+        timeoutMs,
+        failFast: true,
+      });
+      areOutdated &&= reply.type === 'unsupported';
+      if (reply.type === 'failed') this.#failure = reply.error;
+      if (reply.type !== 'response' || reply.value === null) continue;
+      this.#last = { catalogue: reply.value, from, atMs: clock.nowMs() };
+      return reply.value;
+    }
+    if (!areOutdated) return null;
+    throw managerError(
+      'MANAGER_GROUP_UNAVAILABLE',
+      'All nodes run a release before 0.8, which cannot list shards or map a shardKey.',
+      {
+        advice: 'Upgrade the nodes, or select the shard with `group`.',
+      },
+    );
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Decides which database a call uses, for every entry point of a node or a client.
+ *
+ * A shard key becomes a Raft group in the calling process, and no message carries it. So a node of an older release cannot ignore it.
+ */
+import type { CallOptions, Clock, ClusterError } from '@cluster/core';
+import { crc32c } from '@cluster/raft';
+import type { ShardKey, ShardOptions, ShardSelector, SqlParams } from '@cluster/transactions';
+import { hasShardKey, mainParticipant, withCapturedParams } from '@cluster/transactions/database';
+import { Deadline } from '../deadline.ts';
+import { managerError } from '../errors.ts';
+import {
+  type Catalogue,
+  type CatalogueSource,
+  firstShardGroup,
+  type ShardInfo,
+} from '../replication/catalogue/catalogue.ts';
+import { mainGroup } from '../replication/durable-state.ts';
+
+type Selector = { readonly [Field in keyof ShardSelector]?: ShardSelector[Field] | undefined };
+type Options = CallOptions & ShardOptions & { readonly participant?: string; readonly params?: SqlParams };
+
+const main: ShardInfo = { group: mainGroup, name: mainParticipant };
+const encoder = new TextEncoder();
+
+/** Stored data depends on this mapping, so it never changes. */
+function groupOfKey(key: ShardKey, count: number | null): number {
+  if (count !== null) return firstShardGroup + (crc32c(encoder.encode(String(key))) % count);
+  throw managerError(
+    'MANAGER_ARGUMENT_INVALID',
+    'The option shardKey needs a cluster with `shards: { count, open }`.',
+    {
+      advice:
+        'A list of shards can grow, which would move keys. Select a listed shard with `group`, or in a transaction with `participant`.',
+    },
+  );
+}
+
+export const unknownShard = (shard: number | string): ClusterError =>
+  managerError(
+    'MANAGER_SHARD_UNKNOWN',
+    `There is no shard ${typeof shard === 'number' ? `with Raft group ${shard}` : `named ${JSON.stringify(shard)}`}.`,
+  );
+
+const find = (shards: readonly ShardInfo[], wanted: number | string): ShardInfo | undefined =>
+  wanted === main.group || wanted === main.name
+    ? main
+    : shards.find(({ group, name }) => group === wanted || name === wanted);
+
+/** @throws ClusterError `MANAGER_SHARD_UNKNOWN`, `MANAGER_ARGUMENT_INVALID` */
+function resolveShard({ group, name, shardKey }: Selector, { count, shards }: Catalogue): ShardInfo {
+  const wanted = shardKey === undefined ? (group ?? name ?? mainGroup) : groupOfKey(shardKey, count);
+  const shard = find(shards, wanted);
+  if (shard === undefined) throw unknownShard(wanted);
+  const isSameGroup = (group ?? shard.group) === shard.group;
+  if (isSameGroup && (name ?? shard.name) === shard.name) return { group: shard.group, name: shard.name };
+  throw managerError(
+    'MANAGER_ARGUMENT_INVALID',
+    `The option ${shardKey === undefined ? 'group' : 'shardKey'} selects ${shard.name}, but the call also names ${isSameGroup ? name : `Raft group ${group}`}.`,
+    { advice: 'Select the database with one option.' },
+  );
+}
+
+export interface ShardResolverOptions {
+  readonly clock: Clock;
+  readonly queryTimeoutMs: number;
+  /** @throws ClusterError while the node or client accepts no calls. */
+  readonly catalogue: (call: string) => CatalogueSource;
+  /** The shards in this node's settings. Their groups and names resolve without a quorum. */
+  readonly configured: readonly ShardInfo[];
+}
+
+export class ShardResolver {
+  readonly #options: ShardResolverOptions;
+
+  constructor(options: ShardResolverOptions) {
+    this.#options = options;
+  }
+
+  async list(options: CallOptions): Promise<readonly ShardInfo[]> {
+    const { shards } = await this.#options.catalogue('shards').get(this.#deadline(options));
+    return shards.map(({ group, name }) => ({ group, name }));
+  }
+
+  /** @param selector its key has been validated. */
+  async resolve(call: string, { group, name, shardKey }: Selector, options: CallOptions): Promise<ShardInfo> {
+    const selector = { group, name, shardKey };
+    const source = this.#options.catalogue(call);
+    return resolveShard(
+      selector,
+      this.#sufficient(selector, source) ?? (await source.get(this.#deadline(options))),
+    );
+  }
+
+  /** Runs a call with the `group` of its shard key, if it has one. It does so synchronously, unless the shard count is not known yet. */
+  inGroup<Given extends Options, T>(
+    call: string,
+    options: Given,
+    work: (options: Given) => Promise<T>,
+  ): Promise<T> {
+    if (!hasShardKey(call, options)) return work(options);
+    const selector = { group: options.group, name: options.participant, shardKey: options.shardKey };
+    const known = this.#sufficient(selector, this.#options.catalogue(call));
+    if (known !== null) return work({ ...options, group: resolveShard(selector, known).group });
+    const [given, deadline] = [{ ...withCapturedParams(options) }, this.#deadline(options)];
+    return this.resolve(call, selector, options).then(({ group }) =>
+      work({ ...given, group, ...(given.timeoutMs !== undefined && { timeoutMs: deadline.leftMs }) }),
+    );
+  }
+
+  /** The options of a call, with the `group` of its shard key. */
+  async withGroup<Given extends Options>(call: string, options: Given): Promise<Given> {
+    return this.inGroup(call, options, async (resolved) => resolved);
+  }
+
+  /** Null: only the cluster can tell. */
+  #sufficient({ group, name, shardKey }: Selector, { known }: CatalogueSource): Catalogue | null {
+    if (known !== null && known.count !== null) return known;
+    const shards = this.#options.configured;
+    return shardKey === undefined && find(shards, group ?? name ?? mainGroup) !== undefined
+      ? { count: null, shards }
+      : null;
+  }
+
+  #deadline({ signal, timeoutMs = this.#options.queryTimeoutMs }: CallOptions): Deadline {
+    const deadline = new Deadline(this.#options.clock, timeoutMs, signal).ofRead();
+    deadline.checkFirst('MANAGER_QUERY_TIMEOUT');
+    return deadline;
+  }
+}
