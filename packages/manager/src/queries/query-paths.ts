@@ -14,6 +14,7 @@ import { requestControl } from '../messaging/control.ts';
 import { inGroup, requestQuery } from '../messaging/group-calls.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
+import { UniversalSupport } from '../messaging/universal-support.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { GroupQueries } from './group-queries.ts';
@@ -47,6 +48,8 @@ interface QueryPath {
 export class QueryPaths {
   readonly load: LoadMeter;
   readonly heartbeats: Heartbeats;
+  /** A node before 0.6 rejects a bound client session. The sender then opens another one. */
+  readonly boundSessions: UniversalSupport;
   readonly #options: QueryPathsOptions;
   readonly #budget: RetryBudget;
   /** By group. Each is created on first use. */
@@ -56,6 +59,7 @@ export class QueryPaths {
     this.#options = options;
     const { balancer, context, knownVoters, messenger } = options;
     const { clock, config, database, nodeId } = context;
+    this.boundSessions = new UniversalSupport(context, messenger, controlMessages.boundSessionSupport);
     this.load = new LoadMeter(
       database,
       context.utilization,
@@ -162,7 +166,15 @@ export class QueryPaths {
           ? dispatcher.send(to, message, call)
           : requestQuery(requester, to, message, { failFast: false, ...call }),
       holdsData: (id) => hosts().includes(id),
-      withMark: (deadline, work) => (replicas.serving(group)?.proposer ?? remote).withMark(deadline, work),
+      withMark: async (deadline, work, { routed, to }) => {
+        const proposer = replicas.serving(group)?.proposer;
+        if (proposer === undefined) return remote.withMark(deadline, work);
+        return proposer.withMark(
+          deadline,
+          work,
+          await this.boundSessions.among(routed ? [to] : [to, ...hosts()]),
+        );
+      },
     });
     const queries = new GroupQueries({
       nodeId,

@@ -18,7 +18,6 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import { type ClusterMessageInput, type MessageOf, messageTypeIds } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
 import { actorOf, boundOwner, type BoundSession, markOf } from '../messaging/session-owner.ts';
-import { UniversalSupport } from '../messaging/universal-support.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import type { Replica } from '../replication/replica.ts';
@@ -118,15 +117,12 @@ export class QueryServer {
   readonly #options: QueryServerOptions;
   readonly #rowStreams: RowStreams;
   readonly #writerOpens: TokenBuckets;
-  /** A node before 0.6 rejects a bound client session. The client then opens another one. */
-  readonly #boundSessions: UniversalSupport;
 
   constructor(options: QueryServerOptions) {
     this.#options = options;
-    const { context, messenger, reads } = options;
+    const { context, reads } = options;
     const { perSecond, burst, clientsMax } = context.config.sessionOpens;
     this.#writerOpens = new TokenBuckets({ perSecond, burst }, clientsMax);
-    this.#boundSessions = new UniversalSupport(context, messenger, controlMessages.boundSessionSupport);
     this.#rowStreams = new RowStreams(context.clock, context.nodeId, (sql, params, reader, named) => {
       options.assertOpen('rows');
       const group = named ?? this.groupOf(reader);
@@ -322,7 +318,7 @@ export class QueryServer {
   async #openBound(named: string | null, peer: PeerContext, group?: number): Promise<BoundSession | null> {
     const { uniqueId } = this.#options.context;
     const members = this.#options.membership.members().map(({ id }) => id);
-    if (uniqueId === undefined || !(await this.#boundSessions.among(members))) return null;
+    if (uniqueId === undefined || !(await this.#options.paths.boundSessions.among(members))) return null;
     const { deadline, owner: identity, replica } = await this.#admitOpen(named, peer, group);
     if (replica === null) return this.#options.paths.sessionOpener(group).openBound(identity, deadline);
     const owner = boundOwner(identity, uniqueId());

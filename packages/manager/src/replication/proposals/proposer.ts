@@ -12,12 +12,20 @@ import type { SessionMark, WriteSharing } from '@cluster/transactions';
 import type { Committed, LogPort } from '../ports.ts';
 import { Deadline, renewed } from '../../deadline.ts';
 import { asClusterError, managerError, type ManagerErrorDetails } from '../../errors.ts';
-import { type BoundMark, identityIn, plainMark } from '../../messaging/session-owner.ts';
+import { type BoundMark, identityIn, plainMark, withOwner } from '../../messaging/session-owner.ts';
 import type { LongWrites } from '../progress/long-writes.ts';
 import { type Release, untilFree, Writer } from './writer.ts';
 import { afterDoubt } from './write-outcome.ts';
 import { mayBeOfEarlierHistory } from './earlier-history.ts';
 import { EntryBatcher } from './batched-entries.ts';
+import {
+  internalOwner,
+  isOfOtherGroup,
+  isQualified,
+  qualifiedId,
+  qualifiedOwner,
+  sessionIndex,
+} from './session-ids.ts';
 
 const pauseMs = 20;
 const applyPollMs = 2;
@@ -35,6 +43,10 @@ export interface ProposerOptions {
   /** Runs a function after this event loop iteration. Default: by a timer. */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
   readonly log: LogPort;
+  /** Default: the main group. */
+  readonly group?: number;
+  /** Whether all replicas accept qualified session IDs: see `session-ids.ts`. Absent for the main group. */
+  readonly mayQualify?: (() => Promise<boolean>) | undefined;
   /** A lagging replica may take half of it to learn of a caller's client session. */
   readonly attemptTimeoutMs: number;
   /** The identity of this node: it owns the client sessions that it opens for itself. */
@@ -65,7 +77,10 @@ export function withCommand<T>(source: CommandSource, use: (command: Uint8Array)
 
 export class Proposer {
   readonly #options: ProposerOptions;
+  readonly #group: number;
   readonly #writer: Writer;
+  /** For writes that pass through a node before 0.6, which rejects an owner with a suffix. */
+  readonly #unboundWriter: Writer;
   readonly #shared: EntryBatcher | null;
   /** A command that waits in the log for a long write, or is one, outlasts its default timeout: otherwise its outcome would be unknown. */
   readonly #renew = (deadline: Deadline): Deadline | null =>
@@ -80,9 +95,11 @@ export class Proposer {
       sharing === undefined
         ? null
         : new EntryBatcher({ clock, afterTurn, sharing, propose, renew: this.#renew });
+    this.#group = options.group ?? 0;
+    this.#unboundWriter = new Writer(clock, (deadline) => this.openWriter(options.self, deadline));
     this.#writer = new Writer(
       options.clock,
-      (deadline) => this.openWriter(options.self, deadline),
+      (deadline) => this.openWriter(internalOwner(options.self), deadline),
       undefined,
       options.release,
     );
@@ -134,9 +151,10 @@ export class Proposer {
     return identityIn(this.#options.log.sessionOwner(clientId) ?? '') === this.#options.self;
   }
 
-  /** Runs the work with the next mark of this node's own client session. */
-  withMark<T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>): Promise<T> {
-    return this.#writer.use(deadline, work);
+  /** Runs the work with the next mark of this node's own client session. @param isBound false if a node before 0.6 gets the mark. */
+  withMark<T>(deadline: Deadline, work: (mark: BoundMark) => Promise<T>, isBound: boolean): Promise<T> {
+    if (!isBound) return this.#unboundWriter.use(deadline, work);
+    return this.#writer.use(deadline, (mark) => work(withOwner(mark, internalOwner(this.#options.self))));
   }
 
   /**
@@ -165,9 +183,13 @@ export class Proposer {
   #attempt(command: Uint8Array, session: SessionMark, deadline: Deadline): Promise<Committed> {
     const { detour, log } = this.#options;
     const { leftMs: timeoutMs, signal } = deadline;
+    const { clientId, sequence } = session;
+    const inLog = isQualified(clientId)
+      ? { clientId: sessionIndex(clientId, this.#group), sequence }
+      : plainMark(session);
     return (
       detour?.()?.proposeAs(command, session, deadline) ??
-      log.propose(command, { session: plainMark(session), timeoutMs, signal })
+      log.propose(command, { session: inLog, timeoutMs, signal })
     );
   }
 
@@ -206,25 +228,33 @@ export class Proposer {
   ): Promise<void> {
     const { log, clock, attemptTimeoutMs } = this.#options;
     const giveUpMs = clock.nowMs() + attemptTimeoutMs / 2;
+    const index = sessionIndex(clientId, this.#group);
     // A client session's id is the index of the entry that opened it, so a replica that has not applied that index cannot know the
     // session. After a read barrier it knows every session that this log has opened.
     for (let hasCaughtUp = false; ;) {
-      const owner = log.sessionOwner(clientId);
+      const owner = log.sessionOwner(index);
       if (owner !== undefined) {
         const known = typeof actors === 'string' ? [actors] : actors;
         const identity = identityIn(owner);
         const isOfActor = known.includes(identity);
-        if (owner === (claimed ?? identity)) {
+        if (owner === (isQualified(clientId) ? qualifiedOwner(identity) : (claimed ?? identity))) {
           if (isOfActor) return;
-        } else if (isOfActor || claimed !== undefined) throw sessionExpired(clientId);
+        } else if (
+          claimed === undefined &&
+          [internalOwner(identity), qualifiedOwner(identity)].includes(owner)
+        )
+          throw notOpenedHere(clientId, this.#group);
+        else if (isOfActor || claimed !== undefined) throw sessionExpired(clientId);
         throw managerError(
           'MANAGER_SESSION_FORBIDDEN',
           `Client session ${clientId} does not belong to ${known[0]}.`,
         );
       }
       const { appliedIndex } = log.status();
-      if (hasCaughtUp || appliedIndex >= clientId) throw sessionExpired(clientId);
-      if (clock.nowMs() >= giveUpMs || mayBeOfEarlierHistory(clientId, appliedIndex)) {
+      const isForeign = isOfOtherGroup(clientId, this.#group, appliedIndex);
+      if (hasCaughtUp || appliedIndex >= index)
+        throw isForeign ? notOpenedHere(clientId, this.#group) : sessionExpired(clientId);
+      if (clock.nowMs() >= giveUpMs || isForeign || mayBeOfEarlierHistory(index, appliedIndex)) {
         const timeoutMs = Math.max(1, Math.min(deadline.leftMs, attemptTimeoutMs / 4));
         hasCaughtUp = await log.barrier({ timeoutMs, signal: deadline.signal }).then(
           () => true,
@@ -235,7 +265,7 @@ export class Proposer {
       if (clock.nowMs() >= giveUpMs)
         throw managerError(
           'MANAGER_REPLICA_BEHIND',
-          `This replica has applied index ${appliedIndex}, but the client session was opened at index ${clientId}.`,
+          `This replica has applied index ${appliedIndex}, but the client session was opened at index ${index}.`,
         );
       await deadline.sleep(applyPollMs);
       deadline.check('MANAGER_QUERY_TIMEOUT');
@@ -248,8 +278,7 @@ export class Proposer {
       deadline.check('MANAGER_NO_LEADER', last);
       try {
         const detour = this.#options.detour?.();
-        return await (detour?.openWriter(owner, deadline) ??
-          this.#options.log.openSession({ owner, ...callOf(deadline) }));
+        return await (detour?.openWriter(owner, deadline) ?? this.#openInLog(owner, deadline));
       } catch (error) {
         // If the session was opened and its id was lost, it only costs an entry, and is evicted once enough newer ones exist.
         last = asClusterError(error);
@@ -258,12 +287,33 @@ export class Proposer {
       }
     }
   }
+
+  async #openInLog(owner: string, deadline: Deadline): Promise<number> {
+    const { log, mayQualify } = this.#options;
+    // A bound session needs no qualified ID, because each of its writes names its owner.
+    if (mayQualify === undefined || owner !== identityIn(owner) || !(await mayQualify()))
+      return log.openSession({ owner, ...callOf(deadline) });
+    return qualifiedId(
+      await log.openSession({ owner: qualifiedOwner(owner), ...callOf(deadline) }),
+      this.#group,
+    );
+  }
 }
+
+const notOpenedHere = (clientId: number, group: number): ClusterError =>
+  managerError(
+    'MANAGER_SESSION_FORBIDDEN',
+    `Client session ${clientId} was not opened by openSession() in Raft group ${group}.`,
+    {
+      advice:
+        'Nothing was written. Pass the same `group` or `shardKey` to openSession() and to the writes of that session.',
+    },
+  );
 
 const sessionExpired = (clientId: number): ClusterError =>
   managerError(
     'MANAGER_SESSION_EXPIRED',
-    `Client session ${clientId} has expired, or was opened before the cluster was restored.`,
+    `Client session ${clientId} has expired, belongs to another Raft group, or was opened before the cluster was restored.`,
     { retry: 'safe' },
   );
 
