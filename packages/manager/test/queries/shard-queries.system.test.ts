@@ -146,6 +146,23 @@ describe('a query with a group', () => {
     }
   });
 
+  it('is not sent with a shard key while only nodes before 0.8 respond', async () => {
+    const { cluster, connect, stored, value } = await setUp();
+    let outdated = voters;
+    const client = await connect(voters, (messenger) => ({
+      ...messenger,
+      request: (to, type, ...rest) =>
+        type === controlMessages.catalogue.id && outdated.includes(to)
+          ? Promise.reject(failure('TRANSPORT_UNKNOWN_TYPE'))
+          : messenger.request(to, type, ...rest),
+    }));
+    expect(await value(client.query('SET a 1', { shardKey: 'acme' }))).toBe('MANAGER_GROUP_UNAVAILABLE');
+    outdated = ['n1', 'n2'];
+    expect(await cluster.world.settle(client.shards())).toEqual([{ group, name: 'stock' }]);
+    expect(await value(client.query('SET a 1', { shardKey: 'acme' }))).toBe('MANAGER_ARGUMENT_INVALID');
+    expect(await stored()).toEqual({ main: null, shard: null });
+  });
+
   it('fails clearly, and writes nothing, if no node can serve the group', async () => {
     const { cluster, connect, stored, streamed, value } = await setUp();
     let outdated = voters;

@@ -13,7 +13,8 @@ async function setUp() {
   await cluster.startAll(['n1', 'gateway'], { voters: ['n1'] });
   await cluster.untilReady('n1', 'gateway');
   const { world } = cluster;
-  // The next entry of every group has index 30.
+  // Once the entries of the start are written, the next entry of every group gets index 30.
+  await world.pass(15_000);
   for (const group of groups)
     for (let index = 0; index < 29;)
       ({ index } = await world.settle(cluster.at('n1').propose(encode('SET x 1'), { group })));

@@ -52,10 +52,10 @@ export type Served = ScriptOutcome & { readonly nodeId: string };
 /** The host of one shard of each manager, which may have no main database. */
 export const shardHosts = new WeakMap<SqlCluster, DatabaseHost>();
 
-/** Where a node's log output, metrics and traces go. Null if none of its databases is ours. */
+/** What all databases of a node share. Null if none of its databases is ours. */
 export const hostOf = (
   cluster: SqlCluster,
-): Pick<DatabaseHost, 'logger' | 'metrics' | 'spans' | 'tracer'> | null =>
+): Pick<DatabaseHost, 'controlStore' | 'logger' | 'metrics' | 'spans' | 'tracer'> | null =>
   localReplicas.get(cluster.database as object)?.host ?? shardHosts.get(cluster) ?? null;
 
 const accesses = new WeakMap<SqlCluster, ClusterAccess>();
