@@ -54,7 +54,7 @@ import { SiblingOptions } from './sibling-options.ts';
 import type { SqlStreams } from './transactions/sql-streams.ts';
 import { endingPromptly } from './queries/reads/row-iterator.ts';
 import type { RowsOptions } from './queries/reads/row-streams.ts';
-import { ShardResolver, unknownShard } from './queries/shard-resolver.ts';
+import { ShardResolver, unknownShard } from './replication/shard-resolver.ts';
 import type { QuorumView } from './quorum/ports.ts';
 import type { RaftChannel } from './replication/application-channel-adapter.ts';
 import type { BackupOptions } from './backup/backup.ts';
@@ -321,6 +321,7 @@ export class PortableManager implements AsyncDisposable {
   /** Lists the shards of the cluster by Raft group, without the main database. Default timeout: `queryTimeoutMs`. */
   async shards(options: CallOptions = {}): Promise<readonly ShardInfo[]> {
     calls.check('shards', {}, options);
+    this.assertOpen('shards');
     return this.#shards.list(options);
   }
 

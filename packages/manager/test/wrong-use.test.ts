@@ -40,6 +40,8 @@ const needsRunning: Uses<ClusterNetworkManager> = {
   sendMessage: [(m, options) => m.sendMessage('n2', hello, options), (m) => m.sendMessage('n2', wrong)],
   broadcastMessage: [(m, options) => m.broadcastMessage(hello, options), (m) => m.broadcastMessage(wrong)],
   setRoutingStrategy: [(m) => m.setRoutingStrategy('adaptive'), (m) => m.setRoutingStrategy(wrong)],
+  shards: [(m, options) => m.shards(options), (m) => m.shards(wrong)],
+  shardOf: [(m, options) => m.shardOf({ ...options }), (m) => m.shardOf({ shardKey: '' })],
   paths: [(m, options) => m.paths(options), (m) => m.paths(wrong)],
   measureBandwidth: [(m) => m.measureBandwidth('n2'), (m) => m.measureBandwidth(wrong)],
   backup: [(m, options) => m.backup('backup', options), (m) => m.backup(wrong)],
@@ -131,7 +133,7 @@ const always: Uses<ClusterNetworkManager> = {
 
 /** These change the state. See `manager.test.ts`, and the second test here. */
 const changesState = ['start', 'leave', 'stop', String(Symbol.asyncDispose)];
-const internal = ['sqlStreams', 'assertOpen', 'leadership.publish', 'leadership.close'];
+const internal = ['sqlStreams', 'forShard', 'assertOpen', 'leadership.publish', 'leadership.close'];
 
 /** The names of everything that a caller can use, those of its parts included. */
 function namesOf(target: object): string[] {
@@ -310,6 +312,8 @@ describe('a client', () => {
     query: [(c, options) => c.query('SELECT 1', options), (c) => c.query(wrong)],
     rows: [(c, options) => c.rows('SELECT 1', options).next(), (c) => c.rows(wrong).next()],
     openSession: [(c, options) => c.openSession(options), (c) => c.openSession(wrong)],
+    shards: [(c, options) => c.shards(options), (c) => c.shards(wrong)],
+    shardOf: [(c, options) => c.shardOf({ ...options, group: 3 }), (c) => c.shardOf({ shardKey: '' })],
     paths: [(c, options) => c.paths(options), (c) => c.paths(wrong)],
     changes: [(c, options) => c.changes(options), (c) => c.changes(wrong)],
     rotate: [(c) => c.rotate()],

@@ -107,10 +107,12 @@ const ofNodes: Record<string, Write<ClusterNetworkManager>> = {
   'transactions: run': (node, to, sql) => node.transactions.run((one) => one.query(sql), to),
   'transactions: begin': async (node, to, sql) => {
     const one = await node.transactions.begin(to);
-    await one
-      .query(sql)
-      .then(() => one.commit())
-      .finally(() => one.abort());
+    try {
+      await one.query(sql);
+      await one.commit();
+    } finally {
+      await one.abort();
+    }
   },
 };
 for (const [name, write] of Object.entries(ofLibsql))

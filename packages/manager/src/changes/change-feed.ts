@@ -9,7 +9,7 @@ import type { AppliedEntry, ShardKey } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, codeOf, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
-import type { ShardResolver } from '../queries/shard-resolver.ts';
+import type { ShardResolver } from '../replication/shard-resolver.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { areInDifferentHistories } from '../replication/proposals/earlier-history.ts';
 import { decodeChange, emptyAnchor, encodeAnchor } from './wire.ts';

@@ -28,7 +28,7 @@ import { OwnWritesByGroup } from '../queries/own-writes.ts';
 import type { QueryOptions } from '../queries/options.ts';
 import { endingPromptly } from '../queries/reads/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../queries/reads/row-streams.ts';
-import { ShardResolver } from '../queries/shard-resolver.ts';
+import { ShardResolver } from '../replication/shard-resolver.ts';
 import type { ShardInfo } from '../replication/catalogue/catalogue.ts';
 import { SiblingOptions } from '../sibling-options.ts';
 import type { PathMatrix, RoutingStrategy } from '../types.ts';
@@ -111,7 +111,10 @@ export class PortableClient implements AsyncDisposable {
     this.#shards = new ShardResolver({
       clock,
       queryTimeoutMs: timeoutMs,
-      catalogue: () => catalogue,
+      catalogue: () => {
+        this.assertOpen();
+        return catalogue;
+      },
       configured: [],
     });
     const sender = new ClientSender({ clock, messenger, attemptTimeoutMs, targets: () => parts.nodes });

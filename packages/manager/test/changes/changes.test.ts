@@ -8,7 +8,7 @@ import type { CompleteLog } from '../../src/replication/ports.ts';
 import { type ClusterMessage, replicationLogSchema } from '../../src/messaging/messages.ts';
 import { OwnWritesByGroup } from '../../src/queries/own-writes.ts';
 import { FakeLog } from '../fakes.ts';
-import { ShardResolver } from '../../src/queries/shard-resolver.ts';
+import { ShardResolver } from '../../src/replication/shard-resolver.ts';
 
 const mainOnly = new ShardResolver({
   clock: new ManualClock(),

@@ -148,6 +148,15 @@ const table: Readonly<Record<string, Check>> = {
     for (const consistency of ['read-your-writes', 'linearizable'] as const)
       expect((await manager.query(`GET ${key}`, { consistency })).rows).toEqual([[2]]);
   },
+  shards: async ({ manager }) => expect(await manager.shards()).toEqual([{ group: 3, name: 'stock' }]),
+  shardOf: async ({ manager }) => {
+    expect(await manager.shardOf({ name: 'stock' })).toEqual({ group: 3, name: 'stock' });
+    expect(await codeOf(manager.shardOf({ group: 9 }))).toBe('MANAGER_SHARD_UNKNOWN');
+  },
+  forShard: async ({ manager, key }) => {
+    await manager.forShard('stock').query(`ADD ${key} 2`);
+    expect((await manager.read(`GET ${key}`, shard)).rows).toEqual([[2]]);
+  },
   forClient: async ({ manager, key }) =>
     expect((await manager.forClient('app', () => manager.query(`ADD ${key} 2`))).rows).toEqual([[2]]),
   propose: async ({ manager, key }) => {

@@ -42,14 +42,19 @@ export function shardOfSocket(url: string | undefined): string | null {
   return shard;
 }
 
+function findManager(cluster: SqlCluster, database: string): SqlCluster | undefined {
+  try {
+    return database === databaseNameOf(cluster) ? cluster : cluster.forShard?.(database);
+  } catch (error) {
+    if (ClusterError.is(error) && error.code === 'MANAGER_SHARD_UNKNOWN') return undefined;
+    throw error;
+  }
+}
+
 /** @throws HttpError for a shard that this node does not have. */
 export function managerOf(cluster: SqlCluster, database: string): SqlCluster {
-  try {
-    const found = database === databaseNameOf(cluster) ? cluster : cluster.forShard?.(database);
-    if (found !== undefined) return found;
-  } catch (error) {
-    if (!ClusterError.is(error) || error.code !== 'MANAGER_SHARD_UNKNOWN') throw error;
-  }
+  const found = findManager(cluster, database);
+  if (found !== undefined) return found;
   throw new HttpError(
     404,
     'MANAGER_SHARD_UNKNOWN',
@@ -59,10 +64,10 @@ export function managerOf(cluster: SqlCluster, database: string): SqlCluster {
 
 /** The connection checks the permissions, for each statement. @throws HttpError */
 export function callerOf(cluster: SqlCluster, client: string | null, shard: string | null): Caller {
-  const database =
-    shard ?? (client === null ? databaseNameOf(cluster) : usualDatabase(cluster.clients, client));
-  managerOf(cluster, database);
-  return { client, database };
+  if (shard !== null) return { client, database: databaseNameOf(managerOf(cluster, shard)) };
+  const usual = client === null ? cluster : findManager(cluster, usualDatabase(cluster.clients, client));
+  // A token whose default is a shard has no permission for the main database. If this node lacks that shard, each statement says so.
+  return { client, database: databaseNameOf(usual ?? cluster) };
 }
 
 /** `GET /shards` lists the shards that the client may read, and `GET /shards?key=…` returns the shard of a key. @throws HttpError */

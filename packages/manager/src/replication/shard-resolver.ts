@@ -4,7 +4,7 @@
  * A shard key becomes a Raft group in the calling process, and no message carries it. So a node of an older release cannot ignore it.
  */
 import type { CallOptions, Clock, ClusterError } from '@cluster/core';
-import { crc32c } from '@cluster/raft';
+import { throwIfAborted } from '@cluster/core/support';
 import type { ShardKey, ShardOptions, ShardSelector, SqlParams } from '@cluster/transactions';
 import { hasShardKey, mainParticipant, withCapturedParams } from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';
@@ -14,18 +14,18 @@ import {
   type CatalogueSource,
   firstShardGroup,
   type ShardInfo,
-} from '../replication/catalogue/catalogue.ts';
-import { mainGroup } from '../replication/durable-state.ts';
+} from './catalogue/catalogue.ts';
+import { mainGroup } from './durable-state.ts';
+import { keyHash } from './key-hash-adapter.ts';
 
 type Selector = { readonly [Field in keyof ShardSelector]?: ShardSelector[Field] | undefined };
 type Options = CallOptions & ShardOptions & { readonly participant?: string; readonly params?: SqlParams };
 
 const main: ShardInfo = { group: mainGroup, name: mainParticipant };
-const encoder = new TextEncoder();
 
 /** Stored data depends on this mapping, so it never changes. */
 function groupOfKey(key: ShardKey, count: number | null): number {
-  if (count !== null) return firstShardGroup + (crc32c(encoder.encode(String(key))) % count);
+  if (count !== null) return firstShardGroup + (keyHash(key) % count);
   throw managerError(
     'MANAGER_ARGUMENT_INVALID',
     'The option shardKey needs a cluster with `shards: { count, open }`.',
@@ -86,6 +86,7 @@ export class ShardResolver {
   async resolve(call: string, { group, name, shardKey }: Selector, options: CallOptions): Promise<ShardInfo> {
     const selector = { group, name, shardKey };
     const source = this.#options.catalogue(call);
+    throwIfAborted(options.signal);
     return resolveShard(
       selector,
       this.#sufficient(selector, source) ?? (await source.get(this.#deadline(options))),
