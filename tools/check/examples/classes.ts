@@ -58,6 +58,8 @@ for await (const [name] of manager.rows('SELECT name FROM towns')) console.log(n
 //: read
 console.log((await manager.read('SELECT count(*) FROM towns')).rows); // → [ [ 1 ] ]
 //: barrier
+//: shards
+//: shardOf
 //: openSession
 const session = { clientId: await manager.openSession(), sequence: 1 };
 await manager.query("INSERT INTO towns VALUES ('Rome')", { session });
@@ -86,6 +88,7 @@ const { delivered } = await manager.broadcastMessage({ kind: 'Custom', topic: 'n
 console.log(delivered); // → [ 'n2' ]
 //: raftChannel
 //: sqlStreams
+//: forShard
 //: metadata
 manager.metadata.set('role', 'indexer');
 console.log(manager.metadata.get('role')); // → indexer
@@ -232,6 +235,8 @@ const client = await ClusterClient.connect({
 //: query
 console.log((await client.query('SELECT count(*) FROM towns')).rows); // → [ [ 3 ] ]
 //: rows
+//: shards
+//: shardOf
 //: openSession
 //: changes
 //: requestConnection
