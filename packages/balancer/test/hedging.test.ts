@@ -59,7 +59,10 @@ describe('a hedged request', () => {
       const { balancer, after, settle, learn, clock } = nodes();
       for (let i = 0; i < 200; i++) {
         const isHeavy = i % 20 === 0;
-        const route = balancer.pick({ statement: isHeavy ? 'heavy statement' : 'light' });
+        // If a got a heavy statement last, 200 ms would be its usual latency, and not late.
+        const route = balancer.pick(
+          isHeavy ? { statement: 'heavy statement', exclude: ['a'] } : { statement: 'light' },
+        );
         route?.done({ ok: true, latencyMs: isHeavy ? 200 : 1, load: { queueDepth: 0 } });
       }
       await learn(2000);

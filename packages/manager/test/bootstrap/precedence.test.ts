@@ -11,6 +11,8 @@ async function oneBesideThree(): Promise<SimulatedCluster> {
   await cluster.start('a', { voters: { expect: 1 } });
   await cluster.startAll(three, { voters: { expect: 3 } });
   await cluster.untilReady('a', ...three);
+  // A node that the others have found is ready while its own join still waits to retry.
+  await cluster.until('m1 has joined', () => cluster.at('m1').state === 'running.member');
   return cluster;
 }
 
