@@ -47,7 +47,8 @@ const lastIds = {
   '0.4': extended(7),
   '0.5': extended(14),
   '0.6': extended(19),
-  '0.7': Infinity,
+  '0.7': extended(35),
+  '0.8': Infinity,
 };
 
 it('each message declares the first release that has its ID', () => {
