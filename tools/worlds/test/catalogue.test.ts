@@ -13,6 +13,7 @@ await describeSeeds('catalogue', 1, 40);
 
 describe('planted bugs in the catalogue of shards are found', () => {
   test.each([
+    { mutant: mutants.uncommittedAdopted, invariant: invariants.oneCount },
     { mutant: mutants.outdatedSurvey, invariant: invariants.oneCount },
     { mutant: mutants.restoreForgets, invariant: invariants.oneCount },
     { mutant: mutants.silenceRetires, invariant: invariants.kept },

@@ -173,6 +173,7 @@ test('a shard is retired once every voter omits it, and returns with its data', 
   await cluster.world.pass(10_000);
   expect(await cluster.backup('n1')).toEqual([0, 4]);
   expect(cluster.warnings).toContain('n1: the backup omits the retired shard acme (group 3)');
+  await expect(cluster.run('n3', { carol: 3, bolt: 4 })).rejects.toThrow('retired shard acme');
   await cluster.roll(both, ['n3', 'n2']);
   expect(await cluster.sql('n2', 3, 'GET a')).toBe(1);
   await expect(cluster.backup('n1')).rejects.toThrow('lacks shard acme');

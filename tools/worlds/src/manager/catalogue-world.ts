@@ -33,7 +33,7 @@ export const catalogueInvariants = {
   converges: 'after the faults, the main log records what the voters list, and no node polls any more',
 } as const;
 
-const times = { faultsMs: 60_000, calmMs: 40_000, stepMs: 250, callMs: 1000 };
+const times = { faultsMs: 30_000, calmMs: 40_000, stepMs: 250, callMs: 1000 };
 const mustHappen = [
   'counts',
   'retirements',
@@ -150,11 +150,13 @@ class Run {
     const [world, prng] = [this.#world, this.#prng];
     const name = prng.pick(this.#voters.filter((id) => world.isUp(id)));
     if (name === undefined) return;
-    if (this.#pending.length > 0 && name !== this.#leader && prng.chance(0.2)) {
+    if (this.#pending.length > 0 && name !== this.#leader && prng.chance(0.5)) {
       // The leader is lost with its disk while an entry is in flight, and the voters return with other settings.
       if (this.#committed.size > 0 || !this.#wasRestored) this.#stored.delete(this.#leader);
       const setting = this.#anySetting('n1');
-      for (const id of this.#voters) if (world.isUp(id)) this.#restart(id, setting);
+      this.#leader = '';
+      for (const id of this.#voters) if (id !== name && world.isUp(id)) this.#restart(id, setting);
+      this.#restart(name, setting);
       return this.#elect(name);
     }
     if (prng.chance(0.15)) this.#commit();

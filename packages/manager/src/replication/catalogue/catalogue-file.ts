@@ -20,7 +20,7 @@ import { catalogueSeedPlace, type GroupSeed, raftGroups } from '../durable-state
 import { deleteLogsIn, holdsLogIn } from '../log-directories.ts';
 import type { NodeFolder } from '../raft-groups.ts';
 import { countConflict, describeSetting, nameConflict } from './catalogue-plan.ts';
-import { allShardsOf, type Catalogue, type CatalogueRecord } from './catalogue.ts';
+import { allShardsOf, type Catalogue, type CatalogueRecord, shardIn } from './catalogue.ts';
 
 const fileName = 'shards.json';
 const contentsSchema = z.object({
@@ -98,8 +98,19 @@ export class CatalogueFile {
       if (declared.count !== null)
         conflict = `has ${describeSetting(declared)}, but its data directory holds an array of shards`;
     } else if ((bytes !== null || declared.shards.length > 0) && !plainEqual(stored, file.#unconfirmed))
-      await file.#write(file.#unconfirmed);
+      await file.#write(file.#unconfirmed).catch((error: unknown) => {
+        // A missing file stands for an array, so such a node still starts on a full disk.
+        if (declared.count !== null || bytes !== null) throw error;
+      });
     if (conflict !== null) throw shardsMismatch('This node', conflict);
+    for (const { group, name } of declared.shards) {
+      const former = shardIn(file.confirmed?.shards ?? [], group)?.name ?? name;
+      if (former !== name)
+        logger.log(
+          'warn',
+          `group ${group} is renamed from ${former} to ${name}, and keeps its data: a new shard needs a new group`,
+        );
+    }
     return file;
   }
 

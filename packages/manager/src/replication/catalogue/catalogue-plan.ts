@@ -116,6 +116,9 @@ export function nameConflict(declared: Catalogue, record: CatalogueRecord): stri
   for (const { group, name } of declared.shards) {
     const current = shardIn(known, group);
     if (current === undefined || current.name === name) continue;
+    // The name of a shard that was dropped before 0.8 is not known.
+    if (record.retired.includes(current) && current.name !== numberedShard(group).name)
+      return `lists shard ${name} as group ${group}, which holds the data of the retired shard ${current.name}`;
     const owner = record.shards.find((shard) => shard.name === name);
     if (owner !== undefined)
       return `lists shard ${name} as group ${group}, but the cluster has ${describeShards([current, owner])}`;
