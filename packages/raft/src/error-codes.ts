@@ -21,7 +21,8 @@ export const raftErrors = {
   RAFT_ENGINE_UNAVAILABLE:
     'The storage engine serves no reads: it is closed, has failed or is installing a snapshot.',
   RAFT_FOLDER_NOT_EMPTY: 'The target directory of the restore is not empty.',
-  RAFT_GROUP_DELETED: 'The Raft group was deleted on this node, so `voters` cannot bootstrap it again.',
+  RAFT_GROUP_DELETED:
+    'The Raft group was deleted on this node: `voters` cannot bootstrap it again, or its deletion has not finished.',
   RAFT_GROUP_IN_USE: 'The Raft group has already been opened on this log storage.',
   RAFT_LOG_BEHIND_STATE_MACHINE: 'The state machine is ahead of the Raft log.',
   RAFT_LOG_DAMAGED: 'The write-ahead log is corrupt.',

@@ -171,6 +171,14 @@ export const groupDeleted = (groupId: number): ClusterError =>
       'To rejoin the group, start with `voters: []`, and add this node at the leader. A new group needs a new `groupId`.',
   });
 
+export const deletionUnfinished = (groupId: number): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_GROUP_DELETED',
+    fault: 'environment',
+    message: `The deletion of Raft group ${groupId} has not finished, so its directory may hold files of the deleted replica.`,
+    advice: `Close the files in that directory, and call \`delete(${groupId})\` again before you start the group.`,
+  });
+
 /** @param call what the state machine was asked to do. */
 export const stateMachineFailed = (groupId: number, cause: unknown, call?: string): ClusterError =>
   isStateMachineFailed(cause)

@@ -3,8 +3,12 @@
  *
  * The tombstone in the log decides whether a group is deleted. It is durable before any file is removed, and all files are durably gone
  * before a successor replaces it. So after a crash a group is either intact or deleted, and a successor never sees the former files.
+ *
+ * A successor's state machine may open its files before its group is opened, so opening a group never removes those. Whether a deletion
+ * has finished is known only in memory: after a restart, every deletion is repeated before the application gets the store.
  */
 import { type Done, type Task, wait } from '@cluster/core';
+import { deletionUnfinished } from './errors.ts';
 import type { LogStorage, SnapshotStorage } from './ports.ts';
 import { SnapshotFence } from './snapshots/fence.ts';
 import type { SnapshotFiles } from './snapshots/snapshot-files.ts';
@@ -15,6 +19,8 @@ export interface GroupStorageOptions {
   readonly nodeId: string;
   readonly log: WriteAheadLog;
   readonly snapshots: SnapshotFiles;
+  /** Whether the state machine of this group has stored anything. */
+  readonly hasState: (groupId: number, done: Done<boolean>) => void;
   /** Durably removes what the state machines of these groups have stored, if anything. */
   readonly removeStates: (groupIds: readonly number[], done: Done<void>) => void;
 }
@@ -29,6 +35,8 @@ export interface OpenGroup {
 /** The storage of a `GroupStore`, without Node's APIs. For each group, the caller runs one operation at a time. */
 export class GroupStorage {
   readonly #options: GroupStorageOptions;
+  /** The deleted groups whose former state is known to be gone. Any state that they have now is a successor's. */
+  readonly #cleared = new Set<number>();
 
   constructor(options: GroupStorageOptions) {
     this.#options = options;
@@ -37,14 +45,16 @@ export class GroupStorage {
   /** Removes the files that a crash during a deletion has left. Call it before any group is opened. */
   *finishDeletions(): Task<void> {
     const { log } = this.#options;
-    const groups = yield* wait<ReadonlyMap<number, boolean>>((done) => log.listGroups(done));
-    const deleted = [...groups.keys()].filter((groupId) => log.isDeleted(groupId));
-    if (deleted.length > 0) yield* this.#removeFiles(deleted);
+    const tombstones = yield* this.#tombstones();
+    // In a corrupt log, a successor may follow the intact part. Its files must stay.
+    const deleted = tombstones.filter((groupId) => log.isDeleted(groupId));
+    if (deleted.length > 0) yield* this.#removeFilesOfEach(deleted);
   }
 
+  /** @throws ClusterError `RAFT_GROUP_DELETED` if the group has state that may be a deleted replica's. */
   *open(groupId: number): Task<OpenGroup> {
     const { log, snapshots } = this.#options;
-    if (log.isDeleted(groupId)) yield* this.#removeFiles([groupId]);
+    if ((yield* this.#tombstones()).includes(groupId)) yield* this.#prepareSuccessor(groupId);
     const fence = new SnapshotFence(snapshots);
     return {
       ports: { storage: log, snapshots: fence },
@@ -59,13 +69,49 @@ export class GroupStorage {
   /** The group must not be open. */
   *delete(groupId: number): Task<void> {
     const { log, nodeId } = this.#options;
+    this.#cleared.delete(groupId);
     yield* wait<void>((done) => log.delete(groupId, nodeId, done));
     yield* this.#removeFiles([groupId]);
+  }
+
+  *#prepareSuccessor(groupId: number): Task<void> {
+    const { log, snapshots } = this.#options;
+    // This fails if the log was corrupt when it was opened. A leftover snapshot must not justify its repair.
+    yield* wait<readonly number[]>((done) => log.storedGroups(done));
+    if (this.#cleared.has(groupId)) return yield* wait<void>((done) => snapshots.delete([groupId], done));
+    if (yield* this.#hasState(groupId)) throw deletionUnfinished(groupId);
+    yield* this.#removeFiles([groupId]);
+  }
+
+  /** The groups with a tombstone, also in the intact part of a corrupt log. */
+  *#tombstones(): Task<readonly number[]> {
+    const groups = yield* wait<ReadonlyMap<number, boolean>>((done) => this.#options.log.listGroups(done));
+    return [...groups.keys()].filter((groupId) => groups.get(groupId));
+  }
+
+  #hasState(groupId: number): Task<boolean> {
+    return wait<boolean>((done) => this.#options.hasState(groupId, done));
+  }
+
+  /** Bisects after a failure, so that one group's files do not keep the other deletions from finishing. */
+  *#removeFilesOfEach(groupIds: readonly number[]): Task<void> {
+    try {
+      yield* this.#removeFiles(groupIds);
+    } catch (error) {
+      if (groupIds.length === 1) throw error;
+      const half = groupIds.length >> 1;
+      try {
+        yield* this.#removeFilesOfEach(groupIds.slice(0, half));
+      } finally {
+        yield* this.#removeFilesOfEach(groupIds.slice(half));
+      }
+    }
   }
 
   *#removeFiles(groupIds: readonly number[]): Task<void> {
     const { snapshots, removeStates } = this.#options;
     yield* wait<void>((done) => snapshots.delete(groupIds, done));
     yield* wait<void>((done) => removeStates(groupIds, done));
+    for (const groupId of groupIds) this.#cleared.add(groupId);
   }
 }

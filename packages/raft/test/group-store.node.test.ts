@@ -1,5 +1,5 @@
 /** `GroupStore`: listing, restarting and deleting groups in real directories. */
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '@cluster/core/node';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -163,5 +163,102 @@ describe('a group store', () => {
     const { store } = await host();
     await expect(store.delete(groupId as number)).rejects.toMatchObject({ code: 'RAFT_ARGUMENT_INVALID' });
     expect(() => store.directoryOf(groupId as number)).toThrow(/groupId/);
+  });
+});
+
+describe('a group that returns after its deletion', () => {
+  type Host = Awaited<ReturnType<typeof host>>;
+  const create = ({ store }: Host, name: string, groupId = 1): void => {
+    mkdirSync(store.directoryOf(groupId), { recursive: true });
+    writeFileSync(join(store.directoryOf(groupId), name), name);
+  };
+  const reopen = ({ store, dataDir }: Host): Promise<Host> =>
+    store.stop().then(() => host('a', noPeers, dataDir));
+
+  /** Group 1 has a snapshot and a file. `putBack` undoes their removal, as if a crash had preceded it. */
+  async function used() {
+    const [node, copy] = [await host(), directory()];
+    const raft = await node.start(1);
+    create(node, 'old');
+    await raft.propose(text('old'), wait);
+    await raft.snapshot();
+    await raft.stop();
+    for (const name of ['snapshots', 'groups'])
+      cpSync(join(node.dataDir, name), join(copy, name), { recursive: true });
+    const putBack = (names: readonly string[]): void => {
+      for (const name of names) cpSync(join(copy, name), join(node.dataDir, name), { recursive: true });
+    };
+    return { ...node, putBack };
+  }
+
+  /** Creates a file and starts the group. @returns its files and its commands. */
+  async function comeBack(node: Host, groupId = 1): Promise<readonly string[]> {
+    create(node, 'new', groupId);
+    const { lines } = await node.start(groupId, []);
+    return [...readdirSync(node.store.directoryOf(groupId)), ...lines];
+  }
+
+  it('keeps the files that were created for it, also after a refused start and a restart', async () => {
+    const node = await used();
+    await node.store.delete(1);
+    create(node, 'early');
+    await expect(node.start(1)).rejects.toMatchObject({ code: 'RAFT_GROUP_DELETED' });
+    expect(await comeBack(node)).toEqual(['early', 'new']);
+    const again = await reopen(node);
+    expect(await comeBack(again)).toEqual(['early', 'new']);
+    await again.store.delete(1);
+    expect(await comeBack(again)).toEqual(['new']);
+  });
+
+  it.each([
+    ['the tombstone', ['snapshots', 'groups']],
+    ['the removal of the snapshots', ['groups']],
+    ['the last step', []],
+  ])('has only its own files after a crash that followed %s', async (_step, left) => {
+    const node = await used();
+    await node.store.delete(1);
+    node.putBack(left);
+    expect(await comeBack(await reopen(node))).toEqual(['new']);
+    expect(node.files()).toEqual([]);
+  });
+
+  it.each([false, true])(
+    'is refused until a failed deletion is repeated (reopened: %s)',
+    async (isReopened) => {
+      let node: Host = await used();
+      await node.start(2);
+      await node.store.delete(2);
+      // A directory cannot be removed as a file.
+      const obstacle = join(node.dataDir, 'snapshots', '00000001-obstacle');
+      mkdirSync(join(obstacle, 'inner'), { recursive: true });
+      await expect(node.store.delete(1)).rejects.toMatchObject({ code: 'DISK_WRONG_KIND' });
+      if (isReopened) node = await reopen(node);
+      rmSync(obstacle, { recursive: true });
+      await expect(comeBack(node)).rejects.toMatchObject({ code: 'RAFT_GROUP_DELETED' });
+      expect(readdirSync(node.store.directoryOf(1))).toEqual(['new', 'old']);
+      expect(await comeBack(node, 2)).toEqual(['new']);
+      await node.store.delete(1);
+      expect(await comeBack(node)).toEqual(['new']);
+    },
+  );
+
+  it('uses no leftovers if the log is corrupt after the tombstone', async () => {
+    const node = await used();
+    await node.start(2, ['a', 'b', 'c']);
+    await node.store.delete(1);
+    const other = await node.start(3);
+    for (const line of ['corrupt this', 'and', 'not', 'these']) await other.propose(text(line), wait);
+    await node.store.stop();
+    node.putBack(['snapshots', 'groups']);
+    const path = join(node.dataDir, 'wal/0000000000000001.wal');
+    const bytes = readFileSync(path);
+    bytes.write('x', bytes.indexOf('corrupt this'));
+    writeFileSync(path, bytes);
+    const again = await reopen(node);
+    await expect(again.start(1, [])).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });
+    // A group with peers repairs the log.
+    await again.start(2, ['a', 'b', 'c']);
+    await expect(again.start(1, [])).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });
+    expect(await comeBack(await reopen(again))).toEqual(['new']);
   });
 });

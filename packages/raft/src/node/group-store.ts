@@ -1,5 +1,5 @@
 /** The replicas of one process that share a data directory: starting, listing, restarting and deleting them. */
-import { readdir, rm } from 'node:fs/promises';
+import { lstat, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { runTask, type Task, toPromise } from '@cluster/core';
 import { fileDisk, fromDiskFailure } from '@cluster/core/node';
@@ -17,6 +17,7 @@ export interface GroupStore extends AsyncDisposable {
   /**
    * Starts a replica of the group `groupId`, or restarts one that has stopped or failed. Stopping the replica leaves the store open for
    * the others. A deleted group starts as a new, empty replica, which needs `voters: []` and waits for the leader to add it.
+   * It never removes a state machine's files, and is refused while those of a deleted replica may remain.
    *
    * @throws ClusterError `RAFT_GROUP_IN_USE` while the group runs, `RAFT_GROUP_DELETED`, or as `Raft.start` does.
    */
@@ -45,9 +46,9 @@ export interface ManagedGroupStore extends GroupStore {
    * Stops a group's replica, and deletes its entries, its snapshots and {@link ManagedGroupStore.directoryOf}. A tombstone remains. After
    * a crash, the group is either intact or deleted. Idempotent.
    *
-   * It does not change the membership, so remove this node from the group first.
+   * It does not change the membership, so remove this node from the group first. Await it before you create files for a new replica.
    *
-   * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_LOG_DAMAGED`, `RAFT_STORAGE_CLOSED`, `RAFT_STORAGE_FAILED`
+   * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_LOG_DAMAGED`, `RAFT_STORAGE_CLOSED`, `RAFT_STORAGE_FAILED`, or a disk error.
    */
   delete(groupId: number): Promise<void>;
   /** The path of a directory for the files of a group's state machine. The store deletes it with the group, but does not create it. */
@@ -97,6 +98,7 @@ class Replicas {
       nodeId,
       log: directory.ports.storage,
       snapshots: directory.ports.snapshots,
+      hasState: (groupId, done) => void complete(() => exists(this.directoryOf(groupId)), done),
       removeStates: (groupIds, done) => void complete(() => this.#removeStates(groupIds), done),
     });
   }
@@ -200,6 +202,17 @@ class Replicas {
     const removal = removeDirectories(this.#statesDir, new Set(groupIds.map(String)));
     this.#removals.add(removal);
     await removal.finally(() => this.#removals.delete(removal));
+  }
+}
+
+async function exists(path: string): Promise<boolean> {
+  try {
+    await lstat(path);
+    return true;
+  } catch (cause) {
+    const error = fromDiskFailure(cause, `Cannot check for the files of a deleted Raft group in ${path}`);
+    if (error.code === 'DISK_NOT_FOUND') return false;
+    throw error;
   }
 }
 

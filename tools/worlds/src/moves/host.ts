@@ -50,6 +50,7 @@ export class Host {
       nodeId: options.name,
       log: this.log,
       snapshots: this.#snapshots,
+      hasState: (_groupId, done) => done({ ok: true, value: false }),
       removeStates: (_groupIds, done) => done({ ok: true, value: undefined }),
     });
     this.#channelOf = groupChannels(ports.messages('raft'), { clock, lingerMs: 0 });
