@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import type { NodeInfo } from '@cluster/manager';
 
 export const partitionCount = 24;
-const replicaCount = 3;
+export const replicaCount = 3;
 const incomingMovesMax = 2;
 
 export const partitionOf = (key: string) => hash('sha1', key, 'buffer').readUInt32BE() % partitionCount;
@@ -18,7 +18,7 @@ export interface Placement {
   wanted: string[];
   /** The voters that the partition's leader has last confirmed. Empty until it has bootstrapped. */
   voters: string[];
-  /** All nodes that may be members. Only a confirmation removes one, and allows it to delete its replica. */
+  /** All nodes that may be members. Any other node asks the partition's leader whether it may delete its replica. */
   hosts: string[];
 }
 

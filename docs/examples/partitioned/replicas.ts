@@ -1,8 +1,9 @@
 // The replicas on one node. Each is a Raft group with its own LevelDB, and follows its placement.
-import type { ClusterNetworkManager } from '@cluster/manager/node';
+import { ClusterError, type ClusterNetworkManager } from '@cluster/manager/node';
 import type { MemberChange, Raft, RaftConfigInput } from '@cluster/raft';
 import type { ManagedGroupStore } from '@cluster/raft/node';
 import { leveldb } from '../leveldb/leveldb.ts';
+import { deletion, type Rpc } from './deletion.ts';
 import { encode, isSettled, partitionOf, type Placement } from './placement.ts';
 
 export type Request = [statement: 'GET', key: string] | [statement: 'PUT', key: string, value: string];
@@ -10,22 +11,48 @@ export type Request = [statement: 'GET', key: string] | [statement: 'PUT', key: 
 export function replicas(
   manager: ClusterNetworkManager,
   store: ManagedGroupStore,
+  rpc: Rpc,
   settings: Partial<RaftConfigInput>,
 ) {
   const { nodeId } = manager;
   const databases = new Map<number, ReturnType<typeof leveldb>>();
+  const deleteIfRemoved = deletion(store, rpc);
+  const stateOf = async (groupId: number) =>
+    (await store.list()).find((group) => group.groupId === groupId)?.state;
+  const stateAt = rpc('state', stateOf);
 
-  /** Starts or deletes the local replica. The placement must come from a linearizable read. */
+  /** Starts, leads or deletes the local replica. A stored replica runs even if the placement omits it, because its group may need it. */
   async function follow(placement: Placement) {
     const { groupId, wanted, voters, hosts } = placement;
-    if (!hosts.includes(nodeId)) return store.delete(groupId);
+    const isHost = hosts.includes(nodeId);
     const raft = store.get(groupId);
-    if (raft !== undefined) return raft.status().role === 'leader' ? lead(raft, placement) : undefined;
+    if (raft?.status().role === 'leader') return lead(raft, placement);
+    if (raft !== undefined) return isHost ? undefined : deleteIfRemoved(raft, hosts);
+    const state = await stateOf(groupId);
+    if (!isHost && state !== 'stopped') return;
+    if (state === 'deleted') await store.delete(groupId); // finishes a deletion that has failed
+    // Only a new partition is bootstrapped. Any other replica has its stored configuration, or waits to be added.
+    if (!isHost || voters.length > 0 || (await existsElsewhere(placement))) return start(groupId, []);
+    await start(groupId, wanted).catch((error: unknown) => {
+      const hasExisted =
+        ClusterError.is(error) && ['RAFT_GROUP_DELETED', 'RAFT_VOTERS_DIFFER'].includes(error.code);
+      if (!hasExisted) throw error;
+      return start(groupId, []);
+    });
+  }
+
+  /** An assignment that was lost, or restored from its first moments, lists an existing partition as new. */
+  async function existsElsewhere({ groupId, wanted }: Placement) {
+    const others = manager.getAliveMembers().filter(({ id }) => !wanted.includes(id));
+    const states = await Promise.all(others.map(({ id }) => stateAt(id, groupId, 5000)));
+    return states.some((state) => state !== undefined);
+  }
+
+  async function start(groupId: number, voters: string[]) {
     const database = leveldb(store.directoryOf(groupId));
     databases.set(groupId, database);
-    // Only a new partition is bootstrapped. Any other replica has its stored configuration, or waits to be added.
     await store.start(
-      { ...settings, nodeId, groupId, voters: voters.length === 0 ? wanted : [] },
+      { ...settings, nodeId, groupId, voters },
       { channel: manager.raftChannel(groupId), stateMachine: database.stateMachine },
     );
   }

@@ -54,7 +54,7 @@ const store = await openGroupStore({
   dataDir: `data/${nodeId}/partitions`,
   wal: { segmentBytes: logBytes },
 });
-const { follow, serve } = replicas(manager, store, {
+const { follow, serve } = replicas(manager, store, rpc, {
   snapshotBytes: logBytes,
   logTailBytes: logBytes / 4,
   snapshotBytesPerSecondTotalMax: 32 * 2 ** 20,

@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { installExample, PartitionedCluster, type Placement } from './partitioned/cluster.ts';
+import { Hosts, placed } from './partitioned/hosts.ts';
 import { expectHalfEach, replaceNode, Workload } from './partitioned/scenario.ts';
 import { packTimeoutMs, type Project } from './testing.ts';
 
@@ -50,6 +51,59 @@ it(
     expectHalfEach(cluster, workload, 'partitions/groups', ids);
   },
 );
+
+describe('a replica that the assignment omits', { timeout: 300_000 }, () => {
+  it.each([
+    ['an older assignment', placed('abc'), 'abc'],
+    ['the first assignment', placed('abc', ''), 'abc'],
+    ['a new assignment with other nodes', placed('ghi', ''), 'ghi'],
+  ])('hands its data over after a restore of %s', async (_name, restored, ids) => {
+    const hosts = await Hosts.withValue(project);
+    await hosts.settle(placed('def'), 'def');
+    await hosts.stop('def');
+    await hosts.settle(restored, ids);
+    expect(await hosts.values(ids)).toEqual(['value', 'value', 'value']);
+  });
+
+  it('is kept if the partition was bootstrapped again while its hosts were down', async () => {
+    const hosts = await Hosts.withValue(project);
+    hosts.down = 'abc';
+    await hosts.settle(placed('def', ''), 'def');
+    // Only the log ID must tell the two apart.
+    await hosts.overtake('def', 'a');
+    hosts.down = '';
+    await hosts.follow(placed('def'), 5);
+    expect(await hosts.values('abc')).toEqual(['value', 'value', 'value']);
+  });
+
+  it('is kept, and keeps running, while it is a member', async () => {
+    const hosts = await Hosts.withValue(project);
+    const before = hosts.replica('c');
+    await hosts.follow(placed('abd'), 3, 'c');
+    expect(hosts.replica('c') === before).toBe(true);
+  });
+
+  it('is kept until three voters have its data', async () => {
+    const hosts = await Hosts.withValue(project);
+    await hosts.settle(placed('abd'), 'abd', 'abd');
+    await hosts.stop('d');
+    await hosts.follow(placed('abd'), 3, 'c');
+    expect(hosts.stored()).toBe('abcd');
+    await hosts.settle(placed('abd'), 'abd');
+  });
+
+  it('is kept if it is added again just before it stops', async () => {
+    const hosts = await Hosts.withValue(project);
+    await hosts.settle(placed('abd'), 'abd', 'abd');
+    hosts.onConfirmed = () => hosts.settle(placed('abc'), 'abc', 'abc');
+    await expect
+      .poll(() => hosts.follow(placed('abd'), 1, 'c').then(() => hosts.replica('c') === undefined), {
+        timeout: 240_000,
+      })
+      .toBe(true);
+    expect(hosts.stored()).toBe('abcd');
+  });
+});
 
 describe('the planner', () => {
   interface Planner {
