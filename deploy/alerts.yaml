@@ -1,4 +1,5 @@
 # Alerts for Prometheus. They expect the label `job="db"`.
+# Raft group 0 is the main database, 1 and 2 are internal, and all others are shards.
 groups:
   - name: cluster
     rules:
@@ -27,6 +28,24 @@ groups:
         for: 10m
         annotations:
           summary: 'A voter is down or has a large replication lag. The cluster tolerates one failure less'
+      - alert: ShardHasNoLeader
+        # Without a leader of the main group, NodeNotReady fires instead of one alert for each shard. A shard that only a spare lists has no entries.
+        expr: >
+          max by (group) (cluster_raft_is_leader{group!~"0|1|2"}) == 0
+          and on (group) cluster_raft_last_index > 0
+          and on () cluster_raft_is_leader{group="0"} == 1
+        for: 1m
+        annotations:
+          summary: 'Shard {{ $labels.group }} has no leader, and accepts no writes: cluster shards shows its replicas'
+      - alert: ShardReplicaLags
+        # Only for nodes that follow the main group: VoterMissing covers the other voters, and a spare has no replicas.
+        expr: >
+          cluster_raft_commit_index{group!~"0|1|2"} < on (group) group_left max by (group) (cluster_raft_commit_index offset 5m)
+          and on (instance) cluster_raft_commit_index{group="0"} > 0
+          and on (instance) rate(cluster_raft_messages_received_total{group="0"}[5m]) > 0
+        for: 5m
+        annotations:
+          summary: 'The replica of shard {{ $labels.group }} at {{ $labels.instance }} is over 5 minutes behind. The shard tolerates one failure less'
       - alert: PeerUnreachable
         expr: max by (instance) (cluster_check_failed{check=~"members|paths"}) == 1
         for: 10m
@@ -62,19 +81,22 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has been applying one write for 5 minutes, and all others wait'
       - alert: ReplicaStands
-        expr: delta(cluster_raft_applied_index{group="0"}[5m]) == 0 and delta(cluster_raft_commit_index{group="0"}[5m]) > 0
+        expr: delta(cluster_raft_applied_index{group!~"1|2"}[5m]) == 0 and delta(cluster_raft_commit_index{group!~"1|2"}[5m]) > 0
         for: 5m
         annotations:
-          summary: '{{ $labels.instance }} has stopped applying writes'
+          summary: '{{ $labels.instance }} has stopped applying writes to {{ if eq $labels.group "0" }}the main database{{ else }}shard {{ $labels.group }}{{ end }}'
       - alert: SlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(cluster_raft_flush_duration_seconds_bucket[5m]))) > 0.5
         for: 5m
         annotations:
           summary: 'The disk of {{ $labels.instance }} takes half a second to flush, which delays every write'
       - alert: ManyElections
-        expr: sum(increase(cluster_raft_elections_total{group="0"}[15m])) > 4
+        # Leader balancing moves a shard again after each restart.
+        expr: >
+          sum by (group) (increase(cluster_raft_elections_total{group="0"}[15m])) > 4
+          or sum by (group) (increase(cluster_raft_elections_total{group!~"0|1|2"}[15m])) > 8
         annotations:
-          summary: 'Frequent leader elections: check the network and for CPU starvation'
+          summary: 'Frequent leader elections in {{ if eq $labels.group "0" }}the main database{{ else }}shard {{ $labels.group }}{{ end }}: check the network and for CPU starvation'
       - alert: TransactionInDoubt
         expr: cluster_oldest_transaction_in_doubt_seconds > 300
         annotations:

@@ -30,7 +30,7 @@ function samplesOf({ pages }: Scrape): ReadonlyMap<string, number> {
   return samples;
 }
 
-/** The alerts that fire if an outage continues as it did from the first scrape to the second. */
+/** The alerts that fire if an outage continues as it did from the first scrape to the second. That of a shard reads `ReplicaStands 3`. */
 export function firingAlerts(before: Scrape, first: Scrape, second: Scrape = first): readonly string[] {
   const [healthy, early, late] = [samplesOf(before), samplesOf(first), samplesOf(second)];
   const input = [...new Set([...healthy.keys(), ...late.keys()])].map((series) => {
@@ -45,7 +45,7 @@ export function firingAlerts(before: Scrape, first: Scrape, second: Scrape = fir
   });
   // promtool reports the samples that differ from the expected ones.
   const query = {
-    expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+    expr: 'count by (alertname, group) (ALERTS{alertstate="firing"})',
     eval_time: `${minutes.before + minutes.during}m`,
     exp_samples: [],
   };
@@ -55,7 +55,10 @@ export function firingAlerts(before: Scrape, first: Scrape, second: Scrape = fir
   writeFileSync(file, JSON.stringify({ rule_files: [rules], tests: [test] }));
   const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
   rmSync(directory, { recursive: true });
-  const names: readonly string[] = `${stdout}${stderr}`.match(/(?<=alertname=")\w+/g) ?? [];
+  const names = Array.from(
+    `${stdout}${stderr}`.matchAll(/alertname="(\w+)"(?:, group="([1-9]\d*)")?/g),
+    ([, name = '', shard]) => (shard === undefined ? name : `${name} ${shard}`),
+  );
   if (status !== 0 && names.length === 0) throw new Error(`promtool failed: ${stdout}${stderr}`);
   return names.toSorted();
 }

@@ -63,7 +63,15 @@ it(
       processes.start(
         ...clusterCommand,
         'node',
-        ...flags({ ...tls, data: host, bind: host, admin: host, join: hosts.join(), 'voters-expect': '3' }),
+        ...flags({
+          ...tls,
+          data: host,
+          bind: host,
+          admin: host,
+          join: hosts.join(),
+          'voters-expect': '3',
+          shards: '1',
+        }),
       );
     }
     const config = {
@@ -123,6 +131,17 @@ const alerts: Readonly<
   VoterMissing: [
     ['cluster_raft_is_leader{group="0",instance="a"}', '1x20', '0x20'],
     ['cluster_check_failed{check="followers",instance="a"}', '1x20', '1x20'],
+  ],
+  ShardHasNoLeader: [
+    ['cluster_raft_is_leader{group="0"}', '1x20', '1x20'],
+    ['cluster_raft_is_leader{group="12"}', '0x20', '1x19 0'],
+    ['cluster_raft_last_index{group="12"}', '5x20', '5x20'],
+  ],
+  ShardReplicaLags: [
+    ['cluster_raft_commit_index{group="12",instance="a"}', '9+9x20', '9+9x20'],
+    ['cluster_raft_commit_index{group="12",instance="b"}', '5x20', '5+9x20'],
+    ['cluster_raft_commit_index{group="0",instance="b"}', '5x20', '5x20'],
+    ['cluster_raft_messages_received_total{group="0",instance="b"}', '0+30x20', '0+30x20'],
   ],
   PeerUnreachable: [['cluster_check_failed{check="members"}', '1x20', '0x15 1x4']],
   SplitBrain: [['cluster_check_failed{check="strangers"}', '1x20', '0x20']],

@@ -4,6 +4,7 @@ import { World } from '@cluster/sim';
 import { type Database, type Participant } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { describe, expect, it, vi } from 'vitest';
+import { managerError } from '../../src/errors.ts';
 import type { ManagerConfigInput } from '../../src/generated/options.ts';
 import { metricsText } from '../../src/node/admin-metrics.ts';
 import { simulatedManager } from '../../src/simulated.ts';
@@ -40,6 +41,12 @@ class FaultyDatabase extends KvDatabase {
     return () => undefined;
   }
 
+  /** Stops its Raft log at the next write. */
+  fail(): void {
+    this.stateMachine.apply = (_batch, done) =>
+      done({ ok: false, error: managerError('MANAGER_LOG_FAILED', 'The disk has failed.') });
+  }
+
   /** Applies nothing from now on. */
   hang(): void {
     this.stateMachine.apply = () => undefined;
@@ -51,9 +58,12 @@ class Nodes {
   /** Prometheus scrapes these. */
   targets = names;
   readonly #managers = new Map<string, Manager>();
+  readonly #shards = new Map<string, FaultyDatabase>();
+  readonly #hasShard: boolean;
   #config: ManagerConfigInput = {};
 
-  constructor() {
+  constructor(hasShard = false) {
+    this.#hasShard = hasShard;
     for (const name of names)
       this.world.spawn(
         name,
@@ -67,9 +77,11 @@ class Nodes {
           // The control store loses its quorum before it has the decision.
           const ledger = participantThat(() => this.world.partition([['n1'], ['n2', 'n3']]));
           const participants = name === 'n1' ? { ledger, stock: ledger } : {};
+          this.#shards.set(name, new FaultyDatabase());
+          const shards = hasShard ? [{ group: 12, name: 'orders', database: this.shardOf(name) }] : [];
           this.#managers.set(
             name,
-            simulatedManager(ports, { config, database: new FaultyDatabase(), participants }),
+            simulatedManager(ports, { config, database: new FaultyDatabase(), shards, participants }),
           );
           return {};
         },
@@ -83,6 +95,10 @@ class Nodes {
 
   databaseOf(name: string): FaultyDatabase & Database {
     return this.at(name).database as FaultyDatabase;
+  }
+
+  shardOf(name: string): FaultyDatabase {
+    return this.#shards.get(name) as FaultyDatabase;
   }
 
   seed(name: string): string {
@@ -121,7 +137,7 @@ class Nodes {
     for (let passed = 0; passed < seconds; passed += 2) {
       if (this.world.isUp(this.leader))
         this.at(this.leader)
-          .query('ADD key 1')
+          .query('ADD key 1', this.#hasShard ? { group: 12 } : {})
           .catch(() => undefined);
       meanwhile();
       await this.world.pass(2000);
@@ -288,9 +304,37 @@ const outages: readonly (readonly [
   ],
 ];
 
+const shardOutages: readonly (readonly [what: string, alerts: readonly string[], begin: Outage])[] = [
+  ['it is healthy', [], () => undefined],
+  [
+    'a removed voter keeps running',
+    [],
+    (nodes) => nodes.world.settle(nodes.at(nodes.leader).removeNode(nodes.followers[0])),
+  ],
+  ['the whole cluster has no quorum', [], (nodes) => nodes.followers.forEach((name) => nodes.lose(name))],
+  ['a replica stops applying', ['ReplicaStands 12'], (nodes) => nodes.shardOf(nodes.followers[0]).hang()],
+  ['a replica has failed', ['ShardReplicaLags 12'], (nodes) => nodes.shardOf(nodes.followers[0]).fail()],
+  [
+    'all replicas have failed',
+    ['ShardHasNoLeader 12'],
+    (nodes) => names.forEach((name) => nodes.shardOf(name).fail()),
+  ],
+  [
+    'its leader keeps changing',
+    ['ManyElections 12'],
+    ({ world }) => {
+      let turn = 0;
+      return () => {
+        const isolated = names[turn++ % names.length] as string;
+        world.heal();
+        world.partition([[isolated], names.filter((name) => name !== isolated)]);
+      };
+    },
+  ],
+];
+
 /** @param reason what readiness has to say, so that the outage is the intended one. */
-async function alertsOf(begin: Outage, reason = ''): Promise<readonly string[]> {
-  const nodes = new Nodes();
+async function alertsOf(begin: Outage, reason = '', nodes = new Nodes()): Promise<readonly string[]> {
   for (const name of names) await nodes.start(name);
   const before = await nodes.scrapeAfter(10);
   const recurring = await begin(nodes);
@@ -304,6 +348,13 @@ async function alertsOf(begin: Outage, reason = ''): Promise<readonly string[]> 
 describe.skipIf(lacksPromtool)('Prometheus', () => {
   it('raises no alert for a healthy cluster', async () => {
     expect(await alertsOf(() => undefined)).toEqual([]);
+  });
+
+  it.for(shardOutages)('for a shard, when %s, raises %j', async ([, alerts, begin]) => {
+    const firing = await alertsOf(begin, '', new Nodes(true));
+    // An outage may also leave a replica behind, which raises a second alert.
+    expect(firing).toEqual(expect.arrayContaining([...alerts]));
+    expect(firing.some((alert) => alert.includes(' '))).toBe(alerts.length > 0);
   });
 
   it.for(outages)('raises an alert when %s', async ([, alerts, begin, reason]) => {
