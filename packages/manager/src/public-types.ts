@@ -72,6 +72,7 @@ export type { ManagerErrorCode, ManagerErrorDetails } from './errors.ts';
 export type { ManagerConfigInput } from './generated/options.ts';
 export type { HealthSummary } from './health/all-metrics.ts';
 export type { ClusterStatus, NodeStatus } from './health/cluster-status.ts';
+export type { ShardHost, ShardStatus } from './health/shard-status.ts';
 export type { DatacenterSurvival, Survival } from './health/survival.ts';
 export type { HealthCheck, HealthCheckName } from './health/checks/check.ts';
 export type { HealthReport } from './health/health-check.ts';

@@ -10,6 +10,7 @@ import type { NodeActivity, NodeHealth, NodeWork } from '../messaging/health-sch
 import { tryControl } from '../messaging/peer-support.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 import type { HealthReport } from './health-check.ts';
+import type { ShardStatus } from './shard-status.ts';
 import { type Pace, surveyTimeoutMs } from './survey-pace.ts';
 
 /** A node of the cluster. */
@@ -41,6 +42,8 @@ export interface ClusterStatus {
   readonly nodes: readonly NodeStatus[];
   /** The failure tolerance of the voters. Absent in a response from an older release. */
   readonly survives?: Survival;
+  /** Sorted by group, without the main database. Absent in a response from a release before 0.8. */
+  readonly shards?: readonly ShardStatus[];
 }
 
 export const nodeHealth = (

@@ -23,6 +23,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { BalancerPort } from '../queries/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
+import type { CatalogueSource } from '../replication/catalogue/catalogue.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import type { LeadershipStatus } from '../leadership/leadership.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
@@ -40,6 +41,7 @@ import { surveyPaths } from './path-survey.ts';
 import type { PathsPort } from './ports.ts';
 import { type Readiness, ReadinessAnnouncer } from './readiness-announcer.ts';
 import { contactOf, type Contacts } from './link-diagnosis.ts';
+import { shardReportOf, type ShardStatus, surveyShards } from './shard-status.ts';
 import { surveyPace, surveyTimeoutMs } from './survey-pace.ts';
 import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 
@@ -50,6 +52,7 @@ export interface MonitoredNode {
     readonly messenger: MessengerComponent;
     readonly balancer: BalancerPort;
     readonly paths: PathsPort;
+    readonly catalogue: CatalogueSource;
     readonly quorum: QuorumComponent | null;
     readonly coordination: CoordinationPort | null;
     foundingProblem(): string | null;
@@ -128,6 +131,9 @@ export class HealthReporter {
     handleControl(messenger, controlMessages.nodeHealth, () => this.#summary(node));
     handleControl(messenger, controlMessages.nodeActivity, () => activitiesOf(node.replicas, context.logger));
     handleControl(messenger, controlMessages.nodeWork, () => this.#work(node));
+    handleControl(messenger, controlMessages.shardReport, () =>
+      shardReportOf(node.replicas, context.metrics),
+    );
   }
 
   /** Takes the samples for which a node has no timer of its own. */
@@ -275,7 +281,31 @@ export class HealthReporter {
     const expired = status.nodes
       .filter(({ health }) => (health?.certificateExpiresSeconds ?? 0) < 0)
       .map(({ id }) => id);
-    return { ...status, survives: this.survives(node, expired, paths) };
+    const survives = this.survives(node, expired, paths);
+    return { ...status, survives, shards: await this.#shards(node, status, options) };
+  }
+
+  #shards(
+    { components, replicas, reports }: MonitoredNode,
+    { nodeId, nodes }: ClusterStatus,
+    { signal, timeoutMs = surveyTimeoutMs(nodes.length) }: CallOptions,
+  ): Promise<readonly ShardStatus[]> {
+    const { clock, metrics } = this.#options.context;
+    const survey = {
+      nodeId,
+      // `status()` must work without a quorum, so it does not wait for the catalogue.
+      known:
+        components.catalogue.known?.shards ?? replicas.databases.filter(({ group }) => group !== mainGroup),
+      own: shardReportOf(replicas, metrics),
+      peers: nodes.flatMap(({ id, health }) =>
+        id === nodeId || health === null || health.role === 'none' ? [] : id,
+      ),
+      sets: reports.voterSets(),
+      reports: reports.all,
+      messenger: components.messenger,
+      pace: surveyPace(clock),
+    };
+    return surveyShards(survey, { signal, timeoutMs });
   }
 
   /** Only `status()`, which queries the other nodes, knows their expired certificates and their paths. */

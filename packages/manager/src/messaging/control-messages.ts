@@ -406,6 +406,13 @@ export const controlMessages = {
     request: empty,
     response: json('node IDs', nodeIdsSchema, kibi * kibi),
   }),
+  /** For `status()`: the leaders and sizes of a node's shards. */
+  shardReport: since('0.8', {
+    id: extended(45),
+    from: nodes,
+    request: empty,
+    response: json('shard report', health.shardReportSchema, perGroupBytesMax),
+  }),
   /** For `status()`: the response of `nodeActivity`, and the slow resources of `base/latency-watch.ts`. */
   nodeWork: since('0.7', {
     id: extended(35),

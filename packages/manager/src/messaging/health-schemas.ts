@@ -98,3 +98,9 @@ export const nodeWorkSchema = z.object({
     .readonly(),
 });
 export type NodeWork = z.output<typeof nodeWorkSchema>;
+
+/** A node's replicas of shards. `sizeBytes` is 0 if it is not known. */
+export const shardReportSchema = z
+  .array(z.object({ group: index, name, term: index, leaderId: name.nullable(), sizeBytes: count }))
+  .readonly();
+export type ShardReport = z.output<typeof shardReportSchema>;

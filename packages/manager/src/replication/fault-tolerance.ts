@@ -23,6 +23,10 @@ export const mainGroupName = 'data';
 /** The name of the main group or a shard in reports. */
 export const groupName = (group: number): string => (group === mainGroup ? mainGroupName : `shard ${group}`);
 
+/** The number of the shard with this name in reports; null for any other group. */
+export const shardGroupOf = (name: string): number | null =>
+  /^shard \d+$/.test(name) ? Number(name.slice('shard '.length)) : null;
+
 /** A group of a report, as messages name it. */
 export const groupLabel = (name: string): string =>
   name === 'records' ? 'the control store' : `Raft group ${name}`;

@@ -17,8 +17,11 @@ it('a cluster that grows to 256 shards has a status, a backup and a rolling rest
   await cluster.untilReady(...voters);
   await world.settle(cluster.at('n1').propose(encode('SET a 7'), { group: 258 }));
 
-  const { nodes, survives } = await world.settle(cluster.at('n1').status());
+  const { nodes, shards, survives } = await world.settle(cluster.at('n1').status());
   expect([nodes.map(({ health }) => health?.ready), survives?.nodes]).toEqual([[true, true, true], 1]);
+  expect(
+    shards?.filter(({ leaderId, failureMargin }) => leaderId !== null && failureMargin === 1),
+  ).toHaveLength(256);
   await world.settle(cluster.at('n2').backup('file'));
   expect(cluster.backups.has('file')).toBe(true);
 

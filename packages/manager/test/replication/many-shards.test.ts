@@ -38,6 +38,14 @@ describe('with 256 shards and 31 voters with the longest names, a node accepts',
       expectRoundTrip(request, { boot: 'boot', sequence: 1, hasLeader: true, replicas });
   });
 
+  it('the shard report', () => {
+    const replica = { name: 'd'.repeat(32), term: index, leaderId: 'n'.repeat(128), sizeBytes: index };
+    expectRoundTrip(
+      controlMessages.shardReport.response,
+      groups.map((group) => ({ group, ...replica })),
+    );
+  });
+
   it('the founding reports', () => {
     const reports = groups.map((group) => ({ group, log: null, isEmpty: false, voters, isLeader: false }));
     expectRoundTrip(controlMessages.groupSurvey.response, reports);

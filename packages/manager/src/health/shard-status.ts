@@ -1,0 +1,149 @@
+/** The shards in `status()`. Voters and margins come from the voter reports, and leaders and sizes from one request to each replica's node. */
+import type { CallOptions, MetricsRegistry } from '@cluster/core';
+import { controlMessages } from '../messaging/control-messages.ts';
+import type { ShardReport } from '../messaging/health-schemas.ts';
+import { tryControl } from '../messaging/peer-support.ts';
+import type { MessengerComponent } from '../messaging/ports.ts';
+import type { ShardInfo } from '../replication/catalogue/catalogue.ts';
+import { mainGroup } from '../replication/durable-state.ts';
+import {
+  groupName,
+  marginOf,
+  type PeerReport,
+  replicaIn,
+  shardGroupOf,
+  type VoterSet,
+} from '../replication/fault-tolerance.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import type { Pace } from './survey-pace.ts';
+
+/** A node that has a replica of a shard, or is one of its voters. */
+export interface ShardHost {
+  readonly id: string;
+  /** Only `voting` counts towards the quorum. `missing`: the node is reachable, but does not run the shard. */
+  readonly state:
+    | 'voting'
+    | 'learner'
+    | 'catchingUp'
+    | 'unverified'
+    | 'wiped'
+    | 'corrupt'
+    | 'failed'
+    | 'missing'
+    | 'unreachable';
+}
+
+/** A shard in the result of `status()`. */
+export interface ShardStatus {
+  readonly group: number;
+  /** The group number as a string, if only nodes before 0.8 know the shard. */
+  readonly name: string;
+  /** Sorted by ID. */
+  readonly hosts: readonly ShardHost[];
+  /** Null if no replica that has responded reaches a leader. */
+  readonly leaderId: string | null;
+  /** The size of the largest replica's database files, measured every five seconds. Null if no node reports one. */
+  readonly sizeBytes: number | null;
+  /** How many more of its voters may fail. Negative: that many are missing for a quorum. */
+  readonly failureMargin: number;
+}
+
+export const shardReportOf = (replicas: Replicas, metrics: Pick<MetricsRegistry, 'value'>): ShardReport =>
+  replicas.databases.flatMap(({ group, name }) => {
+    const log = replicas.logOf(group);
+    if (group === mainGroup || log === null) return [];
+    const sizeBytes = metrics.value('database_size_bytes', { group: String(group) });
+    return {
+      group,
+      name,
+      term: log.status().term,
+      leaderId: replicas.locate(group).report().leaderId,
+      sizeBytes,
+    };
+  });
+
+export interface ShardSurvey {
+  readonly nodeId: string;
+  /** The shards that this node knows of. Those that the voters report are added. */
+  readonly known: readonly ShardInfo[];
+  readonly own: ShardReport;
+  /** The other responsive nodes with replicas. */
+  readonly peers: readonly string[];
+  readonly sets: readonly [VoterSet, ...VoterSet[]];
+  readonly reports: ReadonlyMap<string, PeerReport>;
+  readonly messenger: Pick<MessengerComponent, 'request'>;
+  readonly pace: Pace;
+}
+
+type HostedReplica = ShardReport[number] & { readonly id: string };
+
+export async function surveyShards(
+  survey: ShardSurvey,
+  options: CallOptions,
+): Promise<readonly ShardStatus[]> {
+  const { known, messenger, nodeId, own, pace, peers, sets } = survey;
+  const groups = new Set([
+    ...known.map(({ group }) => group),
+    ...sets.flatMap(({ group }) => shardGroupOf(group) ?? []),
+  ]);
+  if (groups.size === 0) return [];
+  const call = { ...options, failFast: true };
+  const replicas: HostedReplica[] = own.map((replica) => ({ ...replica, id: nodeId }));
+  const older: string[] = [];
+  await Promise.all(
+    peers.map(async (id) => {
+      const reply = await pace(() => tryControl(messenger, id, controlMessages.shardReport, undefined, call));
+      if (reply.type === 'response') replicas.push(...reply.value.map((replica) => ({ ...replica, id })));
+      else if (reply.type === 'unsupported') older.push(id);
+    }),
+  );
+  return Promise.all(
+    [...groups]
+      .toSorted((a, b) => a - b)
+      .map(async (group) => {
+        const status = statusOf(
+          group,
+          replicas.filter((one) => one.group === group),
+          survey,
+        );
+        const voter = status.hosts.find(({ id, state }) => state === 'voting' && older.includes(id));
+        if (status.leaderId !== null || voter === undefined) return status;
+        // A node before 0.8 names one leader per request.
+        const reply = await pace(() =>
+          tryControl(messenger, voter.id, controlMessages.groupLeader, { group }, call),
+        );
+        return { ...status, leaderId: reply.type === 'response' ? reply.value.leaderId : null };
+      }),
+  );
+}
+
+function statusOf(
+  group: number,
+  replicas: readonly HostedReplica[],
+  { known, reports, sets }: ShardSurvey,
+): ShardStatus {
+  const label = groupName(group);
+  const reported = sets.filter((set) => set.group === label);
+  // No reachable voter reports the shard.
+  const assumed = { ...sets[0], available: sets[0].voters.filter((id) => reports.get(id) === 'unknown') };
+  const inEffect = reported.length > 0 ? reported : [assumed];
+  const voters = inEffect.flatMap((set) => set.voters);
+  const stateOf = (id: string): ShardHost['state'] => {
+    const report = reports.get(id);
+    const state = report === 'unknown' ? 'voting' : (replicaIn(report, label)?.state ?? 'none');
+    if (state !== 'none') return state;
+    if (!voters.includes(id)) return 'learner';
+    return report === undefined ? 'unreachable' : 'missing';
+  };
+  const term = Math.max(...replicas.map((one) => one.term));
+  return {
+    group,
+    name: (replicas[0] ?? known.find((one) => one.group === group))?.name ?? String(group),
+    hosts: [...new Set([...voters, ...replicas.map(({ id }) => id)])]
+      .toSorted()
+      .map((id) => ({ id, state: stateOf(id) })),
+    leaderId: replicas.find((one) => one.term === term && one.leaderId !== null)?.leaderId ?? null,
+    sizeBytes: Math.max(0, ...replicas.map(({ sizeBytes }) => sizeBytes)) || null,
+    failureMargin: Math.min(...inEffect.map((set) => marginOf(set))),
+  };
+}
