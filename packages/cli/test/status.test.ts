@@ -1,4 +1,4 @@
-import type { NodeActivity } from '@cluster/manager';
+import type { NodeActivity, ShardStatus } from '@cluster/manager';
 import { expect, it } from 'vitest';
 import { statusText } from '../src/node/commands/operate.ts';
 
@@ -75,4 +75,23 @@ it('`status` names a slow resource, and still shows its node as ready', () => {
   expect(statusText({ nodeId: 'a', leaderId: null, nodes })).toMatch(
     / yes .*\na: slow disk: 700 ms \(for the last 12 s\)\n$/,
   );
+});
+
+it('summarises 256 shards in three lines', () => {
+  const shards = Array.from({ length: 256 }, (_, at): ShardStatus => ({
+    group: 3 + at,
+    name: `s${at}`,
+    hosts: [
+      { id: 'a', state: at < 8 ? 'catchingUp' : 'voting' },
+      { id: 'd', state: 'learner' },
+    ],
+    leaderId: at === 0 ? null : at < 100 ? 'b' : 'a',
+    sizeBytes: 500_000,
+    failureMargin: 0,
+  }));
+  expect(statusText({ nodeId: 'a', leaderId: 'a', nodes: [], shards }).split('\n').slice(2, -1)).toEqual([
+    '256 shards, 128.0 MB: a leads 156, b leads 99',
+    '1 shard without a leader: s0. For details: cluster shards',
+    '8 shards with an unavailable replica: s0, s1, s2, s3, s4 and 3 more. For details: cluster shards',
+  ]);
 });

@@ -2,6 +2,7 @@
 import { join, resolve } from 'node:path';
 import { withStandardNames } from '@cluster/core/support';
 import type { CreateOptions } from '@cluster/manager/node';
+import { invalidSetting } from './usage.ts';
 
 const dataDirDefault = 'cluster-data';
 
@@ -13,7 +14,37 @@ const leaveQuorumWaitMsDefault = 60_000;
 /** Of several nodes on one machine, the first one gets it. */
 const adminDefault = { bind: '127.0.0.1:7948', required: false };
 
-export async function withDatabase(settings: CreateOptions): Promise<CreateOptions> {
+/** The JSON schema of the `shards` setting. */
+export const shardsSchema = {
+  type: 'integer',
+  minimum: 1,
+  maximum: 256,
+  description:
+    'The number of SQL shards beside the main database. It is the same on every node, and never changes.',
+} as const;
+
+/** Validates the `shards` setting. @returns null if there are no shards. */
+export function shardCountOf(shards: unknown, hasDatabase: boolean): number | null {
+  // The manager's own form of "no shards".
+  if (shards === undefined || (Array.isArray(shards) && shards.length === 0)) return null;
+  const { minimum, maximum } = shardsSchema;
+  if (typeof shards !== 'number' || !Number.isInteger(shards) || shards < minimum || shards > maximum)
+    throw invalidSetting(
+      `shards must be an integer from ${minimum} to ${maximum}, but is ${JSON.stringify(shards)}.`,
+      'Correct --shards, CLUSTER_SHARDS or the config file. Omit the setting for a cluster without shards.',
+    );
+  if (!hasDatabase)
+    throw invalidSetting(
+      'shards is set, but the node has no database.',
+      'Pass --database, or remove --shards.',
+    );
+  return shards;
+}
+
+export async function withDatabase(
+  settings: CreateOptions,
+  shardCount: number | null = null,
+): Promise<CreateOptions> {
   const {
     dataDir = dataDirDefault,
     leaveQuorumWaitMs = leaveQuorumWaitMsDefault,
@@ -28,6 +59,7 @@ export async function withDatabase(settings: CreateOptions): Promise<CreateOptio
     dataDir,
     leaveQuorumWaitMs,
     database: sqlite({ dir: join(dataDir, 'sql') }),
+    ...(shardCount !== null && { shards: { count: shardCount, open: ({ dir }) => sqlite({ dir }) } }),
     admin: admin?.bind === undefined ? adminDefault : admin,
   };
 }

@@ -26,6 +26,7 @@ export interface NodeOptions {
   readonly key?: string;
   readonly gossipKey?: string;
   readonly data?: string;
+  readonly shards?: string;
   readonly voters?: string;
   readonly votersExpect?: string;
   readonly bootstrap?: string;
@@ -40,7 +41,7 @@ export async function sourcesOf(options: NodeOptions) {
   if (file !== undefined) await readFile(file, readJsonFile);
   return {
     file,
-    extra: sqlSettings,
+    extra: { ...sqlSettings, shards: 'number' } as const,
     options: {
       nodeId: options.id,
       clusterName: options.cluster,
@@ -60,6 +61,7 @@ export async function sourcesOf(options: NodeOptions) {
       'tls.key': options.key,
       gossipKeys: await secretIn(gossipKey),
       dataDir: options.data,
+      shards: options.shards,
       voters: options.voters,
       'voters.expect': options.votersExpect,
       bootstrap: options.bootstrap,
@@ -70,9 +72,14 @@ export async function sourcesOf(options: NodeOptions) {
   };
 }
 
-export async function nodeConfiguration(
-  options: NodeOptions,
-): Promise<CreateOptions & { readonly sql?: ServeSqlOptions }> {
+/** The manager's settings, and those of the command itself. */
+export type NodeConfiguration = Omit<CreateOptions, 'shards'> & {
+  readonly sql?: ServeSqlOptions;
+  /** Not validated yet: see `shardCountOf()`. */
+  readonly shards?: unknown;
+};
+
+export async function nodeConfiguration(options: NodeOptions): Promise<NodeConfiguration> {
   const { settings } = await import('@cluster/manager/node');
   return settings(await sourcesOf(options));
 }

@@ -17,6 +17,7 @@ import { pathsCommand } from './commands/paths.ts';
 import { recoverCommand } from './commands/recover.ts';
 import { restartCommand } from './commands/restart.ts';
 import { restoreCommand } from './commands/restore.ts';
+import { shardsCommand } from './commands/shards.ts';
 import { sqlCommand } from './commands/sql.ts';
 import { traceCommand } from './commands/trace.ts';
 import { walCommand } from './commands/wal.ts';
@@ -27,6 +28,7 @@ import { runCommands } from './run-commands.ts';
 export const operatorCommands = (nodeDefaults: { readonly database: boolean }): readonly MakeCommand[] => [
   nodeCommand(nodeDefaults),
   statusCommand,
+  shardsCommand,
   sqlCommand,
   importCommand,
   exportCommand,

@@ -2,6 +2,7 @@
 import { ClusterError, describeError } from '@cluster/core';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
+import { invalidSetting } from './usage.ts';
 
 /** The options of `serveSql()`, as settings of the command. */
 export const sqlSettings = {
@@ -21,9 +22,6 @@ export const sqlSettings = {
 
 const defaultPort = 8080;
 
-const invalid = (message: string, advice: string, cause?: unknown): ClusterError =>
-  new ClusterError({ code: 'MANAGER_CONFIG_INVALID', fault: 'caller', message, advice, cause });
-
 /**
  * Completes the address, and rejects an unprotected one before the node has touched its data.
  * @returns null if there is no `sql.bind`.
@@ -34,8 +32,11 @@ export async function sqlPortOptions(
 ): Promise<ServeSqlOptions | null> {
   if (sql?.bind === undefined) return null;
   if (!hasDatabase)
-    throw invalid('sql.bind is set, but the node has no database.', 'Pass --database, or remove --sql.');
-  if (typeof sql.bind !== 'string') throw invalid('sql.bind must be a string.', 'Write host:port.');
+    throw invalidSetting(
+      'sql.bind is set, but the node has no database.',
+      'Pass --database, or remove --sql.',
+    );
+  if (typeof sql.bind !== 'string') throw invalidSetting('sql.bind must be a string.', 'Write host:port.');
   const { completeAddress } = await import('@cluster/manager/node');
   const { checkedAddress } = await import('@cluster/sql/server');
   const bind = completeAddress(sql.bind, defaultPort);
@@ -44,7 +45,7 @@ export async function sqlPortOptions(
   try {
     checkedAddress(bind, hasToken && sql.tls !== undefined);
   } catch (cause) {
-    throw invalid(
+    throw invalidSetting(
       `The SQL address ${bind} is not a loopback address, so it needs a token and a TLS certificate.`,
       'Pass --sql-token, --sql-cert and --sql-key, or set sql.token and sql.tls.',
       cause,

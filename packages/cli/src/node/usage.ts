@@ -10,6 +10,9 @@ export const usageError = (what: string, command = ''): ClusterError =>
     advice: `Run \`cluster ${command === '' ? '' : `${command} `}--help\` for usage.`,
   });
 
+export const invalidSetting = (message: string, advice: string, cause?: unknown): ClusterError =>
+  new ClusterError({ code: 'MANAGER_CONFIG_INVALID', fault: 'caller', message, advice, cause });
+
 /** Parses an option that is an integer within a range. */
 export const integer =
   (low: number, high: number) =>

@@ -130,18 +130,22 @@ function errorOf(failure: unknown): ClusterError {
 const responseMs = 30_000;
 const probeMs = 10_000;
 
-/** Executes one statement on the node that is running on a local data directory. */
+/** Executes one statement on the node that is running on a local data directory. A node before 0.8 rejects `group`. */
 export async function queryRunning(
   dataDir: string,
   sql: string,
-  { params = [], timeoutMs }: CallOptions & { readonly params?: readonly SqlValue[] } = {},
+  {
+    params = [],
+    group,
+    timeoutMs,
+  }: CallOptions & { readonly params?: readonly SqlValue[]; readonly group?: number } = {},
 ): Promise<
   Pick<QueryResult, 'columns' | 'rows' | 'rowsAffected'> & Partial<Pick<QueryResult, 'lastInsertRowid'>>
 > {
   const answer = await askRunning(
     dataDir,
     '/sql',
-    { sql, params: params.map(valueToJson), timeoutMs },
+    { sql, params: params.map(valueToJson), group, timeoutMs },
     timeoutMs === undefined ? {} : { timeoutMs: timeoutMs + responseMs },
   );
   const { lastInsertRowid, ...result } = JSON.parse(answer) as {

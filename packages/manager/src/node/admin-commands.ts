@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createInterface } from 'node:readline';
 import { describeError } from '@cluster/core';
 import { failureOf } from '@cluster/core/support';
-import type { SqlValue } from '@cluster/transactions';
+import type { Database, SqlValue } from '@cluster/transactions';
 import * as z from 'zod';
 import { asClusterError, managerError } from '../errors.ts';
 import type { PortableManager } from '../manager.ts';
@@ -33,13 +33,15 @@ const params = z
   )
   .pipe(z.array(jsonValue));
 const timeoutMs = z.number().min(1).optional();
+const group = z.int().min(0).optional();
 
 const bodies = {
   node: z.strictObject({ id: z.string().min(1).max(128), timeoutMs }),
   remove: z.strictObject({ id: z.string().min(1).max(128), bar: z.boolean().optional(), timeoutMs }),
   certificate: z.strictObject({ id: z.string(), timeoutMs }),
-  sql: z.strictObject({ sql: z.string(), params: params.default([]), timeoutMs }),
-  connection: z.strictObject({ request: z.base64() }),
+  sql: z.strictObject({ sql: z.string(), params: params.default([]), group, timeoutMs }),
+  shard: z.strictObject({ group, name: z.string().optional(), shardKey: z.string().optional() }),
+  connection: z.strictObject({ request: z.base64(), shard: z.string().optional() }),
   trace: z.strictObject({
     nodeId: z.string().min(1).max(128),
     file: z.string().max(128).nullable(),
@@ -70,6 +72,7 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
     ),
     '/revoke': call(bodies.certificate, async ({ id, ...options }) => manager.revoke(id, given(options))),
     '/readmit': call(bodies.certificate, async ({ id, ...options }) => manager.readmit(id, given(options))),
+    '/shard': call(bodies.shard, (selector) => manager.shardOf(given(selector))),
     '/sql': call(bodies.sql, async ({ sql, ...options }) => {
       const { columns, rows, rowsAffected, lastInsertRowid } = await manager.query(sql, given(options));
       const result = { columns, rows: rows.map((row) => row.map(valueToJson)), rowsAffected };
@@ -78,8 +81,10 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
         ...(lastInsertRowid !== null && { lastInsertRowid: valueToJson(lastInsertRowid) }),
       };
     }),
-    '/connection': call(bodies.connection, async ({ request }) => {
-      const response = await manager.database?.serveConnection?.(Buffer.from(request, 'base64'), null);
+    '/connection': call(bodies.connection, async ({ request, shard }) => {
+      const database =
+        shard === undefined ? manager.database : (manager.forShard(shard).database as Database | null);
+      const response = await database?.serveConnection?.(Buffer.from(request, 'base64'), null);
       return { response: response === undefined ? null : Buffer.from(response).toString('base64') };
     }),
     '/restart': (request, response) => restart(manager, request, response),

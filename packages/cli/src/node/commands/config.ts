@@ -1,7 +1,8 @@
 import { silentLogger } from '@cluster/core';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
-import { type nodeConfiguration, sourcesOf } from '../node-configuration.ts';
+import { shardCountOf, shardsSchema } from '../database.ts';
+import { type NodeConfiguration, sourcesOf } from '../node-configuration.ts';
 import { sqlPortOptions } from '../sql-port.ts';
 import { table } from '../table.ts';
 
@@ -27,17 +28,24 @@ export const configCommand: MakeCommand = ({ out }, done) =>
       const { managerConfigSchema, parseManagerConfig } = await import('@cluster/manager');
       if (schema) {
         const text = managerConfigSchema.toJSONSchema({ io: 'input', unrepresentable: 'any' });
-        const properties = { $schema: { type: 'string' }, ...text.properties, sql: sqlSchema };
+        const properties = {
+          $schema: { type: 'string' },
+          ...text.properties,
+          shards: shardsSchema,
+          sql: sqlSchema,
+        };
         out(`${JSON.stringify({ ...text, properties }, null, 2)}\n`);
         return done(0);
       }
       const { givenSettings, settings } = await import('@cluster/manager/node');
       const sources = await sourcesOf(config === undefined ? {} : { config });
       // Reports invalid settings as `node` would.
-      const { sql, ...others } = (await settings({ ...sources, logger: silentLogger })) as Awaited<
-        ReturnType<typeof nodeConfiguration>
-      >;
+      const { shards, sql, ...others }: NodeConfiguration = await settings({
+        ...sources,
+        logger: silentLogger,
+      });
       parseManagerConfig(others);
+      shardCountOf(shards, true);
       await sqlPortOptions(sql, true);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,

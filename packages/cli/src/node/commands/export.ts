@@ -5,10 +5,15 @@ import { renameDurably } from '@cluster/core/node';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
+import { type ShardFlag, shardOfRunning, shardOption } from '../shard-flag.ts';
 import { type BackupFlags, interruptible, withBackupFlags, withProgress } from '../transfer.ts';
 import { usageError } from '../usage.ts';
 import { isDirectory } from './backup.ts';
 import { csvExtension } from './import.ts';
+
+interface ExportFlags extends BackupFlags {
+  readonly shard?: ShardFlag;
+}
 
 /** Writes the database as a plain SQLite file. */
 export const exportCommand: MakeCommand = ({ out, err }, done) =>
@@ -16,7 +21,8 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
     .description('write the database as a plain SQLite file, which `sqlite3` opens and `import` loads')
     .argument('<source>', 'data directory of a running local node, or a backup file')
     .argument('<file>', 'SQLite file, which is replaced atomically')
-    .action(async (source: string, file: string, { stale, timeout, json }: BackupFlags) => {
+    .addOption(shardOption())
+    .action(async (source: string, file: string, { shard, stale, timeout, json }: ExportFlags) => {
       if (file === '-' || isDirectory(file))
         throw usageError('Missing the name of the SQLite file', 'export');
       if (csvExtension.test(file))
@@ -29,6 +35,7 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
       const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
       const { snapshotInBackup } = await import('@cluster/raft/node');
       const { stripInternalTables } = await import('@cluster/sql');
+      const group = shard === undefined ? 0 : await groupOf(shard, source, 1000 * timeout);
       const temporary = `${file}.${randomBytes(4).toString('hex')}`;
       try {
         await interruptible((signal) => {
@@ -37,11 +44,11 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
             : source;
           return writeBackupFile(
             temporary,
-            withProgress(snapshotInBackup(backup), err),
+            withProgress(snapshotInBackup(backup, group), err),
             isDirectory(source) ? source : undefined,
           );
         });
-        if ((await stat(temporary)).size === 0) throw noDatabase(source);
+        if ((await stat(temporary)).size === 0) throw noDatabase(source, group);
         stripInternalTables(temporary);
         // SQLite would apply the journal of the replaced file to the new one.
         for (const suffix of ['-wal', '-shm', '-journal']) await rm(`${file}${suffix}`, { force: true });
@@ -54,10 +61,24 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
       done(0);
     });
 
-const noDatabase = (source: string): ClusterError =>
+async function groupOf(shard: ShardFlag, source: string, timeoutMs: number): Promise<number> {
+  // A number needs no catalogue, so it also works without a quorum.
+  if ('group' in shard) return shard.group;
+  if (isDirectory(source)) return (await shardOfRunning(source, shard, timeoutMs)).group;
+  // In the list form of `shards`, the name shard-5 may belong to any group.
+  throw usageError(
+    `A backup identifies its shards by Raft group: pass the group number of ${shard.name}, which \`cluster shards\` shows`,
+    'export',
+  );
+}
+
+const noDatabase = (source: string, group: number): ClusterError =>
   new ClusterError({
     code: 'CLI_USAGE',
     fault: 'caller',
-    message: `${source} contains no snapshot of a SQL database.`,
-    advice: 'Export from a node that runs the database, or from its backup.',
+    message: `${source} contains no snapshot of a SQL database${group === 0 ? '' : ` with Raft group ${group}`}.`,
+    advice:
+      group === 0
+        ? 'Export from a node that runs the database, or from its backup.'
+        : '`cluster shards` and `cluster backup verify` list the groups.',
   });

@@ -5,9 +5,9 @@ import type { ClusterNetworkManager, CreateOptions } from '@cluster/manager/node
 import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
 import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
-import { withDatabase } from '../database.ts';
+import { shardCountOf, withDatabase } from '../database.ts';
 import { eventText } from '@cluster/manager';
-import { nodeConfiguration, type NodeOptions } from '../node-configuration.ts';
+import { type NodeConfiguration, nodeConfiguration, type NodeOptions } from '../node-configuration.ts';
 import { line } from '../safe-output.ts';
 import { openSqlPort, sqlPortOptions } from '../sql-port.ts';
 import { StopSignals } from '../stop-signals.ts';
@@ -21,10 +21,11 @@ interface Options extends NodeOptions {
 
 /** Adds a SQL database, or else separates the seeds that the node joins once it runs. */
 async function prepare(
-  settings: CreateOptions,
+  { shards, ...settings }: Omit<NodeConfiguration, 'sql'>,
   hasDatabase: boolean,
 ): Promise<{ readonly settings: CreateOptions; readonly seeds: readonly string[] }> {
-  if (hasDatabase) return { settings: await withDatabase(settings), seeds: [] };
+  const shardCount = shardCountOf(shards, hasDatabase);
+  if (hasDatabase) return { settings: await withDatabase(settings, shardCount), seeds: [] };
   const { join: seeds = [], ...others } = settings;
   // With a list of voters, a failed join ends the command. Otherwise the node retries until it finds its peers.
   return Array.isArray(settings.voters) ? { settings: others, seeds } : { settings, seeds: [] };
@@ -85,6 +86,10 @@ export const nodeCommand =
       .option('--key <file>', "this node's private key (PEM)")
       .option('--gossip-key <file>', 'file with the gossip key in base64')
       .option('--data <directory>', 'data directory')
+      .option(
+        '--shards <n>',
+        'number of SQL shards beside the main database, 1 to 256; identical on every node, and never changed',
+      )
       .option(
         '--voters <ids>',
         'comma-separated IDs of the initial Raft voters, identical on every node; if empty, the node waits to be added',

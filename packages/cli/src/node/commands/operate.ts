@@ -5,6 +5,7 @@ import { Command, Option } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { localDataDir } from '../database.ts';
 import { line } from '../safe-output.ts';
+import { shardSummary } from '../shard-text.ts';
 import { table } from '../table.ts';
 import { integer } from '../usage.ts';
 
@@ -61,7 +62,7 @@ function roleText({ votes, isSpare, health }: NodeStatus): string {
   return isSpare === true ? 'spare' : 'gateway';
 }
 
-export function statusText({ nodeId, nodes, survives }: ClusterStatus): string {
+export function statusText({ nodeId, nodes, shards = [], survives }: ClusterStatus): string {
   const rows = nodes.map((node) => {
     const { id, addr, state, health } = node;
     return [
@@ -83,6 +84,7 @@ export function statusText({ nodeId, nodes, survives }: ClusterStatus): string {
       slow.map(({ detail, durationMs }) => line`${id}: ${detail} (for the last ${periodText(durationMs)})`),
     ),
     ...nodes.flatMap(({ id, activities = [] }) => activities.map((activity) => activityText(id, activity))),
+    shardSummary(shards),
     survives === undefined ? '' : survivalText(survives),
   ].join('');
 }

@@ -4,6 +4,7 @@ import type { MakeCommand } from '../context.ts';
 import { withElapsedTime } from '../transfer.ts';
 import { integers, usageError, words } from '../usage.ts';
 import { line } from '../safe-output.ts';
+import { shardsAdvice } from '../shard-text.ts';
 import { openSurvivingDatabase } from '../surviving-database.ts';
 
 interface Options {
@@ -78,7 +79,8 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
             );
           }
           out(
-            line`Start ${nodeId} on ${dataDir} with --voters-expect ${Math.max(3, voters.length)} --bootstrap never. Start the other nodes with the same flags and empty data directories: they are promoted automatically.`,
+            line`Start ${nodeId} on ${dataDir} with --voters-expect ${Math.max(3, voters.length)} --bootstrap never. Start the other nodes with the same flags and empty data directories: they are promoted automatically.` +
+              shardsAdvice(logs),
           );
         }
         done(0);

@@ -3,6 +3,7 @@ import type { MakeCommand } from '../context.ts';
 import { withElapsedTime } from '../transfer.ts';
 import { words } from '../usage.ts';
 import { line } from '../safe-output.ts';
+import { shardsAdvice } from '../shard-text.ts';
 
 interface Options {
   readonly id: string;
@@ -39,7 +40,8 @@ export const restoreCommand: MakeCommand = ({ out, err }, done) =>
         for (const { groupId, index, takenAt } of logs)
           out(line`Raft group ${groupId}: restored up to entry ${index}, backed up on ${takenAt}`);
         out(
-          line`Start ${nodeId} on ${dataDir} with --bootstrap never, and with --voters-expect or --voters ${voters.join(',')}. If its database is in another directory, empty that directory: the database is rebuilt from the Raft log.`,
+          line`Start ${nodeId} on ${dataDir} with --bootstrap never, and with --voters-expect or --voters ${voters.join(',')}. If its database is in another directory, empty that directory: the database is rebuilt from the Raft log.` +
+            shardsAdvice(logs),
         );
       }
       done(0);

@@ -4,6 +4,7 @@ import type { Querying, ShellCluster, ShellResult } from '@cluster/sql';
 import { Command, Option } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { connect, connectByFile, isConnectionFile, type RemoteOptions } from '../remote.ts';
+import { type ShardFlag, shardOfRunning, shardOption } from '../shard-flag.ts';
 import type { OutputFormat, ResultPrinter } from '../sql-output.ts';
 import { renderResult } from '../table.ts';
 import { integer, usageError, words } from '../usage.ts';
@@ -13,6 +14,7 @@ import { onNode } from './operate.ts';
 export interface ClusterOptions extends Partial<RemoteOptions> {
   readonly data: string;
   readonly nodes?: readonly string[];
+  readonly shard?: ShardFlag;
   readonly timeout?: number;
   readonly json?: boolean;
 }
@@ -29,6 +31,7 @@ const connectionMaxMs = 24 * 3_600_000;
 /** Adds the flags that locate a local node or remote nodes. */
 export const atCluster = (command: Command): Command =>
   onNode(command)
+    .addOption(shardOption())
     .option('--timeout <seconds>', 'timeout of each statement (default: `queryTimeoutMs`)', integer(1, 3600))
     .option(
       '--nodes <addresses>',
@@ -113,23 +116,25 @@ function unlessPipeClosed(error: unknown): void {
 
 /** Runs the work with a way to query the cluster. */
 export async function withCluster<T>(
-  { data, nodes, cluster, ca, cert, key, timeout }: ClusterOptions,
+  { data, nodes, cluster, ca, cert, key, shard, timeout }: ClusterOptions,
   work: (cluster: Querying & ShellCluster) => Promise<T>,
 ): Promise<T> {
   const limit = timeout === undefined ? {} : { timeoutMs: 1000 * timeout };
   if (nodes === undefined && cluster !== undefined && isConnectionFile(cluster)) {
     await using client = await connectByFile(cluster);
-    return await work(throughClient(client, limit));
+    return await work(await throughClient(client, shard, limit));
   }
   if (nodes === undefined) {
     const { askRunning, queryRunning } = await import('@cluster/manager/node');
     // The node enforces its own `queryTimeoutMs`, unless it is frozen.
     if (timeout === undefined) await askRunning(data, '/livez', undefined, { timeoutMs: responseMs });
     const patience = timeout === undefined ? {} : { timeoutMs: 1000 * timeout + responseMs };
+    const target = shard && (await shardOfRunning(data, shard, patience.timeoutMs ?? responseMs));
     return work({
-      query: (sql: string, { params = [] }: QueryCall = {}) => queryRunning(data, sql, { params, ...limit }),
+      query: (sql: string, { params = [] }: QueryCall = {}) =>
+        queryRunning(data, sql, { params, ...(target && { group: target.group }), ...limit }),
       connection: async (bytes) => {
-        const body = { request: Buffer.from(bytes).toString('base64') };
+        const body = { request: Buffer.from(bytes).toString('base64'), shard: target?.name };
         const text = await askRunning(data, '/connection', body, patience);
         // An older node rejects the path in plain text.
         const { response = null } = (text.startsWith('{') ? JSON.parse(text) : {}) as {
@@ -142,24 +147,31 @@ export async function withCluster<T>(
   if (ca === undefined || cert === undefined || key === undefined)
     throw usageError('--nodes requires --ca, --cert and --key', 'sql');
   await using client = await connect(nodes, { cluster: cluster ?? 'cluster', ca, cert, key });
-  return await work(throughClient(client, limit));
+  return await work(await throughClient(client, shard, limit));
 }
 
 type QueryCall = NonNullable<Parameters<Querying['query']>[1]>;
 
-function throughClient(
+async function throughClient(
   client: ClusterClient,
+  shard: ShardFlag | undefined,
   limit: { readonly timeoutMs?: number },
-): Querying & ShellCluster {
+): Promise<Querying & ShellCluster> {
+  const target = shard && { group: (await client.shardOf({ ...shard, ...limit })).group };
   let nodeId: string | null = null;
   let hasUsedConnection = false;
   return {
     // The client does not know what the connection has written.
     query: (sql: string, options?: QueryCall) =>
-      client.query(sql, { ...(hasUsedConnection && { consistency: 'linearizable' }), ...options, ...limit }),
+      client.query(sql, {
+        ...(hasUsedConnection && { consistency: 'linearizable' }),
+        ...options,
+        ...target,
+        ...limit,
+      }),
     connection: async (bytes, isPinned, isReadOnly = false) => {
       const timeoutMs = limit.timeoutMs === undefined ? connectionMaxMs : limit.timeoutMs + responseMs;
-      const reply = await client.requestConnection(bytes, isPinned ? nodeId : null, timeoutMs);
+      const reply = await client.requestConnection(bytes, isPinned ? nodeId : null, timeoutMs, target?.group);
       nodeId = reply?.nodeId ?? null;
       hasUsedConnection ||= reply !== null && !isReadOnly;
       return reply?.response ?? null;

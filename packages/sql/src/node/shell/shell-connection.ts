@@ -165,7 +165,7 @@ const noConnection = (): ClusterError =>
     code: 'SQL_NODES_OUTDATED',
     fault: 'caller',
     message: 'The statement needs a connection, and the node offers none to this client.',
-    advice: 'Upgrade the node. A shard, a custom database and a custom Query handler have no connections.',
+    advice: 'Upgrade the node. A custom database and a custom Query handler have no connections.',
   });
 
 /** A request that may have reached its node must not look like one that can be retried. */

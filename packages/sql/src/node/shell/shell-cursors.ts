@@ -35,7 +35,10 @@ export class ShellCursors {
       const refusal =
         client === null
           ? null
-          : refusalFor(cluster.clients, client, { to: 'read', database: mainParticipant });
+          : refusalFor(cluster.clients, client, {
+              to: 'read',
+              database: cluster.shard?.name ?? mainParticipant,
+            });
       if (refusal !== null) throw refusal;
       if (request.kind === 'describe') {
         const access = ClusterAccess.of(cluster);

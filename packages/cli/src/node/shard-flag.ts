@@ -1,0 +1,37 @@
+/** The `--shard` flag. A node resolves it, so a command reaches the same database as an application. */
+import { ClusterError } from '@cluster/core';
+import type { ShardInfo } from '@cluster/manager';
+import { InvalidArgumentError, Option } from 'commander';
+
+export type ShardFlag = { readonly group: number } | { readonly name: string };
+
+export const shardOption = (): Option =>
+  new Option('--shard <shard>', 'name or Raft group number of the shard to use').argParser(
+    (text, previous: ShardFlag | undefined): ShardFlag => {
+      // An unset shell variable must not select the main database.
+      if (text === '' || previous !== undefined)
+        throw new InvalidArgumentError('Expected the name or group number of one shard.');
+      return /^\d+$/.test(text) ? { group: Number(text) } : { name: text };
+    },
+  );
+
+/** Asks the node that is running on a local data directory. */
+export async function shardOfRunning(
+  dataDir: string,
+  selector: ShardFlag | { readonly shardKey: string },
+  timeoutMs: number,
+): Promise<ShardInfo> {
+  const { askRunning } = await import('@cluster/manager/node');
+  const text = await askRunning(dataDir, '/shard', selector, { timeoutMs });
+  // An older node rejects the path in plain text.
+  if (!text.startsWith('{')) throw nodeOutdated(dataDir);
+  return JSON.parse(text) as ShardInfo;
+}
+
+export const nodeOutdated = (dataDir: string): ClusterError =>
+  new ClusterError({
+    code: 'CLI_USAGE',
+    fault: 'caller',
+    message: `The node on ${dataDir} runs a release before 0.8, which does not offer its shards to this command.`,
+    advice: 'Upgrade the node, or use another one.',
+  });
