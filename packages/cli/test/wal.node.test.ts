@@ -1,4 +1,4 @@
-import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runCli } from '../src/node/program.ts';
@@ -53,6 +53,13 @@ it('reports an intact log as intact, and truncates nothing', async () => {
   const { log, recovered } = await open();
   expect(recovered.entries).toHaveLength(5);
   await toPromise<void>((done) => log.close(done));
+});
+
+it('points to the WAL of the shards', async () => {
+  await fill();
+  expect((await wal()).said).not.toContain('shards');
+  mkdirSync(join(dataDir, 'shards/wal'), { recursive: true });
+  expect((await wal()).said).toContain(`Run: cluster wal ${join(dataDir, 'shards')}`);
 });
 
 it.each(['--truncate', '--cut'])(

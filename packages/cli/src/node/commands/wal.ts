@@ -1,6 +1,9 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { WalReport } from '@cluster/raft/node';
 import { Command, Option } from 'commander';
 import type { MakeCommand } from '../context.ts';
+import { line } from '../safe-output.ts';
 import { withElapsedTime } from '../transfer.ts';
 
 interface Options {
@@ -24,11 +27,15 @@ export const walCommand: MakeCommand = ({ out, err }, done) =>
     .action(async (dataDir: string, { truncate = false, directory, json }: Options) => {
       const { cutLog, inspectLog } = await import('@cluster/raft/node');
       const { dataFolderAt } = await import('@cluster/manager/node');
-      const work = (truncate ? cutLog : inspectLog)(await dataFolderAt(dataDir), directory);
+      const folder = await dataFolderAt(dataDir);
+      const work = (truncate ? cutLog : inspectLog)(folder, directory);
       const report = await withElapsedTime('checking', err, work);
       const isSound = report.problem === null && report.segments.every(({ damage }) => damage === null);
       const isCut = truncate && report.segments.some(({ damage }) => damage !== null);
       (json ? err : out)(`${lines(report, isCut).join('\n')}\n`);
+      const shards = join(folder, 'shards');
+      if (existsSync(join(shards, directory)))
+        err(line`The shards have a separate WAL, which was not checked. Run: cluster wal ${shards}`);
       if (json) out(`${JSON.stringify({ ok: isSound || isCut, cut: isCut, ...report })}\n`);
       done(isSound || isCut ? 0 : 1);
     });
