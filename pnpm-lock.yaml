@@ -1019,6 +1019,13 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      classic-level:
+        specifier: 'catalog:'
+        version: 3.0.0
+      pg:
+        specifier: 'catalog:'
+        version: 8.23.1
 
   tools/worlds:
     dependencies:
