@@ -162,6 +162,17 @@ const layouts: [name: string, csv: string, table: string, options?: CsvImportOpt
   ['a line break in quoted TSV', 'a\tb\n1\t"x\ny"\n', 'a|b / 1|x\ny'],
   ['an apostrophe in each row', "a\tb\n1\t'x\n2\ty'\n", "a|b / 1|'x / 2|y'"],
   ['a title with a date', 'Report,2024-01-31\na,b,c\nx,y,z\n', 'a|b|c / x|y|z'],
+  ['a padded title with a date', 'Report,2024-01-31,\na,b,c\nx,y,z\n', 'a|b|c / x|y|z'],
+  ['a padded title with a year', 'Staff;2024;\r\n;;\r\na;b;c\r\nx;y;z\r\n', 'a|b|c / x|y|z'],
+  ['a padded title above numbers', 'Report,draft,\na,b,c\nx,y,1\n', 'a|b|c / x|y|1'],
+  ['a padded title above quarters', 'Report,draft,\na,Q1,Q2\nx,1,2\n', 'a|Q1|Q2 / x|1|2'],
+  ['a padded title above padded rows', 'Report,2024-01-31,,\na,b,c,\nx,y,1,\n', 'a|b|c / x|y|1'],
+  [
+    'two padded titles',
+    'Period,2024-01-01,2024-01-31,\nAccount,17,,\na,b,c,d\nx,y,z,1\n',
+    'a|b|c|d / x|y|z|1',
+  ],
+  ['a padded header with a gap', 'a,,2024,\nx,y,z,\nu,v,1,\n', 'a|column2|2024 / x|y|z / u|v|1'],
   ['a header with a gap and a date', 'a,,2024-01-31\nx,y,z\nu,v,w\n', 'a|column2|2024-01-31 / x|y|z / u|v|w'],
   ['a header with a gap above a number', 'a,,c\nx,y,N1\nu,v,3000\n', 'a|column2|c / x|y|N1 / u|v|3000'],
   ['a header with a gap', 'a,,c\nx,y,z\nu,v,w\n', 'a|column2|c / x|y|z / u|v|w'],
@@ -179,10 +190,14 @@ it.each(layouts)('finds the columns and rows of %s', async (...[, csv, table, op
   expect([result.columns, ...result.rows].map((row) => row.map(String).join('|')).join(' / ')).toBe(table);
 });
 
-it('refuses values under an unnamed last column, and does not take the first row for the header', async () => {
-  await expect(importCsv(manager, 'fresh', 'a,b,\nx,y,N1\nu,v,3000\n')).rejects.toThrow(
-    /^Line 2 .*3 fields, and the header has 2/,
-  );
+it.each([
+  'a,b,\nx,y,N1\nu,v,3000\n',
+  'a,b,\nx,n/a,z\nu,1,w\n',
+  'a,2024,\nx,yes,z\nu,no,w\n',
+  'a,2024,\nx,paid,z\nu,paid,w\n',
+  'a,2024,\nx,$3,z\nu,$4,w\n',
+])('refuses values under the unnamed last column of %j, instead of losing a row', async (csv) => {
+  await expect(importCsv(manager, 'fresh', csv)).rejects.toThrow(/^Line 2 .*3 fields, and the header has 2/);
 });
 
 it('skips a title as wide as the header if the table has the columns', async () => {

@@ -79,8 +79,41 @@ export function headerIndex(records: readonly Fields[], hints: LayoutHints): num
   if (!areNames || !isTitle || isIndexed || titles.length > titlesMax) return at;
   if (hints.columns.size > 0) return known(names, hints) > known(first, hints) ? full : at;
   // A header with an unnamed column looks like such a title, and skipping it would lose a row. So a line that fits the rows is the header.
-  const fits = (row: Fields): boolean => widthOf(row) <= first.length && row.length >= widthOf(first);
-  return records.slice(at).every(fits) ? at : full;
+  const fits = (width: number): boolean =>
+    records.slice(at).every((row) => widthOf(row) <= width && row.length >= widthOf(first));
+  if (fits(widthOf(first))) return at;
+  return !fits(first.length) || isPaddedTitle(titles, names.filter(isFilled), records.slice(full + 1))
+    ? full
+    : at;
 }
 
 const titlesMax = 5;
+const missingValue = /^(?:[-?.]*|#?n\/?a|nan|null|none|unknown|tbd|\\N)$/i;
+/** A boolean, an email address, a URL, or an amount with its currency or unit. */
+const dataText = /^(?:yes|true|false)$|\w@\w|:\/\/|^\p{Sc}\s?\d|^\d[\d.,]*\s?[\p{Sc}%]$/iu;
+
+/**
+ * Tells a title that a spreadsheet has padded with empty fields from a header whose last columns are unnamed. In doubt it is the header: the
+ * import then fails, instead of losing a row.
+ */
+function isPaddedTitle(
+  titles: readonly Fields[],
+  names: readonly string[],
+  below: readonly Fields[],
+): boolean {
+  // A report may repeat its header on each page.
+  const rows = below.filter((row) => names.some((name, at) => row[at] !== name));
+  const columns = names.map((name, at) => ({
+    name,
+    fields: rows.map((row) => row[at] ?? '').filter((field) => !missingValue.test(field)),
+  }));
+  const aboveValues = columns.filter(
+    ({ name, fields }) => !missingValue.test(name) && fields.length > 0 && fields.every(isValue),
+  );
+  if (aboveValues.length > 1) return true;
+  const isData = columns.some(
+    ({ name, fields }) => fields.includes(name) || missingValue.test(name) || dataText.test(name),
+  );
+  // A postcode such as N1 may stand above numeric ones.
+  return !isData && (titles.flat().some(isValue) || aboveValues.some(({ name }) => !/\d/.test(name)));
+}
