@@ -62,8 +62,11 @@ function read(after: bigint) {
       const { rows } = await server(nodeId).pool.query('SELECT count(*)::int AS count FROM visits');
       return { server: nodeId, count: rows[0].count };
     },
-    // SQLSTATE classes 22 and 42 are errors in the statement: every server would return them.
-    { candidates, isEndpointError: (error) => !/^(22|42)/.test((error as pg.DatabaseError).code ?? '') },
+    // SQLSTATE classes 22 and 42, and 08P01 for a missing parameter, are errors in the statement: every server would return them.
+    {
+      candidates,
+      isEndpointError: (error) => !/^(22|42|08P01)/.test((error as pg.DatabaseError).code ?? ''),
+    },
   );
 }
 

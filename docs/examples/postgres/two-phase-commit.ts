@@ -16,7 +16,20 @@ const types: pg.CustomTypesConfig = {
 };
 
 /** The SQLSTATEs after which a retry can succeed: conflicts, a lock timeout, a lost connection, a restart, too many connections. */
-const transient = /^(40|55P03|08|25P03|57P0|53300)/;
+const transientStates = /^(40001|40P01|55P03|0800[01346]|25P03|57P0[1235]|53300)$/;
+const networkCodes = /^(ECONN(REFUSED|RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|EAI_AGAIN)$/;
+/** The driver's own errors for a lost connection and a connection timeout have no code. */
+const connectionLost = /^(Connection terminated|timeout (expired|exceeded))|is not queryable$/;
+
+/** Any other error would recur, such as a missing parameter (08P01) or a wrong TLS setting. */
+function isTransient(error: NodeJS.ErrnoException) {
+  const { code = '', syscall, message } = error;
+  if (error instanceof pg.DatabaseError) return transientStates.test(code);
+  // A server removes its Unix socket while it restarts.
+  return (
+    networkCodes.test(code) || connectionLost.test(message) || (code === 'ENOENT' && syscall === 'connect')
+  );
+}
 
 function openPool(config: pg.PoolConfig) {
   const pool = new pg.Pool({ connectionTimeoutMillis: 5000, keepAlive: true, types, ...config });
@@ -64,9 +77,7 @@ function postgres(name: string, connectionString: string) {
         const columns = fields.map((field) => field.name);
         return { columns, rows, rowsAffected: rowCount ?? 0, lastInsertRowid: null };
       } catch (error) {
-        // An error that does not come from the server is a connection failure.
-        if (error instanceof pg.DatabaseError && !transient.test(error.code ?? '')) throw error;
-        throw transactionRefused((error as Error).message, error);
+        throw error instanceof Error && isTransient(error) ? transactionRefused(error.message, error) : error;
       }
     },
     async prepare(id) {

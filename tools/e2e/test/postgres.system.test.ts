@@ -116,7 +116,8 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
       }
       const link = await proxyTo(server);
       const databases = Object.fromEntries(names.map((name) => [name, link.url.replace(/postgres$/, name)]));
-      const node = await (await installBank())({ databases });
+      const tls = `${databases['east']}?sslmode=verify-full`;
+      const node = await (await installBank())({ databases: { ...databases, tls } });
       const add = (name: string, amount: number) =>
         [name, 'UPDATE accounts SET balance = balance + $1', [amount]] as const;
       const balances = async () =>
@@ -150,6 +151,16 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
       expect(await node.run(['east', `SELECT ${Object.keys(values).join()}`])).toEqual({
         rows: [Object.values(values)],
       });
+
+      // A permanent error is not retried, whether the server or the driver reports it.
+      for (const [name, cause] of [
+        ['east', 'supplies 1 parameters'],
+        ['tls', 'does not support SSL'],
+      ] as const)
+        expect(await node.run([name, 'SELECT $1::int, $2::int', [1]])).toEqual({
+          code: 'MANAGER_PARTICIPANT_FAILED',
+          message: expect.stringContaining(cause),
+        });
 
       // The restart ends a connection that is idle in its transaction, and one that runs a statement.
       const transfer = node.run(add('east', -10), ['west', 'SELECT pg_sleep(1)'], add('west', 10));
