@@ -119,6 +119,23 @@ describe('the lifecycle of an engine', () => {
     expect([existsSync(dataDir), source.calls]).toEqual([false, ['open', 'close']]);
   });
 
+  it('passes no signal to an optional parameter of another type', async () => {
+    const [source, target] = [replica(), replica()];
+    for (const { store } of [source, target])
+      store.override = (engine) => ({
+        snapshot: (prefix: unknown = '') =>
+          [...store.contents.data].filter(([key]) => key.startsWith(prefix as string)),
+        install: (batches, isDryRun: unknown = false) => isDryRun || engine.install(batches),
+      });
+    await (await source.start()).increment(2);
+    target.store.contents.data.set('foreign', '1');
+    await expect(target.open()).rejects.toMatchObject({ code: 'RAFT_ENGINE_NOT_EMPTY' });
+    target.store.contents.data.clear();
+    await target.open();
+    await target.install(await source.take());
+    expect(target.store.data).toEqual({ x: '2' });
+  });
+
   it('names a missing method, and closes the engine', async () => {
     const { store, start } = replica();
     store.override = () => ({ flush: undefined as never });

@@ -1,5 +1,5 @@
 /** Turns a storage engine that serves reads into a `Database`. `EngineStateMachine` replicates it, and this file translates requests. */
-import { argumentError, CallChecks, rules } from '@cluster/core/support';
+import { argumentError, CallChecks, rules, signalFor } from '@cluster/core/support';
 import {
   type EngineBatch,
   type EngineOptions,
@@ -112,8 +112,8 @@ async function withEncodedCommands(
     apply: (batch) => engine.apply(decodeBatch(batch, codec)),
     read: (request, signal) => engine.read(request, signal),
     metadata: () => engine.metadata(),
-    snapshot: (signal) => engine.snapshot(signal),
-    install: (batches, signal) => engine.install(batches, signal),
+    snapshot: (signal) => engine.snapshot(signalFor(engine, 'snapshot', 1, signal)),
+    install: (batches, signal) => engine.install(batches, signalFor(engine, 'install', 2, signal)),
     flush: () => engine.flush(),
     close: () => engine.close(),
   };

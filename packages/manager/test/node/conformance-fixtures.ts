@@ -1,6 +1,7 @@
 /** A key-value store in each released form of state machine, with bugs to inject. */
 import { chunkSource, complete, readChunks } from '@cluster/core/support';
 import type { SessionRecord, StateMachine } from '@cluster/transactions';
+import { engineDatabase, type QueryEngine } from '../../src/node.ts';
 import type { ConformanceFixture } from '../../src/node/conformance/index.ts';
 
 export type Bug =
@@ -142,5 +143,38 @@ function port(disk: Disk, bug?: Bug): StateMachine {
           setIndex(index);
         }, done),
     },
+  };
+}
+
+/** An engine of 0.6, whose `snapshot` and `install` have optional parameters of their own. Binding one hides its parameters. */
+export function engineFixture(bound?: 'snapshot' | 'install'): ConformanceFixture {
+  const engines = new Map<string, QueryEngine<[string, string]>>();
+  const create = (): QueryEngine<[string, string]> => {
+    const [data, metadata] = [new Map<string, string>(), new Map<string, Uint8Array | null>()];
+    const scan = (prefix: unknown = '') => [...data].filter(([key]) => key.startsWith(prefix as string));
+    const fill = async (batches: AsyncIterable<readonly [string, string][]>, merges: unknown = false) => {
+      metadata.clear();
+      if (!merges) data.clear();
+      for await (const records of batches) for (const record of records) data.set(...record);
+    };
+    return {
+      apply(batch) {
+        const results = batch.entries.map(({ command }) => ({
+          rows: [[text(append(data, Buffer.from(command.statement)))]],
+        }));
+        for (const change of batch.complete(results)) metadata.set(...change);
+      },
+      read: () => ({ columns: ['key', 'value'], rows: scan() }),
+      metadata: () => [...metadata.values()].filter((value) => value !== null),
+      snapshot: bound === 'snapshot' ? scan.bind(null) : scan,
+      install: bound === 'install' ? fill.bind(null) : fill,
+      flush: () => undefined,
+      close: () => undefined,
+    };
+  };
+  const open = (path: string) => engines.get(path) ?? engines.set(path, create()).get(path)!;
+  return {
+    write,
+    open: (dir) => ({ database: engineDatabase({ dir, open, classify: () => 'write' }), read: 'ALL' }),
   };
 }

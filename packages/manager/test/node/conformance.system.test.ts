@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { describe, expect, test } from 'vitest';
 import { checkConformance, type ConformanceFixture } from '../../src/node/conformance/index.ts';
-import { type Bug, portFixture, simpleFixture } from './conformance-fixtures.ts';
+import { type Bug, engineFixture, portFixture, simpleFixture } from './conformance-fixtures.ts';
 
 const broken = (rule: string) => `Rule "${rule}" is broken`;
 
@@ -19,6 +19,7 @@ describe('the conformance suite', () => {
   test.each<[string, ConformanceFixture]>([
     ['a simple state machine', simpleFixture()],
     ['a durable state machine', portFixture()],
+    ['an engine with defaults in the positions of the signals', engineFixture()],
     [
       'a database without snapshots',
       {
@@ -45,6 +46,13 @@ describe('the conformance suite', () => {
     const locks = new Set<string>();
     await expect(checkConformance(portFixture(bug, locks))).rejects.toThrow(broken(rule));
     expect([...locks]).toEqual([]);
+  });
+
+  test.each([
+    ['snapshot', 'snapshot-contents'],
+    ['install', 'install-replaces'],
+  ] as const)('fails an engine whose %s mistakes the signal for its own parameter', async (method, rule) => {
+    await expect(checkConformance(engineFixture(method))).rejects.toThrow(broken(rule));
   });
 
   test('fails a fixture whose read() sees nothing, and removes its files', async () => {

@@ -1,6 +1,6 @@
 /** One engine from `open()` to `close()`. It tracks the calls and snapshots in flight, so that they end before the engine does. */
 import { systemClock } from '@cluster/core/node';
-import { CallChecks, complete, rules } from '@cluster/core/support';
+import { CallChecks, complete, rules, signalFor } from '@cluster/core/support';
 import type { ByteSource } from '../../ports.ts';
 import { engineFailed, engineUnavailable } from './errors.ts';
 import { encodeRecords } from './record-stream.ts';
@@ -76,7 +76,8 @@ export class EngineHandle<Engine extends Pick<StorageEngine, 'snapshot' | 'close
     return this.call('snapshot()', async (engine) => {
       const cancellation = new AbortController();
       let [records, hasEnded] = [0, false];
-      const chunks = encodeRecords(engine.snapshot(cancellation.signal), () => records++);
+      const signal = signalFor(engine, 'snapshot', 1, cancellation.signal);
+      const chunks = encodeRecords(engine.snapshot(signal), () => records++);
       const prefetched = [chunks.next()];
       const next = async (): Promise<Uint8Array | null> => {
         const chunk = (await (prefetched.pop() ?? chunks.next())).value ?? null;

@@ -1,6 +1,6 @@
 /** The rules that make an open engine a safe replica: what it may hold at startup, what a batch stores, and the order of an install. */
 import { toPromise } from '@cluster/core';
-import { rules } from '@cluster/core/support';
+import { rules, signalFor } from '@cluster/core/support';
 import { applyCallOf } from '../../errors.ts';
 import type { ApplyBatch } from '../../ports.ts';
 import type { AppliedState, VerifiableSource } from '../../snapshots/executor.ts';
@@ -106,7 +106,7 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
       }
       isComplete = true;
     }
-    await engine.install(batches(), handle.signal);
+    await engine.install(batches(), signalFor(engine, 'install', 2, handle.signal));
     // An engine may react to the signal by returning early.
     handle.assertOpen();
     if (!isComplete) throw new Error('it returned before it had read all records');
@@ -126,7 +126,7 @@ const asPlain = (bytes: Uint8Array): Uint8Array =>
   bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes);
 
 async function hasData(engine: StorageEngine, signal: AbortSignal): Promise<boolean> {
-  for await (const _ of await engine.snapshot(signal)) return true;
+  for await (const _ of await engine.snapshot(signalFor(engine, 'snapshot', 1, signal))) return true;
   signal.throwIfAborted();
   return false;
 }

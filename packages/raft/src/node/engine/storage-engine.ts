@@ -34,14 +34,15 @@ export interface StorageEngine<
    * All data, without the metadata, from a point-in-time view. No batch is applied until the first record has been read, and later batches
    * must not affect the remaining records. A new engine has none.
    *
-   * @param signal aborts when the remaining records are not needed, for example at shutdown. The adapter always passes it.
+   * @param signal aborts when the remaining records are not needed, for example at shutdown. It is passed unless the parameter
+   * defaults to a literal of another type, as in `scan(prefix = '')`.
    */
   snapshot(signal?: AbortSignal): EngineIterable<Record>;
   /**
    * Deletes all data and metadata, and stores the records of a snapshot. They arrive in their original order, in batches of about 256 KiB.
    * It need not be atomic: nothing is served meanwhile, and an interrupted install is repeated.
    *
-   * @param signal aborts at shutdown. The adapter always passes it.
+   * @param signal aborts at shutdown. It is passed under the same condition as that of `snapshot`.
    */
   install(batches: AsyncIterable<readonly Record[]>, signal?: AbortSignal): unknown;
   /** Makes every completed `apply()` and `install()` durable against a power failure. The Raft log is compacted only after that. */
