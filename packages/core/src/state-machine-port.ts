@@ -122,7 +122,8 @@ export interface SnapshotPort<Meta = InstallMeta> {
   take(done: Done<ByteSource>): void;
   /**
    * Atomically replaces the whole state with a snapshot. Afterwards the applied index is `meta.index`, and the open
-   * sessions are `meta.sessions`. An error, including one from the source, stops the replica.
+   * sessions are `meta.sessions`. They have only results that `apply` has returned: the replica itself remembers the
+   * sequences of released ones. An error, including one from the source, stops the replica.
    */
   install(meta: Meta, image: ByteSource, done: Done<void>): void;
   /**

@@ -68,6 +68,7 @@ import type {
   RecoveredLog,
   WithSimpleStateMachine,
 } from './ports.ts';
+import { restorePlaceholders } from './placeholders.ts';
 import { recoverSessions } from './session-recovery.ts';
 import { dryRunCompaction } from './snapshots/dry-run.ts';
 import { type AppliedState, noSnapshots, SnapshotExecutor } from './snapshots/executor.ts';
@@ -581,7 +582,14 @@ export class RaftReplica {
     const { hardState, base, entries } = log;
     const configuration = covered?.configuration ?? null;
     const storages = covered?.storages ?? null;
-    const sessions = this.#completeSessions(state, log, covered);
+    // A repair may have installed a snapshot that is older than the latest compaction.
+    const installed = {
+      appliedIndex,
+      sessions: restorePlaceholders(state, files.stored?.meta ?? null, entries),
+    };
+    const restored = { appliedIndex, sessions: restorePlaceholders(installed, covered, entries) };
+    const sessions = this.#completeSessions(restored, log, covered);
+    this.#stateMachine.loaded(sessions);
     const own = yield* this.#recordStart(log, files.covered);
     const restart = { hardState, base, entries, appliedIndex, sessions, snapshot, flushedIndex, corruption };
     const coveredEntry = covered && { index: covered.index, term: covered.term };

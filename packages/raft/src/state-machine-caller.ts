@@ -21,7 +21,9 @@ import {
 } from '@cluster/core/support';
 import type { RaftStatus } from './api.ts';
 import { copyOf, plainCopyOf } from './bytes.ts';
+import type { SessionRecord } from './core/types.ts';
 import { applyCallOf, stateMachineFailed } from './errors.ts';
+import { placeholdersIn, type Sequences, withoutResults } from './placeholders.ts';
 import type { AppliedState } from './snapshots/executor.ts';
 import { StallWatch } from './snapshots/stall-watch.ts';
 import type {
@@ -56,6 +58,8 @@ export class StateMachineCaller implements StateMachine {
   #inFlight: { readonly call: string | ApplyBatch } | null = null;
   #timer: TimerHandle | null = null;
   #hasWarnedOfReplay = false;
+  /** The results that were already released at the start or in the last install. The state machine may have nothing to overwrite. */
+  #hidden: Sequences = new Map();
 
   constructor(options: StateMachineCallerOptions) {
     this.#options = options;
@@ -73,8 +77,11 @@ export class StateMachineCaller implements StateMachine {
             done(taken.ok ? { ok: true, value: this.#guarded(taken.value) } : taken),
           ),
         ),
-      install: (meta, image, done) =>
-        this.#call('snapshots.install()', (answer) => images.install(meta, image, answer), isAny, done),
+      install: (meta, image, done) => {
+        this.loaded(meta.sessions);
+        const visible = { ...meta, sessions: withoutResults(meta.sessions, this.#hidden) };
+        this.#call('snapshots.install()', (answer) => images.install(visible, image, answer), isAny, done);
+      },
       // It runs beside the batches, so it is not the call in flight.
       flush: (done) =>
         this.#guard<void>(
@@ -104,11 +111,16 @@ export class StateMachineCaller implements StateMachine {
     );
   }
 
+  /** The replica continues with these sessions. */
+  loaded(sessions: readonly SessionRecord[]): void {
+    this.#hidden = placeholdersIn(sessions);
+  }
+
   restore: StateMachine['restore'] = (done) =>
     this.#call('restore()', (answer) => callRestore(this.#stateMachine, answer), problemInState, done);
 
   apply: StateMachine['apply'] = (shared, done) => {
-    const batch = this.#forStateMachine(shared);
+    const batch = this.#forStateMachine(this.#withoutHidden(shared));
     this.#call<readonly Uint8Array[]>(
       batch,
       (answer) => this.#stateMachine.apply(batch, answer),
@@ -122,6 +134,12 @@ export class StateMachineCaller implements StateMachine {
     this.#timer = null;
     this.#stalls.stop();
     if (this.#stateMachine instanceof SimpleStateMachineAdapter) this.#stateMachine.stop();
+  }
+
+  #withoutHidden(batch: ApplyBatch): ApplyBatch {
+    if (batch.released === undefined || this.#hidden.size === 0) return batch;
+    const released = withoutResults(batch.released, this.#hidden).filter(({ results }) => results.length > 0);
+    return { ...batch, released };
   }
 
   /** Only the leader that proposed a command has it in the caller's class. Followers and a replay read a plain `Uint8Array`. */

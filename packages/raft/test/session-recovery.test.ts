@@ -1,17 +1,17 @@
 /** A durable state machine that stores its applied index, but not (all of) its client sessions. */
 import { describe, expect, it } from 'vitest';
 import type { Logger } from '@cluster/core';
-import { type Call, errorOf, TestGroup, valueOf } from './support/group.ts';
+import { type Call, errorOf, type GroupOptions, TestGroup, valueOf } from './support/group.ts';
 import { type Ledger, words } from './support/ledger.ts';
 
 const forgetSessions = (ledger: Ledger): void => ledger.sessions.clear();
 const forgetResults = (ledger: Ledger): void =>
   ledger.sessions.forEach(({ results }) => (results.length = 0));
 
-function groupWithSession() {
+function groupWithSession(config: GroupOptions['config'] = {}) {
   const warnings: string[] = [];
   const logger: Logger = { log: (level, message) => void (level === 'warn' && warnings.push(message)) };
-  const group = new TestGroup(['a', 'b', 'c'], { logger });
+  const group = new TestGroup(['a', 'b', 'c'], { logger, config });
   const leader = group.electLeader().name;
   let clientId = 0;
   group.node(leader).replica.openSession((outcome) => (clientId = valueOf({ outcome })));
@@ -33,7 +33,16 @@ function groupWithSession() {
     group.clock.advance(100);
     valueOf(call);
   };
-  return { group, leader, follower: group.followers[0]?.name ?? '', write, restart, snapshot, warnings };
+  return {
+    group,
+    leader,
+    follower: group.followers[0]?.name ?? '',
+    write,
+    restart,
+    snapshot,
+    warnings,
+    clientId,
+  };
 }
 
 describe.each([
@@ -82,5 +91,23 @@ it('a state machine that restores its sessions causes no warning', () => {
   snapshot(follower);
   write(2);
   restart(follower, () => undefined);
+  expect(warnings).toEqual([]);
+});
+
+it('a follower skips the retry of a released command after it has installed a snapshot and restarted', () => {
+  const { group, leader, follower, write, restart, snapshot, warnings, clientId } = groupWithSession({
+    logTailEntries: 0,
+  });
+  group.crash(follower);
+  write(1);
+  group.node(leader).replica.releaseResults({ clientId, sequence: 1 }, () => undefined);
+  group.clock.advance(10_000);
+  snapshot(leader);
+  for (let round = 0; round < 2; round++) {
+    restart(follower, () => undefined);
+    expect(errorOf(write(1)).code).toBe('RAFT_SEQUENCE_TOO_OLD');
+  }
+  const { lines, imageIndexes, sessions } = group.node(follower).ledger;
+  expect([lines, imageIndexes.length, sessions.get(clientId)?.results]).toEqual([['write 1'], 1, []]);
   expect(warnings).toEqual([]);
 });

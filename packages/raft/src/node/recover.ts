@@ -5,6 +5,7 @@ import { snapshotsOf } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { nothingToRecover, stateNotRecovered } from '../backup/errors.ts';
 import type { LogSeed } from '../backup/seed.ts';
+import { restorePlaceholders } from '../placeholders.ts';
 import type { ByteSource, StateMachine } from '../ports.ts';
 import type { AppliedState } from '../snapshots/executor.ts';
 import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
@@ -119,7 +120,8 @@ async function copyStateMachine(
         `its state machine has applied index ${appliedIndex}, but its log covers ${base.index} to ${survivor.lastIndex}`,
       );
     const image = await toPromise<ByteSource>((done) => images.take(done));
-    await log.beginWith({ meta: { ...meta, index, term: last.term, sessions } }, image);
+    const complete = restorePlaceholders({ appliedIndex: index, sessions }, meta, entries);
+    await log.beginWith({ meta: { ...meta, index, term: last.term, sessions: complete } }, image);
     return index;
   } finally {
     await opened.close();

@@ -9,7 +9,7 @@ import {
   wait,
 } from '@cluster/core';
 import type { RaftEffect, RaftInput } from '../core/inputs-and-effects.ts';
-import type { SnapshotId, SnapshotMeta } from '../core/types.ts';
+import type { SessionRecord, SnapshotId, SnapshotMeta } from '../core/types.ts';
 import * as errors from '../errors.ts';
 import type {
   ApplyBatch,
@@ -58,6 +58,8 @@ export interface AppliedState {
 
 /** A snapshot to install. A state machine that overwrites its state in place verifies the checksum first, in a separate pass. */
 export interface VerifiableSource extends ByteSource {
+  /** The sessions of the snapshot with their placeholders, which the adapter of storage engines stores. */
+  readonly sessions?: readonly SessionRecord[];
   readonly verify?: (done: Done<void>) => void;
 }
 
@@ -103,7 +105,8 @@ export class SnapshotExecutor {
   }
 
   applied({ entries, sessions }: ApplyBatch): void {
-    this.#stateIndex = Math.max(entries.at(-1)?.index ?? 0, sessions.at(-1)?.index ?? 0);
+    // A batch that only releases results has neither.
+    this.#stateIndex = Math.max(this.#stateIndex, entries.at(-1)?.index ?? 0, sessions.at(-1)?.index ?? 0);
   }
 
   /** Drops the chunks that wait for the total rate limit. */
@@ -264,6 +267,7 @@ export class SnapshotExecutor {
     try {
       const opened = (image = yield* wait<ByteSource>((done) => storage.open(groupId, id, done)));
       const watched: VerifiableSource = {
+        sessions: meta.sessions,
         verify: (done) => runTask(this.#verify(id), done),
         next: (done) =>
           opened.next((outcome) => {

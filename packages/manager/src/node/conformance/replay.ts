@@ -140,7 +140,7 @@ async function replay(replica: ObservedReplica, { batches, state }: Phase): Prom
 
 /** @param meanwhile runs before the first chunk is read. */
 async function take(replica: ObservedReplica, meanwhile?: () => Promise<void>): Promise<Snapshot> {
-  const { index, sessions } = replica.model.latest;
+  const [{ index }, sessions] = [replica.model.latest, replica.model.sessionsToInstall];
   const term = replica.batches.flatMap(({ entries }) => entries).at(-1)?.term ?? 1;
   const source = await replica.take();
   await meanwhile?.().catch((error: unknown) => {

@@ -34,6 +34,14 @@ export class StorageModel {
     return this.#versions.at(-1) ?? empty;
   }
 
+  /** The latest sessions as a node passes them to `install`: without released results. */
+  get sessionsToInstall(): readonly SessionRecord[] {
+    return this.latest.sessions.map((session) => ({
+      ...session,
+      results: session.results.filter(({ result }) => !placeholders.has(result)),
+    }));
+  }
+
   applied(
     { entries, sessions: changes, released = [], lastIndex }: ApplyBatch,
     results: readonly Uint8Array[],

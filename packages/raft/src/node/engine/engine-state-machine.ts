@@ -5,7 +5,7 @@ import { type FolderLock, lockFolder, makeFolder } from '@cluster/core/node';
 import { complete } from '@cluster/core/support';
 import { dataNotTaken } from '../../errors.ts';
 import type { ByteSource, StateImages, StateMachine } from '../../ports.ts';
-import type { AppliedState } from '../../snapshots/executor.ts';
+import type { AppliedState, VerifiableSource } from '../../snapshots/executor.ts';
 import { engineCalls, EngineHandle } from './engine-handle.ts';
 import { engineUnavailable } from './errors.ts';
 import { ReplicatedEngine } from './replicated-engine.ts';
@@ -57,8 +57,8 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
   /** Takes, installs and flushes snapshots for the replica. */
   readonly snapshots: StateImages = {
     take: (done) => void complete(() => this.#replica.handle.snapshot(), done),
-    install: ({ index: appliedIndex, sessions }, image, done) =>
-      void complete(() => this.#install({ appliedIndex, sessions }, image), done),
+    install: ({ index: appliedIndex, sessions }, image: VerifiableSource, done) =>
+      void complete(() => this.#install({ appliedIndex, sessions: image.sessions ?? sessions }, image), done),
     flush: (done) =>
       void complete(
         async () => void (await this.#replica.handle.call('flush()', (engine) => engine.flush())),
