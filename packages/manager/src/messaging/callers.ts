@@ -27,6 +27,7 @@ interface Authorizer {
 
 export class Callers {
   readonly #nodeId: string;
+  readonly #self: string;
   readonly #guard: Authorizer;
   readonly #context: AsyncContext<Caller> | undefined;
   /** The owners of the marks that handlers were given. A handler's own queue loses the async context, or runs in that of another query. */
@@ -37,6 +38,7 @@ export class Callers {
   /** @param context undefined: handlers of the application act for this node. */
   constructor(nodeId: string, guard: Authorizer, context: AsyncContext<Caller> | undefined) {
     this.#nodeId = nodeId;
+    this.#self = identityOf('node', nodeId);
     this.#guard = guard;
     this.#context = context;
   }
@@ -46,10 +48,25 @@ export class Callers {
     return this.#context?.getStore();
   }
 
-  /** Adds the owner to a session mark that a handler has taken from its query. @param actor the identity for which it is used. */
-  withOwner(session: BoundMark, actor = this.current?.actor): BoundMark {
-    const owner = this.#owners.get(session) ?? this.#ownerOfCopy(session, actor);
-    return owner !== undefined && identityIn(owner) === actor ? { ...session, owner } : session;
+  /**
+   * Copies a session mark, with its owner if a handler has taken it from its query.
+   * @param isMain whether it is used in the main group: this node's own marks reach a handler only there.
+   * @param actor the identity for which it is used. The application may always act for this node too.
+   */
+  withOwner(session: BoundMark, isMain: boolean, actor = this.current?.actor): BoundMark {
+    const { clientId, sequence } = session;
+    const owner =
+      this.#owners.get(session) ?? this.#ownerOfCopy(session, actor) ?? this.#ownerOfOwnCopy(session) ?? '';
+    const identity = identityIn(owner);
+    const isUsable = identity === this.#self ? isMain : identity === actor;
+    return isUsable ? { clientId, sequence, owner } : { clientId, sequence };
+  }
+
+  /** Outside its async context, only the exact mark of a query in flight gives access to this node's own session. */
+  #ownerOfOwnCopy({ clientId, sequence }: BoundMark): string | undefined {
+    return [...(this.#inFlight.get(clientId) ?? [])].find(
+      (mark) => mark.sequence === sequence && identityIn(mark.owner ?? '') === this.#self,
+    )?.owner;
   }
 
   #ownerOfCopy({ clientId }: BoundMark, actor: string | undefined): string | undefined {
@@ -99,14 +116,17 @@ export class Callers {
     // A response is final for the client. After an error it would retry on the other nodes.
     if (refusal !== null) return { kind: 'QueryResult', nodeId: this.#nodeId, failure: failureOf(refusal) };
     // Before Node 24, the first use of a context permanently slows down every promise in the process.
-    if (isBuiltIn || this.#context === undefined) return handle();
+    if (isBuiltIn) return handle();
     const actor = actorOf(message, context);
+    if (this.#context === undefined && actor !== this.#self) return handle();
     const mark = markOf(message, actor) ?? undefined;
     const caller = { actor, isRouted: message.routed, mark };
     if (message.session !== null) this.#owners.set(message.session, mark?.owner ?? '');
-    if (mark?.owner === undefined) return this.#context.run(caller, handle);
+    const run = (work: typeof handle): ReturnType<Serve> =>
+      this.#context === undefined ? work() : this.#context.run(caller, work);
+    if (mark?.owner === undefined) return run(handle);
     // A handler sees plain identities only.
     message.actor = actor === identityOf(context.role, context.from) ? null : actor;
-    return this.#context.run(caller, () => this.#whileHandling(mark, handle));
+    return run(() => this.#whileHandling(mark, handle));
   };
 }

@@ -335,8 +335,6 @@ export const controlMessages = {
   }),
   /** Only a node that supports bound client sessions knows this message. */
   boundSessionSupport: since('0.6', { id: extended(18), from: nodes, request: empty, response: empty }),
-  /** Only a node that accepts qualified session IDs knows this message: `replication/proposals/session-ids.ts`. */
-  qualifiedSessionSupport: since('0.8', { id: extended(41), from: nodes, request: empty, response: empty }),
   /** For `cluster trace`: a chunk of a redacted trace file. Without a `file`, the node captures its trace and lists its files. */
   trace: since('0.6', {
     id: extended(19),

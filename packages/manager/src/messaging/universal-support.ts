@@ -4,7 +4,7 @@ import { type ControlMessage, handleControl } from './control.ts';
 import { tryControl } from './peer-support.ts';
 import type { MessengerComponent } from './ports.ts';
 
-type Probe = ControlMessage<void, void, '0.6' | '0.7' | '0.8'>;
+type Probe = ControlMessage<void, void, '0.6' | '0.7'>;
 
 export class UniversalSupport {
   readonly #context: Pick<NodeContext, 'config' | 'nodeId'>;
@@ -26,16 +26,6 @@ export class UniversalSupport {
   async among(nodes: readonly string[]): Promise<boolean> {
     const peers = nodes.filter((id) => id !== this.#context.nodeId && this.#messenger.isConnected(id));
     return (await Promise.all(peers.map((id) => this.#byPeer.get(id) ?? this.#ask(id)))).every(Boolean);
-  }
-
-  /** As `among`, for a Raft configuration. A replica that is down counts if it lacked the feature when it last responded. */
-  async amongReplicas({
-    learners,
-    outgoing,
-    voters,
-  }: Readonly<Record<'learners' | 'outgoing' | 'voters', readonly string[]>>): Promise<boolean> {
-    const members = [...voters, ...learners, ...outgoing];
-    return (await this.among(members)) && !members.some((id) => this.wasOutdated(id));
   }
 
   /** Whether the node lacked the feature when it last responded. It may be down now. */

@@ -80,7 +80,8 @@ export class NodeQueries {
       );
     const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, options.signal);
     const session =
-      message.session && this.#options.callers.withOwner(message.session, message.actor ?? undefined);
+      message.session &&
+      this.#options.callers.withOwner(message.session, group === mainGroup, message.actor ?? undefined);
     return this.#paths
       .of(group)
       .sent.send(to, session ? { ...message, ...markFields(session) } : message, options, deadline);
@@ -141,7 +142,7 @@ export class NodeQueries {
       group === mainGroup &&
       this.#server.groupOf(caller.actor) !== mainGroup &&
       !dispatcher.hasHandler('Query');
-    const session = caller && options.session && callers.withOwner(options.session);
+    const session = options.session && callers.withOwner(options.session, group === mainGroup);
     return this.#paths.of(group).queries.query(sql, session ? { ...options, session } : options, {
       ownerId: this.#ownerOf(options.sessionId),
       own: own.of(group),

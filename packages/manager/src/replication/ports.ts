@@ -132,6 +132,8 @@ export interface LogComponent {
   ): void;
   openSession(options: {
     readonly owner: string;
+    /** A hint: append this many empty entries first, so that the session gets a higher ID. */
+    readonly skip?: number;
     readonly signal?: AbortSignal | undefined;
     readonly timeoutMs?: number;
   }): Promise<number>;

@@ -22,7 +22,10 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Com
     isComplete: true,
     propose: (command, options) => raft.propose(command, options),
     submit: (command, options, done) => void raft.replica.propose(command, options, done),
-    openSession: (options) => raft.openSession(options),
+    openSession: ({ skip = 0, ...options }) => {
+      for (let count = 0; count < skip; count++) raft.barrier(options).catch(() => undefined);
+      return raft.openSession(options);
+    },
     releaseResults: async (upTo, { owner, timeoutMs }) => {
       // A follower may not have applied the commands yet. A request with nothing to release must not grow the log.
       await raft.read({ timeoutMs });

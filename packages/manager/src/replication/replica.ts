@@ -22,7 +22,7 @@ export interface CallerMark {
 
 export interface ReplicaOptions extends Pick<
   ProposerOptions,
-  'afterTurn' | 'attemptTimeoutMs' | 'detour' | 'mayQualify' | 'release' | 'self'
+  'afterTurn' | 'attemptTimeoutMs' | 'detour' | 'release' | 'self' | 'sessionIds'
 > {
   readonly clock: Clock;
   readonly group: number;

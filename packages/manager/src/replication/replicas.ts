@@ -15,7 +15,6 @@ import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BoundMark } from '../messaging/session-owner.ts';
-import { UniversalSupport } from '../messaging/universal-support.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { mainGroup } from './durable-state.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
@@ -25,7 +24,7 @@ import { RemoteLog, serveRemoteLogs } from './proposals/remote-log.ts';
 import { Replica } from './replica.ts';
 import { ResultRelease } from './proposals/result-release.ts';
 import type { Shard } from './shard.ts';
-import { internalOwner } from './proposals/session-ids.ts';
+import { internalOwner, SessionIds } from './proposals/session-ids.ts';
 
 /** An open Raft group of data. Its database is null if another kind of state machine applies it. */
 export interface DatabaseGroup {
@@ -70,7 +69,7 @@ export class Replicas {
   readonly #locators = new Map<number, GroupLocator>();
   readonly #listeners: ((group: number) => void)[] = [];
   readonly #results: ResultRelease;
-  readonly #qualifiedSessions: UniversalSupport;
+  readonly #sessionIds: SessionIds;
   #isStopped = false;
 
   constructor(options: ReplicasOptions) {
@@ -79,10 +78,9 @@ export class Replicas {
     this.self = identityOf('node', context.nodeId);
     this.databases = databases;
     this.#results = new ResultRelease(context, messenger);
-    this.#qualifiedSessions = new UniversalSupport(
-      context,
-      messenger,
-      controlMessages.qualifiedSessionSupport,
+    this.#sessionIds = new SessionIds(
+      () => this.all.map(({ log }) => log),
+      context.config.attemptTimeoutMs / 4,
     );
     for (const id of new Set([mainGroup, ...logs.keys(), ...databases.map(({ group }) => group)])) {
       const shard = databases.find(({ group }) => group === id);
@@ -314,7 +312,7 @@ export class Replicas {
       log,
       maxStalenessMs,
       release: (upTo, deadline) => this.#results.release(log, upTo, internalOwner(this.self), deadline),
-      mayQualify: id === mainGroup ? undefined : () => this.#qualifiedSessions.amongReplicas(log.status()),
+      sessionIds: this.#sessionIds,
       self: this.self,
       shard,
     });

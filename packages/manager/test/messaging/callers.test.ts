@@ -35,7 +35,7 @@ it("finds the owner of a session outside its handler's context, and never guesse
     return { session: query.session ?? session, end: () => (end(), handled) };
   };
   const ownerOf = (session: { clientId: number; sequence: number }, client = 'web') =>
-    callers.during(client, async () => callers.withOwner(session).owner);
+    callers.during(client, async () => callers.withOwner(session, true).owner);
 
   const first = receive('client/web#1');
   expect([await ownerOf(first.session), await ownerOf({ ...first.session })]).toEqual([

@@ -6,8 +6,8 @@ import { RetryBudget } from '../../src/queries/reads/retry-budget.ts';
 import { Sequencer } from '../../src/replication/proposals/sequencer.ts';
 import { Deadline } from '../../src/deadline.ts';
 import { Proposer } from '../../src/replication/proposals/proposer.ts';
+import { SessionIds } from '../../src/replication/proposals/session-ids.ts';
 import { FakeLog } from '../fakes.ts';
-import { qualifiedId, sessionIndex } from '../../src/replication/proposals/session-ids.ts';
 
 const setUp = (): { log: FakeLog; clock: ManualClock; proposer: Proposer; deadline: Deadline } => {
   const [log, clock] = [new FakeLog(), new ManualClock()];
@@ -224,38 +224,20 @@ describe('a session', () => {
     await proposer.authorize({ clientId, sequence: 1 }, 'client/app', deadline);
   });
 
-  it('of a shard has a plain ID until all replicas are upgraded, and that ID stays valid', async () => {
-    const { clock, log, deadline } = setUp();
-    let isUpgraded = false;
-    const proposer = new Proposer({
-      clock,
-      log,
-      attemptTimeoutMs: 1000,
-      self: 'node/n1',
-      group: 3,
-      mayQualify: async () => isUpgraded,
+  it('opens while another group has no quorum', async () => {
+    const { log, deadline } = setUp();
+    const other = new FakeLog();
+    const waitsMs: number[] = [];
+    Object.assign(other, {
+      position: () => ({ appliedIndex: 0 }),
+      barrier: async ({ timeoutMs }: { timeoutMs: number }) => {
+        waitsMs.push(timeoutMs);
+        throw new Error('no leader');
+      },
     });
-    const plain = await proposer.openWriter('client/app', deadline);
-    isUpgraded = true;
-    const qualified = await proposer.openWriter('client/app', deadline);
-    for (const clientId of [plain, qualified]) {
-      await proposer.authorize({ clientId, sequence: 1 }, 'client/app', deadline);
-      await proposer.proposeAs(encode('a'), { clientId, sequence: 1 }, deadline);
-    }
-    expect([log.owners.get(plain), log.owners.get(qualified)]).toEqual(['client/app', undefined]);
-    expect(log.proposed.map(({ session }) => session?.clientId)).toEqual([...log.owners.keys()]);
+    const clientId = await new SessionIds(() => [log, other], 50).open(log, 'client/app', deadline);
+    expect([log.owners.get(clientId), waitsMs]).toEqual(['client/app', [50]]);
   });
-
-  it.each([1, 2 ** 36 + 5, 2 ** 51 + 7, 2 ** 52 - 1])(
-    'at log index %d has a safe ID that leads back to it only in its group',
-    (index) => {
-      for (const group of [3, 65_535]) {
-        const clientId = qualifiedId(index, group);
-        expect(Number.isSafeInteger(clientId)).toBe(true);
-        expect([0, 3, 4, 65_535].filter((one) => sessionIndex(clientId, one) === index)).toEqual([group]);
-      }
-    },
-  );
 
   it('is refused to any other caller, including a node with the same name', async () => {
     const { proposer, deadline } = setUp();

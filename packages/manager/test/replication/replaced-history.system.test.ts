@@ -7,7 +7,6 @@ import { controlTypeIds } from '../../src/messaging/control-messages.ts';
 import type { MessengerComponent } from '../../src/messaging/ports.ts';
 import { simulatedClient } from '../simulated-client.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
-import { sessionIndex } from '../../src/replication/proposals/session-ids.ts';
 
 const command = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -85,7 +84,7 @@ describe('a client session ID that the new history assigns again', () => {
     await replace();
     await fillTo(30, group);
     const clientId = await world.settle(gateway.openSession({ group }));
-    expect(sessionIndex(clientId, group)).toBe(30);
+    expect(clientId).toBe(30);
     await world.settle(gateway.propose(command('ADD a 1'), { group, session: { clientId, sequence: 2 } }));
     await world.settle(send('ADD b 1'));
     expect(await valuesOf(['a', 'b'], group)).toEqual([1, 1]);

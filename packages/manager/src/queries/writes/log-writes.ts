@@ -2,6 +2,7 @@
 import type { Done } from '@cluster/core';
 import { type CompleteContext, queryDeadline } from '../../context.ts';
 import { logMissing } from '../../errors.ts';
+import type { Callers } from '../../messaging/callers.ts';
 import type { InFlightCalls } from '../../messaging/in-flight-calls.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import type { RemoteLog } from '../../replication/proposals/remote-log.ts';
@@ -11,6 +12,7 @@ import type { OwnWritesByGroup } from '../own-writes.ts';
 
 export interface LogWritesOptions {
   readonly context: CompleteContext;
+  readonly callers: Pick<Callers, 'withOwner'>;
   readonly replicas: Replicas;
   readonly inFlight: InFlightCalls;
   readonly own: OwnWritesByGroup;
@@ -68,11 +70,13 @@ export class LogWrites {
     options: ProposeOptions,
     onRejected?: (error: unknown) => void,
   ): Promise<ProposeResult> {
-    const { afterBootstrap, bootstrap, context, inFlight, replicas } = this.#options;
+    const { afterBootstrap, bootstrap, callers, context, inFlight, replicas } = this.#options;
     const ended = inFlight.begin();
     try {
+      const { group = mainGroup } = options;
+      const session =
+        options.session && callers.withOwner(options.session, group === mainGroup, replicas.self);
       const given = bootstrap.isDecided ? options : await afterBootstrap(options, 'propose');
-      const { group = mainGroup, session } = given;
       const deadline = queryDeadline(context, given);
       const replica = replicas.serving(group);
       if (session !== undefined) await replica?.proposer.authorize(session, replicas.self, deadline);

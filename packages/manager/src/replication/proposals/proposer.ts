@@ -18,14 +18,7 @@ import { type Release, untilFree, Writer } from './writer.ts';
 import { afterDoubt } from './write-outcome.ts';
 import { mayBeOfEarlierHistory } from './earlier-history.ts';
 import { EntryBatcher } from './batched-entries.ts';
-import {
-  internalOwner,
-  isOfOtherGroup,
-  isQualified,
-  qualifiedId,
-  qualifiedOwner,
-  sessionIndex,
-} from './session-ids.ts';
+import { internalOwner, type SessionIds } from './session-ids.ts';
 
 const pauseMs = 20;
 const applyPollMs = 2;
@@ -45,8 +38,8 @@ export interface ProposerOptions {
   readonly log: LogPort;
   /** Default: the main group. */
   readonly group?: number;
-  /** Whether all replicas accept qualified session IDs: see `session-ids.ts`. Absent for the main group. */
-  readonly mayQualify?: (() => Promise<boolean>) | undefined;
+  /** Shared by the Raft groups of a node. */
+  readonly sessionIds?: SessionIds | undefined;
   /** A lagging replica may take half of it to learn of a caller's client session. */
   readonly attemptTimeoutMs: number;
   /** The identity of this node: it owns the client sessions that it opens for itself. */
@@ -183,13 +176,9 @@ export class Proposer {
   #attempt(command: Uint8Array, session: SessionMark, deadline: Deadline): Promise<Committed> {
     const { detour, log } = this.#options;
     const { leftMs: timeoutMs, signal } = deadline;
-    const { clientId, sequence } = session;
-    const inLog = isQualified(clientId)
-      ? { clientId: sessionIndex(clientId, this.#group), sequence }
-      : plainMark(session);
     return (
       detour?.()?.proposeAs(command, session, deadline) ??
-      log.propose(command, { session: inLog, timeoutMs, signal })
+      log.propose(command, { session: plainMark(session), timeoutMs, signal })
     );
   }
 
@@ -226,23 +215,21 @@ export class Proposer {
     actors: string | readonly string[],
     deadline: Deadline,
   ): Promise<void> {
-    const { log, clock, attemptTimeoutMs } = this.#options;
+    const { log, clock, attemptTimeoutMs, sessionIds } = this.#options;
     const giveUpMs = clock.nowMs() + attemptTimeoutMs / 2;
-    const index = sessionIndex(clientId, this.#group);
     // A client session's id is the index of the entry that opened it, so a replica that has not applied that index cannot know the
     // session. After a read barrier it knows every session that this log has opened.
     for (let hasCaughtUp = false; ;) {
-      const owner = log.sessionOwner(index);
+      const owner = log.sessionOwner(clientId);
       if (owner !== undefined) {
         const known = typeof actors === 'string' ? [actors] : actors;
         const identity = identityIn(owner);
         const isOfActor = known.includes(identity);
-        if (owner === (isQualified(clientId) ? qualifiedOwner(identity) : (claimed ?? identity))) {
+        if (owner === (claimed ?? identity)) {
+          if (owner === identity && sessionIds?.isDiscarded(log, owner, clientId) === true)
+            throw notOpenedHere(clientId, this.#group);
           if (isOfActor) return;
-        } else if (
-          claimed === undefined &&
-          [internalOwner(identity), qualifiedOwner(identity)].includes(owner)
-        )
+        } else if (claimed === undefined && owner === internalOwner(identity))
           throw notOpenedHere(clientId, this.#group);
         else if (isOfActor || claimed !== undefined) throw sessionExpired(clientId);
         throw managerError(
@@ -251,10 +238,8 @@ export class Proposer {
         );
       }
       const { appliedIndex } = log.status();
-      const isForeign = isOfOtherGroup(clientId, this.#group, appliedIndex);
-      if (hasCaughtUp || appliedIndex >= index)
-        throw isForeign ? notOpenedHere(clientId, this.#group) : sessionExpired(clientId);
-      if (clock.nowMs() >= giveUpMs || isForeign || mayBeOfEarlierHistory(index, appliedIndex)) {
+      if (hasCaughtUp || appliedIndex >= clientId) throw sessionExpired(clientId);
+      if (clock.nowMs() >= giveUpMs || mayBeOfEarlierHistory(clientId, appliedIndex)) {
         const timeoutMs = Math.max(1, Math.min(deadline.leftMs, attemptTimeoutMs / 4));
         hasCaughtUp = await log.barrier({ timeoutMs, signal: deadline.signal }).then(
           () => true,
@@ -265,7 +250,7 @@ export class Proposer {
       if (clock.nowMs() >= giveUpMs)
         throw managerError(
           'MANAGER_REPLICA_BEHIND',
-          `This replica has applied index ${appliedIndex}, but the client session was opened at index ${index}.`,
+          `This replica has applied index ${appliedIndex}, but the client session was opened at index ${clientId}.`,
         );
       await deadline.sleep(applyPollMs);
       deadline.check('MANAGER_QUERY_TIMEOUT');
@@ -288,15 +273,12 @@ export class Proposer {
     }
   }
 
-  async #openInLog(owner: string, deadline: Deadline): Promise<number> {
-    const { log, mayQualify } = this.#options;
-    // A bound session needs no qualified ID, because each of its writes names its owner.
-    if (mayQualify === undefined || owner !== identityIn(owner) || !(await mayQualify()))
-      return log.openSession({ owner, ...callOf(deadline) });
-    return qualifiedId(
-      await log.openSession({ owner: qualifiedOwner(owner), ...callOf(deadline) }),
-      this.#group,
-    );
+  #openInLog(owner: string, deadline: Deadline): Promise<number> {
+    const { log, sessionIds } = this.#options;
+    // A bound session may have any ID, because each of its writes names its owner.
+    return sessionIds === undefined || owner !== identityIn(owner)
+      ? log.openSession({ owner, ...callOf(deadline) })
+      : sessionIds.open(log, owner, deadline);
   }
 }
 

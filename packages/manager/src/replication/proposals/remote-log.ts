@@ -1,6 +1,5 @@
 /** Proposes commands through another member of a Raft group, for a node that has no replica or a detached one. */
 import { type CallOptions, ClusterError } from '@cluster/core';
-import type { SessionMark } from '@cluster/transactions';
 import type { NodeContext } from '../../context.ts';
 import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
@@ -48,9 +47,9 @@ export class RemoteLog {
   }
 
   /** Proposes an application command exactly once. @param session default: the next mark of this node's own client session. */
-  propose(command: Uint8Array, deadline: Deadline, session?: SessionMark): Promise<Committed> {
+  propose(command: Uint8Array, deadline: Deadline, session?: BoundMark): Promise<Committed> {
     const { self } = this.#options;
-    if (session !== undefined) return this.proposeAs(command, session, deadline, self);
+    if (session !== undefined) return this.proposeAs(command, session, deadline, session.owner ?? self);
     return this.#writer.use(deadline, async (mark) => {
       const { isHeld, committed } = await this.#forward(command, mark, deadline, mark.owner ?? self);
       if (isHeld) throw managerError('MANAGER_DATA_HELD', 'A transaction holds the write lock.');

@@ -45,7 +45,10 @@ export class ResultRelease {
 
   /** Resolves to false while a member of the Raft group runs a release that would keep the results. */
   async release(log: CompleteLog, upTo: SessionMark, owner: string, deadline: Deadline): Promise<boolean> {
-    if (!(await this.#support.amongReplicas(log.status()))) return false;
+    const { voters, learners, outgoing } = log.status();
+    const members = [...voters, ...learners, ...outgoing];
+    if (!(await this.#support.among(members)) || members.some((id) => this.#support.wasOutdated(id)))
+      return false;
     await log.releaseResults(upTo, { owner, timeoutMs: Math.max(1, deadline.leftMs) });
     return true;
   }

@@ -1,36 +1,95 @@
 /**
- * Ties a caller's client session to its Raft group.
+ * Keeps the session IDs of one owner distinct across Raft groups.
  *
- * Raft identifies a session by the log index that opened it, and every group counts from 1. A session that is used in the wrong group could
- * therefore meet another one of the same owner, and get its cached results: writes would be acknowledged without being applied.
+ * A session's ID is the log index that opened it, and programs find it again in `changes()` and `apply`. Every group counts from 1, so a
+ * session that is used in the wrong group could meet another one of the same owner, and get its cached results: writes would be
+ * acknowledged without being applied.
  *
- * So the ID that a caller gets for a shard's session is *qualified*: above all log indexes, and shifted by the group. Its owner has a suffix,
- * so that a plain index does not match it. A node's own session has a suffix for the same reason. Log entries keep the plain index. Sessions of
- * the main group, and those that were opened before 0.8, have plain IDs and owners.
+ * So a node skips the indexes that the owner has in other groups, and checks again once the session is committed. Of two concurrent opens
+ * at one index, at least one sees the other. It discards its session, whose ID no caller gets, and opens another. All of this takes only
+ * log entries that every release applies.
  */
+import type { Deadline } from '../../deadline.ts';
 import { boundOwner } from '../../messaging/session-owner.ts';
+import type { LogPort } from '../ports.ts';
 
-/** The indexes of a restored log follow the clock up to here, which leaves no separate bits for the group. */
-const indexes = 2 ** 52;
-/** Two sessions of different groups have the same ID only if their indexes differ by an exact multiple of this. */
-const groupStep = 2 ** 36;
+type Log = Pick<LogPort, 'barrier' | 'openSession' | 'position' | 'sessionOwner' | 'status'>;
 
-/** The owner of the session in which a replica numbers its own writes. */
+/** How far to search for a tombstone. A miss loses no write, because a discarded session has no other user. */
+const tombstoneDistanceMax = 1024;
+
+/** The owner of the session in which a replica numbers its own writes. No caller's session matches it. */
 export const internalOwner = (identity: string): string => boundOwner(identity, 'own');
 
-/** The owner of a session with a qualified ID. */
-export const qualifiedOwner = (identity: string): string => boundOwner(identity, 'shard');
+/** Raft cannot close a session. A later one with this owner marks it as discarded, and is evicted after it. */
+const tombstoneOwner = (identity: string, clientId: number): string =>
+  boundOwner(identity, `discarded.${clientId}`);
 
-export const isQualified = (clientId: number): boolean => clientId >= indexes;
+export class SessionIds {
+  readonly #logs: () => readonly Log[];
+  readonly #barrierMs: number;
+  /** The owners of the opens in flight, by the index that each expects. */
+  readonly #opening = new WeakMap<Log, Map<number, string>>();
 
-export const qualifiedId = (index: number, group: number): number =>
-  indexes + ((index + group * groupStep) % indexes);
+  /**
+   * @param logs those of the local replicas, in the same order on every node.
+   * @param barrierMs how long an open waits for another group. After that it relies on the local replica, so that groups fail independently.
+   */
+  constructor(logs: () => readonly Log[], barrierMs: number) {
+    this.#logs = logs;
+    this.#barrierMs = barrierMs;
+  }
 
-/** The log index of a session, if it belongs to this group. */
-export const sessionIndex = (clientId: number, group: number): number =>
-  isQualified(clientId) ? (clientId - group * groupStep) % indexes : clientId;
+  /** Opens a session for a caller. @throws ClusterError that of the log. */
+  async open(log: Log, owner: string, deadline: Deadline): Promise<number> {
+    const { signal } = deadline;
+    // Each group retries with another offset, so that nodes do not collide in lockstep.
+    for (let offset = 0; ; offset = this.#logs().indexOf(log) + 1) {
+      const clientId = await this.#openAtFreeIndex(log, owner, offset, deadline);
+      const timeoutMs = Math.max(1, Math.min(deadline.leftMs / 2, this.#barrierMs));
+      const behind = this.#others(log).filter((other) => other.position().appliedIndex < clientId);
+      await Promise.allSettled(behind.map((other) => other.barrier({ timeoutMs, signal })));
+      if (!this.#isTaken(log, owner, clientId) && signal?.aborted !== true) return clientId;
+      deadline.check('MANAGER_NO_LEADER');
+      await log.openSession({ owner: tombstoneOwner(owner, clientId), timeoutMs: deadline.leftMs, signal });
+    }
+  }
 
-/** For an ID that this group does not know: whether another group explains that better than a restore. It only selects the error. */
-export const isOfOtherGroup = (clientId: number, group: number, appliedIndex: number): boolean =>
-  isQualified(clientId) &&
-  (group === 0 || (appliedIndex < groupStep && sessionIndex(clientId, group) >= groupStep));
+  /** Whether the owner got this ID for another group, although it has a session with it in this one. */
+  isDiscarded(log: Log, owner: string, clientId: number): boolean {
+    if (!this.#isTaken(log, owner, clientId)) return false;
+    const tombstone = tombstoneOwner(owner, clientId);
+    for (let distance = 1; distance <= tombstoneDistanceMax; distance++)
+      if (log.sessionOwner(clientId + distance) === tombstone) return true;
+    return false;
+  }
+
+  /** Other entries may get ahead, so the index is only likely to be free. */
+  async #openAtFreeIndex(log: Log, owner: string, offset: number, deadline: Deadline): Promise<number> {
+    const call = { owner, timeoutMs: deadline.leftMs, signal: deadline.signal };
+    const others = this.#others(log);
+    if (others.length === 0) return log.openSession(call);
+    const opening = this.#opening.get(log) ?? new Map<number, string>();
+    const isUsed = (index: number): boolean =>
+      others.some(
+        (other) => other.sessionOwner(index) === owner || this.#opening.get(other)?.get(index) === owner,
+      );
+    const next = Math.max(log.status().lastIndex, [...opening.keys()].at(-1) ?? 0) + 1;
+    let index = next + offset;
+    while (isUsed(index)) index++;
+    this.#opening.set(log, opening.set(index, owner));
+    try {
+      return await log.openSession({ ...call, skip: index - next });
+    } finally {
+      opening.delete(index);
+    }
+  }
+
+  #isTaken(log: Log, owner: string, clientId: number): boolean {
+    return this.#logs().some((other) => other !== log && other.sessionOwner(clientId) === owner);
+  }
+
+  #others(log: Log): readonly Log[] {
+    return this.#logs().filter((other) => other !== log);
+  }
+}
