@@ -14,6 +14,8 @@ export interface ValueRule {
   readonly expected: string;
   /** The allowed names, if the value is a name: for "did you mean". */
   readonly names?: readonly string[];
+  /** For an option: whether an unknown name that resembles it is ignored in these options. Default: it is refused. */
+  readonly ignoresSimilar?: (options: object) => boolean;
 }
 
 const whole = (least: number, most: number): ValueRule => ({
@@ -132,7 +134,8 @@ export class CallChecks<T extends CallRuleTables> {
       const value = (options as Readonly<Record<string, unknown>>)[name];
       if (rule === undefined) {
         const names = Object.keys(known);
-        if (this.#optionNames.has(name) || closestName(name, names) === undefined) continue;
+        const meant = this.#optionNames.has(name) ? undefined : closestName(name, names);
+        if (meant === undefined || known[meant]?.ignoresSimilar?.(options) === true) continue;
         return argumentError(this.#code, `${call}(options) has an ${unknownName(name, names)}`);
       }
       if (value !== undefined && !rule.accepts(value))

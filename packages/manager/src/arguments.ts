@@ -1,5 +1,6 @@
 /** Validates the arguments of manager and client calls before they have any effect. */
 import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core/support';
+import { shardKeyRule } from '@cluster/transactions/database';
 import { routingStrategies, splitAddress } from './config.ts';
 import { messageKinds } from './messaging/messages.ts';
 
@@ -41,8 +42,7 @@ const shortText: ValueRule = {
   expected: 'a string of 1 to 256 characters',
 };
 const group = rules.whole(0);
-/** `hasShardKey` validates the key. */
-const shard = { group, shardKey: rules.any };
+const shard = { group, shardKey: shardKeyRule };
 const sending = {
   ...waitRules,
   ...shard,
@@ -165,7 +165,11 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       queryTimeoutMs: rules.timeoutMs,
       attemptTimeoutMs: rules.timeoutMs,
       logger: rules.any,
-      shardKey: { accepts: () => false, expected: 'omitted: pass it to each call' },
+      shardKey: {
+        accepts: () => false,
+        expected: 'omitted: pass it to each call',
+        ignoresSimilar: () => true,
+      },
     },
     'client.query': { ...querying, local: rules.flag },
     'client.rows': streaming,

@@ -10,8 +10,8 @@ import { codecHashes } from '../src/open-node.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
 class Client extends PortableClient {
-  async connect([first = '']: readonly string[]): Promise<this> {
-    await this.connected(first);
+  async connect([first = '']: readonly string[], options: object): Promise<this> {
+    await this.connected(first, options);
     return this;
   }
 }
@@ -19,12 +19,14 @@ class Client extends PortableClient {
 /**
  * Starts a process with the certificate `web`.
  * @param wrap can change what the client sends and receives.
+ * @param options further options of `connect()`.
  */
 export function simulatedClient(
   { world }: SimulatedCluster,
   process: string,
   nodes: readonly string[],
   wrap: (messenger: MessengerComponent) => MessengerComponent = (messenger) => messenger,
+  options: object = {},
 ): Promise<PortableClient> {
   const identity = { nodeId: 'web', clusterName: 'cluster' };
   const addresses = Object.fromEntries(nodes.map((id) => [id, { host: world.addressOf(id), port: 7947 }]));
@@ -44,6 +46,7 @@ export function simulatedClient(
             .then(() =>
               new Client({ ...parts, messenger: wrap(messengerComponent(transport, metrics, {})) }).connect(
                 nodes,
+                options,
               ),
             ),
         );

@@ -1,5 +1,6 @@
 /** The arguments of the public calls, checked before anything happens. */
 import { CallChecks, rules } from '@cluster/core/support';
+import { shardKeyRule } from '@cluster/transactions/database';
 
 const hasDirectory = (value: unknown): boolean =>
   rules.name.accepts((value as { readonly dir?: unknown } | null | undefined)?.dir);
@@ -38,8 +39,7 @@ const delimiter = {
   expected: 'one character',
 };
 
-/** `selectorIn` validates the key. */
-const shard = { group: rules.whole(0), shardKey: rules.any };
+const shard = { group: rules.whole(0), shardKey: shardKeyRule };
 const inPath = 'omitted: a client selects a shard with the path /shards/<name>/';
 
 const importOptions = {
@@ -102,6 +102,7 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
     drain: { timeoutMs: rules.whole(0) },
     serveSql: {
       group: { accepts: (value) => value === 0, expected: inPath },
+      participant: { accepts: (value) => value === 'main', expected: inPath },
       shardKey: { accepts: () => false, expected: inPath },
       transactionMaxMs: rules.whole(1),
       consistency,

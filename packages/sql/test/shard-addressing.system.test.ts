@@ -139,6 +139,11 @@ describe('a write', () => {
     for (const group of [0, 3]) expect(await send({ shardKey, group })).toEqual(invalid);
     for (const key of [undefined, null, '', Number.NaN, 2 ** 53, {}])
       expect(await send({ shardKey: key })).toEqual(invalid);
+    const isStatement = /statement options|third argument/.test(name);
+    expect(await send({ participant: 'shard-3' })).toEqual(isStatement ? [3] : invalid);
+    expect(await send({ participant: 'shard-3', shardKey })).toEqual(invalid);
+    expect(await send({ shard: 'eu' })).toEqual(invalid);
+    expect(await send({ shard: 'eu', group: 0, participant: 'main' })).toEqual([0]);
     expect(await send({ group: 9 })).toEqual([
       expect.stringMatching(/^MANAGER_(SHARD_UNKNOWN|NOT_VOTER|GROUP_UNAVAILABLE|ARGUMENT_INVALID)$/),
     ]);
@@ -189,6 +194,8 @@ describe('a write', () => {
       (sql: string) => node.query(sql, conflict),
       (sql: string) => node.transactions.run((one) => one.query(sql, conflict)),
       () => cluster.connect('web', { shardKey } as object),
+      async (sql: string) => (await cluster.connect('web', { group: 3 } as object)).query(sql),
+      () => serveSql(node, { bind: '127.0.0.1:0', participant: 'shard-3' } as object),
       () => serveSql(node, { bind: '127.0.0.1:0', shardKey } as object),
     ])
       expect(await landing(write)).toEqual([expect.stringMatching(/_ARGUMENT_INVALID$/)]);

@@ -19,12 +19,13 @@ import { settleOnce } from './outcome/settle.ts';
 import { parseTransactionId } from './outcome/transaction-id.ts';
 import { transactionRecord } from './outcome/transaction-record.ts';
 import { mainParticipant, type TransactionOutcome } from './ports/participant.ts';
-import { hasShardKey, type ShardKey, type ShardOptions, type ShardSelector } from './ports/shard-selector.ts';
+import type { ShardKey, ShardSelector } from './ports/shard-selector.ts';
 import { RetryQueues } from './retry-queues.ts';
 import { hashOf } from './sql/digest.ts';
 import { hasParameter, withNumbers } from './sql/sql-text.ts';
 import { isSqlValue } from './sql/sql-values.ts';
 import type { QueryResult, SqlParams, StatementResult } from './sql/sql.ts';
+import { defaultTargetOf, statementTargetOf, type Target } from './statement-target.ts';
 
 /** Options of a statement in a transaction. */
 export interface StatementOptions {
@@ -96,6 +97,8 @@ export interface TransactionParts {
   readonly mayAppear: (participant: string) => boolean;
   /** Whether every member of the main database's Raft group supports transactions. */
   readonly mainIsReady: () => boolean;
+  /** Whether this database is a shard. Unlike an application's participant, it has a write lock. */
+  readonly isShard?: (participant: string) => boolean;
   /** Resolves a shard key. Without it, keys are rejected. */
   readonly shardOf?: (selector: ShardSelector, options: CallOptions) => Promise<{ readonly name: string }>;
   readonly nodeId: string;
@@ -115,11 +118,9 @@ const mayNotDecide = {
   retry: 'safe',
 } as const;
 const callSchema = callOptions(callOptionSchemas);
-const transactionSchema = callOptions({ ...callOptionSchemas, shardKey: z.unknown().optional() });
 const statementSchema = callOptions({
   params: z.unknown().optional(),
   participant: z.string().min(1).optional(),
-  shardKey: z.unknown().optional(),
 });
 const reasonSchema = z.looseObject({ reason: z.string().min(1) });
 
@@ -153,9 +154,9 @@ export class Transactions implements TransactionManager {
   }
 
   async begin(options: TransactionOptions = {}): Promise<Transaction> {
-    check(transactionSchema, options, 'transactions.begin(options)');
+    check(callSchema, options, 'transactions.begin(options)');
     const parts = this.#parts('transactions.begin');
-    return this.#begin(parts, deadlineOf(parts, options), targetOf('transactions.begin', options));
+    return this.#begin(parts, deadlineOf(parts, options), defaultTargetOf('transactions.begin', options));
   }
 
   async run<T>(body: (transaction: Transaction) => Promise<T>, options: TransactionOptions = {}): Promise<T> {
@@ -165,21 +166,19 @@ export class Transactions implements TransactionManager {
   async #run<T>(body: (transaction: Transaction) => Promise<T>, options: TransactionOptions): Promise<T> {
     if (typeof body !== 'function')
       throw argumentError(invalid, 'transactions.run(body) must be a function', body);
-    check(transactionSchema, options, 'transactions.run(options)');
+    check(callSchema, options, 'transactions.run(options)');
     const parts = this.#parts('transactions.run');
     const deadline = deadlineOf(parts, options);
-    const target = targetOf('transactions.run', options);
+    const target = defaultTargetOf('transactions.run', options);
     let place: ReturnType<RetryQueues['enter']> | null = null;
-    let takesTurn = false;
+    let toLock: string | undefined;
     try {
       for (let limitMs = pauseMs.first; ; limitMs = backoffMs(limitMs, 1, pauseMs.longest)) {
         const transaction = await this.#begin(parts, deadline, target);
         try {
           // Without the lock, it would only be refused again.
-          if (takesTurn)
-            await transaction
-              .query('BEGIN IMMEDIATE', { participant: mainParticipant })
-              .catch(() => undefined);
+          if (toLock !== undefined)
+            await transaction.query('BEGIN IMMEDIATE', { participant: toLock }).catch(() => undefined);
           const result = await resultOf(Promise.resolve(body(transaction)), transaction, deadline);
           if (transaction.isOpen) await transaction.commit();
           return result;
@@ -189,7 +188,9 @@ export class Transactions implements TransactionManager {
           // Only a refusal by the databases is retried, and no other error that the body has thrown.
           if (error !== transaction.refusal || isOver()) throw error;
           // With locks in several databases, two transactions could deadlock.
-          takesTurn = [...transaction.databases].join() === mainParticipant;
+          const [only = '', another] = transaction.databases;
+          const hasLock = only === mainParticipant || parts.isShard?.(only) === true;
+          toLock = hasLock && another === undefined ? only : undefined;
           place ??= this.#retryQueues.enter([...transaction.databases], parts.clock);
           await endsWithin(place.turn, deadline);
           if (isOver()) throw error;
@@ -238,7 +239,7 @@ export class Transactions implements TransactionManager {
   async #begin(
     parts: TransactionParts,
     deadline: Deadline<TransactionsErrorCode>,
-    target: ShardSelector,
+    target: Target,
   ): Promise<OpenTransaction> {
     throwIfAborted(deadline.signal);
     const { lease, engine } = parts;
@@ -279,7 +280,7 @@ class OpenTransaction implements Transaction {
   readonly #onCommit: () => void;
   readonly #around: Around;
   /** For statements that select no database. */
-  readonly #target: ShardSelector;
+  readonly #target: Target;
   /** Stops waiting for the signal. */
   #release = (): void => undefined;
   #last: Promise<unknown> = Promise.resolve();
@@ -291,7 +292,7 @@ class OpenTransaction implements Transaction {
     deadline: Deadline<TransactionsErrorCode>,
     onCommit: () => void,
     around: Around,
-    target: ShardSelector,
+    target: Target,
   ) {
     this.#target = target;
     this.#around = around;
@@ -317,15 +318,8 @@ class OpenTransaction implements Transaction {
       throw argumentError(invalid, 'query(sql) must be a non-empty string', text);
     const options = { ...where, ...(isOptions(text, given) ? given : { params: given }) };
     check(statementSchema, options, 'query(options)');
-    const own = targetOf('query', options);
-    const target = Object.keys(own).length > 0 ? own : this.#target;
-    // Outside a transaction, `group` selects a shard. Ignoring it here would write to the main database.
-    if (target.name === undefined && target.shardKey === undefined && (target.group ?? 0) !== 0)
-      throw argumentError(
-        invalid,
-        `${target === own ? 'query' : 'transaction'}(options.group) must be omitted: a transaction selects a shard with \`participant\` or \`shardKey\``,
-        target.group,
-      );
+    const target = statementTargetOf(options) ?? this.#target;
+    if (target instanceof Error) throw target;
     const { sql, params } = withNumbers(text, options.params, 'query(params)');
     const work = async (): Promise<StatementResult> => {
       const participant =
@@ -441,16 +435,6 @@ function isOptions(sql: string, given: StatementOptions | SqlParams | undefined)
   if (typeof given !== 'object' || given === null || Array.isArray(given)) return false;
   if ('params' in given) return !isSqlValue(given.params);
   return ['participant', 'shardKey'].some((name) => name in given && !hasParameter(sql, name));
-}
-
-/** The options that select a database. @throws ClusterError `MANAGER_ARGUMENT_INVALID` */
-function targetOf(call: string, options: ShardOptions & { readonly participant?: string }): ShardSelector {
-  const { group, participant: name, shardKey } = options;
-  return {
-    ...(hasShardKey(call, options) && shardKey !== undefined && { shardKey }),
-    ...(group !== undefined && { group }),
-    ...(name !== undefined && call === 'query' && { name }),
-  };
 }
 
 /**

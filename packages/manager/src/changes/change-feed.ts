@@ -45,6 +45,8 @@ export interface ChangeFeedOptions {
 
 const pauseMs = 100;
 const catalogueWaitMs = 1000;
+const catalogueRetryMs = 10_000;
+const catalogueTimeouts: ReadonlySet<unknown> = new Set(['MANAGER_NO_LEADER', 'MANAGER_QUERY_TIMEOUT']);
 /** Once half of the replicas have compacted an index: how long to wait for the others, which may still have it. */
 const lastReplicaWaitMs = 5000;
 
@@ -61,8 +63,18 @@ export function followChanges(
       const reader = new ChangeReader(feed, group, signal);
       return reader.from(fromIndex ?? (await reader.read(0))?.nextIndex ?? 0);
     };
+    const options = { ...given, signal, timeoutMs: catalogueRetryMs };
+    // A feed outlasts any outage, including one that keeps it from mapping its shard key.
+    const start = (): Promise<AsyncIterable<AppliedEntry>> =>
+      feed.shards
+        .inGroup('changes', options, open)
+        .catch((error: unknown) =>
+          catalogueTimeouts.has(codeOf(error)) && !signal.aborted && feed.isOpen()
+            ? start()
+            : Promise.reject(error),
+        );
     // The feed starts at this call, not at the first `next()`, which reports the error.
-    const opening = feed.shards.inGroup('changes', { ...given, signal }, open);
+    const opening = start();
     opening.catch(() => undefined);
     return (async function* () {
       yield* await opening.catch((error: unknown) =>

@@ -1,5 +1,4 @@
 /** A client's copy of the shard catalogue. */
-import type { Clock } from '@cluster/core';
 import type { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
@@ -7,13 +6,10 @@ import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { Catalogue, CatalogueSource } from '../replication/catalogue/catalogue.ts';
 
-/** A cluster's shard count never changes, but a client may outlive its cluster, and then reach a rebuilt one. */
-const freshMs = 1000;
 const pauseMs = 100;
 
 export interface ClientCatalogueOptions {
-  readonly clock: Clock;
-  readonly messenger: Pick<MessengerComponent, 'request'>;
+  readonly messenger: Pick<MessengerComponent, 'request'> & Partial<Pick<MessengerComponent, 'onPeer'>>;
   /** In the order in which to ask them. @throws ClusterError once the client has stopped. */
   readonly nodes: () => readonly string[];
   readonly attemptTimeoutMs: number;
@@ -21,18 +17,21 @@ export interface ClientCatalogueOptions {
 
 export class ClientCatalogue implements CatalogueSource {
   readonly #options: ClientCatalogueOptions;
-  #last: { readonly catalogue: Catalogue; readonly from: string; readonly atMs: number } | null = null;
+  #last: { readonly catalogue: Catalogue; readonly from: string } | null = null;
   /** Concurrent calls share it. */
   #round: Promise<Catalogue | null> | null = null;
   #failure: unknown;
 
   constructor(options: ClientCatalogueOptions) {
     this.#options = options;
+    // A cluster's shard count never changes, but a client may outlive its cluster, and then reach a rebuilt one.
+    options.messenger.onPeer?.(({ peer }) => {
+      if (peer === this.#last?.from) this.#last = null;
+    });
   }
 
   get known(): Catalogue | null {
-    const last = this.#last;
-    return last !== null && this.#options.clock.nowMs() - last.atMs < freshMs ? last.catalogue : null;
+    return this.#options.messenger.onPeer === undefined ? null : (this.#last?.catalogue ?? null);
   }
 
   async get(deadline: Deadline): Promise<Catalogue> {
@@ -47,7 +46,7 @@ export class ClientCatalogue implements CatalogueSource {
 
   /** Null: no node could confirm a catalogue now. */
   async #askNodes(): Promise<Catalogue | null> {
-    const { attemptTimeoutMs: timeoutMs, clock, messenger } = this.#options;
+    const { attemptTimeoutMs: timeoutMs, messenger } = this.#options;
     const preferred = this.#last?.from;
     const nodes = this.#options.nodes().toSorted((a, b) => Number(b === preferred) - Number(a === preferred));
     let areOutdated = nodes.length > 0;
@@ -60,7 +59,7 @@ export class ClientCatalogue implements CatalogueSource {
       areOutdated &&= reply.type === 'unsupported';
       if (reply.type === 'failed') this.#failure = reply.error;
       if (reply.type !== 'response' || reply.value === null) continue;
-      this.#last = { catalogue: reply.value, from, atMs: clock.nowMs() };
+      this.#last = { catalogue: reply.value, from };
       return reply.value;
     }
     if (!areOutdated) return null;

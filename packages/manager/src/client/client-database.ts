@@ -55,6 +55,18 @@ export class ClientDatabase {
     this.readPath = reads.pathFor((...query) => port.query(...query), group !== undefined);
   }
 
+  /** Asks the nodes whether the group is the default database. False if none responds. */
+  async isDefault(firstNode: string): Promise<boolean> {
+    const { attemptTimeoutMs: timeoutMs, nodes } = this.#options;
+    for (const to of new Set([firstNode, ...nodes()]))
+      if (this.#isDefault === null)
+        await tryControl(this.messenger, to, controlMessages.leader, undefined, {
+          timeoutMs,
+          failFast: true,
+        });
+    return this.#isDefault === true;
+  }
+
   /** The client's writes to this database, with or without `group`. */
   get own(): OwnWrites {
     const { group, own } = this.#options;

@@ -13,7 +13,13 @@ import type {
   ShardSelector,
   SqlValue,
 } from '@cluster/transactions';
-import { hasShardKey, withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/database';
+import {
+  hasShardKey,
+  mainParticipant,
+  withCapturedParams,
+  withNumbers,
+  withRowsAs,
+} from '@cluster/transactions/database';
 import { calls } from '../arguments.ts';
 import { type ChangeOptions, followChanges } from '../changes/change-feed.ts';
 import { patienceMs } from '../changes/change-source.ts';
@@ -55,7 +61,8 @@ export interface ClientQueryOptions extends QueryOptions {
 export interface ClusterClientParts {
   readonly clock: Clock;
   /** Outbound connections only. */
-  readonly messenger: Pick<MessengerComponent, 'request' | 'close' | 'ping'>;
+  readonly messenger: Pick<MessengerComponent, 'request' | 'close' | 'ping'> &
+    Partial<Pick<MessengerComponent, 'onPeer'>>;
   /** Read again for each attempt, because the nodes may change. */
   readonly nodes: readonly string[];
   readonly queryTimeoutMs: number;
@@ -78,6 +85,8 @@ export class PortableClient implements AsyncDisposable {
   readonly #own = new OwnWritesByGroup();
   readonly #siblingOptions: SiblingOptions;
   readonly #shards: ShardResolver;
+  /** An option of `connect()` that names another database than the default one. A call that selects none would miss it. */
+  #straySelector: 'group' | 'participant' | null = null;
   #closed = false;
   #released: Promise<unknown> | null = null;
 
@@ -107,7 +116,7 @@ export class PortableClient implements AsyncDisposable {
       this.assertOpen();
       return [...new Set([...this.#reads.view.candidates(), ...parts.nodes])];
     };
-    const catalogue = new ClientCatalogue({ clock, messenger, attemptTimeoutMs, nodes });
+    const catalogue = new ClientCatalogue({ messenger, attemptTimeoutMs, nodes });
     this.#shards = new ShardResolver({
       clock,
       queryTimeoutMs: timeoutMs,
@@ -166,7 +175,12 @@ export class PortableClient implements AsyncDisposable {
   async #query(text: string, options: ClientQueryOptions & Partial<AsObjects>): Promise<unknown> {
     const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
     const { consistency: level = 'read-your-writes', key, minIndex: required = 0, local = false } = options;
-    const { idempotencyKey, session, sessionId, priority } = options;
+    const { idempotencyKey, sessionId, priority } = options;
+    // A retry must not see the caller's next sequence number.
+    const session = options.session && {
+      clientId: options.session.clientId,
+      sequence: options.session.sequence,
+    };
     const deadline = this.#deadline(options);
     const database = this.#database(options.group);
     const { consistency, minIndex } =
@@ -400,9 +414,18 @@ export class PortableClient implements AsyncDisposable {
     return this.stop();
   }
 
-  /** Loads the topology from the first node that has responded. @internal */
-  protected connected(nodeId: string): Promise<void> {
-    return this.#reads.view.connected(nodeId);
+  /** Loads the topology from the first node that has responded. @param options those of `connect()`. @internal */
+  protected async connected(nodeId: string, options: object = {}): Promise<void> {
+    await this.#reads.view.connected(nodeId);
+    const { group, participant: name }: { readonly group?: number; readonly participant?: string } = options;
+    const isDefault = (shard: { readonly group: number }): Promise<boolean> =>
+      this.#database(shard.group).isDefault(nodeId);
+    if (Number(group) > 0) {
+      if (!(await isDefault({ group: Number(group) }).catch(() => false))) this.#straySelector = 'group';
+    } else if (typeof name === 'string' && name !== mainParticipant) {
+      const shard = this.#shards.resolve('connect', { name }, { timeoutMs: this.#parts.attemptTimeoutMs });
+      if (!(await shard.then(isDefault).catch(() => false))) this.#straySelector = 'participant';
+    }
   }
 
   /** @throws ClusterError `MANAGER_STOPPED` @internal */
@@ -412,6 +435,12 @@ export class PortableClient implements AsyncDisposable {
   }
 
   #database(group: number | undefined): ClientDatabase {
+    if (group === undefined && this.#straySelector !== null)
+      throw managerError(
+        'MANAGER_ARGUMENT_INVALID',
+        `connect(options.${this.#straySelector}) selects no shard, and this call names none.`,
+        { advice: 'Pass `group` or `shardKey` to each call. The main database is group 0.' },
+      );
     let database = this.#databases.get(group);
     if (database === undefined) {
       const { attemptTimeoutMs, clock, messenger } = this.#parts;

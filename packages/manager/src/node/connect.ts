@@ -202,7 +202,7 @@ export class ClusterClient extends PortableClient {
       },
     });
     client.#renewal = renewal;
-    await client.connected(firstNode);
+    await client.connected(firstNode, options);
     return client;
   }
 

@@ -5,7 +5,7 @@
  */
 import type { CallOptions, Clock, ClusterError } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
-import type { ShardKey, ShardOptions, ShardSelector, SqlParams } from '@cluster/transactions';
+import type { SessionMark, ShardKey, ShardOptions, ShardSelector, SqlParams } from '@cluster/transactions';
 import { hasShardKey, mainParticipant, withCapturedParams } from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
@@ -19,7 +19,12 @@ import { mainGroup } from './durable-state.ts';
 import { keyHash } from './key-hash-adapter.ts';
 
 type Selector = { readonly [Field in keyof ShardSelector]?: ShardSelector[Field] | undefined };
-type Options = CallOptions & ShardOptions & { readonly participant?: string; readonly params?: SqlParams };
+type Options = CallOptions &
+  ShardOptions & {
+    readonly participant?: string;
+    readonly params?: SqlParams;
+    readonly session?: SessionMark;
+  };
 
 const main: ShardInfo = { group: mainGroup, name: mainParticipant };
 
@@ -49,14 +54,17 @@ const find = (shards: readonly ShardInfo[], wanted: number | string): ShardInfo 
 
 /** @throws ClusterError `MANAGER_SHARD_UNKNOWN`, `MANAGER_ARGUMENT_INVALID` */
 function resolveShard({ group, name, shardKey }: Selector, { count, shards }: Catalogue): ShardInfo {
-  const wanted = shardKey === undefined ? (group ?? name ?? mainGroup) : groupOfKey(shardKey, count);
+  const named = group ?? name;
+  // With a list of shards, a program maps its keys itself, and may pass the key along with the result.
+  const isByKey = shardKey !== undefined && (count !== null || named === undefined);
+  const wanted = isByKey ? groupOfKey(shardKey, count) : (named ?? mainGroup);
   const shard = find(shards, wanted);
   if (shard === undefined) throw unknownShard(wanted);
   const isSameGroup = (group ?? shard.group) === shard.group;
   if (isSameGroup && (name ?? shard.name) === shard.name) return { group: shard.group, name: shard.name };
   throw managerError(
     'MANAGER_ARGUMENT_INVALID',
-    `The option ${shardKey === undefined ? 'group' : 'shardKey'} selects ${shard.name}, but the call also names ${isSameGroup ? name : `Raft group ${group}`}.`,
+    `The option ${isByKey ? 'shardKey' : 'group'} selects ${shard.name}, but the call also names ${isSameGroup ? name : `Raft group ${group}`}.`,
     { advice: 'Select the database with one option.' },
   );
 }
@@ -103,7 +111,12 @@ export class ShardResolver {
     const selector = { group: options.group, name: options.participant, shardKey: options.shardKey };
     const known = this.#sufficient(selector, this.#options.catalogue(call));
     if (known !== null) return work({ ...options, group: resolveShard(selector, known).group });
-    const [given, deadline] = [{ ...withCapturedParams(options) }, this.#deadline(options)];
+    const { session } = options;
+    const given = {
+      ...withCapturedParams(options),
+      ...(session && { session: { clientId: session.clientId, sequence: session.sequence } }),
+    };
+    const deadline = this.#deadline(options);
     return this.resolve(call, selector, options).then(({ group }) =>
       work({ ...given, group, ...(given.timeoutMs !== undefined && { timeoutMs: deadline.leftMs }) }),
     );

@@ -201,6 +201,7 @@ export class NodeTransactions {
         clock.nowMs() - this.#connectedMs < declaredMs &&
         !this.#isHere(name) &&
         this.#hosts(name).length === 0,
+      isShard: (name) => shards.some((shard) => shard.name === name),
       mainIsReady: () => (coordination.records.get(formatRecord)?.value.version ?? 0) >= 1,
     };
     this.forBackups = backupTransactions(nodeId, options.wallClock, records, this.parts.mainIsReady);

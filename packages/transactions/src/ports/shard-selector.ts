@@ -1,5 +1,5 @@
 /** How a call names its database. The manager resolves it. */
-import { argumentError } from '@cluster/core/support';
+import { argumentError, rules, type ValueRule } from '@cluster/core/support';
 
 /** A non-empty string or an integer, such as a tenant ID. An integer is the same key as its decimal string. */
 export type ShardKey = string | number | bigint;
@@ -17,6 +17,17 @@ export interface ShardSelector extends ShardOptions {
   /** `main`, or the name of a shard. */
   readonly name?: string;
 }
+
+/** Whether the options name a database. A further property such as `shard` is then the program's own, and not a misspelled `shardKey`. */
+const selectsDatabase = ({
+  group,
+  participant,
+  shardKey,
+}: ShardOptions & { readonly participant?: string }): boolean =>
+  (group ?? participant ?? shardKey) !== undefined;
+
+/** The rule of the option `shardKey`, whose value `hasShardKey` validates. */
+export const shardKeyRule: ValueRule = { ...rules.any, ignoresSimilar: selectsDatabase };
 
 const isShardKey = (key: unknown): boolean =>
   typeof key === 'string' ? key !== '' : typeof key === 'bigint' || Number.isSafeInteger(key);

@@ -3,20 +3,33 @@ import { argumentError } from '@cluster/core/support';
 import type { ShardOptions } from '@cluster/transactions';
 import { type DatabaseManager, hasShardKey, mainParticipant } from '@cluster/transactions/database';
 
+type Selector = ShardOptions & { readonly participant?: string };
+
 /** The name of a manager's database, as in permissions. */
 export const databaseNameOf = (cluster: DatabaseManager): string => cluster.shard?.name ?? mainParticipant;
 
 /** Null: the call selects no database. @throws ClusterError `SQL_ARGUMENT_INVALID` */
-export function selectorIn(call: string, options: ShardOptions): ShardOptions | null {
-  const { group, shardKey } = options;
-  if (!hasShardKey(call, options, 'SQL_ARGUMENT_INVALID') && group === undefined) return null;
-  return { ...(group !== undefined && { group }), ...(shardKey !== undefined && { shardKey }) };
+export function selectorIn(call: string, options: Selector): Selector | null {
+  const { group, participant, shardKey } = options;
+  if (hasShardKey(call, options, 'SQL_ARGUMENT_INVALID') && shardKey !== undefined)
+    return {
+      shardKey,
+      ...(group !== undefined && { group }),
+      ...(participant !== undefined && { participant }),
+    };
+  if (group !== undefined) return { group };
+  if ((participant ?? mainParticipant) === mainParticipant) return null;
+  throw argumentError(
+    'SQL_ARGUMENT_INVALID',
+    `${call}(options.participant) must be omitted: select a shard with \`group\` or \`shardKey\``,
+    participant,
+  );
 }
 
 /** The manager of the selected database. @throws ClusterError `SQL_ARGUMENT_INVALID`, or that of `shardOf()`. */
 export async function selectedManager(
   cluster: DatabaseManager,
-  selector: ShardOptions,
+  { participant: name, ...selector }: Selector,
 ): Promise<DatabaseManager> {
   if (selector.shardKey === undefined && selector.group === (cluster.shard?.group ?? 0)) return cluster;
   if (cluster.shardOf === undefined || cluster.forShard === undefined)
@@ -24,5 +37,5 @@ export async function selectedManager(
       'SQL_ARGUMENT_INVALID',
       'the options group and shardKey need a ClusterNetworkManager',
     );
-  return cluster.forShard((await cluster.shardOf(selector)).name);
+  return cluster.forShard((await cluster.shardOf({ ...selector, ...(name !== undefined && { name }) })).name);
 }
