@@ -7,7 +7,7 @@ import {
   planRecovery,
 } from '@cluster/manager/node';
 import { startCluster, type TestCluster } from '@cluster/manager/testing/cluster';
-import { recoverLogs, restoreBackup } from '@cluster/raft/node';
+import { recoverLogs, restoreBackup, verifyBackup } from '@cluster/raft/node';
 import { sqlite } from '@cluster/sql';
 import { expect, test } from 'vitest';
 
@@ -92,6 +92,7 @@ test('the count survives a restore and a recovery', async () => {
   await fill(node);
   await node.backup(cluster.path('backup'));
   await node.stop();
+  await expect(planRecovery([cluster.path('old')], [2])).rejects.toThrow('shard count');
   await restoreBackup(cluster.path('backup'), owner('restored'));
   for (const source of ['old', 'restored']) {
     const sources = [cluster.path(source)];
@@ -128,4 +129,41 @@ test('a count needs a data directory', async () => {
   await expect(ClusterNetworkManager.create({ shards: { count: 2, open } })).rejects.toThrow(
     'needs `dataDir`',
   );
+});
+
+test('a new shard does not get the group of another, and a new node starts once its exchanged groups are corrected', async () => {
+  const cluster = await startCluster([], (dataDir) => ({ ...alone, dataDir }));
+  const start = (groups: Record<string, number>) => cluster.startNode('a', listed(cluster, groups));
+  await fill(await start({ acme: 3, bolt: 4 }));
+  const join = (groups: Record<string, number>) =>
+    cluster
+      .join('b', {
+        voters: [],
+        shards: Object.entries(groups).map(([name, group]) => ({
+          group,
+          name,
+          database: sqlite({ dir: cluster.path('b', name) }),
+        })),
+      })
+      .then((node) => node.shards());
+  await expect(join({ acme: 4, bolt: 3 })).rejects.toMatchObject(mismatch);
+  await cluster.node('b').stop();
+  expect(await join({ acme: 3, bolt: 4 })).toHaveLength(2);
+  for (const node of cluster.nodes) await node.stop();
+  await expect(start({ carol: 3, bolt: 4 })).rejects.toThrow('holds the data of shard acme');
+  await expectRows(await start({ acme: 3, bolt: 4 }));
+});
+
+test('a shard that the settings omit after the restore of a 0.7 backup is retired, and later backups say so', async () => {
+  const cluster = await startCluster([], alone);
+  const [file, dataDir] = [cluster.path('backup'), cluster.path('restored')];
+  await fill(await cluster.startNode('a', listed(cluster, { acme: 3, bolt: 4 })));
+  await cluster.node('a').backup(file);
+  await cluster.node('a').stop();
+  await restoreBackup(file, { dataDir, nodeId: 'a', voters: ['a'] });
+  for (const path of ['restored/catalogue', 'acme']) rmSync(cluster.path(path), { recursive: true });
+  await (await cluster.startNode('a', { dataDir }, listed(cluster, { acme: 3 }))).backup(file);
+  const warnings: string[] = [];
+  await verifyBackup(file, { onWarning: (message) => void warnings.push(message) });
+  expect(warnings).toEqual(['The backup omits the retired shard shard-4 (group 4).']);
 });

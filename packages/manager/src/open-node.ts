@@ -200,7 +200,7 @@ async function openNode(
       shards: databases.flatMap(({ group, name }) => (group === mainGroup ? [] : { group, name })),
     };
     const catalogueFile = await CatalogueFile.open(folder, declared, logger);
-    await folder.claimDatabases?.();
+    await folder.databases?.claim();
     const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
     const directory = new MemberDirectory(config.peers);
     const transport = await ports.startTransport(
@@ -421,6 +421,9 @@ async function openNode(
         parts.diskProblems.stop();
         await endBackups?.();
         await catalogueFile.written;
+        // A new node must be able to start again with the corrected setting.
+        if (catalogue.isMismatched)
+          await folder.databases?.unclaim((group) => (opened.get(group)?.status().lastIndex ?? 0) === 0);
         await folder.release();
       },
     };

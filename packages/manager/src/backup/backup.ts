@@ -96,9 +96,14 @@ export class Backups {
         context.logger.log('warn', `the backup omits the retired ${describeShards(retired)}`);
       // Read after the cut, so that a job whose writes are in the backup has its once() key there too.
       const records = controlStoreSeed(await keptRecords(isStale));
-      const seeds = [catalogueSeed({ ...contents, retired: [] }), records].filter((seed) => seed !== null);
-      for (const seed of seeds)
-        yield* backupOfSeed(seed, { nodeId: context.nodeId, logs: unread.length + seeds.length - 1 });
+      const { nodeId } = context;
+      const hasShards = contents.shards.length + retired.length > 0;
+      const warning =
+        retired.length > 0 ? `The backup omits the retired ${describeShards(retired)}.` : undefined;
+      const logs = unread.length + Number(hasShards && records !== null);
+      if (hasShards)
+        yield* backupOfSeed(catalogueSeed({ ...contents, retired: [] }), { nodeId, logs, warning });
+      if (records !== null) yield* backupOfSeed(records, { nodeId, logs });
       for (let backup = unread.shift(); backup !== undefined; backup = unread.shift())
         for await (const chunk of backup) {
           throwIfAborted(options.signal);

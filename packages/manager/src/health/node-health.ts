@@ -23,7 +23,6 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { BalancerPort } from '../queries/ports.ts';
 import type { QuorumComponent } from '../quorum/ports.ts';
-import type { CatalogueSource } from '../replication/catalogue/catalogue.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import type { LeadershipStatus } from '../leadership/leadership.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
@@ -44,6 +43,7 @@ import { contactOf, type Contacts } from './link-diagnosis.ts';
 import { shardReportOf, type ShardStatus, surveyShards } from './shard-status.ts';
 import { surveyPace, surveyTimeoutMs } from './survey-pace.ts';
 import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
+import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
 
 /** What health reporting reads of a running node. */
 export interface MonitoredNode {
@@ -52,9 +52,9 @@ export interface MonitoredNode {
     readonly messenger: MessengerComponent;
     readonly balancer: BalancerPort;
     readonly paths: PathsPort;
-    readonly catalogue: CatalogueSource;
     readonly quorum: QuorumComponent | null;
     readonly coordination: CoordinationPort | null;
+    readonly catalogue: CatalogueComponent;
     foundingProblem(): string | null;
   };
   readonly members: NodeMembership;
@@ -185,10 +185,15 @@ export class HealthReporter {
       nodeId: context.nodeId,
       lifecycle: lifecycle.state,
       leavingAfter: started?.departure.obstacle ?? null,
-      holds: context.readinessHolds(),
+      holds: context.readinessHolds().concat(started?.components.catalogue.readinessHold ?? []),
       failure: lifecycle.failure,
     };
-    return assessHealth(state, started !== null && lifecycle.isOpen ? this.#input(started, members) : null);
+    const report = assessHealth(
+      state,
+      started !== null && lifecycle.isOpen ? this.#input(started, members) : null,
+    );
+    if (report.ready) started?.components.catalogue.noteReady();
+    return report;
   }
 
   #input(node: MonitoredNode, members: HealthInput['members']): HealthInput {

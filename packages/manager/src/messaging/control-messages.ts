@@ -425,6 +425,13 @@ export const controlMessages = {
     request: empty,
     response: json('shard catalogue', catalogueSchema.nullable(), perGroupBytesMax),
   }),
+  /** Replaces `nodeReport`, which numbers the shards by their position in the node's settings. This one names them by Raft group. */
+  nodeReportByGroup: since('0.8', {
+    id: extended(38),
+    from: nodes,
+    request: empty,
+    response: json('node report', schemas.nodeReportSchema, perGroupBytesMax),
+  }),
   /** A node's `shards` setting. The request: whether the sender has found the catalogue in the main log outdated. */
   shardSettings: since('0.8', {
     id: extended(37),

@@ -136,6 +136,8 @@ async function* answer(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Ar
 export interface RunningBackupOptions extends BackupOptions {
   /** How long the node may send nothing, as while it takes the snapshot. Default: no limit. */
   readonly timeoutMs?: number;
+  /** As for `verifyBackup()`. */
+  readonly onWarning?: (message: string) => void;
   /** Called after the last byte, once the backup has been verified. */
   readonly onVerified?: (logs: readonly BackupLog[]) => void;
 }
@@ -150,7 +152,7 @@ export async function* backupOfRunning(
   options: RunningBackupOptions = {},
 ): AsyncGenerator<Uint8Array> {
   const copy = new PassThrough();
-  const verified = verifyBackup(copy).catch((cause: unknown) => {
+  const verified = verifyBackup(copy, { onWarning: options.onWarning }).catch((cause: unknown) => {
     throw managerError(
       'MANAGER_BACKUP_FAILED',
       `The node on ${dataDir} stopped or failed during the backup, which is incomplete.`,

@@ -2,7 +2,7 @@
  * Binds each database directory to one Raft group. A database stores only its applied index, so it would apply the log of any group on top
  * of its rows. The marker is in the directory, so that it moves with the data.
  */
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { describeError, type Logger } from '@cluster/core';
@@ -12,6 +12,7 @@ import * as z from 'zod';
 import { replaceStateFile } from '../base/state-file.ts';
 import { managerError } from '../errors.ts';
 import { mainGroup } from '../replication/durable-state.ts';
+import type { DatabaseDirectories } from '../replication/raft-groups.ts';
 
 const databasesFile = 'databases.json';
 const databasesSchema = z.record(z.string(), z.string());
@@ -27,16 +28,16 @@ const describeGroup = (group: number): string =>
 /**
  * Checks all directories, and changes none.
  * @param logDirs the `logDir` of each database, by Raft group.
- * @returns a function that marks them. Call it once the other checks of the settings have passed too.
  * @throws ClusterError `MANAGER_DATA_FOREIGN`, `MANAGER_DATA_UNREADABLE`
  */
 export async function checkDatabaseDirectories(
   dataDir: string,
   logDirs: ReadonlyMap<number, string>,
   logger: Logger,
-): Promise<() => Promise<void>> {
+): Promise<DatabaseDirectories> {
   const recorded = await databaseDirectoriesOf(dataDir);
   const claims = Array.from(logDirs, ([group, logDir]) => ({ group, marker: markerOf(logDir) }));
+  const empty: typeof claims = [];
   const unmarked: typeof claims = [];
   for (const { group, marker } of claims) {
     const directory = dirname(marker);
@@ -49,12 +50,13 @@ export async function checkDatabaseDirectories(
       (former.includes(group) || (isShared && former.some((id) => logDirs.has(id)))
         ? group
         : (former[0] ?? group));
-    if (owner !== group && (await holdsData(marker)))
+    if (!(await holdsData(marker))) empty.push({ group, marker });
+    else if (owner !== group)
       throw managerError(
         'MANAGER_DATA_FOREIGN',
         `The database directory ${directory} belongs to ${describeGroup(owner)}, not to ${describeGroup(group)}.`,
         {
-          advice: `Give each database the group and the directory that it had, which ${marked === null ? join(dataDir, databasesFile) : marker} records. No data has changed.`,
+          advice: `Give each database the group and the directory that it had, which ${marked === null ? join(dataDir, databasesFile) : marker} records. No data has changed. If that setting was wrong from this node's first start, empty all its directories instead.`,
         },
       );
     if (marked !== group && claims.filter((other) => other.marker === marker).length === 1)
@@ -65,7 +67,7 @@ export async function checkDatabaseDirectories(
     (message: string) =>
     (error: unknown): void =>
       logger.log('warn', message, { error: describeError(error) });
-  return async () => {
+  const claim = async (): Promise<void> => {
     await Promise.all(
       unmarked.map(({ group, marker }) =>
         promisify(makeFolder)(dirname(marker))
@@ -78,6 +80,24 @@ export async function checkDatabaseDirectories(
       recorded,
       new Map(claims.map(({ group, marker }) => [group, dirname(marker)])),
     ).catch(warn('cannot record the database directories: `cluster recover` will need --databases'));
+  };
+  const unclaim = async (unused: typeof claims): Promise<void> => {
+    for (const { marker } of unused) await rm(marker, { force: true });
+    const all = [...(await databaseDirectoriesOf(dataDir))];
+    await writeDirectories(
+      dataDir,
+      all.filter(([id]) => !unused.some(({ group }) => group === id)),
+    );
+  };
+  return {
+    replaced: empty.flatMap(({ group, marker }) =>
+      recorded.has(group) && recorded.get(group) !== dirname(marker) ? group : [],
+    ),
+    claim,
+    unclaim: (isLogEmpty) =>
+      unclaim(empty.filter(({ group }) => isLogEmpty(group))).catch(
+        warn('cannot release the unused database directories'),
+      ),
   };
 }
 
@@ -113,6 +133,10 @@ async function recordDirectories(
   if ([...current].every(([group, directory]) => recorded.get(group) === directory)) return;
   const used = new Set(current.values());
   const all = [...[...recorded].filter(([, directory]) => !used.has(directory)), ...current];
+  await writeDirectories(dataDir, all);
+}
+
+async function writeDirectories(dataDir: string, all: readonly (readonly [number, string])[]): Promise<void> {
   const paths = all.map(([group, directory]) => [group, relative(dataDir, directory)]);
   await replaceStateFile(fileDisk(dataDir), databasesFile, encodeJson(Object.fromEntries(paths)));
 }

@@ -62,7 +62,7 @@ export function nodePorts({
       databases.flatMap(({ group, database: { logDir } }) => (logDir === undefined ? [] : [[group, logDir]])),
     );
     if (engine !== undefined) logDirs.set(mainGroup, engine.logDir);
-    const claimDatabases = await checkDatabaseDirectories(dataDir, logDirs, logger).catch(
+    const directories = await checkDatabaseDirectories(dataDir, logDirs, logger).catch(
       async (error: unknown) => {
         await lock.release();
         throw error;
@@ -81,7 +81,7 @@ export function nodePorts({
     await diskMetrics.start();
     return {
       disk: fileDisk(dataDir),
-      claimDatabases,
+      databases: directories,
       openLogs: (name, wal = {}, onDiskProblem) =>
         openLogFolder({ dataDir: join(dataDir, name), nodeId, wal, metrics, onDiskProblem }),
       release: async () => {

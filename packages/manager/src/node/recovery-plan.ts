@@ -35,7 +35,7 @@ export interface RecoveryPlan {
  * Plans the recovery from the data directories of stopped voters. It changes none of them.
  *
  * @param shards the Raft groups of the shards to recover. Default: all that are found.
- * @throws ClusterError `RAFT_DATA_LOCKED`, `RAFT_LOG_DAMAGED`
+ * @throws ClusterError `RAFT_DATA_LOCKED`, `RAFT_LOG_DAMAGED`, `MANAGER_ARGUMENT_INVALID` if `shards` is just the shard count
  */
 export async function planRecovery(
   dataDirs: readonly string[],
@@ -47,11 +47,19 @@ export async function planRecovery(
     if (shards === undefined) throw error;
     return [];
   });
-  const recovered = shards ?? stored;
+  const recovered = [...new Set(shards ?? stored)];
   const configured = (await Promise.all(dataDirs.map(databaseDirectoriesOf))).flatMap((one) => [
     ...one.keys(),
   ]);
   const catalogue = await survivingCatalogue(dataDirs);
+  if (shards?.length === 1 && shards[0] === catalogue.count)
+    throw managerError(
+      'MANAGER_ARGUMENT_INVALID',
+      `The shards to recover are Raft group IDs, but ${catalogue.count} is the cluster's shard count.`,
+      {
+        advice: `Omit --shards to recover all shards. To recover only that group, and start the other shards empty, name it twice.`,
+      },
+    );
   const isRecovered = ({ group }: ShardInfo): boolean => recovered.includes(group);
   // The count decides where keys go, so a counted shard that is lost starts empty.
   const seed = catalogueSeed(
@@ -69,11 +77,11 @@ export async function planRecovery(
   const { seeds, losses } = await planControlStore(dataDirs);
   return {
     logs: [raftGroups.data, ...recovered.map((groupId) => ({ groupId, folder }))],
-    seeds: seed === null ? seeds : [...seeds, seed],
+    seeds: catalogue === noShards ? seeds : [...seeds, seed],
     losses: [
       ...omitted.map(
         (group) =>
-          `Shard ${group} is not recovered, because ${stored.includes(group) ? 'it was not requested' : 'no data directory has its Raft log'}.`,
+          `Shard ${group} is not recovered, because ${stored.includes(group) ? 'it was not requested' : 'no data directory has its Raft log'}.${catalogue.count === null ? '' : ' It starts empty.'}`,
       ),
       ...losses,
     ],

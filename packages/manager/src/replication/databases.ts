@@ -131,9 +131,10 @@ export function checkDatabases(
       refuse(`the database of ${name} is already used by another Raft group`);
   }
   const main = database === undefined ? [] : [{ group: mainGroup, name: mainParticipant, database }];
-  return [...main, ...shards.toSorted((a, b) => a.group - b.group)].map(
-    (shard) => new Shard({ ...shard, clock }),
-  );
+  return [
+    ...main,
+    ...shards.map((shard, position) => ({ ...shard, position })).toSorted((a, b) => a.group - b.group),
+  ].map((shard) => new Shard({ ...shard, clock }));
 }
 
 /** @param databases those of `checkDatabases`. */

@@ -11,6 +11,7 @@ import {
   type RecoveredLog,
   SnapshotRateLimiter,
   type WalConfigInput,
+  type WriteAheadLog,
 } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import type { CompleteLog } from './ports.ts';
@@ -32,8 +33,18 @@ export interface LogFolder {
   readonly ports: Pick<
     RaftPorts,
     'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
-  >;
+  > & { readonly storage: RaftPorts['storage'] & Partial<Pick<WriteAheadLog, 'storedGroups'>> };
   readonly close: () => Promise<void>;
+}
+
+/** The directories of a node's databases, none of which belongs to another group. */
+export interface DatabaseDirectories {
+  /** The groups that have a new, empty directory instead of that of the last start. */
+  readonly replaced: readonly number[];
+  /** Binds them to their groups. Call it once the other checks of the settings have passed. */
+  claim(): Promise<void>;
+  /** Undoes that for those that were empty, and whose Raft log still is. */
+  unclaim(isLogEmpty: (group: number) => boolean): Promise<void>;
 }
 
 /** The data directory of a node, or its in-memory substitute. */
@@ -44,8 +55,8 @@ export interface NodeFolder {
     wal: WalConfigInput | undefined,
     onDiskProblem?: DiskWatch['onProblem'],
   ): Promise<LogFolder>;
-  /** Binds the database directories to their groups. */
-  claimDatabases?(): Promise<void>;
+  /** Absent in memory and in the simulator. */
+  readonly databases?: DatabaseDirectories;
   release(): Promise<void>;
 }
 

@@ -23,6 +23,7 @@ export interface ShardOptions {
   readonly group: number;
   readonly database: Database;
   readonly clock: Clock;
+  readonly position?: number;
 }
 
 /** The log of a shard, and the proposer that puts commands into the log exactly once. */
@@ -39,6 +40,8 @@ export class Shard {
   readonly database: Database;
   /** The database's state machine, watched by `watch`. The log has to use this one. */
   readonly stateMachine: StateMachine;
+  /** Its index in the `shards` setting. Only the released `nodeReport` depends on it. */
+  readonly position: number;
   readonly watch: HolderWatch;
   readonly gate: WriteGate;
   /** Null before the start, on a gateway, and for a database that does not report long writes. */
@@ -49,7 +52,8 @@ export class Shard {
   isUnverified = false;
   readonly #clock: Clock;
 
-  constructor({ name, group, database, clock }: ShardOptions) {
+  constructor({ name, group, database, clock, position = 0 }: ShardOptions) {
+    this.position = position;
     this.name = name;
     this.group = group;
     this.database = database;

@@ -9,7 +9,7 @@ import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
-import type { GroupReport } from '../messaging/control-schemas.ts';
+import type { GroupReport, NodeReport } from '../messaging/control-schemas.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BalancerPort } from '../queries/ports.ts';
@@ -25,6 +25,7 @@ import { RestartAgent, type RestartGroup } from './agent.ts';
 import { progressOf } from './progress.ts';
 import { readinessProblem } from './readiness.ts';
 import { RestartService } from './service.ts';
+import { namedByGroup, namedByPosition } from './positional-names.ts';
 
 export interface OpenRestartsOptions {
   readonly context: CompleteContext;
@@ -87,17 +88,30 @@ export function openRestarts(options: OpenRestartsOptions): NodeRestarts {
     readiness: (to, done) => void complete(() => readinessProblem(messenger, to, reportCall), done),
     report: (to, done) => {
       if (to === nodeId) return done({ ok: true, value: agent.report() });
-      void complete(
-        () => tryControl(messenger, to, controlMessages.nodeReport, undefined, reportCall).then(orThrow),
-        done,
-      );
+      void complete(async () => {
+        const reply = await tryControl(
+          messenger,
+          to,
+          controlMessages.nodeReportByGroup,
+          undefined,
+          reportCall,
+        );
+        if (reply.type !== 'unsupported') return orThrow(reply);
+        // A release before 0.8 needs the same order of shards on every node.
+        const older = await tryControl(messenger, to, controlMessages.nodeReport, undefined, reportCall);
+        return namedByGroup(orThrow(older), options.replicas.databases);
+      }, done);
     },
   });
-  handleControl(messenger, controlMessages.nodeReport, () => {
+  const serveReport = (): NodeReport => {
     // A node that is asked for a report has to follow the record of the rolling restart, and takes a lease for it.
     records.start();
     return agent.report();
-  });
+  };
+  handleControl(messenger, controlMessages.nodeReportByGroup, serveReport);
+  handleControl(messenger, controlMessages.nodeReport, () =>
+    namedByPosition(serveReport(), options.replicas.databases),
+  );
   const stop = (): void => {
     agent.stop();
     service.stop();
@@ -140,7 +154,7 @@ function groupsOf(options: OpenRestartsOptions): readonly RestartGroup[] {
   const isDurable = context.config.dataDir !== undefined;
   const shards = replicas.databases
     .filter(({ group }) => group !== mainGroup)
-    .map(({ group }, at) => [`shard ${at + 1}`, groupName(group), replicas.logOf(group)] as const);
+    .map(({ group }) => [groupName(group), groupName(group), replicas.logOf(group)] as const);
   const logs = [
     ['data', 'data', replicas.mainLog] as const,
     ['records', 'records', controlStore.log()] as const,

@@ -153,7 +153,9 @@ test('while a shard is added, a backup has it as soon as it can hold data', asyn
 test('a cluster without shards gets a count by a rolling restart', async () => {
   const cluster = await founded([{}]);
   await cluster.query('n1', 'SET a 1');
-  await cluster.roll(2);
+  await cluster.roll(2, ['n1', 'n2']);
+  await cluster.untilReady('n3');
+  await cluster.roll(2, ['n3']);
   await cluster.untilReady(...voters);
   await cluster.sql('n3', 4, 'SET a 2');
   expect(await cluster.backup('n1')).toEqual([0, 3, 4]);
@@ -204,4 +206,23 @@ test('a shard can be renamed, and a new one can take its name', async () => {
   await cluster.untilReady(...voters);
   expect(await cluster.sql('n3', 3, 'GET a')).toBe(1);
   expect(cluster.warnings.join()).not.toContain('MISMATCH');
+});
+
+test('a wiped voter that has forgotten the count does not become ready', async () => {
+  const cluster = await founded([2]);
+  await cluster.sql('n1', 3, 'SET a 1');
+  cluster.world.crash('n3');
+  cluster.wipe('n3');
+  await cluster.run('n3', {});
+  await cluster.world.pass(20_000);
+  expect((await cluster.failing('n3'))['lifecycle']).toContain('lacks shards');
+  await cluster.run('n3', 2);
+  await cluster.untilReady(...voters);
+});
+
+test('the removal of a voter warns of the retired shards', async () => {
+  const cluster = await founded([{ acme: 3 }]);
+  await cluster.roll({});
+  await cluster.world.settle(cluster.at('n1').removeNode('n3'));
+  expect(cluster.warnings.join()).toContain('may hold a replica of the retired shard acme');
 });

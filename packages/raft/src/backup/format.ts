@@ -43,6 +43,8 @@ export interface BackupHead extends BackupLabel {
   readonly closing?: readonly string[] | undefined;
   /** The entries are no copy of a log, but start a new group: see `seed.ts`. */
   readonly isSeed?: boolean | undefined;
+  /** What the backup omits on purpose, for `onWarning`. Releases before 0.8 ignore it. */
+  readonly warning?: string | undefined;
 }
 
 /** A chunk can hold the largest possible command. Only a part of a snapshot's head, which is always one chunk, may be larger. */

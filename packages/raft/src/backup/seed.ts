@@ -19,16 +19,20 @@ export const entriesOfSeed = ({ commands }: LogSeed): readonly Entry[] =>
 /**
  * The bytes of a seed in a backup. They precede those of the Raft logs.
  *
- * @param label `logs`: how many Raft logs follow.
+ * @param label `logs`: how many Raft logs follow. `warning`: reported to whoever verifies or restores the backup.
  */
 export function* backupOfSeed(
   seed: LogSeed,
-  { nodeId, logs }: { readonly nodeId: string; readonly logs: number },
+  {
+    nodeId,
+    logs,
+    warning,
+  }: { readonly nodeId: string; readonly logs: number; readonly warning?: string | undefined },
 ): Generator<Uint8Array> {
   const { groupId, folder, commands } = seed;
   // Older releases restore it as one more log, and count it.
   const asLog = { term: seedTerm, index: commands.length, snapshot: null, logs: logs + 1, isOneCut: true };
-  const head: BackupHead = { groupId, folder, nodeId, voters: [], isSeed: true, ...asLog };
+  const head: BackupHead = { groupId, folder, nodeId, voters: [], isSeed: true, warning, ...asLog };
   const writer = new BackupWriter();
   yield writer.head(head);
   for (const batch of batchesOf(entriesOfSeed(seed))) yield writer.piece(encodeEntries(batch));

@@ -19,7 +19,7 @@ export type BackupInput = string | AsyncIterable<Uint8Array>;
 
 /** Options of `restoreBackup` and `verifyBackup`. */
 export interface BackupReadOptions {
-  /** Called if the backup has several Raft logs that were not captured at one consistent cut. */
+  /** Called if the backup has several Raft logs that were not captured at one consistent cut, or omits a retired shard. */
   readonly onWarning?: ((message: string) => void) | undefined;
 }
 
@@ -109,6 +109,7 @@ export class BackupReader {
         expected = Math.max(expected, head.logs ?? 0);
         isOneCut &&= head.isOneCut === true;
         if (head.isSeed === true) seeds++;
+        if (typeof head.warning === 'string') this.#onWarning?.(head.warning);
         yield head;
       }
       if (count === 0) throw this.damaged('it is empty');

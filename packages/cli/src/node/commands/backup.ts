@@ -50,8 +50,12 @@ async function backUp(
   const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
   let logs: readonly BackupLog[] = [];
   const onVerified = (verified: readonly BackupLog[]): void => void (logs = verified);
+  const onWarning = (message: string): void => err(line`Warning: ${message}`);
   const backup = (signal?: AbortSignal): AsyncIterable<Uint8Array> =>
-    withProgress(backupOfRunning(dataDir, { stale, signal, timeoutMs: 1000 * timeout, onVerified }), err);
+    withProgress(
+      backupOfRunning(dataDir, { stale, signal, timeoutMs: 1000 * timeout, onVerified, onWarning }),
+      err,
+    );
   const bytes =
     file === '-'
       ? await writeToStandardOutput(backup())

@@ -45,11 +45,11 @@ export function decodeStoredCatalogue(bytes: Uint8Array | null | undefined): Sto
 
 export const readCatalogueFile = (disk: Disk): Promise<Uint8Array | null> => readStateFile(disk, fileName);
 
-/** What a restored or recovered cluster with this catalogue starts with; null if it has no shards. */
-export const catalogueSeed = (catalogue: CatalogueRecord): GroupSeed | null =>
-  allShardsOf(catalogue).length === 0
-    ? null
-    : { ...catalogueSeedPlace, commands: [encodeJson({ catalogue, isConfirmed: true })] };
+/** What a restored or recovered cluster with this catalogue starts with. */
+export const catalogueSeed = (catalogue: CatalogueRecord): GroupSeed => ({
+  ...catalogueSeedPlace,
+  commands: [encodeJson({ catalogue, isConfirmed: allShardsOf(catalogue).length > 0 })],
+});
 
 async function importSeed(directory: NodeFolder): Promise<void> {
   const { disk } = directory;
@@ -65,7 +65,20 @@ async function importSeed(directory: NodeFolder): Promise<void> {
   await deleteLogsIn(disk, [folder]);
 }
 
+/** A corrupt log is reported when its replicas open it. */
+async function storedShards(directory: NodeFolder): Promise<readonly number[]> {
+  const { ports, close } = await directory.openLogs(raftGroups.shards.folder, undefined);
+  const { storage } = ports;
+  return toPromise<readonly number[]>((done) =>
+    storage.storedGroups ? storage.storedGroups(done) : done({ ok: true, value: [] }),
+  )
+    .finally(close)
+    .catch(() => []);
+}
+
 export class CatalogueFile {
+  /** The shards that a release before 0.8 has stored here, and that the settings omit. After a restore, nothing else tells of them. */
+  unlisted: readonly number[] = [];
   /** Null until the cluster has confirmed a catalogue with shards. */
   confirmed: CatalogueRecord | null = null;
   readonly #disk: Disk;
@@ -97,6 +110,10 @@ export class CatalogueFile {
       // The file is written before the logs of the shards, so these are from a release before 0.8.
       if (declared.count !== null)
         conflict = `has ${describeSetting(declared)}, but its data directory holds an array of shards`;
+      else
+        file.unlisted = (await storedShards(directory)).filter(
+          (group) => shardIn(declared.shards, group) === undefined,
+        );
     } else if ((bytes !== null || declared.shards.length > 0) && !plainEqual(stored, file.#unconfirmed))
       await file.#write(file.#unconfirmed).catch((error: unknown) => {
         // A missing file stands for an array, so such a node still starts on a full disk.
@@ -105,11 +122,17 @@ export class CatalogueFile {
     if (conflict !== null) throw shardsMismatch('This node', conflict);
     for (const { group, name } of declared.shards) {
       const former = shardIn(file.confirmed?.shards ?? [], group)?.name ?? name;
-      if (former !== name)
-        logger.log(
-          'warn',
-          `group ${group} is renamed from ${former} to ${name}, and keeps its data: a new shard needs a new group`,
+      if (former === name) continue;
+      if (directory.databases?.replaced.includes(group) === true)
+        throw managerError(
+          'MANAGER_SHARDS_MISMATCH',
+          `This node lists shard ${name} with a new directory as group ${group}, which holds the data of shard ${former}.`,
+          { advice: 'Give a new shard an unused group. To rename a shard, keep its directory, or move it.' },
         );
+      logger.log(
+        'warn',
+        `group ${group} is renamed from ${former} to ${name}, and keeps its data: a new shard needs a new group`,
+      );
     }
     return file;
   }

@@ -53,19 +53,21 @@ export function shardsInUse(survey: SettingsSurvey): CatalogueRecord {
   if (previous.count !== null) return previous;
   const [reports, known] = [[...survey.reports.values()], allShardsOf(previous)];
   const listed = reports.flatMap(({ shards }) => shards);
-  const groups = new Set([...survey.founded, ...[...known, ...listed].map(({ group }) => group)]);
+  const started = new Set([...survey.founded, ...reports.flatMap((report) => report.started)]);
+  const groups = new Set([...started, ...[...known, ...listed].map(({ group }) => group)]);
   const [shards, retired]: [ShardInfo[], ShardInfo[]] = [[], []];
   for (const group of [...groups].toSorted((a, b) => a - b)) {
     const hosts = reports.filter((report) => shardIn(report.shards, group) !== undefined);
     const before = shardIn(known, group);
-    const exists =
-      before !== undefined ||
-      survey.founded.includes(group) ||
-      isMajority(survey, hosts.length) ||
-      hosts.some(({ started }) => started.includes(group));
+    const exists = before !== undefined || started.has(group) || isMajority(survey, hosts.length);
     if (!exists) continue;
     const names = namesOf(survey, group);
-    const name = majorityValue(survey, names) ?? before?.name ?? names[0] ?? numberedShard(group).name;
+    const unknown = numberedShard(group).name;
+    const name =
+      majorityValue(survey, names) ??
+      (before?.name === unknown ? undefined : before?.name) ??
+      names[0] ??
+      unknown;
     const isRetired =
       hosts.length === 0 &&
       (silentVoters(survey).length === 0 || shardIn(previous.retired, group) !== undefined);

@@ -63,6 +63,9 @@ export class NodeCatalogue implements CatalogueComponent {
   #adoptions = 0;
   #areNamesChecked = false;
   #failedFetches = 0;
+  #wasReady = false;
+  #wasReadyAsMember = false;
+  #voters: readonly string[] = [];
   #failure: ClusterError | null = null;
 
   constructor(options: NodeCatalogueOptions) {
@@ -85,7 +88,11 @@ export class NodeCatalogue implements CatalogueComponent {
       adopt: (record, isMember) => this.#adopt(record, isMember),
       onBug: onError,
     });
-    foundings.onMainLogChanged(() => this.#peers && this.#engine.refresh());
+    foundings.onMainLogChanged(() => {
+      if (this.#peers === null) return;
+      this.#engine.refresh();
+      this.#warnOfRemovals();
+    });
     handleControl(messenger, controlMessages.shardSettings, (isOutdated) => {
       if (isOutdated && this.#peers !== null && this.#view?.isLeader === true) this.#engine.request();
       return this.#ownReport;
@@ -101,7 +108,8 @@ export class NodeCatalogue implements CatalogueComponent {
   start(peers: CataloguePeers): void {
     this.#peers = peers;
     peers.knownVoters.onAdvertised(() => this.#view === null && this.#reset());
-    this.#engine.refresh();
+    if (this.#options.file.unlisted.length > 0) this.#engine.request();
+    else this.#engine.refresh();
   }
 
   stop(): void {
@@ -169,6 +177,22 @@ export class NodeCatalogue implements CatalogueComponent {
     if (foundings.mainLog === null) return null;
     const missing = shardsWithout(this.#record?.shards ?? [], declared.shards);
     return missing.length === 0 ? null : `this node's \`shards\` setting lacks ${describeShards(missing)}`;
+  }
+
+  get isMismatched(): boolean {
+    return this.#failure?.code === 'MANAGER_SHARDS_MISMATCH';
+  }
+
+  /** A member that was ready before the cluster got its count stays ready, so that the rollout of that count continues. */
+  get readinessHold(): string | null {
+    if (this.awaitsCount && !this.#wasReady) return 'the cluster has not confirmed the shard count';
+    const lacksCount = this.#record?.count != null && this.#options.declared.count === null;
+    return lacksCount && !this.#wasReadyAsMember && this.#view !== null ? this.problem : null;
+  }
+
+  noteReady(): void {
+    this.#wasReady = true;
+    this.#wasReadyAsMember ||= this.#view !== null;
   }
 
   async checkJoin(): Promise<void> {
@@ -267,7 +291,25 @@ export class NodeCatalogue implements CatalogueComponent {
   get #ownReport(): SettingsReport {
     const { declared, file, foundings } = this.#options;
     const started = declared.shards.flatMap(({ group }) => (foundings.hasEntries(group) ? group : []));
-    return { ...declared, started, log: this.#view?.log ?? null, stored: file.confirmed };
+    return {
+      ...declared,
+      started: [...started, ...file.unlisted],
+      log: this.#view?.log ?? null,
+      stored: file.confirmed,
+    };
+  }
+
+  #warnOfRemovals(): void {
+    const voters = this.#view?.voters ?? [];
+    const removed = this.#voters.filter((id) => !voters.includes(id));
+    const retired = this.#record?.retired ?? [];
+    this.#voters = voters;
+    if (removed.length > 0 && retired.length > 0 && voters.length > 0)
+      this.#options.logger.log(
+        'warn',
+        `a removed voter may hold a replica of the retired ${describeShards(retired)}, which is not copied to new voters`,
+        { nodeId: removed.join() },
+      );
   }
 
   #setRecord(record: CatalogueRecord | null): void {

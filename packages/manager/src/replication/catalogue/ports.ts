@@ -12,6 +12,10 @@ export interface CataloguePeers {
 export interface CatalogueComponent extends CatalogueSource {
   /** How this node's settings differ from the catalogue, for its health report. */
   readonly problem: string | null;
+  /** Why these settings keep the node from becoming ready; null if they do not. */
+  readonly readinessHold: string | null;
+  /** Call it when a health check finds the node ready. */
+  noteReady(): void;
   start(peers: CataloguePeers): void;
   stop(): void;
   /** Compares the settings with the cluster that the node has just joined, if that responds soon. @throws ClusterError `MANAGER_SHARDS_MISMATCH` */
@@ -28,6 +32,8 @@ export interface CatalogueComponent extends CatalogueSource {
 export const emptyCatalogue: CatalogueComponent = {
   known: noShards,
   problem: null,
+  readinessHold: null,
+  noteReady: () => undefined,
   get: async () => noShards,
   start: () => undefined,
   stop: () => undefined,
