@@ -108,7 +108,8 @@ export function checkDatabases(
   { database, shards = [], participants = {} }: ListedDatabases,
   clock: Clock,
 ): readonly Shard[] {
-  if (!Array.isArray(shards as unknown) || shards.some((shard) => !shard))
+  const isArray: boolean = Array.isArray(shards);
+  if (!isArray || shards.some((shard) => !shard))
     refuse('shards must be { count, open }, or an array of { group, name, database }');
   const names = [...shards.map(({ name }) => name), ...Object.keys(participants)];
   for (const [at, name] of names.entries()) {

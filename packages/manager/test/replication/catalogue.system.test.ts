@@ -147,7 +147,7 @@ test('while a shard is added, a backup has it as soon as it can hold data', asyn
   await cluster.untilReady(...voters);
   expect(await cluster.backup('n1')).toEqual([0, 3, 4]);
   await cluster.roll({ bolt: 4 }, ['n1']);
-  for (const _voter of voters) expect(await cluster.backup('n4')).toEqual([0, 3, 4]);
+  for (let left = 3; left > 0; left--) expect(await cluster.backup('n4')).toEqual([0, 3, 4]);
 });
 
 test('a cluster without shards gets a count by a rolling restart', async () => {

@@ -116,14 +116,14 @@ class Run {
     return { steps: world.steps, coverage: pickCounts(world, mustHappen) };
   }
 
-  *#calm(): Scenario<void> {
+  *#calm(): Scenario {
     for (let ms = 0; ms < times.calmMs; ms += times.stepMs) {
       this.#commit();
       yield* pass(times.stepMs);
     }
   }
 
-  *#converge(nodes: readonly string[], setting: Setting): Scenario<void> {
+  *#converge(nodes: readonly string[], setting: Setting): Scenario {
     for (const name of nodes) this.#restart(name, setting);
     yield* this.#calm();
     const recorded = catalogueIn(this.#committed);

@@ -57,10 +57,14 @@ async function importSeed(directory: NodeFolder): Promise<void> {
   if (!(await holdsLogIn(disk, folder))) return;
   if ((await readCatalogueFile(disk)) === null) {
     const { ports, close } = await directory.openLogs(folder, undefined);
-    const { entries } = await toPromise<{ readonly entries: readonly { readonly command: Uint8Array }[] }>(
-      (done) => ports.storage.recover(groupId, done),
-    ).finally(close);
-    if (entries[0] !== undefined) await replaceStateFile(disk, fileName, entries[0].command);
+    try {
+      const { entries } = await toPromise<{ readonly entries: readonly { readonly command: Uint8Array }[] }>(
+        (done) => ports.storage.recover(groupId, done),
+      );
+      if (entries[0] !== undefined) await replaceStateFile(disk, fileName, entries[0].command);
+    } finally {
+      await close();
+    }
   }
   await deleteLogsIn(disk, [folder]);
 }
@@ -69,11 +73,11 @@ async function importSeed(directory: NodeFolder): Promise<void> {
 async function storedShards(directory: NodeFolder): Promise<readonly number[]> {
   const { ports, close } = await directory.openLogs(raftGroups.shards.folder, undefined);
   const { storage } = ports;
-  return toPromise<readonly number[]>((done) =>
+  const groups = await toPromise<readonly number[]>((done) =>
     storage.storedGroups ? storage.storedGroups(done) : done({ ok: true, value: [] }),
-  )
-    .finally(close)
-    .catch(() => []);
+  ).catch(() => []);
+  await close();
+  return groups;
 }
 
 export class CatalogueFile {

@@ -83,8 +83,8 @@ export class NodeCatalogue implements CatalogueComponent {
         annotate: (annotations) => foundings.mainLog?.annotate(annotations) === true,
       },
       stored: () => file.confirmed,
-      ask: (to, isOutdated, done) => void this.#ask(to, isOutdated).then(done).catch(onError),
-      fetch: (done) => void this.#fetch().then(done).catch(onError),
+      ask: (to, isOutdated, receive) => void this.#ask(to, isOutdated).then(receive).catch(onError),
+      fetch: (receive) => void this.#fetch().then(receive).catch(onError),
       adopt: (record, isMember) => this.#adopt(record, isMember),
       onBug: onError,
     });
