@@ -109,6 +109,8 @@ it('`export` writes one shard of a node or a backup, and `import` loads it into 
   expect(await cluster('export', backup, file, '--shard', '9')).toEqual(refusal('Raft group 9'));
   expect(await cluster('export', data(), file, '--shard', 'nine')).toEqual(refusal('MANAGER_SHARD_UNKNOWN'));
   expect(existsSync(file)).toBe(false);
+  for (const source of [data(), backup])
+    expect((await cluster('export', source, file)).err).toContain('without 2 shards');
   for (const [source, shard] of [
     [data(), 'shard-4'],
     [backup, '4'],

@@ -54,9 +54,21 @@ function problemText(shards: readonly ShardStatus[], problem: string): string {
   return line`${countText(shards)} ${problem}: ${names.join(', ')}${more}. For details: cluster shards`;
 }
 
-/** For a restored or recovered data directory with these Raft logs. Groups below 3 are not shards. */
-export function shardsAdvice(logs: readonly { readonly groupId: number }[]): string {
-  const shards = logs.filter(({ groupId }) => groupId >= 3);
+type Logs = readonly { readonly groupId: number }[];
+
+const shardsAmong = (logs: Logs): Logs => logs.filter(({ groupId }) => groupId >= 3);
+
+/** For an export of the main database from a backup with these Raft logs. */
+export function omittedShardsWarning(logs: Logs): string {
+  const shards = shardsAmong(logs);
+  return shards.length === 0
+    ? ''
+    : line`Warning: exporting only the main database, without ${countText(shards)}. Select a database with --shard.`;
+}
+
+/** For a restored or recovered data directory with these Raft logs. */
+export function shardsAdvice(logs: Logs): string {
+  const shards = shardsAmong(logs);
   return shards.length === 0
     ? ''
     : line`It has ${countText(shards)}: start every node with the same --shards, or \`shards\` setting, as before.`;

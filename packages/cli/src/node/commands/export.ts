@@ -2,10 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { rm, stat } from 'node:fs/promises';
 import { ClusterError } from '@cluster/core';
 import { renameDurably } from '@cluster/core/node';
+import type { BackupLog } from '@cluster/raft/node';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
 import { type ShardFlag, shardOfRunning, shardOption } from '../shard-flag.ts';
+import { omittedShardsWarning } from '../shard-text.ts';
 import { type BackupFlags, interruptible, withBackupFlags, withProgress } from '../transfer.ts';
 import { usageError } from '../usage.ts';
 import { isDirectory } from './backup.ts';
@@ -33,14 +35,20 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
       if (/\.(?:sql|txt|jsonl?|xlsx?|gz|zip)$/i.test(file))
         err(line`Warning: ${file} will be a SQLite database, despite its extension.`);
       const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
-      const { snapshotInBackup } = await import('@cluster/raft/node');
+      const { snapshotInBackup, verifyBackup } = await import('@cluster/raft/node');
       const { stripInternalTables } = await import('@cluster/sql');
       const group = shard === undefined ? 0 : await groupOf(shard, source, 1000 * timeout);
+      const onVerified = (logs: readonly BackupLog[]): void => {
+        if (shard === undefined) err(omittedShardsWarning(logs));
+      };
+      // A pipe can be read only once.
+      const isFile = (await stat(source).catch(() => null))?.isFile() === true;
+      if (shard === undefined && isFile) onVerified(await verifyBackup(source));
       const temporary = `${file}.${randomBytes(4).toString('hex')}`;
       try {
         await interruptible((signal) => {
           const backup = isDirectory(source)
-            ? backupOfRunning(source, { stale, signal, timeoutMs: 1000 * timeout })
+            ? backupOfRunning(source, { stale, signal, timeoutMs: 1000 * timeout, onVerified })
             : source;
           return writeBackupFile(
             temporary,
