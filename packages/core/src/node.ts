@@ -13,6 +13,8 @@ export { jsonLogger, lineLogger, type LineLoggerOptions } from './node/logger.ts
 export { markShared } from './node/mark-shared.ts';
 export { systemRandom } from './node/random.ts';
 export { createRecording, recordingChannel, type RecordingSource, withRecording } from './node/recording.ts';
+/** @internal */
+export { requestTarget } from './node/request-target.ts';
 export { resolveAddress } from './node/resolve.ts';
 /** @internal */
 export { withoutAsyncContext } from './node/async-context.ts';

@@ -1,9 +1,13 @@
 // Every public entry point, and the database in which its write lands: two voters and a gateway with a main database and two shards.
+import { on, once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
+import { text as bodyOf } from 'node:stream/consumers';
 import type { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
 import { startCluster, TestCluster } from '@cluster/manager/testing/cluster';
 import type { ShardOptions } from '@cluster/transactions';
 import { type Client, createClient } from '@libsql/client';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { WebSocket } from 'ws';
 import { importCsv, importSql, libsqlClient, migrate, sqlite, type SqliteDatabase } from '../src/node.ts';
 import { serveSql } from '../src/node/server.ts';
 import { table as migrations } from '../src/node/import/migration-table.ts';
@@ -325,5 +329,35 @@ describe('the SQL port', () => {
     await expect(node.query('SELECT 1', { shardKey })).rejects.toMatchObject({
       code: 'MANAGER_ARGUMENT_INVALID',
     });
+  });
+});
+
+describe('a request target in absolute form', () => {
+  const execute = { type: 'execute', stream_id: 1, stmt: { sql: 'SELECT * FROM who' } };
+
+  it.each([
+    ['POST', '/v2/pipeline', '"g0"'],
+    ['POST', '/shards/shard-3/v3/pipeline?a=/b', '"g3"'],
+    ['GET', `/shards?key=${shardKey}`, '"shard-4"'],
+  ])('routes %s %s', async (method, path, expected) => {
+    const sent = request(urls.a, { method, path: urls.a + path, headers: { authorization: 'Bearer root' } });
+    sent.end(method === 'POST' ? JSON.stringify({ requests: [execute] }) : undefined);
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    expect(await bodyOf(response)).toContain(expected);
+  });
+
+  it('selects the shard of a WebSocket', async () => {
+    const socket = new WebSocket(urls.a, 'hrana2', {
+      finishRequest: (sent) => void Object.assign(sent, { path: `${urls.a}/shards/shard-3/` }).end(),
+    });
+    await once(socket, 'open');
+    socket.send(JSON.stringify({ type: 'hello', jwt: 'root' }));
+    for (const [id, one] of [{ type: 'open_stream', stream_id: 1 }, execute].entries())
+      socket.send(JSON.stringify({ type: 'request', request_id: id, request: one }));
+    const messages: string[] = [];
+    for await (const [data] of on(socket, 'message', { close: ['close'] }))
+      if (messages.push(String(data)) === 3) break;
+    socket.close();
+    expect(messages.join()).toContain('"g3"');
   });
 });

@@ -15,7 +15,7 @@ import {
   formatAddress,
   type MetricsRegistry,
 } from '@cluster/core';
-import { HttpConnections, listenOptions } from '@cluster/core/node';
+import { HttpConnections, listenOptions, requestTarget } from '@cluster/core/node';
 import { failureOf } from '@cluster/core/support';
 import { isLoopback } from '../config.ts';
 import { asClusterError, managerError } from '../errors.ts';
@@ -184,7 +184,7 @@ export class AdminServer {
       (request, response) => {
         if (connections?.admit(request, response) === false) return;
         const refusal = refusalOf(request);
-        const [path = ''] = (request.url ?? '').split('?');
+        const { path } = requestTarget(request.url);
         const command =
           request.method === 'POST' && Object.hasOwn(commands, path) ? commands[path] : undefined;
         if (refusal !== null) send(response, { status: 403, text: `${refusal}\n` });
@@ -213,10 +213,12 @@ export class AdminServer {
   }
 
   /** A web page can send requests to this machine, too, from the browser of a user. */
-  #refusalOf({ headers }: IncomingMessage): string | null {
+  #refusalOf({ headers, url }: IncomingMessage): string | null {
     if (headers.origin !== undefined) return 'Cross-origin requests are not allowed.';
     const { bind } = this.#options;
-    const host = (headers.host ?? 'localhost').replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
+    const host = (requestTarget(url).authority ?? headers.host ?? 'localhost')
+      .replace(/:\d+$/, '')
+      .replace(/^\[(.*)\]$/, '$1');
     return bind !== null && isLoopback(bind.host) && !isLoopback(host)
       ? 'The Host header must be 127.0.0.1 or localhost.'
       : null;

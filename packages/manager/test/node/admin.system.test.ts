@@ -102,6 +102,9 @@ describe('the admin HTTP server', () => {
   it('refuses requests from web pages, and DNS rebinding', async () => {
     const origin = { origin: 'http://example.org' };
     expect(await ask('/metrics', { port, headers: origin })).toMatchObject({ status: 403 });
+    // A target in absolute form replaces the Host header.
+    expect(await ask(`HTTP://localhost:${port}/metrics?a`, { port })).toMatchObject({ status: 200 });
+    expect(await ask('http://example.org/metrics', { port })).toMatchObject({ status: 403 });
     expect(await ask('/metrics', { port, headers: { host: 'example.org' } })).toMatchObject({ status: 403 });
     expect(await ask('/metrics', { port, headers: { host: `localhost:${port}` } })).toMatchObject({
       status: 200,

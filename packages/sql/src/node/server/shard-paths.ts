@@ -1,5 +1,6 @@
 /** Which database a request uses: the shard in its path, `/shards/<name>/…`, or else the default database of its token. */
 import { ClusterError } from '@cluster/core';
+import { requestTarget } from '@cluster/core/node';
 import { missingRight, usualDatabase } from '@cluster/core/support';
 import type { SqlCluster } from '../clients/cluster.ts';
 import { databaseNameOf } from '../clients/selected-database.ts';
@@ -20,8 +21,7 @@ export interface ShardPath {
 }
 
 export function parsePath(url = ''): ShardPath {
-  const [given = ''] = url.split('?', 1);
-  const whole = given.replace(/(?<!\/)\/*$/, '');
+  const whole = requestTarget(url).path.replace(/(?<!\/)\/*$/, '');
   // Some clients append `/v2/pipeline` to a URL that ends with a slash.
   const [, shard, rest] = /^\/shards\/([^/]+)\/*(.*)$/.exec(whole) ?? [];
   return shard === undefined ? { shard: null, path: whole } : { shard, path: `/${rest}` };
@@ -74,7 +74,7 @@ export function callerOf(cluster: SqlCluster, client: string | null, shard: stri
 export async function describeShards(cluster: SqlCluster, client: string | null, url = ''): Promise<object> {
   const refusalOf = (database: string): string | null =>
     client === null ? null : missingRight(cluster.clients, client, { to: 'read', database });
-  const shardKey = new URL(url, 'http://localhost').searchParams.get('key');
+  const shardKey = new URLSearchParams(requestTarget(url).query).get('key');
   try {
     if (shardKey === null)
       return ((await cluster.shards?.()) ?? []).filter(({ name }) => refusalOf(name) === null);
