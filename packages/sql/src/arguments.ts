@@ -120,6 +120,10 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
           Object.entries(value).every(([name, token]) => clientName.test(name) && rules.name.accepts(token)),
         expected: '{ name: token }, with names of letters, digits, dots, hyphens and underscores',
       },
+      sharedPragmas: {
+        accepts: (value) => Array.isArray(value) && value.every(rules.name.accepts),
+        expected: 'an array of names from `tokens`',
+      },
       tls: {
         accepts: (value) => {
           const { cert, key } = (value ?? {}) as { readonly cert?: unknown; readonly key?: unknown };

@@ -61,6 +61,12 @@ export interface PragmaStep {
   readonly value: number;
 }
 
+/**
+ * Turns `legacy_alter_table` off, as SQLite does for any negative value. In an interactive transaction, an `ALTER TABLE` that a view or
+ * trigger blocks then fails as in SQLite, instead of being retried: see `blocked-rename.ts`.
+ */
+export const strictAlterTable: PragmaStep = { kind: 'pragma', name: 'legacy_alter_table', value: -1 };
+
 export type Step = SqlStep | SavepointStep | PragmaStep;
 
 /** Asks for the result columns of SQL inside a transaction, without executing it. It is never part of a script. */

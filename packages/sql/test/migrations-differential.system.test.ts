@@ -12,7 +12,12 @@ let manager: ClusterNetworkManager;
 let server: SqlServer;
 beforeAll(async () => {
   manager = await cluster.startNode('n');
-  server = await serveSql(manager, { bind: '127.0.0.1:0' });
+  server = await serveSql(manager, {
+    bind: '127.0.0.1:0',
+    token: 'ordinary',
+    tokens: { tool: 'shared' },
+    sharedPragmas: ['tool'],
+  });
   cluster.defer(() => server.close());
 });
 afterAll(() => cluster.stop());
@@ -148,19 +153,42 @@ async function contentOf(client: Client): Promise<unknown[]> {
   return rows.map(({ sql }, at) => [sql, tables[at]?.rows.map((row) => Array.from(row))]);
 }
 
-describe.each(Object.entries(migrations))('%s', (_, { given = '', before = [], statements, isAtomic }) => {
-  it.each(Object.entries(ways).slice(isAtomic ? 1 : 0))('%s', async (__, send) => {
-    const file = createClient({ url: `file:${cluster.path(`${++files}.db`)}` });
-    await file.executeMultiple([off, schema, given, on, ...before, off, ...statements].join(';'));
+/** These need a token in `sharedPragmas`. */
+const exactMigrations: Record<string, Migration> = {
+  'a parent is emptied and refilled': {
+    statements: ['DELETE FROM shops', "INSERT INTO shops VALUES (1, 'new')"],
+  },
+  'a rebuild leaves an orphan': { statements: [...rebuild('shops', 'new_shops'), orphan] },
+  'the old table is renamed first': {
+    statements: [
+      'PRAGMA legacy_alter_table = ON',
+      'ALTER TABLE shops RENAME TO old',
+      ...copy('old', 'shops'),
+      'DROP TABLE old',
+      'PRAGMA legacy_alter_table = OFF',
+    ],
+  },
+};
 
-    const { rows } = await manager.query(
-      "SELECT 'DROP ' || type || ' ' || name || ';' FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'",
-    );
-    await manager.query(`${off}; PRAGMA foreign_key_check = OFF; ${rows.join('')} ${schema} ${given}`);
-    const client = createClient({ url: server.url });
-    await client.batch([...before]);
-    await send(client, statements);
-    expect(await contentOf(client)).toEqual(await contentOf(file));
-    file.close();
+describe.each([
+  ['ordinary', migrations],
+  ['shared', { ...migrations, ...exactMigrations }],
+])('%s token', (authToken, all) => {
+  describe.each(Object.entries(all))('%s', (_, { given = '', before = [], statements, isAtomic }) => {
+    it.each(Object.entries(ways).slice(isAtomic ? 1 : 0))('%s', async (__, send) => {
+      const file = createClient({ url: `file:${cluster.path(`${++files}.db`)}` });
+      await file.executeMultiple([off, schema, given, on, ...before].join(';'));
+      await send(file, statements);
+
+      const { rows } = await manager.query(
+        "SELECT 'DROP ' || type || ' ' || name || ';' FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'",
+      );
+      await manager.query(`${off}; PRAGMA foreign_key_check = OFF; ${rows.join('')} ${schema} ${given}`);
+      const client = createClient({ url: server.url, authToken });
+      await client.batch([...before]);
+      await send(client, statements);
+      expect(await contentOf(client)).toEqual(await contentOf(file));
+      file.close();
+    });
   });
 });

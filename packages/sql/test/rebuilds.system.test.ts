@@ -3,8 +3,8 @@ import { toPromise } from '@cluster/core';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { type Client, createClient } from '@libsql/client';
-import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { sqlite } from '../src/node.ts';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { importSql, libsqlClient, migrate, sqlite } from '../src/node.ts';
 import { ClusterAccess, hostOf } from '../src/node/clients/cluster.ts';
 import { type PragmaRecord, statusOf, withEvent } from '../src/node/clients/rebuilds/pragma-record.ts';
 import { serveSql, type SqlServer } from '../src/node/server.ts';
@@ -46,7 +46,9 @@ async function post(sql: string, baton: string | null = null): Promise<string> {
 }
 
 beforeEach(async () => {
-  const { rows } = await manager.query("SELECT 'DROP ' || type || ' ' || name || ';' FROM sqlite_schema");
+  const { rows } = await manager.query(
+    "SELECT 'DROP ' || type || ' ' || name || ';' FROM sqlite_schema WHERE type <> 'trigger'",
+  );
   await manager.query(`PRAGMA foreign_keys = OFF; ${rows.join('')}
     CREATE TABLE posts (id INTEGER PRIMARY KEY, title TEXT);
     CREATE TABLE sections (post REFERENCES Posts ON DELETE CASCADE);
@@ -221,6 +223,125 @@ it('rolls back a transaction whose replay has other results', async () => {
   );
   await expect(transaction.commit()).rejects.toThrow('replayed');
   expect(await sections()).toBe(3);
+});
+
+it('keeps refusing for 24 hours after a refusal, also after ON', async () => {
+  await post(dump);
+  await expect(run(['DROP TABLE posts'])).rejects.toThrow('sharedPragmas');
+  await run([on]);
+  const clock = vi.spyOn(ClusterAccess.of(manager).ports.wallClock, 'nowMs');
+  onTestFinished(() => clock.mockRestore());
+  for (const hours of [0.2, 24.1]) {
+    clock.mockImplementation(() => Date.now() + hours * 3_600_000);
+    await expect(run(['DROP TABLE posts'])).rejects.toThrow('rows of sections');
+  }
+  clock.mockImplementation(() => Date.now() + 48.2 * 3_600_000);
+  await run(['DROP TABLE posts']);
+  expect(await sections()).toBe(0);
+});
+
+it('keeps a refusal among more streams than a record holds', () => {
+  let record = withEvent(null, { kind: 'refusal', atMs: 0 });
+  for (let at = 0; at < 40; at++) record = withEvent(record, { kind: 'write', stream: `s${at}`, atMs: 1 });
+  expect(statusOf(withEvent(record, { kind: 'reset', atMs: 2 }), 23 * 3_600_000).state).toBe('doubtful');
+});
+
+const [dropPosts, dropSections] = ['DROP TABLE posts', 'DROP TABLE sections'];
+const keep = 'CREATE TABLE kept AS SELECT *, random() AS r FROM sections';
+const notes = (action: string): string[] => [
+  `CREATE TABLE notes (id, post REFERENCES posts ON DELETE ${action})`,
+  'INSERT INTO notes VALUES (7, 1)',
+];
+const tables = async (): Promise<string> =>
+  (await manager.query('SELECT name FROM sqlite_schema ORDER BY name')).rows.join();
+
+describe.each(['a batch', 'one string'])('in doubt, %s', (way) => {
+  beforeEach(() => turnedOff(1));
+
+  it.each<[string, string[], string]>([
+    ['drops the child later', [dropPosts, dropSections], ''],
+    ['copies the child first', [keep, dropPosts, dropSections], 'kept'],
+    ['empties the child first', ['DELETE FROM sections', dropPosts], 'sections'],
+    ['renames the child and drops it', ['ALTER TABLE sections RENAME TO s', 'DROP TABLE s', dropPosts], ''],
+    [
+      'copies only what stays the same',
+      [
+        ...notes('SET NULL'),
+        dropPosts,
+        'CREATE TABLE ids AS SELECT id FROM notes',
+        'DROP TABLE notes',
+        dropSections,
+      ],
+      'ids',
+    ],
+  ])('is accepted if it %s', async (_, statements, left) => {
+    await ways[way]?.(statements);
+    expect(await tables()).toBe(left);
+  });
+
+  it.each<[string, string[]]>([
+    ['copies the child after the cascade', [dropPosts, keep, dropSections]],
+    ['creates a child', [dropSections, ...notes('CASCADE'), dropPosts]],
+    ['creates a child whose key would be cleared', [dropSections, ...notes('SET NULL'), dropPosts]],
+    [
+      'renames the parent of a new child',
+      [dropSections, ...notes('CASCADE'), 'ALTER TABLE posts RENAME TO p', 'DROP TABLE p'],
+    ],
+    ['empties the parent first', ['DELETE FROM posts', dropPosts]],
+  ])('is refused if it %s, with advice that works', async (_, statements) => {
+    await expect(ways[way]?.(statements)).rejects.toThrow('was refused');
+    expect([await tables(), await sections()]).toEqual(['posts,sections', 3]);
+    await run([off]);
+    await ways[way]?.(statements);
+  });
+
+  it('is refused if a trigger changes the last row of a long table', async () => {
+    await run([
+      'CREATE TABLE counts (n)',
+      `INSERT INTO counts VALUES ${Array(1500).fill('(0)').join()}`,
+      'CREATE TRIGGER counted AFTER DELETE ON sections BEGIN UPDATE counts SET n = 1 WHERE rowid = 1500; END',
+    ]);
+    await expect(ways[way]?.([dropPosts, dropSections])).rejects.toThrow('was refused');
+  });
+});
+
+it('accepts a harmless batch in doubt that has to run step by step', async () => {
+  await turnedOff(1);
+  await client.batch(['PRAGMA defer_foreign_keys = ON', dropPosts, dropSections]);
+  expect(await tables()).toBe('');
+});
+
+it.each(Object.entries(ways))('drops a table that restricts itself after OFF by %s', async (_, send) => {
+  await run([
+    'CREATE TABLE tree (id INTEGER PRIMARY KEY, up REFERENCES Tree ON DELETE RESTRICT)',
+    'INSERT INTO tree VALUES (1, NULL), (2, 1)',
+  ]);
+  await expect(send(['DROP TABLE tree'])).rejects.toThrow('FOREIGN KEY');
+  await run([off]);
+  await send(['DROP TABLE tree']);
+  expect(await tables()).toBe('posts,sections');
+});
+
+describe.each([
+  ['foreign key', 'CREATE TABLE likes (post REFERENCES "Scratch")'],
+  ['view', 'CREATE VIEW headings AS SELECT heading FROM scratch'],
+  ['trigger', 'CREATE TRIGGER t AFTER INSERT ON sections BEGIN DELETE FROM scratch; END'],
+])('beside a view, a rename that a %s would not follow', (_, reference) => {
+  it.each(
+    Object.entries<(statements: string[]) => Promise<unknown>>({
+      ...ways,
+      'query()': (statements) => manager.query([off, ...statements].join(';')),
+      'migrate()': (statements) => migrate(manager, [statements.join(';')]),
+      'importSql()': (statements) => importSql(manager, statements.join(';'), { unfinished: 'restart' }),
+      'libsqlClient()': (statements) => libsqlClient(manager).migrate(statements),
+    }),
+  )('fails as in SQLite, by %s', async (__, send) => {
+    await run(['CREATE VIEW everything AS SELECT * FROM posts', off]);
+    await expect(send([...copy('scratch'), reference, ...swap('scratch')])).rejects.toThrow(
+      'error in view everything: no such table',
+    );
+    expect(await sections()).toBe(3);
+  });
 });
 
 it('does not wait for a quorum to record the PRAGMA', async () => {

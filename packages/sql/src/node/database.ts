@@ -33,6 +33,7 @@ import { parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
 import { ActiveVersion } from './active-version.ts';
 import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';
+import { admitRenames } from './admission/rename-admission.ts';
 import { withApplyRetry } from './apply/apply-retry.ts';
 import type { Batch } from './apply/batch-parts.ts';
 import { DiskPause } from './apply/disk-pause.ts';
@@ -274,7 +275,7 @@ export class SqliteDatabase implements Database {
     const call = { caller, admission };
     if (scriptKind(sql) !== null) return this.#admitScript(readScript(params), call);
     if (isVacuum(sql)) return this.#versionAgreed().then(() => this.#checkVacuumSpace());
-    const admit = (): Promise<void> | undefined => this.#dryRuns?.admit(scriptOfString(sql, params), call);
+    const admit = (): Promise<void> | undefined => this.#simulate(scriptOfString(sql, params), call);
     return !this.#version.isNewest && needsNewestRules.test(sql)
       ? this.#versionAgreed().then(admit)
       : admit();
@@ -508,7 +509,13 @@ export class SqliteDatabase implements Database {
   #admitScript(script: Script, call: DryRunCall): Promise<void> | undefined {
     const { precondition } = script;
     if (precondition !== undefined && this.#local.hasSealed(precondition.id)) return undefined;
-    return this.#dryRuns?.admit(script, call);
+    return this.#simulate(script, call);
+  }
+
+  /** The checks that compile or run the statements of a script. */
+  #simulate(script: Script, call: DryRunCall): Promise<void> | undefined {
+    const dryRun = (): Promise<void> | undefined => this.#dryRuns?.admit(script, call);
+    return admitRenames(script, call, (ask) => this.#read(ask))?.then(dryRun) ?? dryRun();
   }
 
   #checkVacuumSpace(): Promise<void> {

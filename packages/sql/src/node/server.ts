@@ -39,6 +39,11 @@ export interface ServeSqlOptions extends ConnectionOptions {
   readonly token?: string;
   /** Further tokens by client name, as in `{ report: 'a secret' }`. The manager's `clients` setting defines their permissions. */
   readonly tokens?: Readonly<Record<string, string>>;
+  /**
+   * Names from `tokens`, for migration tools. All streams of such a token share `foreign_keys` and `legacy_alter_table` as one SQLite
+   * connection does: per database, on every node, and without expiry. Give all servers the same value. Default: none.
+   */
+  readonly sharedPragmas?: readonly string[];
   /** A certificate that the clients trust, and its key: PEM strings, or paths of PEM files, which are reloaded when they change. */
   readonly tls?: { readonly cert: string; readonly key: string };
   /** Maximum number of connections. Default: 4096, or three quarters of the process's file descriptors if that is less. */
@@ -155,6 +160,17 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
     },
     close,
   };
+}
+
+/**
+ * Validates options as `serveSql()` does, except for the address.
+ * @throws ClusterError `SQL_ARGUMENT_INVALID`, or Node's error if the certificate cannot be used
+ * @internal
+ */
+export async function checkServerOptions(options: ServeSqlOptions): Promise<void> {
+  calls.check('serveSql', {}, options);
+  void new Tokens(options);
+  if (options.tls !== undefined) await ServerCertificate.load(options.tls);
 }
 
 /**

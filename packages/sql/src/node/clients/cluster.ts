@@ -26,7 +26,8 @@ import { ScriptSupport } from '../legacy/script-support.ts';
 import { type LocalReplica, localReplicas } from '../transactions/local-replica.ts';
 import { whenUpToDate } from '../import/migrate.ts';
 import { Gateway } from './gateway.ts';
-import { SharedPragmas } from './rebuilds/shared-pragmas.ts';
+import type { Store } from './rebuilds/control-entries.ts';
+import { PragmaRecords } from './rebuilds/pragma-records.ts';
 import { sleep, type SqlPorts } from '../ports.ts';
 import { systemPorts } from '../system-ports.ts';
 
@@ -68,7 +69,7 @@ export class ClusterAccess {
   readonly clock: Clock;
   readonly transactions: InteractiveTransactions;
   readonly spans: DatabaseSpans | undefined;
-  readonly pragmas: SharedPragmas;
+  readonly pragmas: PragmaRecords;
   readonly #local: LocalReplica | undefined;
   readonly #scripts: ScriptSupport;
   #replicaSeenMs = -Infinity;
@@ -87,11 +88,7 @@ export class ClusterAccess {
     const clock = (this.clock = this.ports.clock);
     this.#scripts = new ScriptSupport(cluster, local, clock);
     this.spans = local?.host?.spans;
-    this.pragmas = new SharedPragmas(
-      () => local?.host?.controlStore?.() ?? null,
-      this.ports,
-      cluster.shard?.group,
-    );
+    this.pragmas = new PragmaRecords(() => this.controlStore(), this.ports, cluster.shard?.group);
     this.transactions = new InteractiveTransactions({
       nodeId: cluster.nodeId ?? '',
       clock,
@@ -105,6 +102,10 @@ export class ClusterAccess {
     });
     local?.onApplied((outcomes) => this.transactions.applied(outcomes));
     local?.onClosed(() => this.transactions.close());
+  }
+
+  controlStore(): Store | null {
+    return this.#local?.host?.controlStore?.() ?? null;
   }
 
   /** Whether the cluster has reached the command version of scripts. It never goes back. */

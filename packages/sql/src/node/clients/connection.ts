@@ -19,6 +19,7 @@ import {
   type ScriptOutcome,
   type SqlStep,
   type Step,
+  strictAlterTable,
 } from '../../script.ts';
 import { outdated } from '../../errors.ts';
 import { dropsTable } from '../../declared-settings.ts';
@@ -36,12 +37,19 @@ import {
   savepointStatement,
 } from '../sqlite/control-statements.ts';
 import { beginEmulated, runAlone } from '../legacy/emulated-transactions.ts';
+import { namesIn } from '../sqlite/identifiers.ts';
 import { typedValue } from '../sqlite/rows.ts';
 import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
-import { isRead, isWrite, type OpenTransaction } from './open-transaction.ts';
+import { isRead, isWrite, type OpenTransaction, type TransactionOptions } from './open-transaction.ts';
 import { defaultFlags, meaningOf } from './pragmas.ts';
-import { ForeignKeyPolicy, oneConnectionAdvice, type PolicyState } from './rebuilds/foreign-key-policy.ts';
+import {
+  type BatchMode,
+  ForeignKeyPolicy,
+  oneConnectionAdvice,
+  type PolicyState,
+} from './rebuilds/foreign-key-policy.ts';
+import { SharedFlags } from './rebuilds/shared-flags.ts';
 import { TransactionHistory } from './rebuilds/transaction-history.ts';
 import { databaseNameOf } from './selected-database.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
@@ -60,6 +68,12 @@ export interface ConnectionOptions {
    * `read-your-writes`: those of this node. `stale`: whatever the replica has. The latter two save a Raft round trip.
    */
   readonly consistency?: ReadConsistency;
+}
+
+/** What a server adds for its streams. */
+interface StreamOptions {
+  readonly isStream?: boolean;
+  readonly sharedPragmas?: readonly string[];
 }
 
 /** What a connection remembers between transactions. */
@@ -82,6 +96,8 @@ interface Open {
   readonly isSavepoint: boolean;
   /** Null: it never has to start again with foreign keys off. */
   readonly history: TransactionHistory | null;
+  /** See {@link BatchMode}. */
+  readonly isCleared: boolean;
 }
 
 export const newConnectionState = (): ConnectionState => ({
@@ -111,6 +127,8 @@ export class Connection {
   readonly #transactionMaxMs: number;
   readonly #consistency: ReadConsistency;
   readonly #policy: ForeignKeyPolicy;
+  /** Null: its flags are its own. */
+  readonly #shared: SharedFlags | null;
   #open: Open | null = null;
   /** Why the cluster has rolled the transaction back. Until the client ends it, its statements fail with this error. */
   #loss: SqliteError | null = null;
@@ -126,7 +144,8 @@ export class Connection {
       transactionMaxMs = connectionDefaults.transactionMaxMs,
       consistency = connectionDefaults.consistency,
       isStream = false,
-    }: ConnectionOptions & { readonly isStream?: boolean } = {},
+      sharedPragmas = [],
+    }: ConnectionOptions & StreamOptions = {},
     client: string | null = null,
     state: ConnectionState = newConnectionState(),
   ) {
@@ -136,8 +155,17 @@ export class Connection {
     this.state = state;
     this.#transactionMaxMs = transactionMaxMs;
     this.#consistency = consistency;
-    const query = this.#inspect.bind(this);
-    this.#policy = new ForeignKeyPolicy({ access: this.#access, client, isStream, state, query });
+    this.#shared =
+      client !== null && sharedPragmas.includes(client) ? new SharedFlags(this.#access, client) : null;
+    this.#policy = new ForeignKeyPolicy({
+      access: this.#access,
+      client,
+      isStream: isStream && this.#shared === null,
+      state,
+      query: this.#inspect.bind(this),
+      begin: (foreignKeys) =>
+        this.#newTransaction(true, { foreignKeys, state: { ...state }, statementsMax: Infinity }),
+    });
   }
 
   get isAutocommit(): boolean {
@@ -269,8 +297,10 @@ export class Connection {
   async #executeAll(statements: readonly string[]): Promise<SqlSuccess> {
     let result = noRows;
     for (let at = 0; at < statements.length;) {
-      const rebuild = this.isAutocommit && !this.state.flags.foreign_keys ? rebuildAt(statements, at) : [];
-      if (rebuild.length === 0) {
+      const mayRebuild = this.isAutocommit && (this.#shared !== null || !this.state.flags.foreign_keys);
+      const rebuild = mayRebuild ? rebuildAt(statements, at) : [];
+      // With shared flags, a script stops halfway as on a file. But a temporary table needs a transaction.
+      if (rebuild.length === 0 || (this.#shared !== null && !rebuild.some(createsTemporary))) {
         result = await this.#execute({ sql: statements[at++] as string, params: [] });
         continue;
       }
@@ -299,6 +329,7 @@ export class Connection {
   async #control(control: ControlStatement): Promise<SqlSuccess> {
     switch (control.kind) {
       case 'begin':
+        await this.#loadSharedFlags();
         await this.#begin(control.mode);
         return noRows;
       case 'commit':
@@ -335,6 +366,12 @@ export class Connection {
       throw new SqliteError('SQLITE_READONLY', 'attempt to write in a read-only transaction');
     try {
       if (writes) await this.#policy.beforeWrite();
+      if (this.#shared !== null && mayAlter(step)) {
+        await this.#loadSharedFlags();
+        await open.transaction.run(
+          this.state.flags.legacy_alter_table ? { ...strictAlterTable, value: 1 } : strictAlterTable,
+        );
+      }
       return await this.#runInTransaction(open, step);
     } catch (error) {
       // A failed write may have kept some of its changes.
@@ -353,7 +390,7 @@ export class Connection {
   async #runInTransaction(open: Open, step: Step): Promise<SqlSuccess> {
     const { transaction, history } = open;
     if (history === null) return transaction.run(step);
-    let mode: ForeignKeys | null = await this.#policy.forStatement(step, true);
+    let mode: ForeignKeys | null = await this.#policy.forStatement(step, true, open.isCleared);
     try {
       if (mode === 'on') return history.add(step, await transaction.run(step));
     } catch (error) {
@@ -395,22 +432,40 @@ export class Connection {
   }
 
   async #runAlone(step: Step, writes: boolean): Promise<SqlSuccess> {
+    if (writes && this.#shared !== null) await this.#loadSharedFlags();
     if (!(await this.#access.supportsScripts()))
       return runAlone(this.#access, step, this.state.flags.foreign_keys, this.#consistency);
     const alone = step.kind === 'sql' ? { ...step, mayFail: true } : step;
     const run = async (foreignKeys: ForeignKeys): Promise<SqlResult> =>
       (await this.#runScript([alone], foreignKeys)).results.at(-1) ?? noRows;
     const foreignKeys = writes ? await this.#policy.forStatement(step, false) : 'on';
+    if (this.#needsStrictAlter([step], foreignKeys)) return this.#runInteractively(step, { foreignKeys });
     let result = await run(foreignKeys);
     if (!result.ok && (await this.#policy.forRetry(step, result.error)) !== null) result = await run('off');
     if (result.ok || result.tooLarge !== true || isRead(step)) return succeeded(result);
     // Replicas store the results of a script. Those of an interactive transaction stay on this node, and may be larger.
-    const {
-      results: [large = noRows],
-      failure,
-    } = await this.#stepByStep([() => this.#run(step)], 'immediate', foreignKeys);
+    return this.#runInteractively(step, { foreignKeys, isCleared: true });
+  }
+
+  async #runInteractively(step: Step, keys: BatchMode): Promise<SqlSuccess> {
+    const { results, failure } = await this.#stepByStep([() => this.#run(step)], 'immediate', keys);
     if (failure !== undefined) throw failure.error;
-    return large;
+    return results[0] ?? noRows;
+  }
+
+  /** Adopts what the token's streams have set. As in SQLite, an open transaction keeps its `foreign_keys`. */
+  async #loadSharedFlags(): Promise<void> {
+    if (this.#shared === null) return;
+    this.#checkPermission('read');
+    if (!(await this.#access.supportsScripts())) throw outdated();
+    const shared = await this.#shared.read();
+    this.state.flags.legacy_alter_table = shared.legacy_alter_table;
+    if (this.isAutocommit) this.state.flags.foreign_keys = shared.foreign_keys;
+  }
+
+  /** Whether the steps need {@link strictAlterTable}, and so an interactive transaction. */
+  #needsStrictAlter(steps: readonly Step[], foreignKeys: ForeignKeys): boolean {
+    return this.#shared !== null && foreignKeys !== 'on' && steps.some(mayAlter);
   }
 
   /** @returns the outcome, without the results of the steps for the connection's flags. */
@@ -439,21 +494,22 @@ export class Connection {
     mode: BeginMode,
     limit?: ResultLimit,
   ): Promise<BatchOutcome> {
-    let foreignKeys = this.#policy.own;
+    let keys: BatchMode;
     try {
-      if (mode !== 'readonly' && this.isAutocommit && !this.#isClosed)
-        foreignKeys = await this.#policy.forBatch(statements.map(({ sql }) => sql));
+      if (this.#shared !== null) await this.#loadSharedFlags();
+      const asksPolicy = this.#shared === null && mode !== 'readonly' && this.isAutocommit && !this.#isClosed;
+      keys = asksPolicy ? await this.#policy.forBatch(statements) : { foreignKeys: this.#policy.own };
     } catch (error) {
       return { results: [], failure: { at: 0, error: SqliteError.from(error) } };
     }
     const asScript =
-      limit?.isReached === true ? null : await this.#batchAsScript(statements, mode, foreignKeys);
+      limit?.isReached === true ? null : await this.#batchAsScript(statements, mode, keys.foreignKeys);
     for (const result of asScript?.results ?? []) limit?.count(result);
     const calls = statements.map((statement) => () => {
       const execute = (): Promise<SqlSuccess> => this.#execute(statement);
       return limit?.run(statement.sql, execute) ?? execute();
     });
-    return asScript ?? this.#stepByStep(calls, mode, foreignKeys);
+    return asScript ?? this.#stepByStep(calls, mode, keys);
   }
 
   /** Null: nothing has happened, and the batch has to run as an interactive transaction. */
@@ -472,11 +528,14 @@ export class Connection {
     }
     if (this.#isClosed || !this.isAutocommit || steps.length === 0) return null;
     if ((mode === 'readonly' && !steps.every(isRead)) || !(await this.#access.supportsScripts())) return null;
+    if (this.#needsStrictAlter(steps, foreignKeys)) return null;
     let outcome: ScriptOutcome;
     try {
       outcome = await this.#runScript(steps, foreignKeys);
     } catch (error) {
-      if (ClusterError.is(error) && error.code === 'SQL_WRITE_TOO_LONG' && steps.length > 1) return null;
+      const wasNotAdmitted =
+        ClusterError.is(error) && ['SQL_WRITE_TOO_LONG', 'SQL_REJECTED'].includes(error.code);
+      if (wasNotAdmitted && steps.length > 1) return null;
       return { results: [], failure: { at: 0, error: SqliteError.from(error) } };
     }
     const results = outcome.results.flatMap((result, at) => (result.ok ? named(result, statements[at]) : []));
@@ -490,12 +549,12 @@ export class Connection {
   async #stepByStep(
     calls: readonly (() => Promise<SqlSuccess>)[],
     mode: BeginMode,
-    foreignKeys: ForeignKeys,
+    keys: BatchMode,
   ): Promise<BatchOutcome> {
     const results: SqlSuccess[] = [];
     let hasBegun = false;
     try {
-      await this.#begin(mode, { foreignKeys });
+      await this.#begin(mode, keys);
       hasBegun = true;
       for (const call of calls) {
         if (this.isAutocommit) throw closed();
@@ -510,40 +569,53 @@ export class Connection {
     }
   }
 
-  async #begin(mode: BeginMode, { foreignKeys = this.#policy.own, isSavepoint = false } = {}): Promise<void> {
+  async #begin(
+    mode: BeginMode,
+    { foreignKeys = this.#policy.own, isSavepoint = false, isCleared = false } = {},
+  ): Promise<void> {
     if (!this.isAutocommit)
       throw new SqliteError('SQLITE_ERROR', 'cannot start a transaction within a transaction');
-    const isImmediate = mode === 'immediate';
+    const { state, statementsMax } = this;
+    const transaction = await this.#newTransaction(mode === 'immediate', {
+      foreignKeys,
+      state,
+      statementsMax,
+    });
+    const isReadOnly = mode === 'readonly';
+    const mayRestart = this.#policy.followsClient && foreignKeys === 'on' && !isReadOnly;
+    const history = mayRestart ? new TransactionHistory(state.counters) : null;
+    this.#open = { transaction, isReadOnly, savepoints: [], isSavepoint, history, isCleared };
+    if (this.#isClosed) {
+      this.#abandon();
+      throw closed();
+    }
+  }
+
+  async #newTransaction(
+    isImmediate: boolean,
+    given: Pick<TransactionOptions, 'foreignKeys' | 'state' | 'statementsMax'>,
+  ): Promise<OpenTransaction> {
     // Other writers wait for it, even if it writes nothing.
     this.#checkPermission(isImmediate ? 'write' : 'read');
-    const { client, state } = this;
-    const options = {
-      client,
-      state,
-      foreignKeys,
-      timeoutMs: this.#transactionMaxMs,
-      statementsMax: this.statementsMax,
-    };
+    const options = { ...given, client: this.client, timeoutMs: this.#transactionMaxMs };
     const replica = await this.#access.localReplica();
     const gateway = replica === null ? await this.#access.gateway() : null;
     let transaction: OpenTransaction;
     if (gateway !== null) transaction = await gateway.begin(isImmediate, options);
     else if (replica === null) {
-      const emulated = state.flags.defer_foreign_keys ? 'rebuild' : foreignKeys;
+      const emulated = this.state.flags.defer_foreign_keys ? 'rebuild' : given.foreignKeys;
       transaction = await beginEmulated(this.#access, isImmediate, { ...options, foreignKeys: emulated });
     } else {
       const local = (transaction = new LocalTransaction(this.#access, replica, options));
       await local.begin(isImmediate);
     }
-    const isReadOnly = mode === 'readonly';
-    const mayRestart = this.#policy.followsClient && foreignKeys === 'on' && !isReadOnly;
-    const history = mayRestart ? new TransactionHistory(state.counters) : null;
-    this.#open = { transaction, isReadOnly, savepoints: [], isSavepoint, history };
-    if (this.#isClosed) {
-      this.#abandon();
-      throw closed();
+    try {
+      for (const step of this.#flagSteps()) await transaction.run(step);
+    } catch (error) {
+      transaction.abandon();
+      throw error;
     }
-    for (const step of this.#flagSteps()) await transaction.run(step);
+    return transaction;
   }
 
   async #commit(): Promise<void> {
@@ -579,7 +651,10 @@ export class Connection {
   async #savepoint(step: SavepointStep): Promise<SqlSuccess> {
     const { kind, name } = step;
     if (this.#loss !== null) throw this.#loss;
-    if (this.isAutocommit && kind === 'savepoint') await this.#begin('deferred', { isSavepoint: true });
+    if (this.isAutocommit && kind === 'savepoint') {
+      await this.#loadSharedFlags();
+      await this.#begin('deferred', { isSavepoint: true });
+    }
     const { savepoints = [], isSavepoint = false } = this.#open ?? {};
     const at = savepoints.findLastIndex((one) => isSameName(one, name));
     if (kind !== 'savepoint' && at === -1)
@@ -593,6 +668,8 @@ export class Connection {
 
   async #pragma(pragma: Pragma): Promise<SqlSuccess> {
     const { flags } = this.state;
+    if (pragma.value === null && /^(?:foreign_keys|legacy_alter_table)$/.test(pragma.name))
+      await this.#loadSharedFlags();
     const meaning = meaningOf(pragma, flags, await this.#access.supportsScripts());
     if (meaning.kind === 'answer') return meaning.result;
     if (meaning.kind === 'step') return this.#run(meaning.step);
@@ -601,6 +678,10 @@ export class Connection {
     if (!this.isAutocommit && name === 'foreign_keys') return noRows;
     if (!this.isAutocommit && name !== 'foreign_keys')
       await this.#run({ kind: 'pragma', name, value: Number(isOn) });
+    if (this.#shared !== null && name !== 'defer_foreign_keys') {
+      this.#checkPermission('read');
+      await this.#shared.set(name, isOn);
+    }
     flags[name] = isOn;
     if (this.#refusal('write') === null) await this.#policy.pragmaSent(name, isOn);
     return noRows;
@@ -623,6 +704,12 @@ export class Connection {
     return refusalFor(this.#access.cluster.clients, this.client, { to, database: this.database });
   }
 }
+
+const createsTemporary = (sql: string): boolean =>
+  /^create temp(?:orary)?$/.test(namesIn(sql).slice(0, 2).join(' '));
+
+const mayAlter = (step: Step): boolean =>
+  step.kind === 'sql' && parseStatements(step.sql).some(({ verb }) => verb === 'alter');
 
 const closed = (): SqliteError => new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
 

@@ -155,7 +155,7 @@ export class LocalTransaction implements OpenTransaction {
   }
 
   #stamped(step: SqlStep): SqlStep {
-    return { ...step, ...timeAndSeed(this.#replica.ports, this.#replica.rules), mayFail: true };
+    return { ...timeAndSeed(this.#replica.ports, this.#replica.rules), ...step, mayFail: true };
   }
 
   get #signal(): AbortSignal {

@@ -84,7 +84,7 @@ export const shuttingDown = (): HttpError =>
     'The node is shutting down, and has not executed the request. Retry it at another node.',
   );
 
-type StreamOptions = ConnectionOptions & HranaOptions;
+type StreamOptions = ConnectionOptions & HranaOptions & { readonly sharedPragmas?: readonly string[] };
 
 /** The streams of one server. */
 export class Streams {

@@ -14,10 +14,19 @@ export class Tokens {
   constructor({
     token,
     tokens = {},
+    sharedPragmas = [],
   }: {
     readonly token?: string;
     readonly tokens?: Readonly<Record<string, string>>;
+    readonly sharedPragmas?: readonly string[];
   }) {
+    const unknown = sharedPragmas.findIndex((name) => !Object.hasOwn(tokens, name));
+    // The entry is not quoted, because it may be the secret instead of its name.
+    if (unknown !== -1)
+      throw argumentError(
+        'SQL_ARGUMENT_INVALID',
+        `serveSql(options.sharedPragmas[${unknown}]) must be a name from \`tokens\``,
+      );
     const named: [string, string | null][] = Object.entries(tokens).map(([name, secret]) => [secret, name]);
     if (token !== undefined) named.push([token, null]);
     this.#clients = new Map(named.map(([secret, name]) => [hashOf(`Bearer ${secret}`), name]));

@@ -1,7 +1,7 @@
 /** The messages to and from the threads of a database. */
 import type { DataSample, Statement as StatementWithValues } from '@cluster/transactions';
 import type { Write } from '../../commands.ts';
-import type { SqlResult } from '../../results.ts';
+import type { SqlFailure, SqlResult } from '../../results.ts';
 import type { Counters, DescribeStep, Precondition, Script, SqlStep, Step } from '../../script.ts';
 import type { Batch } from '../apply/batch-parts.ts';
 import type { Applied, ApplyOptions, SessionRow } from '../apply/worker/engine.ts';
@@ -69,6 +69,8 @@ export interface ReaderCalls {
    * compile.
    */
   judge(...sql: string[]): boolean | null;
+  /** The error of a rename with foreign keys off that would leave references to the former name; null if there is none. */
+  blockedRename(steps: readonly Step[]): SqlFailure | null;
   /** Fails if the b-trees of the file are corrupt. */
   checkStructure(): void;
 }

@@ -14,6 +14,7 @@ import {
   type Script,
   type ScriptOutcome,
   type Step,
+  strictAlterTable,
 } from '../../../script.ts';
 import { seedOfStep } from '../../../seed.ts';
 import {
@@ -25,6 +26,7 @@ import {
 } from '../../../statements.ts';
 import { alterColumn, type ColumnChange, columnChangeOf } from './alter-column.ts';
 import { reserved, reservedName } from '../../sqlite/authorizer.ts';
+import { isBlocked, leavesReferences, withLegacyRename } from './blocked-rename.ts';
 import { CommitChecks, probeName } from './commit-checks.ts';
 import type { Connection, Output } from '../../sqlite/connection.ts';
 import { DeterministicFunctions } from './deterministic-functions.ts';
@@ -57,6 +59,8 @@ export interface StepOptions {
   readonly resultBytesMax: number;
   /** Whether SQL that only reads runs on this replica alone, with the permissions of a query. */
   readonly readsLocally: boolean;
+  /** Whether the step is not in the Raft log yet, so that it may fail where a replica would succeed. */
+  readonly isProvisional?: boolean;
 }
 
 export const writeOptions: StepOptions = {
@@ -84,6 +88,8 @@ export class Executor {
   #bounded = { epoch: 0, strings: new Map<string, boolean>() };
   /** Connection flags that the current script has turned on. */
   readonly #flags = new Set<string>();
+  /** See {@link strictAlterTable}. */
+  #altersStrictly = false;
 
   constructor(connection: Connection) {
     this.connection = connection;
@@ -245,6 +251,7 @@ export class Executor {
   resetFlags(): void {
     for (const name of this.#flags) this.connection.database.exec(`PRAGMA ${name} = OFF`);
     this.#flags.clear();
+    this.#altersStrictly = false;
   }
 
   /** Rebuilds the indexes that may depend on `'now'`, whose entries SQLite no longer finds later. @returns null if there are none. */
@@ -324,6 +331,7 @@ export class Executor {
     // Turning the flag off would make SQLite forget the violations so far.
     if (name === 'defer_foreign_keys' && value === 0) return noRows;
     this.connection.database.exec(`PRAGMA ${name} = ${value}`);
+    if (name === strictAlterTable.name) this.#altersStrictly = value === strictAlterTable.value;
     if (flagPragmas.some((flag) => flag === name)) this.#flags.add(name);
     return noRows;
   }
@@ -336,7 +344,10 @@ export class Executor {
   }
 
   /** Runs all statements of a string. The result is that of the last one, with the number of rows that all have changed. */
-  #runString({ sql, params }: StatementWithValues, { resultBytesMax, readsLocally }: StepOptions): SqlResult {
+  #runString(
+    { sql, params }: StatementWithValues,
+    { resultBytesMax, readsLocally, isProvisional = false }: StepOptions,
+  ): SqlResult {
     let result: SqlResult = noRows;
     let rowsAffected = 0;
     try {
@@ -353,7 +364,7 @@ export class Executor {
               resultBytesMax,
               'query',
             )
-          : this.#runStatement(statement, values, resultBytesMax);
+          : this.#runStatement(statement, values, resultBytesMax, isProvisional);
         if (!result.ok) return result;
         rowsAffected += result.rowsAffected;
         if (supports(this.connection.rules, 'freshPlans') || /virtual/i.test(statement.sql))
@@ -366,7 +377,12 @@ export class Executor {
     return { ...result, rowsAffected };
   }
 
-  #runStatement(statement: Statement, values: readonly SqlValue[], resultBytesMax: number): SqlResult {
+  #runStatement(
+    statement: Statement,
+    values: readonly SqlValue[],
+    resultBytesMax: number,
+    isProvisional: boolean,
+  ): SqlResult {
     const { connection } = this;
     if (probeName.test(statement.sql)) return { ok: false, error: reservedName };
     const run = (): SqlResult => connection.execute(statement, values, resultBytesMax);
@@ -382,18 +398,14 @@ export class Executor {
         keysAtEnd &&
         (keysUnchecked !== true || supports(connection.rules, 'alterTable')) &&
         statement.verb === 'alter';
-      if (result.ok || !isRebuild || !/^error in (view|trigger) .*no such table/.test(result.error))
-        return result;
-      // During a rebuild, views and triggers refer to the dropped table, and SQLite refuses to give its name to the new one.
-      const { settings } = connection;
-      connection.settings = { ...settings, plainRename: true };
-      try {
-        const retried = run();
-        // The first error names the view.
-        return retried.ok || predates(connection.rules, 'alterTable') ? retried : result;
-      } finally {
-        connection.settings = settings;
-      }
+      if (result.ok || !isRebuild || !isBlocked(result)) return result;
+      // Without a result code, so that the step is undone and never logged.
+      const rejected: SqlFailure = { ok: false, error: result.error };
+      if (isProvisional && this.#altersStrictly) return rejected;
+      const retried = withLegacyRename(connection, run);
+      if (isProvisional && retried.ok && leavesReferences(connection, statement.sql)) return rejected;
+      // The first error names the view.
+      return retried.ok || predates(connection.rules, 'alterTable') ? retried : result;
     });
   }
 

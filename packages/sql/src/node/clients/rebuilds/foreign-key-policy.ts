@@ -6,17 +6,29 @@
  * of its token would corrupt those of other applications. So it applies only to the `DROP TABLE`, and only if its own stream has not used
  * it. In doubt, a statement that would change other tables is refused.
  *
+ * None of this applies to a token in `sharedPragmas`, whose setting is known: see `shared-flags.ts`.
+ *
  * The node that accepts the statement decides, and logs an ordinary script. So replicas of any release apply it alike.
  */
+import type { Statement } from '@cluster/transactions';
 import type { ForeignKeys, Step } from '../../../script.ts';
 import { randomId } from '../../ports.ts';
 import type { ClusterAccess } from '../cluster.ts';
 import { defaultFlags, type Flags } from '../pragmas.ts';
 import { SqliteError } from '../sqlite-error.ts';
+import { type Cascade, type ComparisonOptions, lastingCascade } from './batch-comparison.ts';
 import type { PragmaStatus } from './pragma-record.ts';
-import { childrenOf, hasRows, missingParents, namedCopy, type Query, rolesOf } from './schema-queries.ts';
-import type { SharedPragma } from './shared-pragmas.ts';
-import { replacesTable, type TableStatement, tableStatements } from './table-statements.ts';
+import {
+  childrenOf,
+  hasRows,
+  missingParents,
+  namedCopy,
+  type Query,
+  restrictsItself,
+  rolesOf,
+} from './schema-queries.ts';
+import type { SharedPragma } from './pragma-records.ts';
+import { addsChild, replacesTable, type TableStatement, tableStatements } from './table-statements.ts';
 
 export const oneConnectionAdvice =
   'run the PRAGMAs and the rebuild on one connection: as one SQL string, or with `cluster sql`';
@@ -34,7 +46,26 @@ interface PolicyOptions {
   readonly isStream: boolean;
   readonly state: PolicyState;
   readonly query: Query;
+  /** Begins a transaction with the connection's settings that is not the client's. */
+  readonly begin: ComparisonOptions['begin'];
 }
+
+export interface BatchMode {
+  readonly foreignKeys: ForeignKeys;
+  /** Whether a dry run has cleared the batch as a whole, so that none of its statements may be refused. */
+  readonly isCleared?: boolean;
+}
+
+/** What the schema before some statements says about them. */
+interface Assessment {
+  readonly needsKeysOff: boolean;
+  /** A reason to refuse them. */
+  readonly cascade?: Cascade | undefined;
+  /** Whether the token's setting is unknown, and a table that they drop may have children by then. */
+  readonly isInDoubt?: boolean;
+}
+
+const keysOff: Assessment = { needsKeysOff: true };
 
 const mayDropOrRename = (sql: string): boolean => /\b(?:drop|rename)\b/i.test(sql);
 
@@ -75,33 +106,63 @@ export class ForeignKeyPolicy {
     await access.pragmas.record(client, 'foreign_keys', { kind: 'write', stream: state.keysOff.id });
   }
 
-  /** In a transaction, a mode other than its own means that it has to start again. */
-  async forStatement(step: Step, isInTransaction: boolean): Promise<ForeignKeys> {
+  /** In a transaction, a mode other than its own means that it has to start again. @param isCleared see {@link BatchMode}. */
+  async forStatement(step: Step, isInTransaction: boolean, isCleared = false): Promise<ForeignKeys> {
     if (!this.followsClient || step.kind !== 'sql' || !mayDropOrRename(step.sql)) return this.own;
     const [{ query }, statements] = [this.#options, tableStatements(step.sql)];
-    if (statements.length > 1) return this.forBatch([step.sql]);
-    if (!(await this.#needsKeysOff(statements))) return 'on';
+    if (statements.length > 1)
+      return isCleared ? 'on' : (await this.forBatch([step], isInTransaction)).foreignKeys;
+    const { needsKeysOff, cascade } = await this.#assess(statements);
+    if (cascade !== undefined && !isCleared) throw await this.#refusal(cascade);
+    if (!needsKeysOff) return 'on';
     // Foreign keys cannot be checked halfway through a rebuild.
     if (!isInTransaction) return 'off';
     const [{ table }] = statements as [TableStatement];
     // A replay can fail, so a transaction avoids it if no row is at stake, as in the migrations of a new database.
     const related = [...(await childrenOf(query, table)), ...(await missingParents(query, table))];
-    if (related.length === 0) return 'on';
+    if (related.length === 0 && !(await restrictsItself(query, table, true))) return 'on';
     return (await namedCopy(query, table)) === null ? 'off' : 'rebuild';
+  }
+
+  /** @param isInTransaction whether the client may hold the write lock, which a dry run needs. */
+  async forBatch(batch: readonly Statement[], isInTransaction = false): Promise<BatchMode> {
+    const { access, begin } = this.#options;
+    if (this.own === 'on' && !this.followsClient) return { foreignKeys: 'on' };
+    const strings = batch.map(({ sql }) => sql);
+    const statements = strings.some(mayDropOrRename) ? strings.flatMap(tableStatements) : [];
+    const {
+      needsKeysOff,
+      cascade: suspected = null,
+      isInDoubt = false,
+    } = this.own === 'on' ? await this.#assess(statements) : keysOff;
+    if (!needsKeysOff) {
+      const isCompared =
+        isInDoubt && statements.length > 1 && !isInTransaction && (await access.supportsScripts());
+      const cascade = isCompared
+        ? await lastingCascade(batch, { ports: access.ports, begin, suspected })
+        : suspected;
+      if (cascade === null) return { foreignKeys: 'on', isCleared: isCompared };
+      // Only the dry run finds the children that a table has gained under another name.
+      if (suspected !== null || (await this.#status('foreign_keys')).state !== 'unused')
+        throw await this.#refusal(cascade);
+    }
+    return { foreignKeys: await this.#withKeysOff(strings, statements) };
   }
 
   /**
    * SQL strings that run atomically, and drop a table with foreign keys off, must leave no new violation. Replicas count violations by the
    * names of child and parent. So that check is skipped if a parent stays dropped, or old orphan rows end up under other names.
    */
-  async forBatch(strings: readonly string[]): Promise<ForeignKeys> {
+  async #withKeysOff(
+    strings: readonly string[],
+    statements: readonly TableStatement[],
+  ): Promise<ForeignKeys> {
     const { query } = this.#options;
-    const statements = strings.some(mayDropOrRename) ? strings.flatMap(tableStatements) : [];
-    if (this.own === 'on' && !(this.followsClient && (await this.#needsKeysOff(statements)))) return 'on';
     for (const [at, { kind, table }] of statements.entries()) {
       if (kind !== 'drop') continue;
       const isKept = statements.slice(at).some(({ creates }) => creates === table);
       const moves = (parent: string): boolean => !isKept || !strings.some((sql) => sql.includes(parent));
+      if (!isKept && this.followsClient && addsChild(statements, at)) return 'off';
       if (!isKept && (await childrenOf(query, table)).length > 0) return 'off';
       if ((await missingParents(query, table)).some(moves)) return 'off';
     }
@@ -124,10 +185,11 @@ export class ForeignKeyPolicy {
     return null;
   }
 
-  async #needsKeysOff(statements: readonly TableStatement[]): Promise<boolean> {
+  async #assess(statements: readonly TableStatement[]): Promise<Assessment> {
     const { query } = this.#options;
     let status: PragmaStatus | undefined;
-    let refusal: SqliteError | undefined;
+    let cascade: Cascade | undefined;
+    let isInDoubt = false;
     for (const [at, { kind, table }] of statements.entries()) {
       if (kind !== 'drop' && kind !== 'rename') continue;
       const earlier = statements.slice(0, at);
@@ -135,14 +197,19 @@ export class ForeignKeyPolicy {
       const roles = await rolesOf(query, name);
       const isParent = roles.isParent || earlier.some(({ parents }) => parents.includes(table));
       // Other tables do not depend on the control store.
-      if (!isParent && !(roles.isChild && kind === 'drop')) continue;
+      if (!isParent && !((roles.isChild || name !== table) && kind === 'drop')) continue;
       const { state, isLatest, wasSent } = (status ??= await this.#status('foreign_keys'));
       if (kind === 'rename') {
         if (wasSent && (await this.#status('legacy_alter_table')).isLatest) throw renameRefused(table);
         continue;
       }
-      if (state === 'unused' && (isParent || (await missingParents(query, name)).length > 0)) return true;
-      if (isParent && wasSent && replacesTable(statements, at)) return true;
+      if (
+        state === 'unused' &&
+        (isParent || (await missingParents(query, name)).length > 0 || (await restrictsItself(query, name)))
+      )
+        return keysOff;
+      if (isParent && wasSent && replacesTable(statements, at)) return keysOff;
+      isInDoubt ||= state !== 'default' && (isParent || name !== table);
       // The author of a script without the PRAGMA may rely on the cascade.
       if (!isParent || (!wasSent && state === 'default' && statements.length > 1)) continue;
       // A record can be lost, for example if a node without a quorum has acknowledged the PRAGMA. So four names count, too.
@@ -150,11 +217,19 @@ export class ForeignKeyPolicy {
       if (copy === null && state === 'default') continue;
       const dropped = earlier.flatMap((one) => (one.kind === 'drop' ? one.table : []));
       const child = (await childrenOf(query, name, /CASCADE|SET/)).find((one) => !dropped.includes(one));
-      if (copy === 'generated' ? wasSent : copy !== null && isLatest && child !== undefined) return true;
-      if (child !== undefined) refusal ??= dropRefused(table, child);
+      if (copy === 'generated' ? wasSent : copy !== null && isLatest && child !== undefined) return keysOff;
+      if (child !== undefined) cascade ??= { table, child };
     }
-    if (refusal !== undefined) throw refusal;
-    return false;
+    return { needsKeysOff: false, cascade, isInDoubt: isInDoubt || cascade !== undefined };
+  }
+
+  async #refusal(cascade: Cascade): Promise<SqliteError> {
+    const { access, client } = this.#options;
+    const { state, wasSent } = await this.#status('foreign_keys');
+    // A refusal that is due only to the name of a copy does not expire.
+    if (wasSent || state !== 'default')
+      await access.pragmas.record(client, 'foreign_keys', { kind: 'refusal' });
+    return dropRefused(cascade);
   }
 
   #status(name: SharedPragma): Promise<PragmaStatus> {
@@ -162,12 +237,13 @@ export class ForeignKeyPolicy {
   }
 }
 
-const dropRefused = (table: string, child: string): SqliteError =>
+const dropRefused = ({ table, child }: Cascade): SqliteError =>
   new SqliteError(
     'SQLITE_ERROR',
     `DROP TABLE ${table} was refused: it may be part of a table rebuild, but foreign keys are on, so rows of ${child} would be deleted or changed. ` +
       `To keep them, send PRAGMA foreign_keys = OFF directly before this statement or its transaction, and continue from there. ` +
-      `To cascade, first run DELETE FROM ${table} as a separate statement.`,
+      `To cascade, first run DELETE FROM ${table} as a separate statement. ` +
+      `To avoid this error, give the migration tool its own token, and list it in the server option sharedPragmas.`,
   );
 
 const renameRefused = (table: string): SqliteError =>

@@ -1,9 +1,11 @@
 /** What the streams of one client have done with a PRAGMA. To *set* it is to give it the value that is not the default. */
 import * as z from 'zod';
 
-export const recentMs = 10 * 60_000;
+const recentMs = 10 * 60_000;
 const rememberedMs = 24 * 3_600_000;
 const streamsMax = 16;
+/** Stands for the latest refusal among the streams. */
+const refusalId = 'refusal';
 
 /** A stream that has set the PRAGMA, and has not reset it. It leaves doubt until `untilMs`. */
 const stream = z.object({ id: z.string(), atMs: z.number(), isUnused: z.boolean(), untilMs: z.number() });
@@ -14,6 +16,8 @@ export type PragmaRecord = Required<z.infer<typeof stored>> & { streams: z.infer
 export type PragmaEvent =
   | { readonly kind: 'set'; readonly stream: string; readonly replaces?: string | undefined }
   | { readonly kind: 'write'; readonly stream: string }
+  /** A `DROP TABLE` was refused. Its retry must not cascade either. */
+  | { readonly kind: 'refusal' }
   /** Without `stream`, it comes from one that has not set the PRAGMA. */
   | { readonly kind: 'reset'; readonly stream?: string | undefined };
 export type TimedEvent = PragmaEvent & { readonly atMs: number };
@@ -45,10 +49,24 @@ export function statusOf(record: PragmaRecord | null, nowMs: number): PragmaStat
   };
 }
 
+export const isWorthStoring = ({ kind, atMs }: TimedEvent, nowMs: number): boolean =>
+  nowMs - atMs <= (kind === 'refusal' ? rememberedMs : recentMs);
+
 /** Idempotent, because a write whose response was lost is retried. */
 export function withEvent(record: PragmaRecord | null, event: TimedEvent): PragmaRecord | null {
   const { atMs } = event;
   const streams = record?.streams.filter(({ untilMs }) => atMs < untilMs) ?? [];
+  if (event.kind === 'refusal') {
+    const untilMs = Math.max(atMs + rememberedMs, streams.find(({ id }) => id === refusalId)?.untilMs ?? 0);
+    // Tools send `ON` after a failure. A reset leaves later entries alone, also at a node of 0.7, so this one is dated at its end.
+    const refusal = { id: refusalId, atMs: untilMs, isUnused: false, untilMs };
+    return {
+      atMs: 0,
+      isReset: true,
+      ...record,
+      streams: [...streams.filter(({ id }) => id !== refusalId), refusal],
+    };
+  }
   const others = streams.filter(({ id }) => id !== event.stream);
   if (event.kind === 'reset') {
     // A later PRAGMA may have overtaken this event.
@@ -61,10 +79,11 @@ export function withEvent(record: PragmaRecord | null, event: TimedEvent): Pragm
   if (isUnused && others.length < streams.length) return record;
   const own = { id: event.stream, atMs, isUnused, untilMs: atMs + (isUnused ? rememberedMs : recentMs) };
   const all = [...others.filter(({ id }) => !isUnused || id !== event.replaces), own];
-  if (all.length > streamsMax) {
+  while (all.length > streamsMax) {
     // The two oldest become one that no stream owns, so their doubt remains.
-    const untilMs = Math.max(...all.splice(0, 2).map((one) => one.untilMs));
-    all.unshift({ id: '', atMs, isUnused: false, untilMs });
+    const oldest = all.splice(0, 2);
+    const untilMs = Math.max(...oldest.map((one) => one.untilMs));
+    all.unshift({ id: '', atMs: Math.max(atMs, ...oldest.map((one) => one.atMs)), isUnused: false, untilMs });
   }
   return isUnused || record === null ? { atMs, isReset: false, streams: all } : { ...record, streams: all };
 }

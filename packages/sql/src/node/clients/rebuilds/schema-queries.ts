@@ -1,5 +1,6 @@
 /** What the foreign key policy needs to know about tables. Names are folded. */
 import type { SqlValue } from '@cluster/transactions';
+import { namesIn } from '../../sqlite/identifiers.ts';
 import { quotedName } from '../../sqlite/row-ids.ts';
 
 /** A query that sees what the connection's next write would. */
@@ -56,4 +57,25 @@ export async function namedCopy(query: Query, table: string): Promise<'generated
   );
   if ((row?.[0] ?? null) === null) return null;
   return Number(row?.[0]) === 1 ? 'generated' : 'conventional';
+}
+
+/** Whether a key of the table to itself has `ON DELETE RESTRICT`, which fails `DROP TABLE`. @param isUsed counts only one that a row uses. */
+export async function restrictsItself(query: Query, table: string, isUsed = false): Promise<boolean> {
+  const sql = `SELECT "from" FROM pragma_foreign_key_list(?1) WHERE lower("table") = ?1 AND on_delete = 'RESTRICT'`;
+  const isSet = (await query(sql, table)).map(([name]) => `${quotedName(String(name))} NOT NULL`);
+  return isSet.length > 0 && (!isUsed || hasRows(query, table, isSet.join(' OR ')));
+}
+
+/** The names, and those of all tables that a write to one of them can reach through foreign keys and triggers. */
+export async function withDependents(query: Query, names: readonly string[]): Promise<ReadonlySet<string>> {
+  const keys = await query(`SELECT lower(k."table"), lower(s.name)
+    FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k WHERE s.type = 'table'`);
+  const triggers = await query("SELECT lower(tbl_name), sql FROM sqlite_schema WHERE type = 'trigger'");
+  const reached = new Set(names);
+  for (const name of reached) {
+    for (const [parent, child] of keys) if (parent === name) reached.add(String(child));
+    for (const [table, sql] of triggers)
+      if (table === name) for (const other of namesIn(String(sql))) reached.add(other);
+  }
+  return reached;
 }

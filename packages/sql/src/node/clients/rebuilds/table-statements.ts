@@ -1,6 +1,7 @@
 /** Finds the statements of a table rebuild in SQL strings. Table names are unquoted and folded. */
 import { sqlTokens } from '@cluster/transactions/thread';
 import { splitStatements } from '../../../split.ts';
+import { folded, unquoted } from '../../sqlite/identifiers.ts';
 
 export interface TableStatement {
   readonly kind: 'create' | 'copy' | 'drop' | 'rename' | 'other';
@@ -12,9 +13,6 @@ export interface TableStatement {
   /** The tables to which it declares foreign keys. */
   readonly parents: readonly string[];
 }
-
-/** SQLite compares names without the case of ASCII letters. */
-const folded = (name: string): string => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
 
 export const tableStatements = (sql: string): TableStatement[] => splitStatements(sql).map(classify);
 
@@ -37,15 +35,21 @@ function classify(sql: string): TableStatement {
   return { ...other, kind: 'rename', table: nameAt(at), creates: nameAt(at + 3) };
 }
 
-function unquoted(word: string): string {
-  const quote = word.charAt(0);
-  if (quote === '[') return word.slice(1, -1);
-  return /["'`]/.test(quote) ? word.slice(1, -1).replaceAll(quote + quote, quote) : word;
-}
-
 /** Whether the statements themselves replace the table that the one at this index drops. */
 export function replacesTable(statements: readonly TableStatement[], drop: number): boolean {
   const table = statements[drop]?.table ?? '';
   const isCopied = statements.slice(0, drop).some(({ sources }) => sources.includes(table));
   return statements.slice(drop).some((one) => one.creates === table && (isCopied || one.kind === 'rename'));
+}
+
+/** Whether the statements give the table that the one at this index drops a child, which they keep. */
+export function addsChild(statements: readonly TableStatement[], drop: number): boolean {
+  let name = statements[drop]?.table ?? '';
+  for (let at = drop - 1; at >= 0; at--) {
+    const { table, creates, parents } = statements[at] as TableStatement;
+    const dropsChild = (one: TableStatement): boolean => one.kind === 'drop' && one.table === table;
+    if (parents.includes(name) && !statements.slice(at).some(dropsChild)) return true;
+    if (creates === name) name = table;
+  }
+  return false;
 }

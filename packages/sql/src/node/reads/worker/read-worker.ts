@@ -2,8 +2,8 @@
 import { statSync } from 'node:fs';
 import { ClusterError } from '@cluster/core/thread';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
-import { mayBeLong, type SqlResult } from '../../../results.ts';
-import { type Counters, packOutcome, readScript, scriptKind, type SqlStep } from '../../../script.ts';
+import { mayBeLong, type SqlFailure, type SqlResult } from '../../../results.ts';
+import { type Counters, packOutcome, readScript, scriptKind, type SqlStep, type Step } from '../../../script.ts';
 import { checkCount, followsSchemaChange, parseStatements, type Statement } from '../../../statements.ts';
 import { Connection } from '../../sqlite/connection.ts';
 import { checkStructure } from '../../files/file-inspection.ts';
@@ -13,7 +13,7 @@ import { describeOn } from '../../sqlite/describe.ts';
 import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
 import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf, plainValue } from '../../sqlite/rows.ts';
-import { areProportionalInOrder } from '../../admission/worker/schema-simulation.ts';
+import { areProportionalInOrder, blockedRename } from '../../admission/worker/schema-simulation.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
 import { systemWorkerPorts } from '../../threads/worker/system-worker-ports.ts';
 
@@ -122,6 +122,10 @@ export class Reader implements ReaderCalls {
         ? areProportionalInOrder(this.#connection, statements)
         : this.#connection.isProportional(statements),
     );
+  }
+
+  blockedRename(steps: readonly Step[]): SqlFailure | null {
+    return this.#inSnapshot(() => blockedRename(this.#connection, steps));
   }
 
   /** Whether the SQL is known to end: its work is proportional to the data, or it fails immediately. */

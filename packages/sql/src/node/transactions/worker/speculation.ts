@@ -259,4 +259,5 @@ const optionsOf = ({ resultBytesMax }: Transaction): StepOptions => ({
   output: 'typed',
   resultBytesMax,
   readsLocally: true,
+  isProvisional: true,
 });

@@ -2,32 +2,33 @@
  * Records in the control store that a client has turned `foreign_keys` off or `legacy_alter_table` on, so that all nodes know it after the
  * stream has closed. A record is only evidence for `foreign-key-policy.ts`: it never becomes the setting of another connection.
  */
-import { toPromise } from '@cluster/core';
-import type { DatabaseHost } from '@cluster/transactions/database';
 import { sleep, type SqlPorts } from '../../ports.ts';
+import {
+  compareAndSwap,
+  type Entry,
+  readEntry,
+  retryMs,
+  type Store,
+  unavailableMaxMs,
+} from './control-entries.ts';
 import type { PragmaEvent, PragmaStatus, TimedEvent } from './pragma-record.ts';
-import { parseRecord, recentMs, statusOf, withEvent } from './pragma-record.ts';
+import { isWorthStoring, parseRecord, statusOf, withEvent } from './pragma-record.ts';
 
 export type SharedPragma = 'foreign_keys' | 'legacy_alter_table';
 
-type Store = NonNullable<ReturnType<NonNullable<DatabaseHost['controlStore']>>>;
-type Entry = { readonly key: string; readonly value: string; readonly revision: number };
 type Queued = TimedEvent & { readonly done: () => void };
 
 /** A PRAGMA succeeds without a quorum, so it waits no longer than this for its record. */
 const waitMaxMs = 2000;
 /** Many clients send `foreign_keys = ON` whenever they connect. */
 const resetWaitMaxMs = 250;
-/** The control store is briefly unavailable at startup and during a leader election. */
-const readMaxMs = 5000;
-const retryMs = 250;
 const queuedMax = 1000;
 
 const keyOf = (group: number, client: string | null, name: SharedPragma): string =>
   `sql-pragmas/${group === 0 ? '' : `${group}/`}${name}${client === null ? '' : `/${client}`}`;
 
 /** The records of all clients of one database, as one node uses them. */
-export class SharedPragmas {
+export class PragmaRecords {
   readonly #group: number;
   readonly #store: () => Store | null;
   readonly #ports: Pick<SqlPorts, 'clock' | 'wallClock'>;
@@ -45,7 +46,8 @@ export class SharedPragmas {
     const key = keyOf(this.#group, client, name);
     const queue = this.#queues.get(key) ?? [];
     return new Promise((resolve) => {
-      const timer = this.#ports.clock.setTimer(event.stream ? waitMaxMs : resetWaitMaxMs, resolve);
+      const isRoutine = event.kind === 'reset' && event.stream === undefined;
+      const timer = this.#ports.clock.setTimer(isRoutine ? resetWaitMaxMs : waitMaxMs, resolve);
       const done = (): void => resolve(timer.cancel());
       if (queue.length < queuedMax) queue.push({ ...event, atMs: this.#ports.wallClock.nowMs(), done });
       if (!this.#queues.has(key)) void this.#flush(key, queue);
@@ -54,7 +56,7 @@ export class SharedPragmas {
 
   async status(client: string | null, name: SharedPragma): Promise<PragmaStatus> {
     const key = keyOf(this.#group, client, name);
-    const untilMs = this.#ports.clock.nowMs() + readMaxMs;
+    const untilMs = this.#ports.clock.nowMs() + unavailableMaxMs;
     while (this.#ports.clock.nowMs() < untilMs) {
       const queued = [...(this.#queues.get(key) ?? [])];
       try {
@@ -75,7 +77,8 @@ export class SharedPragmas {
         if (await this.#write(key, events)) for (const { done } of queue.splice(0, events.length)) done();
       } catch {
         await sleep(this.#ports.clock, retryMs);
-        while ((queue[0]?.atMs ?? Infinity) < this.#ports.wallClock.nowMs() - recentMs) queue.shift();
+        const nowMs = this.#ports.wallClock.nowMs();
+        queue.splice(0, queue.length, ...queue.filter((event) => isWorthStoring(event, nowMs)));
       }
     }
     this.#queues.delete(key);
@@ -83,10 +86,7 @@ export class SharedPragmas {
 
   async #read(key: string): Promise<Entry | undefined> {
     const store = this.#store();
-    if (store === null) return undefined;
-    // The store reads by prefix, and one client's name may begin with another's.
-    const { entries } = await toPromise<{ entries: readonly Entry[] }>((done) => store.read([key], done));
-    return entries.find((entry) => entry.key === key);
+    return store === null ? undefined : readEntry(store, key);
   }
 
   /** A compare-and-swap. @returns false if another node has written first. */
@@ -95,7 +95,6 @@ export class SharedPragmas {
     const record = events.reduce(withEvent, parseRecord(entry?.value));
     const value = JSON.stringify(record);
     if (store === null || record === null || value === entry?.value) return true;
-    const commit = { if: [{ key, revision: entry?.revision ?? 0 }], put: [{ key, value }], remove: [] };
-    return (await toPromise<{ committed: boolean }>((done) => store.commit(commit, done))).committed;
+    return compareAndSwap(store, key, entry, value);
   }
 }
