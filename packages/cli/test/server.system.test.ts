@@ -86,6 +86,31 @@ it('refuses an unprotected SQL port and an empty token, before it creates a data
   expect(existsSync(at('refused'))).toBe(false);
 });
 
+it.each<[object, string]>([
+  [{ consistency: 'strong' }, 'consistency'],
+  [{ consistency: 'strong', bind: undefined }, 'consistency'],
+  [{ connectionsMax: 1 }, 'connectionsMax'],
+  [{ tokens: { 'a b': 'hush' } }, 'tokens'],
+  [{ tokens: { a: 'hush', b: 'hush' } }, 'the same token'],
+  [{ tokens: { tool: 'hush' }, sharedPragmas: ['hush'] }, 'sharedPragmas'],
+  [{ tls: { cert: 'missing.pem' } }, 'tls'],
+  [{ tls: { cert: 'missing.pem', key: 'missing.pem' } }, 'missing.pem'],
+])('`config` rejects the sql settings %j, and prints no token', async (sql, message) => {
+  writeFileSync(at('sql.json'), JSON.stringify({ sql: { bind: '127.0.0.1:0', ...sql } }));
+  const { code, err } = await cluster(['config', '--config', at('sql.json')]);
+  expect(code).not.toBe(0);
+  expect(err).toContain(message);
+  expect(err).not.toContain('hush');
+});
+
+it('`config` accepts a token with shared PRAGMAs', async () => {
+  writeFileSync(
+    at('sql.json'),
+    JSON.stringify({ sql: { tokens: { tool: 'hush' }, sharedPragmas: ['tool'] } }),
+  );
+  expect((await cluster(['config', '--config', at('sql.json')])).out).toMatch(/sql.sharedPragmas +\["tool"]/);
+});
+
 it('`sql` runs a script with dot commands, and stops at the first error', async () => {
   const script =
     "CREATE TABLE towns (name);\nINSERT INTO towns\nVALUES ('a;\n.b');\n.tables\n.schema towns\nSELECT x;\nDROP TABLE towns;";

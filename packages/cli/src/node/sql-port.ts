@@ -9,6 +9,7 @@ export const sqlSettings = {
   'sql.bind': 'string',
   'sql.token': 'string',
   'sql.tokens': 'object',
+  'sql.sharedPragmas': 'string[]',
   'sql.tls.cert': 'string',
   'sql.tls.key': 'string',
   'sql.transactionMaxMs': 'number',
@@ -59,14 +60,27 @@ export async function openSqlPort(
   options: ServeSqlOptions,
 ): Promise<SqlServer> {
   const { serveSql } = await import('@cluster/sql/server');
-  return serveSql(manager, options).catch((cause: unknown) => {
-    if (ClusterError.is(cause)) throw cause;
-    throw new ClusterError({
-      code: 'CLI_FAILED',
-      fault: 'environment',
-      message: `Cannot serve SQL on ${options.bind}: ${describeError(cause)}.`,
-      advice: 'Check that the address is free, and that the certificate and key are readable and match.',
-      cause,
-    });
+  return serveSql(manager, options).catch((cause: unknown) => cannotServe(options, cause));
+}
+
+/** Rejects the settings that a node would, without opening the port. */
+export async function checkSqlSettings(sql: ServeSqlOptions | undefined): Promise<void> {
+  if (sql === undefined) return;
+  const { checkServerOptions } = await import('@cluster/sql/server');
+  // Without `sql.bind`, flags of the node may add the address and complete the certificate.
+  const others = { ...sql };
+  delete others.tls;
+  const options = (await sqlPortOptions(sql, true)) ?? others;
+  await checkServerOptions(options).catch((cause: unknown) => cannotServe(options, cause));
+}
+
+function cannotServe(options: ServeSqlOptions, cause: unknown): never {
+  if (ClusterError.is(cause)) throw cause;
+  throw new ClusterError({
+    code: 'CLI_FAILED',
+    fault: 'environment',
+    message: `Cannot serve SQL on ${options.bind}: ${describeError(cause)}.`,
+    advice: 'Check that the address is free, and that the certificate and key are readable and match.',
+    cause,
   });
 }

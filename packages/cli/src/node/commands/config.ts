@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { shardCountOf, shardsSchema } from '../database.ts';
 import { type NodeConfiguration, sourcesOf } from '../node-configuration.ts';
-import { sqlPortOptions } from '../sql-port.ts';
+import { checkSqlSettings } from '../sql-port.ts';
 import { table } from '../table.ts';
 
 interface Options {
@@ -46,7 +46,7 @@ export const configCommand: MakeCommand = ({ out }, done) =>
       });
       parseManagerConfig(others);
       shardCountOf(shards, true);
-      await sqlPortOptions(sql, true);
+      await checkSqlSettings(sql);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,
         value: redacted(key, value),
