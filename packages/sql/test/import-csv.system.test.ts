@@ -193,6 +193,8 @@ it.each(layouts)('finds the columns and rows of %s', async (...[, csv, table, op
 it.each([
   'a,b,\nx,y,N1\nu,v,3000\n',
   'a,b,\nx,n/a,z\nu,1,w\n',
+  'a,2024,\nx,good,left early\nu,fair,\nv,poor,\n',
+  'a,zip,\nx,pending,call first\nu,3000,\n',
   'a,2024,\nx,yes,z\nu,no,w\n',
   'a,2024,\nx,paid,z\nu,paid,w\n',
   'a,2024,\nx,$3,z\nu,$4,w\n',

@@ -111,6 +111,9 @@ function isPaddedTitle(
     ({ name, fields }) => !missingValue.test(name) && fields.length > 0 && fields.every(isValue),
   );
   if (aboveValues.length > 1) return true;
+  // An unnamed last column often holds remarks on a few rows.
+  const titleWidth = Math.max(...titles.map(widthOf));
+  if (2 * rows.filter((row) => widthOf(row) > titleWidth).length <= rows.length) return false;
   const isData = columns.some(
     ({ name, fields }) => fields.includes(name) || missingValue.test(name) || dataText.test(name),
   );
