@@ -32,6 +32,7 @@ import { takeSettings } from '../declared-settings.ts';
 import { parseStatements } from '../statements.ts';
 import { withExactValues } from '../values.ts';
 import { ActiveVersion } from './active-version.ts';
+import { DepthAdmission, mayExtendChain } from './admission/depth-admission.ts';
 import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';
 import { admitRenames } from './admission/rename-admission.ts';
 import { withApplyRetry } from './apply/apply-retry.ts';
@@ -151,6 +152,7 @@ export class SqliteDatabase implements Database {
   readonly #snapshots: Snapshots;
   /** Null without child processes: then writes get no dry run. */
   readonly #dryRuns: DryRuns | null;
+  readonly #depth: DepthAdmission;
   readonly #local: LocalReplica;
   readonly #longWork: LongWork;
   readonly #files: ReplicaFiles;
@@ -199,6 +201,7 @@ export class SqliteDatabase implements Database {
     this.#checksums = new BlockChecksums(this.#files, this.#staleIndexes);
     this.#writer = new WriterQueue(this.#files);
     this.#encoder = new WriteEncoder(ports, this.#version, this.#checksums);
+    this.#depth = new DepthAdmission(ports.clock, path, () => this.#open !== null);
     this.#dryRuns =
       startProcess &&
       new DryRuns({
@@ -260,8 +263,8 @@ export class SqliteDatabase implements Database {
   }
 
   /**
-   * Detects a write that never ends, before it is in the Raft log.
-   * @throws ClusterError `SQL_WRITE_TOO_LONG`
+   * Detects a write that never ends or is nested too deeply, before it is in the Raft log.
+   * @throws ClusterError `SQL_WRITE_TOO_LONG`, `SQL_REJECTED`
    */
   admitWrite(
     sql: string,
@@ -275,7 +278,7 @@ export class SqliteDatabase implements Database {
     const call = { caller, admission };
     if (scriptKind(sql) !== null) return this.#admitScript(readScript(params), call);
     if (isVacuum(sql)) return this.#versionAgreed().then(() => this.#checkVacuumSpace());
-    const admit = (): Promise<void> | undefined => this.#simulate(scriptOfString(sql, params), call);
+    const admit = (): Promise<void> | undefined => this.#admit(scriptOfString(sql, params), call);
     return !this.#version.isNewest && needsNewestRules.test(sql)
       ? this.#versionAgreed().then(admit)
       : admit();
@@ -404,6 +407,7 @@ export class SqliteDatabase implements Database {
         this.#staleIndexes.opened(hasComputedIndexes);
         this.#version.restored(restored.rules);
         this.#checksums.engine.comparison = comparison;
+        this.#depth.schemaChanged();
         this.#dryRuns?.removeCopies();
         done({ ok: true, value: restored });
       }),
@@ -496,7 +500,7 @@ export class SqliteDatabase implements Database {
     this.#checksums.clear();
     await this.#files.replace();
     // The snapshot may come from a different cluster.
-    this.#dryRuns?.schemaChanged();
+    this.#schemaChanged();
     const { comparison, hasComputedIndexes, rules } = await toPromise<ReturnType<WriterCalls['installed']>>(
       (done) => this.#writer.call('installed', [index], done),
     );
@@ -509,7 +513,23 @@ export class SqliteDatabase implements Database {
   #admitScript(script: Script, call: DryRunCall): Promise<void> | undefined {
     const { precondition } = script;
     if (precondition !== undefined && this.#local.hasSealed(precondition.id)) return undefined;
-    return this.#simulate(script, call);
+    return this.#admit(script, call);
+  }
+
+  #admit(script: Script, call: DryRunCall): Promise<void> | undefined {
+    const admit = (): Promise<void> | undefined => {
+      const refusal = this.#depth.refusalOf(script);
+      return refusal === null ? this.#simulate(script, call) : Promise.reject(refusal);
+    };
+    // Another node may have acknowledged the previous link of a chain.
+    const caughtUp =
+      this.#dryRuns !== null && mayExtendChain(script) ? call.admission?.catchUp?.() : undefined;
+    return caughtUp === undefined ? admit() : caughtUp.then(admit);
+  }
+
+  #schemaChanged(): void {
+    this.#depth.schemaChanged();
+    this.#dryRuns?.schemaChanged();
   }
 
   /** The checks that compile or run the statements of a script. */
@@ -530,7 +550,7 @@ export class SqliteDatabase implements Database {
   #handleApplied(applied: Applied): void {
     const { rules, schemaEpoch } = applied;
     this.#open?.reading.applied();
-    if (schemaEpoch !== this.#schemaEpoch) this.#dryRuns?.schemaChanged();
+    if (schemaEpoch !== this.#schemaEpoch) this.#schemaChanged();
     this.#schemaEpoch = schemaEpoch;
     this.#version.applied(rules);
     this.#lockOutcomes = applied.lockOutcomes;

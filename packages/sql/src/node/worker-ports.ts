@@ -5,6 +5,8 @@ import type { DatabaseFile } from './sqlite/driver.ts';
 export interface WorkerPorts {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly wallClock: WallClock;
+  /** The stack of the writer thread beyond `compileStackMb`. Other threads have no reserve. */
+  readonly stackReserveBytes?: number;
   /** Opens a connection that may outlive the current call. */
   connect(path: string): DatabaseFile;
   /** Infinity for a file system that does not report its size. */

@@ -1,5 +1,6 @@
 /** The entry point of a database's worker threads, and of the dry-run process. */
-import { parentPort, Worker, workerData } from 'node:worker_threads';
+import { parentPort, resourceLimits, Worker, workerData } from 'node:worker_threads';
+import { compileStackMb } from './sqlite/depth/limits.ts';
 import { useGate } from './threads/exit-gate.ts';
 import type { Reply, Request, ThreadData } from './threads/messages.ts';
 import { parentSignals } from './threads/parent-signals.ts';
@@ -32,7 +33,9 @@ interface Port {
 }
 
 function run(data: ThreadData, { send, onRequest, close }: Port): void {
-  const handle = serve(data, systemWorkerPorts);
+  const { stackSizeMb = compileStackMb } = data.purpose === 'write' ? resourceLimits : {};
+  const stackReserveBytes = (stackSizeMb - compileStackMb) * 1024 * 1024;
+  const handle = serve(data, { ...systemWorkerPorts, stackReserveBytes });
   onRequest((request) => {
     send(handle(request));
     if (request.call === 'close') close();

@@ -1,7 +1,9 @@
 /** What SQLite can tell about a database file. Each function uses a connection of its own. */
 import { pathToFileURL } from 'node:url';
+import { storedSchemaOf } from '../sqlite/depth/stored-schema.ts';
 import { DatabaseFile, resultCodeOf } from '../sqlite/driver.ts';
 import { CorruptFile, suggestsCorruption } from '../sqlite/node-failures.ts';
+import { quotedName } from '../sqlite/row-ids.ts';
 
 /** Orders the states of a replica. Only `VACUUM` and the upgrade of internal tables change a file without a new applied index. */
 export interface FileVersion {
@@ -58,6 +60,24 @@ export const setAppliedIndex = (path: string, index: number): void =>
     file.exec(`UPDATE _cluster_meta SET value = ${index} WHERE key = 'applied'`),
   );
 
+/** The first finding of `PRAGMA quick_check`, or `ok`. It leaves out tables whose generated columns are too deep to compile. */
+export function quickCheck(file: DatabaseFile): string {
+  const skipped = [...storedSchemaOf(file).graph.tooDeep.keys()].filter(
+    ({ hasGeneratedColumns }) => hasGeneratedColumns,
+  );
+  const check = (argument: string): string =>
+    String(file.prepare(`PRAGMA quick_check(${argument})`).first()?.[0]);
+  if (skipped.length === 0) return check('1');
+  // SQLite would take a name that begins with a number for a limit, and check all tables.
+  const tables = file
+    .prepare("SELECT lower(name) FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '[-+0-9]*'")
+    .all();
+  const others = tables
+    .map(([name]) => String(name))
+    .filter((table) => skipped.every(({ name }) => name !== table));
+  return others.map((table) => check(quotedName(table))).find((finding) => finding !== 'ok') ?? 'ok';
+}
+
 /**
  * Checks the b-trees and the freelist. Constraints, indexes and FTS5 tables do not count: statements can break those on every replica
  * alike.
@@ -67,7 +87,7 @@ export function checkStructure(path: string): void {
   const finding = inspect(path, true, (file) => {
     file.exec('PRAGMA ignore_check_constraints = ON');
     try {
-      return String(file.scalar('SELECT * FROM temp.pragma_quick_check(1)'));
+      return quickCheck(file);
     } catch (error) {
       if (isFileError(error)) throw error;
       // For example, a generated column fails for one row.

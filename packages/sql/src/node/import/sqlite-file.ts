@@ -2,7 +2,10 @@
 import { isUtf8 } from 'node:buffer';
 import { ClusterError, describeError } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
+import { quickCheck } from '../files/file-inspection.ts';
 import { reserved } from '../sqlite/authorizer.ts';
+import { storedTooDeep } from '../sqlite/depth/depth-check.ts';
+import { storedSchemaOf } from '../sqlite/depth/stored-schema.ts';
 import { DatabaseFile } from '../sqlite/driver.ts';
 import { quotedName } from '../sqlite/row-ids.ts';
 import { progressTables, quotedText } from './progress-store.ts';
@@ -28,6 +31,7 @@ export async function* dumpSqlite(path: string): AsyncGenerator<string> {
   try {
     database = new DatabaseFile(path, { readOnly: true, timeout: 5000 });
     database.exec('BEGIN');
+    for (const [object, depth] of storedSchemaOf(database).graph.tooDeep) throw storedTooDeep(object, depth);
     let text = '';
     for (const statement of statementsOf(database)) {
       text += `${statement};\n`;
@@ -122,8 +126,8 @@ export function stripInternalTables(path: string): void {
   let database: DatabaseFile | null = null;
   try {
     database = new DatabaseFile(path);
-    const verdict = database.prepare('PRAGMA quick_check(1)').first()?.[0];
-    if (verdict !== 'ok') throw new Error(String(verdict));
+    const verdict = quickCheck(database);
+    if (verdict !== 'ok') throw new Error(verdict);
     // They hold the results of recent writes, which must not remain in free pages.
     database.exec('PRAGMA journal_mode = DELETE; PRAGMA secure_delete = ON');
     const internal = database.prepare(

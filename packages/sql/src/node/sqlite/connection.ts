@@ -15,6 +15,9 @@ import {
   replicaSpecific,
   statistics,
 } from './authorizer.ts';
+import { DepthGuard } from './depth/depth-guard.ts';
+import { DepthError } from './depth/limits.ts';
+import { schemaReaderOf } from './depth/stored-schema.ts';
 import {
   codes,
   type DatabaseFile,
@@ -86,6 +89,7 @@ const noEffects = (): Effects => ({
 export class Connection {
   readonly database: DatabaseFile;
   readonly ports: WorkerPorts;
+  readonly depth: DepthGuard;
   output: Output = 'plain';
   /** The state of the client's connection. A value is missing until a statement sets it, unless the client has a connection. */
   counters: Partial<Counters> = {};
@@ -125,6 +129,11 @@ export class Connection {
     this.database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;');
     if (purpose === 'query') this.database.exec('PRAGMA query_only = ON;');
     this.#readCounters = this.database.prepare('SELECT 1');
+    this.depth = new DepthGuard({
+      readSchema: (condition) => this.#compiling(null, () => this.#readSchema(condition)),
+      schemaVersion: () => this.#schemaVersion(),
+      stackReserveBytes: ports.stackReserveBytes ?? 0,
+    });
     this.#defineCounters();
     this.database.restrict(longestValue, (action, first, second, schema, within) =>
       this.#authorize({ action, first: first ?? '', second: second ?? '', schema, within }),
@@ -157,7 +166,13 @@ export class Connection {
 
   /** Runs a statement of ours. */
   all<Row>(sql: string, ...values: readonly SqlValue[]): Row[] {
-    return rowsOf(this.#ownStatement(sql), values);
+    // See `DepthGuard.allows`.
+    if (sql.includes('pragma_table_list')) this.depth.schema();
+    try {
+      return rowsOf(this.#ownStatement(sql), values);
+    } finally {
+      this.depth.after();
+    }
   }
 
   run(sql: string, ...values: readonly SqlValue[]): void {
@@ -189,7 +204,7 @@ export class Connection {
 
   /** The bytecode of a user's statement. */
   programOf(sql: string): readonly Operation[] {
-    return this.#compiling('describe', () => rowsOf(this.database.prepare(`EXPLAIN ${sql}`)));
+    return this.#compiling('describe', () => rowsOf(this.#compile(sql, 'EXPLAIN ')));
   }
 
   /** Compiles a user's query. Do not run it after a schema change, because SQLite then recompiles it without the authorizer. */
@@ -201,18 +216,18 @@ export class Connection {
     readonly sources: ReadonlySet<string>;
   } {
     this.#effects = noEffects();
-    const statement = this.#compiling(purpose, () => this.database.prepare(sql));
+    const statement = this.#compiling(purpose, () => this.#compile(sql));
     return { statement, sources: this.#effects.readsFrom };
   }
 
   /** The result columns of a user's statement, which is not executed. @throws Error if it does not compile */
   describe(sql: string): readonly SqlColumn[] {
-    return this.#compiling('describe', () => this.database.prepare(sql).typedColumns);
+    return this.#compiling('describe', () => this.#compile(sql).typedColumns);
   }
 
   /** Why the authorizer would deny this SQL in a write; null if it would not. Other errors are ignored. */
   denialInWrite(sql: string): string | null {
-    this.asUser('write', () => (this.database.prepare(sql), noRows));
+    this.asUser('write', () => (this.#compile(sql), noRows));
     return this.#denial;
   }
 
@@ -358,9 +373,7 @@ export class Connection {
   /** The rows of a user's query, to be read within {@link asUser}. */
   iterate({ sql, verb }: Statement, values: readonly SqlValue[]): Iterator<SqlValue[]> {
     // Not cached, because each iteration needs a statement of its own.
-    const statement = this.#compiling(verb === 'explain' ? 'describe' : 'query', () =>
-      this.database.prepare(sql),
-    );
+    const statement = this.#compiling(verb === 'explain' ? 'describe' : 'query', () => this.#compile(sql));
     return statement.rows(values.map(bound));
   }
 
@@ -379,11 +392,14 @@ export class Connection {
     } finally {
       this.#purpose = null;
       this.#isRowIdReset = false;
+      this.depth.after();
     }
   }
 
   /** @throws Error the error itself, if it is a failure of this node */
   failureOf(error: unknown, denial: string | null = null): SqlFailure {
+    // Without a result code, so that a transaction leaves the statement out of its Raft log entry.
+    if (error instanceof DepthError) return { ok: false, error: error.message };
     if (this.#isInMemory && isFull(error))
       return { ok: false, error: `a table has reached the maximum rowid, ${largestRowId}` };
     if (isNodeFailure(error)) throw error;
@@ -402,8 +418,9 @@ export class Connection {
   }
 
   #authorize(access: Access): number {
+    if (!this.depth.allows(access)) return codes.SQLITE_DENY;
     if (this.#purpose === null) return codes.SQLITE_OK;
-    const denial = denialOf(this.#purpose, this.#rules, access);
+    const denial = denialOf(this.#purpose, this.#rules, access) ?? this.depth.denialOf(access);
     if (denial !== null) {
       this.#denial ??= denial;
       return codes.SQLITE_DENY;
@@ -425,7 +442,30 @@ export class Connection {
     return codes.SQLITE_OK;
   }
 
-  #compiling<T>(purpose: Purpose, work: () => T): T {
+  /** Compiles a user's statement that changes nothing. @throws DepthError */
+  #compile(sql: string, prefix = ''): PreparedStatement {
+    this.depth.before(sql, false);
+    try {
+      return this.database.prepare(prefix + sql);
+    } finally {
+      this.depth.after();
+    }
+  }
+
+  #readSchema(condition: string): readonly string[] {
+    const stored = schemaReaderOf(this.database)(condition);
+    return this.usesTemporary
+      ? [...stored, ...schemaReaderOf(this.database, 'sqlite_temp_schema')(condition)]
+      : stored;
+  }
+
+  /** After a rollback, SQLite's own version of the writer's schema can repeat. */
+  #schemaVersion(): number {
+    if (this.#isWriter) return this.#plansChanged ? NaN : this.schemaEpoch;
+    return Number(this.#compiling(null, () => this.#ownStatement('PRAGMA schema_version').first()?.[0]));
+  }
+
+  #compiling<T>(purpose: Purpose | null, work: () => T): T {
     const outer = this.#purpose;
     this.#purpose = purpose;
     try {
@@ -533,7 +573,7 @@ export class Connection {
   }
 
   #planOf(sql: string): readonly PlanStep[] {
-    return this.#compiling('describe', () => rowsOf(this.database.prepare(`EXPLAIN QUERY PLAN ${sql}`)));
+    return this.#compiling('describe', () => rowsOf(this.#compile(sql, 'EXPLAIN QUERY PLAN ')));
   }
 
   /** Whether the table lacks the maximum rowid. */
@@ -566,6 +606,7 @@ export class Connection {
   }
 
   #find(sql: string, purpose: Purpose): Prepared {
+    this.depth.before(sql);
     this.#effects = noEffects();
     const prepare = (): Prepared => ({ statement: this.database.prepare(sql), effects: this.#effects });
     // A cached EXPLAIN would read table names from the schema that it was compiled with, and crash the process if that is gone.

@@ -88,6 +88,16 @@ export class DatabaseFile {
     }
   }
 
+  /**
+   * For a new read-only connection that only reads `sqlite_schema`, with short queries. SQLite then skips long definitions, which can take
+   * seconds to parse.
+   */
+  skipDefinitions(): void {
+    this.#database.enableDefensive(false);
+    this.#database.exec('PRAGMA writable_schema = ON');
+    this.#database.limits.sqlLength = 256;
+  }
+
   /** @param isPure whether equal arguments always give the same result, so that indexes may use it. */
   define(name: string, call: SqlFunction, isPure: boolean): void {
     const options = { varargs: true, useBigIntArguments: true, deterministic: isPure };

@@ -4,6 +4,7 @@ import { EventEmitter } from 'node:events';
 import { constants, getPriority, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import { compileStackMb, threadStackMb } from '../sqlite/depth/limits.ts';
 import { startGated } from './gated-threads.ts';
 import { inheritedOptions } from './inherited-flags.ts';
 import type { Reply, Request, ThreadData } from './messages.ts';
@@ -17,15 +18,23 @@ export function startThread(program: URL | null, workerData: ThreadData): Thread
   return program === null
     ? new SameThread(workerData)
     : startGated(
-        (gate) => new Worker(program, { workerData: { ...workerData, gate }, ...inheritedOptions(program) }),
+        (gate) =>
+          new Worker(program, {
+            workerData: { ...workerData, gate },
+            resourceLimits: { stackSizeMb: threadStackMb },
+            ...inheritedOptions(program),
+          }),
       );
 }
 
 /** A thread in a process of its own, which can be ended while it is inside a statement. */
 export function startProcess(program: URL, data: ThreadData): ThreadPort {
+  const { env, execArgv } = inheritedOptions(program);
   return new ProcessPort(() =>
     fork(fileURLToPath(program), [JSON.stringify(data), `${process.pid}`], {
-      ...inheritedOptions(program),
+      env,
+      // With V8's default, a deep write that never ends would fail its dry run early, and so be admitted.
+      execArgv: [...execArgv, `--stack-size=${compileStackMb * 1024}`],
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     }),

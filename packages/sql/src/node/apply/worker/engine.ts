@@ -202,7 +202,7 @@ export class SqlEngine {
     for (const part of partsOf(batch)) {
       let next = this.#appliedParts.get(part.lastIndex);
       if (next === undefined) {
-        next = this.#applyWithSettings(part);
+        next = this.#connection.depth.committed(() => this.#applyWithSettings(part));
         this.#appliedParts.set(part.lastIndex, next);
         this.wal.committed(part.lastIndex);
         if (part.settings.vacuum === true) this.wal.truncate();

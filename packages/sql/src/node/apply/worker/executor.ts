@@ -391,7 +391,7 @@ export class Executor {
     if (statement.verb !== 'create' && statement.verb !== 'alter') return run();
     const change = supports(connection.rules, 'alterTable') ? columnChangeOf(statement) : null;
     return guardSchemaChange(connection, statement, this.#checks.hasVirtualTables, () => {
-      if (change !== null) return this.#alterColumn(change);
+      if (change !== null) return this.#alterColumn(statement, change);
       const result = run();
       const { keysAtEnd, keysUnchecked } = connection.settings;
       const isRebuild =
@@ -425,7 +425,9 @@ export class Executor {
     return this.connection.all(find, `'${message.replaceAll("'", "''")}`).length > 0;
   }
 
-  #alterColumn(change: ColumnChange): SqlResult {
+  #alterColumn({ sql }: Statement, change: ColumnChange): SqlResult {
+    const checked = this.connection.asUser('alter', () => (this.connection.depth.before(sql), noRows));
+    if (!checked.ok) return checked;
     try {
       return alterColumn(this.connection, change);
     } catch (error) {

@@ -1,0 +1,108 @@
+/** Refuses a write that is nested too deeply, before it is in the Raft log. */
+import type { Clock, ClusterError } from '@cluster/core';
+import { errorOf } from '../../errors.ts';
+import type { Script, Step } from '../../script.ts';
+import { parseStatements, type Statement } from '../../statements.ts';
+import { DepthCheck, isShallow } from '../sqlite/depth/depth-check.ts';
+import { DepthError } from '../sqlite/depth/limits.ts';
+import { type Outline, outlineOf } from '../sqlite/depth/outline.ts';
+import type { SchemaGraph } from '../sqlite/depth/schema-graph.ts';
+import { schemaReaderOf, StoredSchema } from '../sqlite/depth/stored-schema.ts';
+import { DatabaseFile } from '../sqlite/driver.ts';
+
+/** An admitted definition that has not reached the schema by then is taken to have failed. */
+const inFlightMs = 30_000;
+
+/** Whether the write may define an object that reads another. */
+export const mayExtendChain = ({ steps }: Script): boolean =>
+  steps.some((step) => step.kind === 'sql' && /\bcreate\s+(?:view|trigger|virtual)\b/i.test(step.sql));
+
+function statementsOf(step: Step): readonly Statement[] {
+  try {
+    return step.kind === 'sql' ? parseStatements(step.sql) : [];
+  } catch {
+    // The step fails in the same way when it is applied, before SQLite sees it.
+    return [];
+  }
+}
+
+export class DepthAdmission {
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #isOpen: () => boolean;
+  readonly #stored: StoredSchema;
+  /** The stored schema with the definitions in flight, so that concurrent writes cannot build a chain either. Null: it is outdated. */
+  #graph: SchemaGraph | null = null;
+  #isRead = false;
+  readonly #inFlight = new Map<string, { readonly object: Outline; readonly untilMs: number }>();
+
+  constructor(clock: Pick<Clock, 'nowMs'>, path: string, isOpen: () => boolean) {
+    this.#clock = clock;
+    this.#isOpen = isOpen;
+    // The connection of short reads cannot load long definitions. This one never waits for a lock.
+    this.#stored = new StoredSchema((condition) => {
+      const file = new DatabaseFile(path, { readOnly: true });
+      try {
+        file.skipDefinitions();
+        return schemaReaderOf(file)(condition);
+      } finally {
+        file.close();
+      }
+    });
+  }
+
+  schemaChanged(): void {
+    this.#graph = null;
+  }
+
+  /** The error `SQL_REJECTED`; null if the write is within the limits. */
+  refusalOf({ steps }: Script): ClusterError | null {
+    if (!this.#isRead || this.#hasExpired()) this.#graph = null;
+    if (steps.every((step) => step.kind !== 'sql' || isShallow(step.sql, this.#currentGraph))) return null;
+    // A rollback to a savepoint can bring a dropped object back.
+    const mayUndo = steps.some(({ kind }) => kind === 'rollback');
+    const check = new DepthCheck(() => (this.#currentGraph(), this.#stored), this.#currentGraph);
+    try {
+      for (const { sql } of steps.flatMap(statementsOf)) {
+        const outline = isShallow(sql, check.graph) ? null : outlineOf(sql);
+        if (outline !== null && !(mayUndo && outline.action === 'drop')) check.take(outline);
+      }
+      check.end();
+    } catch (error) {
+      if (error instanceof DepthError) return errorOf({ ok: false, error: error.message });
+      throw error;
+    }
+    for (const [key, object] of check.created) {
+      this.#inFlight.delete(key);
+      this.#inFlight.set(key, { object, untilMs: this.#clock.nowMs() + inFlightMs });
+    }
+    if (check.created.size > 0) this.#graph = check.hasDropped ? null : check.graph();
+    return null;
+  }
+
+  #load(): boolean {
+    try {
+      this.#stored.load();
+      return true;
+    } catch {
+      // A locked file, or a lack of file descriptors, must not block writes. The last known schema counts meanwhile.
+      return false;
+    }
+  }
+
+  #hasExpired(): boolean {
+    for (const { untilMs } of this.#inFlight.values()) return untilMs <= this.#clock.nowMs();
+    return false;
+  }
+
+  readonly #currentGraph = (): SchemaGraph => {
+    if (this.#graph !== null) return this.#graph;
+    this.#isRead = this.#isOpen() && this.#load();
+    const { graph } = this.#stored;
+    const nowMs = this.#clock.nowMs();
+    for (const [key, { untilMs }] of this.#inFlight)
+      if (untilMs <= nowMs || graph.definitionsOf(key).length > 0) this.#inFlight.delete(key);
+    this.#graph = this.#inFlight.size === 0 ? graph : graph.copy();
+    for (const { object } of this.#inFlight.values()) this.#graph.add(object);
+    return this.#graph;
+  };
+}

@@ -1,0 +1,137 @@
+/**
+ * An upper bound on how deep SQLite recurses when it compiles a query. SQLite limits each expression and each compound query, but not chains
+ * of them: it expands every CTE and view in place, and substitutes their result expressions into the query that reads them.
+ *
+ * The unit is a level: the stack of one nested query or operator, about 470 bytes on x64.
+ */
+
+/** The levels of what takes more than one, from the measured stack frames of SQLite 3.53. */
+export const levelsOf = {
+  call: 1.2,
+  inList: 1.5,
+  /** A term of `UNION ALL`, and one of the other compound operators. */
+  compoundTerm: 1.6,
+  mergedTerm: 2.2,
+  generatedColumn: 1.3,
+  /** It runs a query on its content table while it is read. */
+  virtualTable: 8,
+  /** SQLite itself ends a chain of triggers and foreign key actions after 1,000 of them. */
+  triggerChain: 3000,
+} as const;
+
+/** A subquery or CTE, or the name of a table or view. */
+export type Reference = Query | string;
+
+/** A query with all its compound terms, or a statement. */
+export class Query {
+  levels = 1;
+  views = 0;
+  /** Of the highest result expression. These add up along a chain. */
+  resultHeight = 0;
+  /** Of the highest other expression. */
+  clauseHeight = 0;
+  mayBeCorrelated = true;
+  /** SQLite moves no expression into or out of it. */
+  isMaterialized = false;
+  /** What its `FROM` clauses read. */
+  readonly sources: Reference[] = [];
+  /** The subqueries of its result expressions, and of its other expressions. */
+  readonly inResults: Reference[] = [];
+  readonly inClauses: Reference[] = [];
+}
+
+export interface Depth {
+  /** Views that read each other. */
+  readonly views: number;
+  /** Levels of nested queries. */
+  readonly queries: number;
+  /** Levels of nested queries and expressions. */
+  readonly total: number;
+  /** Levels that a result column adds to the expression which uses it. */
+  readonly column: number;
+  /** Levels above a column of an outer query. */
+  readonly outer: number;
+}
+
+export const noDepth: Depth = { views: 0, queries: 0, total: 0, column: 0, outer: 0 };
+
+const combining =
+  (combine: (one: number, other: number) => number) =>
+  (one: Depth, other: Depth): Depth => ({
+    views: combine(one.views, other.views),
+    queries: combine(one.queries, other.queries),
+    total: combine(one.total, other.total),
+    column: combine(one.column, other.column),
+    outer: combine(one.outer, other.outer),
+  });
+export const deeper = combining(Math.max);
+export const stacked = combining((one, other) => one + other);
+
+function depthOver(query: Query, depthOf: (references: readonly Reference[]) => Depth): Depth {
+  const [sources, results, clauses] = [
+    depthOf(query.sources),
+    depthOf(query.inResults),
+    depthOf(query.inClauses),
+  ];
+  const subqueries = deeper(results, clauses);
+  const own = query.levels + query.resultHeight + results.outer;
+  // A condition can be pushed down to the innermost source, with its subqueries.
+  const condition =
+    query.clauseHeight +
+    Math.max(clauses.outer + sources.column, sources.queries + subqueries.total - results.outer);
+  return {
+    views: query.views + Math.max(sources.views, subqueries.views),
+    queries: query.levels + Math.max(sources.queries, subqueries.queries),
+    total: Math.max((sources.column === 0 ? query.levels : own) + sources.total, own + condition),
+    column: query.isMaterialized ? 0 : own + sources.column,
+    outer: query.mayBeCorrelated ? own + query.clauseHeight + clauses.outer + sources.outer : 0,
+  };
+}
+
+/**
+ * Adds the depths of these queries, and of all that they read, to `known`. It takes linear time, and does not recurse.
+ * @param resolve the definitions of a name.
+ */
+export function measure(
+  roots: readonly Query[],
+  resolve: (name: string) => readonly Query[],
+  known: WeakMap<Query, Depth>,
+): void {
+  const queriesOf = (reference: Reference): readonly Query[] =>
+    typeof reference === 'string' ? resolve(reference) : [reference];
+  const depthOf = (references: readonly Reference[]): Depth => {
+    let depth = noDepth;
+    for (const reference of references)
+      for (const query of queriesOf(reference)) depth = deeper(depth, known.get(query) ?? noDepth);
+    return depth;
+  };
+  interface Unmeasured {
+    readonly query: Query;
+    readonly readers: Unmeasured[];
+    waitsFor: number;
+  }
+  const open = new Map<Query, Unmeasured>();
+  const opened = (query: Query): Unmeasured => {
+    let node = open.get(query);
+    if (node === undefined) open.set(query, (node = { query, readers: [], waitsFor: 0 }));
+    return node;
+  };
+  for (const root of roots) if (!known.has(root)) opened(root);
+  for (const [query, node] of open)
+    for (const reference of [...query.sources, ...query.inResults, ...query.inClauses])
+      for (const read of queriesOf(reference)) {
+        // A recursive CTE is a loop at run time.
+        if (read === query || known.has(read)) continue;
+        opened(read).readers.push(node);
+        node.waitsFor++;
+      }
+  const ready = [...open.values()].filter(({ waitsFor }) => waitsFor === 0);
+  for (const { query, readers } of ready) {
+    known.set(query, depthOver(query, depthOf));
+    open.delete(query);
+    for (const reader of readers) if (--reader.waitsFor === 0) ready.push(reader);
+  }
+  // The rest leads into a cycle. SQLite rejects that, but only after it has followed it once.
+  const cycle = [...open.keys()].reduce((sum, query) => stacked(sum, depthOver(query, depthOf)), noDepth);
+  for (const query of open.keys()) known.set(query, cycle);
+}

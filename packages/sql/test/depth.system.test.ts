@@ -1,0 +1,60 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { startCluster } from '@cluster/manager/testing/cluster';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { importSql, libsqlClient, migrate, sqlite } from '../src/node.ts';
+import { chain, mixedRows, nested } from './support/deep-sql.ts';
+import { storedReplicas } from './support/stored-replica.ts';
+import { programOfSources } from './support/worker-program.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'sql-depth-'));
+const worker = programOfSources(folder);
+afterAll(() => rmSync(folder, { recursive: true }));
+const { replicaIn } = storedReplicas();
+const tooDeep = /nested too deeply/;
+
+// Stack frames have other sizes elsewhere.
+it.runIf(process.platform === 'linux' && process.arch === 'x64')(
+  'committed writes beyond the limits have the results of 0.7, and crash nothing',
+  async () => {
+    const replica = replicaIn('a', { worker });
+    await replica.write('CREATE TABLE t (x)');
+    expect(await replica.write(`INSERT INTO t ${mixedRows(2750)}`)).toMatchObject({ rowsAffected: 8250 });
+    for (const query of [mixedRows(2900), nested(12_000)])
+      await expect(replica.write(`INSERT INTO t ${query}`)).rejects.toThrow(
+        'Maximum call stack size exceeded',
+      );
+    expect(await replica.rows('SELECT count(*) FROM t')).toEqual([[8250]]);
+  },
+  120_000,
+);
+
+it('every way to write refuses a deep statement, and accepts a chain of 3,000 CTEs', async () => {
+  const cluster = await startCluster(['n1'], (dir) => ({ database: sqlite({ dir, worker }) }));
+  onTestFinished(() => cluster.stop());
+  const manager = cluster.node('n1');
+  const client = libsqlClient(manager);
+  await manager.query('CREATE TABLE t (x); INSERT INTO t VALUES (7)');
+  const deep = `CREATE VIEW report AS ${chain(9000)}`;
+  await expect(manager.query(deep)).rejects.toThrow(tooDeep);
+  await expect(client.execute(deep)).rejects.toThrow(tooDeep);
+  await expect(client.batch(['INSERT INTO t VALUES (1)', deep], 'write')).rejects.toThrow(tooDeep);
+  await expect(manager.transactions.run((transaction) => transaction.query(deep))).rejects.toThrow(tooDeep);
+  await expect(migrate(manager, [deep])).rejects.toThrow(tooDeep);
+  await expect(importSql(manager, deep)).rejects.toThrow(tooDeep);
+
+  const reading = await client.transaction('read');
+  await expect(reading.execute(chain(9000))).rejects.toThrow(tooDeep);
+  reading.close();
+  const transaction = await client.transaction('write');
+  await transaction.execute(`CREATE TEMP VIEW first AS ${nested(4500)}`);
+  await expect(transaction.execute(nested(4500, 'first'))).rejects.toThrow(tooDeep);
+  await transaction.execute('DROP VIEW first');
+  await expect(transaction.execute(deep)).rejects.toThrow(tooDeep);
+  await transaction.execute('INSERT INTO t VALUES (8)');
+  await transaction.commit();
+
+  await manager.query(`CREATE VIEW report AS ${chain(3000)}`);
+  expect((await manager.query('SELECT x FROM report')).rows).toEqual([[7], [8]]);
+}, 120_000);
