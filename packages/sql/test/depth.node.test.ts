@@ -156,9 +156,12 @@ describe('an object beyond the limits that is already stored', () => {
   it('is exported, but not imported', async () => {
     const path = join((await started()).path, '..', 'plain.db');
     const file = new DatabaseFile(path);
-    file.exec(`CREATE TABLE t (x); ${report}; ${generatedColumns(300).replace(/\)$/, ' NOT NULL)')}`);
+    file.exec(`CREATE TABLE g (a0); ${report}`);
+    // As many `ALTER TABLE` statements leave it. `CREATE TABLE` would compile the columns.
+    const table = generatedColumns(300).replace(/\)$/, ' NOT NULL)');
+    file.editSchema(() => file.prepare("UPDATE sqlite_schema SET sql = ? WHERE name = 'g'").run([table]));
     file.close();
     stripInternalTables(path);
-    await expect(dumpSqlite(path).next()).rejects.toThrow(/view report is nested too deeply/);
+    await expect(dumpSqlite(path).next()).rejects.toThrow(/table g is nested too deeply/);
   });
 });

@@ -12,6 +12,9 @@ const folder = mkdtempSync(join(tmpdir(), 'sql-depth-'));
 const worker = programOfSources(folder);
 afterAll(() => rmSync(folder, { recursive: true }));
 const { replicaIn } = storedReplicas();
+/** Short for its depth, so that transactions stay far from their time limits. */
+const union = (terms: number, source = 't'): string =>
+  `SELECT x FROM ${source}${' UNION VALUES (1)'.repeat(terms)}`;
 const tooDeep = /nested too deeply/;
 
 // Stack frames have other sizes elsewhere.
@@ -30,13 +33,24 @@ it.runIf(process.platform === 'linux' && process.arch === 'x64')(
   120_000,
 );
 
-it('every way to write refuses a deep statement, and accepts a chain of 3,000 CTEs', async () => {
-  const cluster = await startCluster(['n1'], (dir) => ({ database: sqlite({ dir, worker }) }));
+it('a chain of 3,000 CTEs works', async () => {
+  const replica = replicaIn('a', { worker });
+  await replica.write('CREATE TABLE t (x); INSERT INTO t VALUES (7)');
+  const sql = `CREATE VIEW report AS ${chain(3000, '(SELECT DISTINCT x + 1 AS x FROM @)')}`;
+  await replica.database.admitWrite(sql);
+  await replica.write(sql);
+  expect(await replica.write('INSERT INTO t SELECT x FROM report RETURNING x')).toMatchObject({
+    rows: [[3007]],
+  });
+}, 120_000);
+
+it('every way to write refuses a deep statement', async () => {
+  const cluster = await startCluster(['n1'], (dir) => ({ database: sqlite({ dir }) }));
   onTestFinished(() => cluster.stop());
   const manager = cluster.node('n1');
   const client = libsqlClient(manager);
   await manager.query('CREATE TABLE t (x); INSERT INTO t VALUES (7)');
-  const deep = `CREATE VIEW report AS ${chain(9000)}`;
+  const deep = `CREATE VIEW report AS ${union(4000)}`;
   await expect(manager.query(deep)).rejects.toThrow(tooDeep);
   await expect(client.execute(deep)).rejects.toThrow(tooDeep);
   await expect(client.batch(['INSERT INTO t VALUES (1)', deep], 'write')).rejects.toThrow(tooDeep);
@@ -45,16 +59,16 @@ it('every way to write refuses a deep statement, and accepts a chain of 3,000 CT
   await expect(importSql(manager, deep)).rejects.toThrow(tooDeep);
 
   const reading = await client.transaction('read');
-  await expect(reading.execute(chain(9000))).rejects.toThrow(tooDeep);
+  await expect(reading.execute(union(4000))).rejects.toThrow(tooDeep);
   reading.close();
   const transaction = await client.transaction('write');
-  await transaction.execute(`CREATE TEMP VIEW first AS ${nested(4500)}`);
-  await expect(transaction.execute(nested(4500, 'first'))).rejects.toThrow(tooDeep);
+  await transaction.execute(`CREATE TEMP VIEW first AS ${union(2000)}`);
+  await expect(transaction.execute(union(2000, 'first'))).rejects.toThrow(tooDeep);
   await transaction.execute('DROP VIEW first');
   await expect(transaction.execute(deep)).rejects.toThrow(tooDeep);
   await transaction.execute('INSERT INTO t VALUES (8)');
   await transaction.commit();
 
-  await manager.query(`CREATE VIEW report AS ${chain(3000)}`);
+  await manager.query('CREATE VIEW report AS SELECT x FROM t');
   expect((await manager.query('SELECT x FROM report')).rows).toEqual([[7], [8]]);
 }, 120_000);

@@ -263,8 +263,8 @@ export class SqliteDatabase implements Database {
   }
 
   /**
-   * Detects a write that never ends or is nested too deeply, before it is in the Raft log.
-   * @throws ClusterError `SQL_WRITE_TOO_LONG`, `SQL_REJECTED`
+   * Detects a write that never ends, before it is in the Raft log.
+   * @throws ClusterError `SQL_WRITE_TOO_LONG`
    */
   admitWrite(
     sql: string,

@@ -1,8 +1,8 @@
 /** Refuses a write that is nested too deeply, before it is in the Raft log. */
 import type { Clock, ClusterError } from '@cluster/core';
 import { errorOf } from '../../errors.ts';
-import type { Script, Step } from '../../script.ts';
-import { parseStatements, type Statement } from '../../statements.ts';
+import type { Script, SqlStep, Step } from '../../script.ts';
+import { isSchemaChange, parseStatements, type Statement } from '../../statements.ts';
 import { DepthCheck, isShallow } from '../sqlite/depth/depth-check.ts';
 import { DepthError } from '../sqlite/depth/limits.ts';
 import { type Outline, outlineOf } from '../sqlite/depth/outline.ts';
@@ -12,6 +12,8 @@ import { DatabaseFile } from '../sqlite/driver.ts';
 
 /** An admitted definition that has not reached the schema by then is taken to have failed. */
 const inFlightMs = 30_000;
+const passedMax = 256;
+const keptLength = 16 * 1024;
 
 /** Whether the write may define an object that reads another. */
 export const mayExtendChain = ({ steps }: Script): boolean =>
@@ -33,6 +35,8 @@ export class DepthAdmission {
   /** The stored schema with the definitions in flight, so that concurrent writes cannot build a chain either. Null: it is outdated. */
   #graph: SchemaGraph | null = null;
   #isRead = false;
+  /** SQL that is within the limits under that graph. */
+  readonly #passed = new Set<string>();
   readonly #inFlight = new Map<string, { readonly object: Outline; readonly untilMs: number }>();
 
   constructor(clock: Pick<Clock, 'nowMs'>, path: string, isOpen: () => boolean) {
@@ -57,7 +61,7 @@ export class DepthAdmission {
   /** The error `SQL_REJECTED`; null if the write is within the limits. */
   refusalOf({ steps }: Script): ClusterError | null {
     if (!this.#isRead || this.#hasExpired()) this.#graph = null;
-    if (steps.every((step) => step.kind !== 'sql' || isShallow(step.sql, this.#currentGraph))) return null;
+    if (steps.every((step) => step.kind !== 'sql' || this.#isKnown(step.sql))) return null;
     // A rollback to a savepoint can bring a dropped object back.
     const mayUndo = steps.some(({ kind }) => kind === 'rollback');
     const check = new DepthCheck(() => (this.#currentGraph(), this.#stored), this.#currentGraph);
@@ -72,11 +76,27 @@ export class DepthAdmission {
       throw error;
     }
     for (const [key, object] of check.created) {
+      this.#passed.clear();
       this.#inFlight.delete(key);
       this.#inFlight.set(key, { object, untilMs: this.#clock.nowMs() + inFlightMs });
     }
     if (check.created.size > 0) this.#graph = check.hasDropped ? null : check.graph();
+    for (const step of steps)
+      if (step.kind === 'sql' && !check.hasDropped && check.created.size === 0) this.#remember(step);
     return null;
+  }
+
+  #isKnown(sql: string): boolean {
+    return (
+      isShallow(sql, this.#currentGraph) ||
+      (this.#graph !== null && sql.length <= keptLength && this.#passed.has(sql))
+    );
+  }
+
+  #remember(step: SqlStep): void {
+    if (step.sql.length > keptLength || statementsOf(step).some(isSchemaChange)) return;
+    if (this.#passed.size >= passedMax) this.#passed.clear();
+    this.#passed.add(step.sql);
   }
 
   #load(): boolean {
@@ -96,6 +116,7 @@ export class DepthAdmission {
 
   readonly #currentGraph = (): SchemaGraph => {
     if (this.#graph !== null) return this.#graph;
+    this.#passed.clear();
     this.#isRead = this.#isOpen() && this.#load();
     const { graph } = this.#stored;
     const nowMs = this.#clock.nowMs();

@@ -6,6 +6,8 @@
 
 const slotBytes = process.arch === 'arm' || process.arch === 'ia32' ? 4 : 8;
 const chunkBytes = 4 * 1024 * 1024;
+/** The calls that push a chunk take about this much themselves. */
+const frameBytes = 256;
 /** SQLite's recursion takes less between two calls of the authorizer. */
 const bytesPerCall = 2048;
 const marginBytesMax = 2 * 1024 * 1024;
@@ -14,7 +16,7 @@ const marginBytesMax = 2 * 1024 * 1024;
 function occupy(bytes: number, chunk: readonly number[]): void {
   if (bytes <= 0) return;
   const slots = bytes < chunkBytes ? chunk.slice(0, bytes / slotBytes) : chunk;
-  Reflect.apply(() => occupy(bytes - chunkBytes, chunk), null, slots);
+  Reflect.apply(() => occupy(bytes - chunkBytes - frameBytes, chunk), null, slots);
 }
 
 /** For the compilation of one statement. */
