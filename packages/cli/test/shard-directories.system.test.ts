@@ -120,9 +120,10 @@ test.each([
   [8, 'must be { count, open }'],
 ])('create() refuses the shards %j: %s', async (shards, problem) => {
   const cluster = await startCluster();
-  await expect(
-    cluster.startNode('a', (dataDir) => ({ dataDir, shards }) as CreateOptions),
-  ).rejects.toMatchObject({ code: 'MANAGER_CONFIG_INVALID', message: expect.stringContaining(problem) });
+  await expect(cluster.startNode('a', (dataDir) => ({ dataDir, shards }) as object)).rejects.toMatchObject({
+    code: 'MANAGER_CONFIG_INVALID',
+    message: expect.stringContaining(problem),
+  });
 });
 
 test('a count needs a data directory', async () => {

@@ -66,7 +66,7 @@ export type { ClientQueryOptions } from './client/client.ts';
 export type { QuorumView } from './quorum/ports.ts';
 export type { Route } from './queries/ports.ts';
 export type { ShardInfo } from './replication/catalogue/catalogue.ts';
-export type { CountedShards, ShardInput, ShardPlace } from './replication/databases.ts';
+export type { CountedShards, ShardInput, ShardPlace, ShardsSetting } from './replication/databases.ts';
 export type { ManagerConfig } from './config.ts';
 export type { ManagerErrorCode, ManagerErrorDetails } from './errors.ts';
 export type { ManagerConfigInput } from './generated/options.ts';

@@ -27,6 +27,8 @@ import {
   type DatabasesInput,
   isCounted,
   openCountedShardsSync,
+  type ShardInput,
+  type ShardsSetting,
 } from './replication/databases.ts';
 import { inMemoryDirectory } from './replication/open-in-memory.ts';
 import { parseManagerConfig } from './config.ts';
@@ -51,7 +53,9 @@ export interface SimulatedPorts {
 }
 
 /** The parts of a simulated manager. */
-export interface SimulatedOptions extends DatabasesInput {
+export interface SimulatedOptions<
+  Shards extends ShardsSetting = readonly ShardInput[],
+> extends DatabasesInput<Shards> {
   /** As for `create()`. Settings of certificates, keys and files have no effect. */
   readonly config?: ManagerConfigInput;
   /** Instead of a database. */
@@ -77,7 +81,10 @@ const smallWal = { segmentBytes: 65_536, growthBytes: 16_384 };
  * Creates a manager, not yet started, for one process of a simulated node. Its Raft log is on the node's simulated disk, unless
  * `inMemory` is set.
  */
-export function simulatedManager(ports: SimulatedPorts, options: SimulatedOptions): PortableManager {
+export function simulatedManager(
+  ports: SimulatedPorts,
+  options: SimulatedOptions<ShardsSetting>,
+): PortableManager {
   const { name: nodeId, host, clock, logger, tracer } = ports;
   const {
     config: input = {},

@@ -2,6 +2,7 @@
 import { World } from '@cluster/sim';
 import { KvDatabase } from '@cluster/transactions/testing';
 import type { ManagerConfigInput } from '../src/generated/options.ts';
+import type { ShardsSetting } from '../src/replication/databases.ts';
 import { simulatedManager, type SimulatedOptions } from '../src/simulated.ts';
 
 export type Manager = ReturnType<typeof simulatedManager>;
@@ -31,7 +32,7 @@ export class SimulatedCluster {
   createDatabase: (name: string) => KvDatabase = () => new KvDatabase();
   createShard: (name: string) => KvDatabase = () => new KvDatabase();
   /** Further options of a node, such as a `stateMachine` or `participants`. Called at each start. */
-  createOptions: (name: string) => SimulatedOptions = () => ({});
+  createOptions: (name: string) => SimulatedOptions<ShardsSetting> = () => ({});
   /** Gets every log line. */
   onLog: (name: string, message: string, fields: unknown) => void = () => undefined;
   readonly #managers = new Map<string, Manager>();

@@ -3,6 +3,7 @@ import type {
   ClusterNetworkManager,
   ConnectOptions,
   CreateOptions,
+  ShardInput,
 } from '@cluster/manager/node';
 import type { verifyBackup } from '@cluster/raft/node';
 import type { ScriptReader } from '@cluster/sql';
@@ -17,4 +18,8 @@ it('functions that were released with one parameter can be passed to map()', () 
   expectTypeOf<typeof ClusterClient.connect>().toExtend<MapCallback<ConnectOptions>>();
   expectTypeOf<typeof verifyBackup>().toExtend<MapCallback<string>>();
   expectTypeOf<typeof ScriptReader.read>().toExtend<MapCallback<string>>();
+});
+
+it('a program can still read the shards of its options as an array', () => {
+  expectTypeOf<CreateOptions['shards']>().toEqualTypeOf<readonly ShardInput[] | undefined>();
 });

@@ -1,7 +1,7 @@
 /** What a node needs to be a database: a data directory with SQLite in it, and a port for its probes. */
 import { join, resolve } from 'node:path';
 import { withStandardNames } from '@cluster/core/support';
-import type { CreateOptions } from '@cluster/manager/node';
+import type { CreateOptions, ShardsSetting } from '@cluster/manager/node';
 import { invalidSetting } from './usage.ts';
 
 const dataDirDefault = 'cluster-data';
@@ -44,7 +44,7 @@ export function shardCountOf(shards: unknown, hasDatabase: boolean): number | nu
 export async function withDatabase(
   settings: CreateOptions,
   shardCount: number | null = null,
-): Promise<CreateOptions> {
+): Promise<CreateOptions<ShardsSetting>> {
   const {
     dataDir = dataDirDefault,
     leaveQuorumWaitMs = leaveQuorumWaitMsDefault,

@@ -34,6 +34,8 @@ import {
   type DatabasesInput,
   isCounted,
   openCountedShards,
+  type ShardInput,
+  type ShardsSetting,
   shardPlaces,
 } from '../replication/databases.ts';
 import { ConfigProblems } from '../config-problems.ts';
@@ -77,9 +79,9 @@ interface SectionOptions {
   readonly quorum?: QuorumSettings;
 }
 
-/** The options of `create()`. None is required for a node on loopback. */
-export interface CreateOptions
-  extends Omit<ManagerConfigInput, keyof SectionOptions | 'trace'>, SectionOptions, DatabasesInput {
+/** The options of `create()`. None is required for a node on loopback. With a shard count, use `CreateOptions<CountedShards>`. */
+export interface CreateOptions<Shards extends ShardsSetting = readonly ShardInput[]>
+  extends Omit<ManagerConfigInput, keyof SectionOptions | 'trace'>, SectionOptions, DatabasesInput<Shards> {
   /** Executes queries and applies writes. */
   readonly database?: Database;
   /** Applies proposed commands if there is no database. Default: commands are committed and have an empty result. */
@@ -97,11 +99,14 @@ export interface CreateOptions
 }
 
 /** {@link CreateOptions} with a state machine in the form that `startRaft` takes: `{ apply, snapshot, restore }`. */
-export interface SimpleCreateOptions extends Omit<CreateOptions, 'stateMachine'> {
+export interface SimpleCreateOptions<Shards extends ShardsSetting = readonly ShardInput[]> extends Omit<
+  CreateOptions<Shards>,
+  'stateMachine'
+> {
   readonly stateMachine: SimpleStateMachine;
 }
 
-type AnyOptions = CreateOptions | SimpleCreateOptions;
+type AnyOptions = CreateOptions<ShardsSetting> | SimpleCreateOptions<ShardsSetting>;
 
 /** The second argument of `create(options)`, as in the start functions of the other packages. */
 export type CreatePorts = Pick<CreateOptions, 'logger' | 'metrics'>;
@@ -112,15 +117,24 @@ export type CreatePorts = Pick<CreateOptions, 'logger' | 'metrics'>;
  */
 export class ClusterNetworkManager extends PortableManager {
   /** A node at `address` whose state machine is `{ apply, snapshot, restore }`. */
-  static create(address: string, options: Omit<SimpleCreateOptions, 'bind'>): Promise<ClusterNetworkManager>;
+  static create(
+    address: string,
+    options: Omit<SimpleCreateOptions<ShardsSetting>, 'bind'>,
+  ): Promise<ClusterNetworkManager>;
   /**
    * A node that gossips at `address` (`host:port`). It works alone immediately, and the cluster grows to three voters once three such nodes
    * have joined. It is short for `{ bind: address, voters: { expect: 3 }, bootstrap: 'alone' }`.
    * @param options any other setting. With `voters`, `bootstrap` has its usual default.
    */
-  static create(address: string, options?: Omit<CreateOptions, 'bind'>): Promise<ClusterNetworkManager>;
+  static create(
+    address: string,
+    options?: Omit<CreateOptions<ShardsSetting>, 'bind'>,
+  ): Promise<ClusterNetworkManager>;
   /** A node whose state machine is `{ apply, snapshot, restore }`. It is rebuilt from the Raft log at every start. */
-  static create(options: SimpleCreateOptions, ports?: CreatePorts): Promise<ClusterNetworkManager>;
+  static create(
+    options: SimpleCreateOptions<ShardsSetting>,
+    ports?: CreatePorts,
+  ): Promise<ClusterNetworkManager>;
   /**
    * Validates the configuration and the certificates; opens nothing yet. Without arguments: a node on loopback with free ports, a
    * generated id, a certificate from this user's development CA, and an in-memory Raft log.
@@ -128,7 +142,9 @@ export class ClusterNetworkManager extends PortableManager {
    * `MANAGER_AUTHORITY_UNREADABLE`, or of a section's package, e.g. `RAFT_CONFIG_INVALID`. The message lists every problem, and the
    * code is that of the first.
    */
-  static create(options?: CreateOptions): Promise<ClusterNetworkManager>;
+  static create(options?: CreateOptions<ShardsSetting>): Promise<ClusterNetworkManager>;
+  /** The same for either form of `shards`, with a logger or a metrics registry. */
+  static create(options: CreateOptions<ShardsSetting>, ports: CreatePorts): Promise<ClusterNetworkManager>;
   /**
    * The same, with a logger or a metrics registry as the second argument. It is a separate form, so that
    * `list.map(ClusterNetworkManager.create)` compiles.

@@ -33,24 +33,23 @@ export interface CountedShards {
   readonly replicas?: 'all' | undefined;
 }
 
-export interface DatabasesInput {
+/** Either form of the `shards` option. */
+export type ShardsSetting = readonly ShardInput[] | CountedShards;
+
+export interface DatabasesInput<Shards extends ShardsSetting = readonly ShardInput[]> {
   readonly database?: Database | undefined;
   /** Further replicated databases, each with its own Raft group; the same on every voter. */
-  readonly shards?: readonly ShardInput[] | CountedShards | undefined;
+  readonly shards?: Shards | undefined;
   /** Databases that this cluster does not replicate, by their names in transactions. */
   readonly participants?: Readonly<Record<string, Participant>> | undefined;
 }
-
-type ListedDatabases = Omit<DatabasesInput, 'shards'> & {
-  readonly shards?: readonly ShardInput[] | undefined;
-};
 
 /** The tested numbers. Releases before 0.7 accepted any number, so a larger one is not rejected. */
 const shardsMax = { supported: 256, withDefaultTimeouts: 64 };
 const namePattern = /^[A-Za-z0-9_-]{1,32}$/;
 const calls = ['work', 'prepare', 'finish', 'inDoubt'] as const;
 
-export const isCounted = (shards: DatabasesInput['shards']): shards is CountedShards =>
+export const isCounted = (shards: ShardsSetting | undefined): shards is CountedShards =>
   typeof shards === 'object' && shards !== null && !Array.isArray(shards);
 
 /** @param directoryOf null on a node without a data directory. @throws ClusterError `MANAGER_CONFIG_INVALID` */
@@ -105,7 +104,7 @@ export const openCountedShardsSync = (counted: CountedShards): readonly ShardInp
 
 /** @returns the databases, sorted by group. @throws ClusterError `MANAGER_CONFIG_INVALID` */
 export function checkDatabases(
-  { database, shards = [], participants = {} }: ListedDatabases,
+  { database, shards = [], participants = {} }: DatabasesInput,
   clock: Clock,
 ): readonly Shard[] {
   const isArray: boolean = Array.isArray(shards);
