@@ -3,7 +3,14 @@ import { statSync } from 'node:fs';
 import { ClusterError } from '@cluster/core/thread';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
 import { mayBeLong, type SqlFailure, type SqlResult } from '../../../results.ts';
-import { type Counters, packOutcome, readScript, scriptKind, type SqlStep, type Step } from '../../../script.ts';
+import {
+  type Counters,
+  packOutcome,
+  readScript,
+  scriptKind,
+  type SqlStep,
+  type Step,
+} from '../../../script.ts';
 import { checkCount, followsSchemaChange, parseStatements, type Statement } from '../../../statements.ts';
 import { Connection } from '../../sqlite/connection.ts';
 import { checkStructure } from '../../files/file-inspection.ts';
