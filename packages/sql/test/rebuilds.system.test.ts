@@ -7,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, 
 import { importSql, libsqlClient, migrate, sqlite } from '../src/node.ts';
 import { ClusterAccess, hostOf } from '../src/node/clients/cluster.ts';
 import { type PragmaRecord, statusOf, withEvent } from '../src/node/clients/rebuilds/pragma-record.ts';
+import { LocalTransaction } from '../src/node/clients/transaction.ts';
 import { serveSql, type SqlServer } from '../src/node/server.ts';
 
 const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
@@ -303,6 +304,114 @@ describe.each(['a batch', 'one string'])('in doubt, %s', (way) => {
     ]);
     await expect(ways[way]?.([dropPosts, dropSections])).rejects.toThrow('was refused');
   });
+});
+
+/** Commits a write after each of the first dry runs, before whatever follows it. */
+function afterDryRuns(count: number, sql: string): void {
+  const access = ClusterAccess.of(manager);
+  const ended = vi.spyOn(LocalTransaction.prototype, 'abandon');
+  const [localReplica, write] = [access.localReplica.bind(access), access.write.bind(access)];
+  let done = 0;
+  const interfere = async (): Promise<void> => {
+    if (done >= Math.min(count, ended.mock.calls.length)) return;
+    done++;
+    await manager.query(sql);
+  };
+  vi.spyOn(access, 'localReplica').mockImplementation(() => interfere().then(localReplica));
+  vi.spyOn(access, 'write').mockImplementation((script) => interfere().then(() => write(script)));
+  onTestFinished(() => void vi.restoreAllMocks());
+}
+
+describe('the check of a DROP in doubt', () => {
+  beforeEach(() => turnedOff(1));
+
+  it('sees a child that a string creates in a transaction, and undoes only that string', async () => {
+    const transaction = await client.transaction();
+    onTestFinished(() => transaction.close());
+    await transaction.execute(dropSections);
+    for (const rest of [[], ['CREATE TABLE kept AS SELECT * FROM seen', 'DROP TABLE notes']])
+      await expect(
+        transaction.execute(
+          [...notes('CASCADE'), 'CREATE VIEW seen AS SELECT * FROM notes', dropPosts, ...rest].join(';'),
+        ),
+      ).rejects.toThrow('rows of notes');
+    await transaction.commit();
+    expect(await tables()).toBe('posts');
+  });
+
+  it.each([
+    [[dropPosts, 'CREATE TABLE other (n)', 'DROP TABLE notes'], 'other'],
+    [['DELETE FROM notes', dropPosts], 'notes'],
+  ])('accepts a string in a transaction that ends with %j', async (rest, left) => {
+    await ways['a transaction']?.([[dropSections, ...notes('CASCADE'), ...rest].join(';')]);
+    expect(await tables()).toBe(left);
+  });
+
+  it('follows its own advice for a string in a transaction', async () => {
+    await run([dropSections, off]);
+    await ways['a transaction']?.([
+      [...notes('CASCADE'), 'ALTER TABLE posts RENAME TO p', 'DROP TABLE p'].join(';'),
+    ]);
+    expect((await manager.query('SELECT id FROM notes')).rows).toEqual([[7]]);
+  });
+
+  it('accepts a batch beside constant inserts into a table that it writes to', async () => {
+    await run(['CREATE TABLE audit (n)']);
+    afterDryRuns(Infinity, 'INSERT INTO audit VALUES (0)');
+    await client.batch([dropPosts, dropSections, 'INSERT INTO audit VALUES (1)']);
+    expect(await tables()).toBe('audit');
+  });
+
+  it('is busy while the rows that a batch copies keep changing', async () => {
+    afterDryRuns(Infinity, 'INSERT INTO sections VALUES (1)');
+    await expect(client.batch([keep, dropPosts, dropSections])).rejects.toThrow('SQLITE_BUSY');
+  });
+
+  it.each([
+    ['without a cascade', [dropSections, dropPosts], 'rows of notes'],
+    ['with a harmless cascade', [dropPosts, dropSections], /FOREIGN KEY|rows of notes/],
+  ])('keeps a child row that is written after a dry run %s', async (_, statements, error) => {
+    afterDryRuns(1, notes('CASCADE').join(';'));
+    await expect(client.batch(statements)).rejects.toThrow(error);
+    expect((await manager.query('SELECT id FROM notes')).rows).toEqual([[7]]);
+  });
+
+  it('does not trust a dry run that has failed', async () => {
+    await run([dropSections, 'CREATE TABLE once (n INTEGER PRIMARY KEY)', 'INSERT INTO once VALUES (1)']);
+    afterDryRuns(1, 'DELETE FROM once');
+    await expect(
+      client.batch(['INSERT INTO once VALUES (1)', ...notes('CASCADE'), dropPosts]),
+    ).rejects.toThrow('rows of notes');
+  });
+
+  it.each(['(a, b, n)', '(a, rowid, n)', '(a, b, n, PRIMARY KEY (a COLLATE NOCASE, b)) WITHOUT ROWID'])(
+    'pages through %s by key, and skips a table that is only read',
+    async (columns) => {
+      await run([
+        'CREATE TABLE source (n)',
+        `CREATE TABLE counts ${columns}`,
+        `INSERT INTO counts VALUES ${Array.from({ length: 1100 }, (_, n) => `('a', ${n}, ${n})`).join()}`,
+        'CREATE TRIGGER counted AFTER DELETE ON sections BEGIN DELETE FROM counts WHERE n = 1024; END',
+      ]);
+      const ran = vi.spyOn(LocalTransaction.prototype, 'run');
+      onTestFinished(() => ran.mockRestore());
+      await expect(client.batch(['SELECT n FROM source', dropPosts, dropSections])).rejects.toThrow(
+        'was refused',
+      );
+      const sent = ran.mock.calls.map(([step]) => (step.kind === 'sql' ? step.sql : ''));
+      expect(sent.filter((sql) => /OFFSET|"source"/.test(sql))).toEqual([]);
+    },
+  );
+});
+
+it('does not take a literal, an alias or NEW for a reference to the renamed table', async () => {
+  await run([
+    "CREATE VIEW everything AS SELECT new.id, 'new' AS state FROM posts AS new",
+    'CREATE TRIGGER t AFTER INSERT ON sections BEGIN SELECT NEW.post; END',
+    off,
+  ]);
+  await client.batch(rebuild('new'));
+  expect([await sections(), (await client.execute('SELECT * FROM everything')).rows.length]).toEqual([3, 2]);
 });
 
 it('accepts a harmless batch in doubt that has to run step by step', async () => {

@@ -97,7 +97,7 @@ interface Open {
   /** Null: it never has to start again with foreign keys off. */
   readonly history: TransactionHistory | null;
   /** See {@link BatchMode}. */
-  readonly isCleared: boolean;
+  readonly isGuarded: boolean;
 }
 
 export const newConnectionState = (): ConnectionState => ({
@@ -390,9 +390,18 @@ export class Connection {
   async #runInTransaction(open: Open, step: Step): Promise<SqlSuccess> {
     const { transaction, history } = open;
     if (history === null) return transaction.run(step);
-    let mode: ForeignKeys | null = await this.#policy.forStatement(step, true, open.isCleared);
+    const keys: BatchMode = open.isGuarded
+      ? { foreignKeys: 'on', isGuarded: true }
+      : await this.#policy.forStatement(step, true);
+    let mode: ForeignKeys | null = keys.foreignKeys;
     try {
-      if (mode === 'on') return history.add(step, await transaction.run(step));
+      if (mode === 'on') {
+        const result = await (keys.isGuarded === true
+          ? this.#policy.runGuarded(transaction, step)
+          : transaction.run(step));
+        if (result !== null) return history.add(step, result);
+        mode = 'off';
+      }
     } catch (error) {
       mode = transaction.isOpen ? await this.#policy.forRetry(step, SqliteError.from(error).reason) : null;
       if (mode === null) throw error;
@@ -402,7 +411,7 @@ export class Connection {
   }
 
   /** Runs an internal query on the latest data, whatever the consistency of the client's reads. */
-  async #inspect(sql: string, ...params: string[]): Promise<SqlSuccess['rows']> {
+  async #inspect(sql: string, ...params: SqlStep['params']): Promise<SqlSuccess['rows']> {
     const step: SqlStep = { kind: 'sql', sql, params };
     this.#checkPermission('write');
     // Before command version 3, the policy sees no tables, and so follows the connection's own setting.
@@ -438,13 +447,14 @@ export class Connection {
     const alone = step.kind === 'sql' ? { ...step, mayFail: true } : step;
     const run = async (foreignKeys: ForeignKeys): Promise<SqlResult> =>
       (await this.#runScript([alone], foreignKeys)).results.at(-1) ?? noRows;
-    const foreignKeys = writes ? await this.#policy.forStatement(step, false) : 'on';
-    if (this.#needsStrictAlter([step], foreignKeys)) return this.#runInteractively(step, { foreignKeys });
+    const keys: BatchMode = writes ? await this.#policy.forStatement(step, false) : { foreignKeys: 'on' };
+    const { foreignKeys, isGuarded = false } = keys;
+    if (isGuarded || this.#needsStrictAlter([step], foreignKeys)) return this.#runInteractively(step, keys);
     let result = await run(foreignKeys);
     if (!result.ok && (await this.#policy.forRetry(step, result.error)) !== null) result = await run('off');
     if (result.ok || result.tooLarge !== true || isRead(step)) return succeeded(result);
     // Replicas store the results of a script. Those of an interactive transaction stay on this node, and may be larger.
-    return this.#runInteractively(step, { foreignKeys, isCleared: true });
+    return this.#runInteractively(step, keys);
   }
 
   async #runInteractively(step: Step, keys: BatchMode): Promise<SqlSuccess> {
@@ -503,7 +513,9 @@ export class Connection {
       return { results: [], failure: { at: 0, error: SqliteError.from(error) } };
     }
     const asScript =
-      limit?.isReached === true ? null : await this.#batchAsScript(statements, mode, keys.foreignKeys);
+      limit?.isReached === true || keys.isGuarded === true
+        ? null
+        : await this.#batchAsScript(statements, mode, keys.foreignKeys);
     for (const result of asScript?.results ?? []) limit?.count(result);
     const calls = statements.map((statement) => () => {
       const execute = (): Promise<SqlSuccess> => this.#execute(statement);
@@ -571,7 +583,7 @@ export class Connection {
 
   async #begin(
     mode: BeginMode,
-    { foreignKeys = this.#policy.own, isSavepoint = false, isCleared = false } = {},
+    { foreignKeys = this.#policy.own, isSavepoint = false, isGuarded = false } = {},
   ): Promise<void> {
     if (!this.isAutocommit)
       throw new SqliteError('SQLITE_ERROR', 'cannot start a transaction within a transaction');
@@ -579,12 +591,13 @@ export class Connection {
     const transaction = await this.#newTransaction(mode === 'immediate', {
       foreignKeys,
       state,
-      statementsMax,
+      // A batch has no such limit as a script.
+      statementsMax: isGuarded ? Infinity : statementsMax,
     });
     const isReadOnly = mode === 'readonly';
     const mayRestart = this.#policy.followsClient && foreignKeys === 'on' && !isReadOnly;
     const history = mayRestart ? new TransactionHistory(state.counters) : null;
-    this.#open = { transaction, isReadOnly, savepoints: [], isSavepoint, history, isCleared };
+    this.#open = { transaction, isReadOnly, savepoints: [], isSavepoint, history, isGuarded };
     if (this.#isClosed) {
       this.#abandon();
       throw closed();

@@ -5,6 +5,7 @@
  */
 import type { SqlFailure, SqlResult } from '../../../results.ts';
 import type { Connection } from '../../sqlite/connection.ts';
+import { outlineOf } from '../../sqlite/depth/outline.ts';
 import { namesIn } from '../../sqlite/identifiers.ts';
 
 export const isBlocked = ({ error }: SqlFailure): boolean =>
@@ -31,6 +32,6 @@ export function leavesReferences(connection: Connection, alter: string): boolean
     connection.all(findKey, table).length > 0 ||
     connection
       .all<{ sql: string }>("SELECT sql FROM sqlite_schema WHERE type IN ('view', 'trigger')")
-      .some(({ sql }) => namesIn(sql).includes(table))
+      .some(({ sql }) => outlineOf(sql).names.has(table))
   );
 }

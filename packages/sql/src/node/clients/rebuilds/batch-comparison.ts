@@ -2,30 +2,23 @@
  * Finds out whether it matters that a batch drops its tables with foreign keys on. The batch runs in transactions that are rolled back,
  * first with them on and then off, and the tables that remain are compared.
  */
-import { createHash } from 'node:crypto';
 import type { Statement } from '@cluster/transactions';
 import { introducedIn } from '../../../command-version.ts';
-import { pack } from '../../../packed.ts';
 import type { ForeignKeys, Step } from '../../../script.ts';
 import { splitStatements } from '../../../split.ts';
 import { parseStatements } from '../../../statements.ts';
 import { withExactValues } from '../../../values.ts';
 import type { SqlPorts } from '../../ports.ts';
 import { beginsWithControl, controlStatement, savepointStatement } from '../../sqlite/control-statements.ts';
-import { namesIn } from '../../sqlite/identifiers.ts';
-import { quotedName } from '../../sqlite/row-ids.ts';
+import { outlineOf } from '../../sqlite/depth/outline.ts';
 import { timeAndSeed } from '../../transactions/new-seed.ts';
 import type { OpenTransaction } from '../open-transaction.ts';
 import { defaultFlags, meaningOf } from '../pragmas.ts';
 import { SqliteError } from '../sqlite-error.ts';
-import { childrenOf, type Query, withDependents } from './schema-queries.ts';
+import { type Cascade, cascadesOf, queryIn } from './guarded-step.ts';
+import { withDependents } from './schema-queries.ts';
+import { digestsOf } from './table-digest.ts';
 import { tableStatements } from './table-statements.ts';
-
-/** Dropping `table` deletes or changes rows of `child`. */
-export interface Cascade {
-  readonly table: string;
-  readonly child: string;
-}
 
 export interface ComparisonOptions {
   readonly ports: SqlPorts;
@@ -34,47 +27,91 @@ export interface ComparisonOptions {
   readonly suspected: Cascade | null;
 }
 
-const pageRows = { first: 1024, max: 65_536 };
+/**
+ * - A cascade: it changes a table that remains.
+ * - `same`: the batch cascades, but the remaining tables end the same either way.
+ * - `unseen`: no cascade was seen, or the batch has failed. That says nothing about its next run.
+ */
+export type Comparison = Cascade | 'same' | 'unseen';
 
-/** @returns null if no `DROP TABLE` cascades, or if the remaining tables end the same either way. */
-export async function lastingCascade(
+/** The digest of each remaining table, and how much the batch has changed it. */
+type Run = ReadonlyMap<string, { readonly digest: bigint; readonly change: bigint | null }>;
+
+const runsMax = 6;
+
+/**
+ * SQLite cannot switch foreign keys inside a transaction, so other writes can commit between two runs. The runs therefore alternate until
+ * each table agrees in two successive ones, or a difference is reproduced.
+ * @throws SqliteError `SQLITE_BUSY` if neither happens.
+ */
+export async function compareBatch(
   statements: readonly Statement[],
   { ports, begin, suspected }: ComparisonOptions,
-): Promise<Cascade | null> {
+): Promise<Comparison> {
   let steps: readonly Step[];
   try {
     steps = statements.flatMap((statement) => stepsOf(statement, ports));
   } catch {
     // The batch itself reports its invalid statement.
-    return suspected;
+    return suspected ?? 'unseen';
   }
   const cascades = suspected === null ? [] : [suspected];
-  /** The digest of each table that the batch may have changed. Null: a statement has failed. */
-  const run = async (foreignKeys: ForeignKeys): Promise<ReadonlyMap<string, string> | null> => {
+  const runs: Run[] = [];
+  /** Null: a statement has failed. @param tables default: all that the batch may change. */
+  const run = async (foreignKeys: ForeignKeys, tables?: readonly string[]): Promise<Run | null> => {
     const transaction = await begin(foreignKeys);
-    const query: Query = async (sql, ...params) => (await transaction.run({ kind: 'sql', sql, params })).rows;
+    const query = queryIn(transaction);
     try {
-      const names = await withDependents(
-        query,
-        statements.flatMap(({ sql }) => namesIn(sql)),
-      );
+      const names = new Set(tables ?? (await withDependents(query, steps.flatMap(targetsOf))));
+      const before = runs.length < 2 ? null : await digestsOf(query, names);
       for (const step of steps) {
-        if (foreignKeys === 'on') cascades.push(...(await cascadesOf(query, step)));
+        if (runs.length === 0 && step.kind === 'sql') cascades.push(...(await cascadesOf(query, step.sql)));
         if (!(await succeeds(transaction, step))) return null;
       }
-      return cascades.length === 0 ? new Map() : await digestsOf(query, names);
+      const after = cascades.length === 0 ? [] : [...(await digestsOf(query, names))];
+      return new Map(
+        after.map(([table, digest]) => [
+          table,
+          { digest, change: before && digest - (before.get(table) ?? 0n) },
+        ]),
+      );
     } finally {
       transaction.abandon();
     }
   };
   const on = await run('on');
   const [first] = cascades;
-  if (on === null || first === undefined) return suspected;
-  if (on.size === 0) return null;
-  const off = await run('off');
-  const differing = [...on.keys()].filter((table) => on.get(table) !== off?.get(table));
-  if (differing.length === 0) return null;
-  return cascades.find(({ child }) => differing.includes(child)) ?? first;
+  if (on === null || first === undefined) return suspected ?? 'unseen';
+  runs.push(on);
+  for (let differing = [...on.keys()]; differing.length > 0;) {
+    if (runs.length === runsMax) throw keepsChanging(first, differing);
+    const next = await run(runs.length % 2 === 0 ? 'on' : 'off', differing);
+    differing = differing.filter((table) => !agree(table, next, runs.at(-1)));
+    if (next === null || differing.some((table) => agree(table, next, runs.at(-2))))
+      return cascades.find(({ child }) => differing.includes(child)) ?? first;
+    runs.push(next);
+  }
+  return 'same';
+}
+
+function agree(table: string, one: Run | null, other: Run | undefined): boolean {
+  const [a, b] = [one?.get(table), other?.get(table)];
+  if (a === undefined || b === undefined) return false;
+  return a.digest === b.digest || (a.change !== null && a.change === b.change);
+}
+
+const keepsChanging = ({ table }: Cascade, tables: readonly string[]): SqliteError =>
+  new SqliteError(
+    'SQLITE_BUSY',
+    `The effect of DROP TABLE ${table} could not be checked, because concurrent writes keep changing ${tables.join(', ')}. ` +
+      `Retry, or give the migration tool its own token, and list it in the server option sharedPragmas.`,
+  );
+
+/** The tables that a step writes to, creates, alters or drops, and those that its trigger writes to. */
+function targetsOf(step: Step): readonly string[] {
+  if (step.kind !== 'sql') return [];
+  const { targets, name, table } = outlineOf(step.sql);
+  return [...targets, name, table, ...tableStatements(step.sql).flatMap(({ creates }) => creates ?? [])];
 }
 
 /** One step for each write. Both runs get the same time and random numbers. */
@@ -98,13 +135,6 @@ function stepsOf(statement: Statement, ports: SqlPorts): readonly Step[] {
     });
 }
 
-async function cascadesOf(query: Query, step: Step): Promise<readonly Cascade[]> {
-  const [statement] = step.kind === 'sql' ? tableStatements(step.sql) : [];
-  if (statement?.kind !== 'drop') return [];
-  const { table } = statement;
-  return (await childrenOf(query, table, /CASCADE|SET/)).map((child) => ({ table, child }));
-}
-
 /** @throws for a failure that the statement might not have when it runs again. */
 async function succeeds(transaction: OpenTransaction, step: Step): Promise<boolean> {
   try {
@@ -113,29 +143,5 @@ async function succeeds(transaction: OpenTransaction, step: Step): Promise<boole
   } catch (error) {
     if (error instanceof SqliteError && /^SQLITE_(?!BUSY)/.test(error.code)) return false;
     throw error;
-  }
-}
-
-async function digestsOf(query: Query, names: ReadonlySet<string>): Promise<ReadonlyMap<string, string>> {
-  const digests = new Map<string, string>();
-  for (const [name] of await query("SELECT lower(name) FROM sqlite_schema WHERE type = 'table'"))
-    if (names.has(String(name))) digests.set(String(name), await digestOf(query, String(name)));
-  return digests;
-}
-
-async function digestOf(query: Query, table: string): Promise<string> {
-  const hash = createHash('sha256');
-  let { first: limit, max } = pageRows;
-  for (let offset = 0; ;) {
-    try {
-      const rows = await query(`SELECT * FROM ${quotedName(table)} LIMIT ${limit} OFFSET ${offset}`);
-      for (const row of rows) hash.update(pack(row));
-      if (rows.length < limit) return hash.digest('base64');
-      offset += limit;
-      limit = Math.min(2 * limit, max);
-    } catch (error) {
-      if (limit === 1 || SqliteError.from(error).code !== 'SQL_RESULT_TOO_LARGE') throw error;
-      limit = max = limit / 2;
-    }
   }
 }

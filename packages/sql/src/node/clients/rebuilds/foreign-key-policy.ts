@@ -11,12 +11,15 @@
  * The node that accepts the statement decides, and logs an ordinary script. So replicas of any release apply it alike.
  */
 import type { Statement } from '@cluster/transactions';
+import type { SqlSuccess } from '../../../results.ts';
 import type { ForeignKeys, Step } from '../../../script.ts';
 import { randomId } from '../../ports.ts';
 import type { ClusterAccess } from '../cluster.ts';
+import type { OpenTransaction } from '../open-transaction.ts';
 import { defaultFlags, type Flags } from '../pragmas.ts';
 import { SqliteError } from '../sqlite-error.ts';
-import { type Cascade, type ComparisonOptions, lastingCascade } from './batch-comparison.ts';
+import { compareBatch, type ComparisonOptions } from './batch-comparison.ts';
+import { type Cascade, runGuarded } from './guarded-step.ts';
 import type { PragmaStatus } from './pragma-record.ts';
 import {
   childrenOf,
@@ -52,8 +55,8 @@ interface PolicyOptions {
 
 export interface BatchMode {
   readonly foreignKeys: ForeignKeys;
-  /** Whether a dry run has cleared the batch as a whole, so that none of its statements may be refused. */
-  readonly isCleared?: boolean;
+  /** Whether it has to run in an interactive transaction, through {@link ForeignKeyPolicy.runGuarded}. */
+  readonly isGuarded?: boolean;
 }
 
 /** What the schema before some statements says about them. */
@@ -106,14 +109,29 @@ export class ForeignKeyPolicy {
     await access.pragmas.record(client, 'foreign_keys', { kind: 'write', stream: state.keysOff.id });
   }
 
-  /** In a transaction, a mode other than its own means that it has to start again. @param isCleared see {@link BatchMode}. */
-  async forStatement(step: Step, isInTransaction: boolean, isCleared = false): Promise<ForeignKeys> {
-    if (!this.followsClient || step.kind !== 'sql' || !mayDropOrRename(step.sql)) return this.own;
-    const [{ query }, statements] = [this.#options, tableStatements(step.sql)];
-    if (statements.length > 1)
-      return isCleared ? 'on' : (await this.forBatch([step], isInTransaction)).foreignKeys;
+  /** In a transaction, a mode other than its own means that it has to start again. */
+  async forStatement(step: Step, isInTransaction: boolean): Promise<BatchMode> {
+    if (!this.followsClient || step.kind !== 'sql' || !mayDropOrRename(step.sql))
+      return { foreignKeys: this.own };
+    const statements = tableStatements(step.sql);
+    if (statements.length > 1) return this.forBatch([step], isInTransaction);
+    return { foreignKeys: await this.#forSingle(statements, isInTransaction) };
+  }
+
+  /** Runs a step unless one of its `DROP TABLE` statements cascades. Null: the transaction has to start again with foreign keys off. */
+  async runGuarded(transaction: OpenTransaction, step: Step): Promise<SqlSuccess | null> {
+    if (step.kind !== 'sql' || !tableStatements(step.sql).some(({ kind }) => kind === 'drop'))
+      return transaction.run(step);
+    const outcome = await runGuarded(transaction, step);
+    if ('ok' in outcome) return outcome;
+    if ((await this.#status('foreign_keys')).state === 'unused') return null;
+    throw await this.#refusal(outcome);
+  }
+
+  async #forSingle(statements: readonly TableStatement[], isInTransaction: boolean): Promise<ForeignKeys> {
+    const { query } = this.#options;
     const { needsKeysOff, cascade } = await this.#assess(statements);
-    if (cascade !== undefined && !isCleared) throw await this.#refusal(cascade);
+    if (cascade !== undefined) throw await this.#refusal(cascade);
     if (!needsKeysOff) return 'on';
     // Foreign keys cannot be checked halfway through a rebuild.
     if (!isInTransaction) return 'off';
@@ -136,12 +154,15 @@ export class ForeignKeyPolicy {
       isInDoubt = false,
     } = this.own === 'on' ? await this.#assess(statements) : keysOff;
     if (!needsKeysOff) {
-      const isCompared =
-        isInDoubt && statements.length > 1 && !isInTransaction && (await access.supportsScripts());
-      const cascade = isCompared
-        ? await lastingCascade(batch, { ports: access.ports, begin, suspected })
-        : suspected;
-      if (cascade === null) return { foreignKeys: 'on', isCleared: isCompared };
+      const isGuarded = isInDoubt && statements.length > 1 && (await access.supportsScripts());
+      const cascade =
+        isGuarded && !isInTransaction
+          ? await compareBatch(batch, { ports: access.ports, begin, suspected })
+          : (suspected ?? 'unseen');
+      if (cascade === 'unseen') return { foreignKeys: 'on', isGuarded };
+      // With foreign keys off, rows written since the comparison are safe, too. A rename would make old violations count as new.
+      if (cascade === 'same')
+        return { foreignKeys: statements.some(({ kind }) => kind === 'rename') ? 'off' : 'rebuild' };
       // Only the dry run finds the children that a table has gained under another name.
       if (suspected !== null || (await this.#status('foreign_keys')).state !== 'unused')
         throw await this.#refusal(cascade);

@@ -1,10 +1,10 @@
 /** What the foreign key policy needs to know about tables. Names are folded. */
 import type { SqlValue } from '@cluster/transactions';
-import { namesIn } from '../../sqlite/identifiers.ts';
+import { outlineOf } from '../../sqlite/depth/outline.ts';
 import { quotedName } from '../../sqlite/row-ids.ts';
 
 /** A query that sees what the connection's next write would. */
-export type Query = (sql: string, ...params: string[]) => Promise<readonly (readonly SqlValue[])[]>;
+export type Query = (sql: string, ...params: SqlValue[]) => Promise<readonly (readonly SqlValue[])[]>;
 
 const keysOf = (table: string): string => `SELECT 1 FROM pragma_foreign_key_list(${table})`;
 const keysTo = `FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k
@@ -69,13 +69,14 @@ export async function restrictsItself(query: Query, table: string, isUsed = fals
 /** The names, and those of all tables that a write to one of them can reach through foreign keys and triggers. */
 export async function withDependents(query: Query, names: readonly string[]): Promise<ReadonlySet<string>> {
   const keys = await query(`SELECT lower(k."table"), lower(s.name)
-    FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k WHERE s.type = 'table'`);
+    FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k
+    WHERE s.type = 'table' AND (k.on_delete NOT IN ('NO ACTION', 'RESTRICT') OR k.on_update NOT IN ('NO ACTION', 'RESTRICT'))`);
   const triggers = await query("SELECT lower(tbl_name), sql FROM sqlite_schema WHERE type = 'trigger'");
   const reached = new Set(names);
   for (const name of reached) {
     for (const [parent, child] of keys) if (parent === name) reached.add(String(child));
     for (const [table, sql] of triggers)
-      if (table === name) for (const other of namesIn(String(sql))) reached.add(other);
+      if (table === name) for (const other of outlineOf(String(sql)).targets) reached.add(other);
   }
   return reached;
 }
