@@ -1,9 +1,12 @@
 // Without threads: a statement that gets past a check overflows the stack of this process.
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { mayExtendChain } from '../src/node/admission/depth-admission.ts';
 import { dumpSqlite, stripInternalTables } from '../src/node/import/sqlite-file.ts';
-import { checkStatement } from '../src/node/sqlite/depth/depth-check.ts';
+import { checkStatement, DepthCheck, isShallow } from '../src/node/sqlite/depth/depth-check.ts';
 import { outlineOf } from '../src/node/sqlite/depth/outline.ts';
+import { SchemaGraph } from '../src/node/sqlite/depth/schema-graph.ts';
+import { StoredSchema } from '../src/node/sqlite/depth/stored-schema.ts';
 import { DatabaseFile } from '../src/node/sqlite/driver.ts';
 import { chain, nested, deepQueries, generatedColumns, times } from './support/deep-sql.ts';
 import { type StoredReplica, storedReplicas } from './support/stored-replica.ts';
@@ -57,6 +60,51 @@ it.each(
   expect(check(make())).not.toThrow();
 });
 
+it.each([
+  'SELECT coalesce(max(x), 0) + 1 AS x FROM @',
+  'SELECT round(coalesce(sum(x), 0) * 2 + 1) % 97 AS x FROM @ WHERE x >= 0',
+  'SELECT DISTINCT CASE WHEN x % 2 = 0 THEN x / 2 ELSE x * 3 + 1 - 2 END AS x FROM @',
+  'SELECT (max(p.x) * 3 + t.x) % 97 AS x FROM @ p JOIN t ON t.x > 0 WHERE p.x >= 0 GROUP BY t.x',
+  'SELECT (x * 3 + 1) % 97 - 1 AS x FROM @ LIMIT 5',
+])('a chain of 3,000 times %s is accepted', (link) => {
+  expect(check(chain(3000, `(${link})`))).not.toThrow();
+});
+
+it('a short query is refused if its condition would be pushed down too far', async () => {
+  const replica = await started();
+  await submit(
+    replica,
+    `CREATE VIEW v AS ${chain(150, `(SELECT DISTINCT x${' + 1'.repeat(100)} AS x FROM @)`)}`,
+  );
+  expect(await replica.rows('SELECT x FROM v')).toEqual([[15_007]]);
+  await expect(replica.rows('SELECT x FROM v WHERE x > 0')).rejects.toThrow(tooDeep);
+});
+
+it('an insert of literal rows is not parsed, unless it may hide a chain', () => {
+  const rows = insert((at) => `(${at}, 'tea with milk', ?)`);
+  const skips = (sql: string): boolean => isShallow(sql, () => new SchemaGraph());
+  for (const end of ['', ';', ' ON CONFLICT DO NOTHING RETURNING x']) expect(skips(rows + end)).toBe(true);
+  for (const end of [`; ${chain(1)}`, ` RETURNING (${chain(1)})`, ' UNION ALL VALUES (1)', ', (random())'])
+    expect(skips(rows + end)).toBe(false);
+  expect(skips(`INSERT INTO t ${chain(1)} UNION VALUES (1)`)).toBe(false);
+});
+
+it('renaming a table back and forth does not multiply its definitions', () => {
+  const stored = new StoredSchema(() => [generatedColumns(1)]).load();
+  const batch = new DepthCheck(() => stored);
+  for (let round = 0; round < 5; round++)
+    for (const rename of ['g RENAME TO h', 'h RENAME TO g']) batch.take(outlineOf(`ALTER TABLE ${rename}`));
+  expect(['g', 'h'].map((name) => batch.graph().definitionsOf(name).length)).toEqual([1, 1]);
+});
+
+it.each([
+  ['CREATE/* c */VIEW v AS SELECT 1', true],
+  ['CREATE -- c\n VIEW v AS SELECT 1', true],
+  ['CREATE TABLE views (x)', false],
+])('whether %j waits for the latest schema is %s', (sql, waits) => {
+  expect(mayExtendChain({ steps: [{ kind: 'sql', sql, params: [] }] })).toBe(waits);
+});
+
 it('reads, streams, descriptions and writes are refused', async () => {
   const replica = await started();
   const sql = nested(25_000);
@@ -100,6 +148,24 @@ describe('a chain that is built one statement at a time', () => {
     await expect(database.admitWrite(view(2))).rejects.toThrow(tooDeep);
   });
 
+  it('is refused while replacements of its other links are in flight', async () => {
+    const replica = await started();
+    const replace = async (at: number): Promise<void> =>
+      replica.database.admitWrite(`DROP VIEW v${at}; ${view(at)}`);
+    await submit(
+      replica,
+      times(3, (at) => `CREATE VIEW v${at} AS SELECT 1 AS x`, ';'),
+    );
+    await replace(0);
+    await replace(1);
+    await expect(replace(2)).rejects.toThrow(tooDeep);
+    await submit(replica, 'DROP VIEW v0; CREATE VIEW v0 AS SELECT 2 AS x');
+    await expect(replace(2)).rejects.toThrow(tooDeep);
+    await replica.write(`DROP VIEW v0; ${view(0)};`);
+    await submit(replica, 'DROP VIEW v0');
+    await replace(2);
+  });
+
   it('is refused if it consists of generated columns, or ends in a renamed table', async () => {
     const replica = await started();
     await submit(replica, generatedColumns(95));
@@ -129,6 +195,9 @@ describe('an object beyond the limits that is already stored', () => {
     await expect(replica.rows('SELECT * FROM report')).rejects.toThrow(advice);
     await expect(replica.rows("SELECT * FROM pragma_table_info('Report')")).rejects.toThrow(advice);
     await expect(submit(replica, 'ALTER TABLE t RENAME TO u')).rejects.toThrow(advice);
+    await expect(replica.database.admitWrite('ALTER TABLE t ALTER COLUMN x TO x DEFAULT 1')).rejects.toThrow(
+      advice,
+    );
     await submit(replica, 'DROP VIEW report');
     await submit(replica, 'ALTER TABLE t RENAME TO u');
   });

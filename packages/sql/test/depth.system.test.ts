@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startCluster } from '@cluster/manager/testing/cluster';
+import { startCluster, TestCluster } from '@cluster/manager/testing/cluster';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { importSql, libsqlClient, migrate, sqlite } from '../src/node.ts';
+import { serveSql } from '../src/node/server.ts';
 import { chain, mixedRows, nested } from './support/deep-sql.ts';
 import { storedReplicas } from './support/stored-replica.ts';
 import { programOfSources } from './support/worker-program.ts';
@@ -36,11 +37,39 @@ it.runIf(process.platform === 'linux' && process.arch === 'x64')(
 it('a chain of 3,000 CTEs works', async () => {
   const replica = replicaIn('a', { worker });
   await replica.write('CREATE TABLE t (x); INSERT INTO t VALUES (7)');
-  const sql = `CREATE VIEW report AS ${chain(3000, '(SELECT DISTINCT x + 1 AS x FROM @)')}`;
+  const sql = `CREATE VIEW report AS ${chain(3000, '(SELECT coalesce(max(x), 0) + 1 AS x FROM @ WHERE x > 0)')}`;
   await replica.database.admitWrite(sql);
   await replica.write(sql);
   expect(await replica.write('INSERT INTO t SELECT x FROM report RETURNING x')).toMatchObject({
     rows: [[3007]],
+  });
+}, 120_000);
+
+it('the deep statement of a read-only token is refused', async () => {
+  const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
+  onTestFinished(() => cluster.stop());
+  const manager = await cluster.startNode('n1', { voters: ['n1'], clients: { report: { may: 'read' } } });
+  await manager.query('CREATE TABLE t (x); INSERT INTO t VALUES (7)');
+  const server = await serveSql(manager, { bind: '127.0.0.1:0', tokens: { report: 'r' } });
+  cluster.defer(() => server.close());
+  const requests = [union(4000), `EXPLAIN ${union(4000)}`, 'DELETE FROM t', 'SELECT x FROM t'].map((sql) => ({
+    type: 'execute',
+    stmt: { sql },
+  }));
+  const response = await fetch(`${server.url}/v3/pipeline`, {
+    method: 'POST',
+    headers: { authorization: 'Bearer r' },
+    body: JSON.stringify({ requests: [...requests, { type: 'close' }] }),
+  });
+  const refused = { error: { message: expect.stringMatching(tooDeep) } };
+  expect(await response.json()).toMatchObject({
+    results: [
+      refused,
+      refused,
+      { type: 'error' },
+      { response: { result: { rows: [[{ value: '7' }]] } } },
+      { type: 'ok' },
+    ],
   });
 }, 120_000);
 

@@ -38,6 +38,27 @@ export const deepQueries: Readonly<Record<string, (levels: number) => string>> =
   sums: (levels) => chain(levels / 100, `(SELECT x${sum} AS x FROM @)`),
   'sums that are not materialized': (levels) =>
     chain(levels / 100, `NOT MATERIALIZED (SELECT x${sum} AS x FROM @)`),
+  'a condition over DISTINCT': (levels) =>
+    `${chain(levels / 100, `(SELECT DISTINCT x${sum} AS x FROM @)`)} WHERE x > 0`,
+  'sums below an aggregate': (levels) =>
+    `SELECT max(x) FROM (${chain(levels / 100, `(SELECT x${sum} AS x FROM @)`)})`,
+  ...Object.fromEntries(
+    [
+      'max(x, 1)',
+      '(max(x) COLLATE nocase AND 0) + x',
+      '((1, max(x)) IN ()) + x',
+      'random(ORDER BY 1, max(x)) + x',
+      'CAST(x AS max(1))',
+      'CAST(x AS a like max(1))',
+      'x + (SELECT max(1))',
+      '(x IS DISTINCT FROM 1)',
+    ].map((operand) => [
+      `sums of ${operand}`,
+      (levels: number) => chain(levels / 100, `(SELECT ${operand}${sum} AS x FROM @)`),
+    ]),
+  ),
+  'a condition over partly aggregated unions': (levels) =>
+    `${chain(levels / 100, `(SELECT x${sum} AS x FROM @ UNION ALL SELECT max(x) FROM t)`)} WHERE x > 0`,
   calls: (levels) => chain(levels / 50, wrapped('abs(', ')')),
   'inlined calls': (levels) => chain(levels / 50, wrapped('coalesce(', ', 1)')),
   conditions: (levels) => chain(levels / 50, wrapped('iif(', ', 1, 2)')),

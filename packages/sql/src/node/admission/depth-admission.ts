@@ -6,7 +6,7 @@ import { isSchemaChange, parseStatements, type Statement } from '../../statement
 import { DepthCheck, isShallow } from '../sqlite/depth/depth-check.ts';
 import { DepthError } from '../sqlite/depth/limits.ts';
 import { type Outline, outlineOf } from '../sqlite/depth/outline.ts';
-import type { SchemaGraph } from '../sqlite/depth/schema-graph.ts';
+import { keyOf, type SchemaGraph } from '../sqlite/depth/schema-graph.ts';
 import { schemaReaderOf, StoredSchema } from '../sqlite/depth/stored-schema.ts';
 import { DatabaseFile } from '../sqlite/driver.ts';
 
@@ -16,8 +16,10 @@ const passedMax = 256;
 const keptLength = 16 * 1024;
 
 /** Whether the write may define an object that reads another. */
-export const mayExtendChain = ({ steps }: Script): boolean =>
-  steps.some((step) => step.kind === 'sql' && /\bcreate\s+(?:view|trigger|virtual)\b/i.test(step.sql));
+export const mayExtendChain = ({ steps }: Pick<Script, 'steps'>): boolean =>
+  steps.some(
+    (step) => step.kind === 'sql' && /\bcreate\b\s*(?:(?:view|trigger|virtual)\b|\/\*|--)/i.test(step.sql),
+  );
 
 function statementsOf(step: Step): readonly Statement[] {
   try {
@@ -28,6 +30,19 @@ function statementsOf(step: Step): readonly Statement[] {
   }
 }
 
+interface InFlight {
+  readonly object: Outline;
+  /** The stored definitions of its name when it was admitted. */
+  readonly replaces: readonly Outline[];
+  readonly untilMs: number;
+}
+
+/** `ALTER TABLE` does not state the resulting definition, so any change of a table counts. */
+const isApplied = ({ object, replaces }: InFlight, graph: SchemaGraph): boolean =>
+  graph
+    .definitionsOf(keyOf(object))
+    .some((stored) => !replaces.includes(stored) && (object.type === 'table' || stored.body === object.body));
+
 export class DepthAdmission {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #isOpen: () => boolean;
@@ -37,7 +52,7 @@ export class DepthAdmission {
   #isRead = false;
   /** SQL that is within the limits under that graph. */
   readonly #passed = new Set<string>();
-  readonly #inFlight = new Map<string, { readonly object: Outline; readonly untilMs: number }>();
+  readonly #inFlight = new Map<string, InFlight>();
 
   constructor(clock: Pick<Clock, 'nowMs'>, path: string, isOpen: () => boolean) {
     this.#clock = clock;
@@ -77,8 +92,11 @@ export class DepthAdmission {
     }
     for (const [key, object] of check.created) {
       this.#passed.clear();
-      this.#inFlight.delete(key);
-      this.#inFlight.set(key, { object, untilMs: this.#clock.nowMs() + inFlightMs });
+      // Several definitions of one name may be in flight.
+      const id = `${key}\0${object.body ?? ''}`;
+      const replaces = this.#stored.graph.definitionsOf(key);
+      this.#inFlight.delete(id);
+      this.#inFlight.set(id, { object, replaces, untilMs: this.#clock.nowMs() + inFlightMs });
     }
     if (check.created.size > 0) this.#graph = check.hasDropped ? null : check.graph();
     for (const step of steps)
@@ -120,10 +138,12 @@ export class DepthAdmission {
     this.#isRead = this.#isOpen() && this.#load();
     const { graph } = this.#stored;
     const nowMs = this.#clock.nowMs();
-    for (const [key, { untilMs }] of this.#inFlight)
-      if (untilMs <= nowMs || graph.definitionsOf(key).length > 0) this.#inFlight.delete(key);
+    for (const [id, definition] of this.#inFlight)
+      if (definition.untilMs <= nowMs || isApplied(definition, graph)) this.#inFlight.delete(id);
     this.#graph = this.#inFlight.size === 0 ? graph : graph.copy();
-    for (const { object } of this.#inFlight.values()) this.#graph.add(object);
+    for (const { object } of this.#inFlight.values())
+      if (!graph.definitionsOf(keyOf(object)).some(({ body }) => body === object.body))
+        this.#graph.add(object);
     return this.#graph;
   };
 }

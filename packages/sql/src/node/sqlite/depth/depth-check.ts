@@ -1,4 +1,5 @@
 /** Checks a sequence of statements against the depth limits, each under the schema that the earlier ones leave. */
+import { Lexer } from './lexer.ts';
 import { DepthError, excessOf } from './limits.ts';
 import type { Outline } from './outline.ts';
 import { type Depth, Query } from './query-graph.ts';
@@ -8,11 +9,27 @@ import type { StoredSchema } from './stored-schema.ts';
 const shallowLevels = 900;
 const shortLength = 2000;
 
-/** Whether SQL is far from the limits, without parsing it. Without CTEs, it has less than a level per character. */
+const isFarFromLimits = ({ total, pushedDown }: Depth): boolean =>
+  Math.max(total, pushedDown) < shallowLevels;
+
+/** Without CTEs, SQL has less than a level per character. */
+const isShort = (sql: string): boolean =>
+  sql.length <= shortLength && !/\b(?:with|create|alter|drop)\b/i.test(sql);
+
+/** The literal rows of an `INSERT` add no depth, whatever their number and their strings. */
+function isShortWithoutRows(sql: string): boolean {
+  const lexer = new Lexer(sql);
+  if (!lexer.take('insert', 'replace')) return false;
+  for (let tokens = 0; lexer.word !== 'values'; lexer.next())
+    if (lexer.kind === null || ++tokens > shortLength) return false;
+  const head = sql.slice(0, -lexer.rest.length);
+  lexer.takeLiteralRows();
+  return /^(?:$|;|on\b|returning\b)/i.test(lexer.rest) && isShort(`${head} ${lexer.rest}`);
+}
+
+/** Whether SQL is far from the limits, without parsing it. */
 export const isShallow = (sql: string, graph: () => SchemaGraph): boolean =>
-  sql.length <= shortLength &&
-  !/\b(?:with|create|alter|drop)\b/i.test(sql) &&
-  graph().deepest.total < shallowLevels;
+  (isShort(sql) || isShortWithoutRows(sql)) && isFarFromLimits(graph().deepest);
 
 /** For an object beyond the limits that is in the database already. */
 export const storedTooDeep = ({ type, name }: Outline, depth: Depth): DepthError =>
@@ -54,9 +71,7 @@ export class DepthCheck {
     checkStatement(outline, graph);
     for (const table of outline.targets) this.#checkBlocker(this.#stored().blockerOf(table));
     if (outline.hasGeneratedColumns) this.#extend(outline);
-    // Views may go on using either name.
-    else if (outline.table !== outline.name)
-      for (const old of graph.definitionsOf(outline.name)) this.#add({ ...old, name: outline.table });
+    else if (outline.table !== outline.name) this.#rename(outline);
   }
 
   /** Checks the schema that the statements leave. A new object can deepen older ones, which may have named it in advance. @throws DepthError */
@@ -71,6 +86,13 @@ export class DepthCheck {
       for (const table of object.targets) this.#checkBlocker(this.#stored().blockerOf(table));
     this.#changing().add(object);
     this.created.set(keyOf(object), object);
+  }
+
+  /** Views may continue to use either name. */
+  #rename({ name, table }: Outline): void {
+    const graph = this.graph();
+    const known = new Set(graph.definitionsOf(table).map(({ root }) => root));
+    for (const old of graph.definitionsOf(name)) if (!known.has(old.root)) this.#add({ ...old, name: table });
   }
 
   /** A new generated column may use the deepest one so far. */

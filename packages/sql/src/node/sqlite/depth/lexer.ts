@@ -14,6 +14,7 @@ const byteOrderMark = 0xfeff;
 const parameter = /\?\d*|[$@:#](?:[\w$\u0080-\uffff]+|::)*(?:\([^\t-\r )]*\)?)?/y;
 const literals =
   /(?:[ \t\r\n]*(?:-?\d[\d.]*|x?'[^']*'(?:'[^']*'){0,99}|null|\?\d*)[ \t\r\n]*(?:,|(?=\)))){1,200}\)/iy;
+const literalRows = new RegExp(String.raw`(?:[ \t\r\n]*(?:,[ \t\r\n]*)?\(${literals.source}){1,50}`, 'iy');
 const operator = /->>?|\|\||[<>=!]=|<[<>]|>>|[^]/y;
 
 /** SQLite ignores the case of ASCII letters only. */
@@ -44,6 +45,11 @@ export class Lexer {
     return foldCase(this.#sql.slice(this.#start + 1, this.#end - 1).replaceAll(quote + quote, quote));
   }
 
+  /** The SQL from this token on. */
+  get rest(): string {
+    return this.#sql.slice(this.#start);
+  }
+
   /** Skips the token if it is one of these words. */
   take(...words: readonly string[]): boolean {
     const isFound = words.includes(this.word);
@@ -58,6 +64,13 @@ export class Lexer {
     this.#end = literals.lastIndex;
     this.next();
     return true;
+  }
+
+  /** At `VALUES`: skips it, and all such rows that follow. */
+  takeLiteralRows(): void {
+    literalRows.lastIndex = this.#end;
+    while (literalRows.test(this.#sql)) this.#end = literalRows.lastIndex;
+    this.next();
   }
 
   /** Reads a name, which may have a schema. */

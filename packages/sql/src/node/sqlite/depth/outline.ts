@@ -4,13 +4,15 @@ import { levelsOf } from './query-graph.ts';
 import { type Queries, readQueries } from './query-reader.ts';
 
 export interface Outline extends Queries {
-  /** `extend` adds or changes a column. `rewrite` renames or drops one, or renames a table: SQLite then compiles all views and triggers. */
+  /** `extend` adds a column. `rewrite` changes, renames or drops one, or renames a table: SQLite then compiles all views and triggers. */
   readonly action: 'run' | 'create' | 'drop' | 'extend' | 'rewrite';
   /** The type and name of its schema object. */
   readonly type: string;
   readonly name: string;
   /** The table of a trigger, the new name of a renamed table, and otherwise `name`. */
   readonly table: string;
+  /** What follows the name in a `CREATE` statement. SQLite stores it unchanged. */
+  readonly body?: string;
 }
 
 const running = (queries: Queries): Outline => ({ ...queries, action: 'run', type: '', name: '', table: '' });
@@ -36,14 +38,23 @@ export function outlineOf(sql: string): Outline {
   // An object of that name may remain in the main schema.
   if (verb === 'drop')
     return { ...readQueries(lexer), ...object, action: schema === 'temp' ? 'run' : 'drop' };
-  if (!lexer.take('rename', 'drop'))
-    return { ...reading(readQueries(lexer, true), [name]), ...object, action: 'extend' };
+  if (!lexer.take('rename', 'drop')) {
+    // `ALTER COLUMN` runs a `DROP COLUMN`.
+    const action = lexer.word === 'alter' ? 'rewrite' : 'extend';
+    return { ...reading(readQueries(lexer, true), [name]), ...object, action };
+  }
   const table = lexer.take('to') ? lexer.takeName().name : name;
   return { ...reading(readQueries(lexer), [name]), ...object, table, action: 'rewrite' };
 }
 
 function creation(lexer: Lexer, type: string, name: string): Outline {
-  const object = { action: 'create', type, name, table: name } as const;
+  const object = {
+    action: 'create',
+    type,
+    name,
+    table: name,
+    body: lexer.rest.replace(/;$/, '').trimEnd(),
+  } as const;
   if (type === 'index' || type === 'trigger') {
     while (lexer.kind !== null && !lexer.take('on')) lexer.next();
     const table = lexer.takeName().name;
@@ -66,5 +77,6 @@ function creation(lexer: Lexer, type: string, name: string): Outline {
   }
   const queries = reading(readQueries(lexer), contents);
   queries.root.levels = levelsOf.virtualTable;
+  queries.root.hasCondition = true;
   return { ...queries, ...object };
 }

@@ -26,13 +26,21 @@ export type Reference = Query | string;
 export class Query {
   levels = 1;
   views = 0;
-  /** Of the highest result expression. These add up along a chain. */
+  /** Of the highest result expression. These add up along a chain that SQLite flattens, or pushes a condition through. */
   resultHeight = 0;
   /** Of the highest other expression. */
   clauseHeight = 0;
   mayBeCorrelated = true;
   /** SQLite moves no expression into or out of it. */
   isMaterialized = false;
+  /** A `WHERE`, `HAVING` or join condition. */
+  hasCondition = false;
+  /** False for a compound query or one with windows, of which the following four may describe only a part. */
+  isSimple = true;
+  isDistinct = false;
+  isGrouped = false;
+  callsAggregate = false;
+  hasLimit = false;
   /** What its `FROM` clauses read. */
   readonly sources: Reference[] = [];
   /** The subqueries of its result expressions, and of its other expressions. */
@@ -49,11 +57,13 @@ export interface Depth {
   readonly total: number;
   /** Levels that a result column adds to the expression which uses it. */
   readonly column: number;
+  /** Levels that it adds to a condition, which SQLite also pushes down into queries that it cannot flatten. */
+  readonly pushedDown: number;
   /** Levels above a column of an outer query. */
   readonly outer: number;
 }
 
-export const noDepth: Depth = { views: 0, queries: 0, total: 0, column: 0, outer: 0 };
+export const noDepth: Depth = { views: 0, queries: 0, total: 0, column: 0, pushedDown: 0, outer: 0 };
 
 const combining =
   (combine: (one: number, other: number) => number) =>
@@ -62,11 +72,23 @@ const combining =
     queries: combine(one.queries, other.queries),
     total: combine(one.total, other.total),
     column: combine(one.column, other.column),
+    pushedDown: combine(one.pushedDown, other.pushedDown),
     outer: combine(one.outer, other.outer),
   });
 export const deeper = combining(Math.max);
 export const stacked = combining((one, other) => one + other);
 
+/** In a correlated subquery, an aggregate function may belong to the outer query. */
+const isAggregate = (query: Query): boolean =>
+  query.isSimple && (query.isGrouped || (query.callsAggregate && !query.mayBeCorrelated));
+
+const isLimited = (query: Reference): boolean =>
+  typeof query !== 'string' && query.isSimple && query.hasLimit;
+
+const mayBeFlattened = (query: Query): boolean =>
+  !query.isMaterialized && !isAggregate(query) && !(query.isSimple && query.isDistinct);
+
+/** The rules are those of SQLite's `flattenSubquery` and `pushDownWhereTerms`. */
 function depthOver(query: Query, depthOf: (references: readonly Reference[]) => Depth): Depth {
   const [sources, results, clauses] = [
     depthOf(query.sources),
@@ -75,15 +97,21 @@ function depthOver(query: Query, depthOf: (references: readonly Reference[]) => 
   ];
   const subqueries = deeper(results, clauses);
   const own = query.levels + query.resultHeight + results.outer;
+  const inResults = results.total - results.outer;
+  const flattened = isLimited(query) && query.sources.every(isLimited) ? 0 : sources.column;
+  // An outer condition ends in the `HAVING` clause of an aggregate, and never passes a `LIMIT`.
+  const passedOn = isAggregate(query) || isLimited(query) ? flattened : sources.pushedDown;
+  const substituted = query.hasCondition ? sources.pushedDown : flattened;
   // A condition can be pushed down to the innermost source, with its subqueries.
   const condition =
     query.clauseHeight +
-    Math.max(clauses.outer + sources.column, sources.queries + subqueries.total - results.outer);
+    Math.max(clauses.outer + substituted, sources.queries + subqueries.total - results.outer);
   return {
     views: query.views + Math.max(sources.views, subqueries.views),
     queries: query.levels + Math.max(sources.queries, subqueries.queries),
-    total: Math.max((sources.column === 0 ? query.levels : own) + sources.total, own + condition),
-    column: query.isMaterialized ? 0 : own + sources.column,
+    total: Math.max(query.levels + sources.total, own + condition),
+    column: mayBeFlattened(query) ? own + Math.max(inResults, flattened) : 0,
+    pushedDown: query.isMaterialized ? 0 : own + Math.max(inResults, passedOn),
     outer: query.mayBeCorrelated ? own + query.clauseHeight + clauses.outer + sources.outer : 0,
   };
 }

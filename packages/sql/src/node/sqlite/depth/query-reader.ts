@@ -29,6 +29,10 @@ const roles = new Map(
   ),
 );
 
+const conditionWords = new Set(['where', 'having', 'on', 'using', 'natural']);
+/** They are aggregate functions if they have at most one argument. */
+const aggregates = new Set('avg count group_concat json_group_array max min sum total'.split(' '));
+
 /** The CTEs of a `WITH` clause. */
 interface Scope {
   readonly outer: Scope | null;
@@ -52,6 +56,12 @@ class Group {
   isInFrom = false;
   isInWith = false;
   isList = false;
+  followsAggregateName = false;
+  /** About its current expression. The parser may discard the operands of `AND`, `IN` and a function's `ORDER BY`. */
+  hasAggregate = false;
+  mayDiscard = false;
+  /** Whether one of its expressions is certain to call an aggregate function. */
+  keepsAggregate = false;
   /** Whether its current CTE is `AS MATERIALIZED`. */
   materializes = false;
   /** Rows of a list that count only if its compound query has another one. */
@@ -102,6 +112,7 @@ class QueryReader {
   readonly #usedInGenerated = new Set<string | null>();
   #last = '';
   #followsOperand = false;
+  #followsAggregateName = false;
   #expected: 'source' | 'target' | 'parent' | 'list' | null = null;
 
   constructor(lexer: Lexer, hasColumns: boolean) {
@@ -164,6 +175,7 @@ class QueryReader {
     if (word === '(' && group.isQuery && group.values !== null && lexer.takeLiterals())
       return group.values.endRow();
     this.#note(word);
+    this.#noteShape(word, role);
     if (role === undefined && expected !== null && !(word === 'with' && this.#last === '('))
       this.#table(expected);
     else {
@@ -173,6 +185,12 @@ class QueryReader {
       lexer.next();
       if (word === 'update' && lexer.take('or')) lexer.next();
     }
+    // After `AS` or another name, it is part of a type name.
+    this.#followsAggregateName =
+      !this.#followsOperand &&
+      this.#last !== 'as' &&
+      aggregates.has(word) &&
+      (this.#last === '*' || roles.get(this.#last) !== 'infix');
     this.#followsOperand = role === undefined || word === ')' || role === 'postfix';
     this.#last = word;
   }
@@ -184,6 +202,18 @@ class QueryReader {
     if (group.isInWith && isName && this.#last !== 'as' && this.#last !== 'not') group.itemName = lexer.name;
     if (this.#last === 'as') group.materializes = word === 'materialized';
     if (lexer.kind === 'word' && this.#last !== 'as' && this.#last !== 'collate') group.values?.read(word);
+  }
+
+  /** Records what decides whether SQLite moves expressions into or out of the current query. */
+  #noteShape(word: string, role: Role | undefined): void {
+    const { query, isQuery } = this.#group;
+    if (role === 'compound' || word === 'over' || word === 'window') query.isSimple = false;
+    query.hasCondition ||= conditionWords.has(word);
+    this.#group.mayDiscard ||= word === 'and' || word === 'in' || (word === 'by' && !isQuery);
+    if (!isQuery) return;
+    query.isDistinct ||= word === 'distinct' && this.#last === 'select';
+    query.isGrouped ||= word === 'group';
+    query.hasLimit ||= word === 'limit';
   }
 
   #roleOf(word: string): Role | undefined {
@@ -282,6 +312,7 @@ class QueryReader {
     if (kind === 'call' && /^(?:i?if)?$/.test(this.#last)) this.#group.expression.operator('iif');
     this.#outer.push(this.#group);
     this.#group = new Group(kind, this.#group);
+    this.#group.followsAggregateName = kind === 'call' && this.#followsAggregateName;
   }
 
   #becomeQuery(): void {
@@ -317,6 +348,7 @@ class QueryReader {
     if (outer === undefined) return;
     this.#group = outer;
     if (group.isQuery) return;
+    outer.hasAggregate ||= group.keepsAggregate || (group.followsAggregateName && !group.isList);
     const height = group.height + (group.kind === 'plain' ? Number(group.isList) : levelsOf.call);
     if (outer.isQuery) outer.values?.endRow();
     outer.expression.part(height);
@@ -330,6 +362,12 @@ class QueryReader {
     const group = this.#group;
     const { query } = group;
     const height = group.expression.end();
+    if (group.hasAggregate && !group.mayDiscard && group.subqueries === query.inResults) {
+      if (group.isQuery) query.callsAggregate = true;
+      else group.keepsAggregate = true;
+    }
+    group.hasAggregate = false;
+    if (group.isQuery) group.mayDiscard = false;
     if (!group.isQuery) group.height = Math.max(group.height, height);
     else if (group.subqueries === query.inResults) query.resultHeight = Math.max(query.resultHeight, height);
     else query.clauseHeight = Math.max(query.clauseHeight, height);
