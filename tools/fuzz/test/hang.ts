@@ -1,5 +1,5 @@
 // A decoder that hangs on its third input.
-import { runFuzz } from '@cluster/fuzz';
+import { runFuzz } from '../src/run-fuzz.ts';
 
 let inputs = 0;
 const hanging = {
