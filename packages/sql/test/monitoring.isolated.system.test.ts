@@ -64,7 +64,11 @@ describe.skipIf(lacksPromtool)('alerts', () => {
     await untilWarned('disk space is low');
     const low = await scrape();
     expect(low.text).toMatch(new RegExp(`^cluster_disk_free_bytes\\S+ ${90 * mebibyte}$`, 'm'));
-    expect(low.text).toMatch(/^cluster_database_size_bytes\{group="0"\} [1-9]/m);
+    // The files are measured after the disks, and so after the warning.
+    await vi.waitFor(
+      async () => expect((await scrape()).text).toMatch(/^cluster_database_size_bytes\{group="0"\} [1-9]/m),
+      patiently,
+    );
     expect(firingAlerts(before, low)).toContain('DiskSpaceLow');
     expect(firingAlerts(before, low)).not.toContain('DiskProblem');
     disk.bavail = 12;
