@@ -30,6 +30,7 @@ export type {
   Database,
   DatabaseChannel,
   DatabaseHost,
+  DatabaseManager,
   DatabaseRules,
   ReplicaChecksums,
   DatabaseTransactions,

@@ -99,14 +99,13 @@ export interface CreateOptions<Shards extends ShardsSetting = readonly ShardInpu
 }
 
 /** {@link CreateOptions} with a state machine in the form that `startRaft` takes: `{ apply, snapshot, restore }`. */
-export interface SimpleCreateOptions<Shards extends ShardsSetting = readonly ShardInput[]> extends Omit<
-  CreateOptions<Shards>,
-  'stateMachine'
-> {
+export interface SimpleCreateOptions extends Omit<CreateOptions, 'stateMachine'> {
   readonly stateMachine: SimpleStateMachine;
 }
 
-type AnyOptions = CreateOptions<ShardsSetting> | SimpleCreateOptions<ShardsSetting>;
+type AnyOptions =
+  | CreateOptions<ShardsSetting>
+  | (Omit<SimpleCreateOptions, 'shards'> & DatabasesInput<ShardsSetting>);
 
 /** The second argument of `create(options)`, as in the start functions of the other packages. */
 export type CreatePorts = Pick<CreateOptions, 'logger' | 'metrics'>;
@@ -119,7 +118,7 @@ export class ClusterNetworkManager extends PortableManager {
   /** A node at `address` whose state machine is `{ apply, snapshot, restore }`. */
   static create(
     address: string,
-    options: Omit<SimpleCreateOptions<ShardsSetting>, 'bind'>,
+    options: Omit<SimpleCreateOptions, 'bind' | 'shards'> & Pick<CreateOptions<ShardsSetting>, 'shards'>,
   ): Promise<ClusterNetworkManager>;
   /**
    * A node that gossips at `address` (`host:port`). It works alone immediately, and the cluster grows to three voters once three such nodes
@@ -132,7 +131,7 @@ export class ClusterNetworkManager extends PortableManager {
   ): Promise<ClusterNetworkManager>;
   /** A node whose state machine is `{ apply, snapshot, restore }`. It is rebuilt from the Raft log at every start. */
   static create(
-    options: SimpleCreateOptions<ShardsSetting>,
+    options: Omit<SimpleCreateOptions, 'shards'> & Pick<CreateOptions<ShardsSetting>, 'shards'>,
     ports?: CreatePorts,
   ): Promise<ClusterNetworkManager>;
   /**

@@ -54,9 +54,13 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
   'It is called only in the few seeds in which a recovery or reset leaves a transaction in doubt.': [
     'manager.transactions.force',
   ],
+  'It only reads the catalogue of shards, which the `catalogue` world covers.': [
+    ...of('manager', 'shards shardOf'),
+    ...of('client', 'shards shardOf'),
+  ],
   'It is a deprecated alias.': ['manager.subscribeToEvents', 'client.close'],
   'It is not for applications.': [
-    ...of('manager', 'assertOpen leadership.publish leadership.close'),
+    ...of('manager', 'assertOpen forShard leadership.publish leadership.close'),
     ...of('client', 'assertOpen connected requestConnection'),
   ],
 };

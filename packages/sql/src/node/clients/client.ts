@@ -2,7 +2,7 @@
  * The database as an in-process `Client` of `@libsql/client`, for ORMs and other code that takes one. The types mirror that package, which
  * need not be installed.
  */
-import type { ShardOptions, SqlValue } from '@cluster/transactions';
+import type { SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
 import type { SqlSuccess } from '../../results.ts';
 import { initialCounters } from '../../script.ts';
@@ -12,7 +12,7 @@ import { type BoundStatement, numbered } from './bind.ts';
 import type { SqlCluster } from './cluster.ts';
 import { Connection, type ConnectionOptions, newConnectionState } from './connection.ts';
 import { defaultFlags } from './pragmas.ts';
-import { selectedManager, selectorIn } from './selected-database.ts';
+import { selectedManager, selectorIn, type ShardOptions } from './selected-database.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 /** A value in a result. */

@@ -1,7 +1,15 @@
 /** Applies the options `group` and `shardKey` of this package's calls. The manager or client resolves them. */
 import { argumentError } from '@cluster/core/support';
-import type { ShardOptions } from '@cluster/transactions';
+import type { ShardKey } from '@cluster/transactions';
 import { type DatabaseManager, hasShardKey, mainParticipant } from '@cluster/transactions/database';
+
+/** Selects the database of a call. */
+export interface ShardOptions {
+  /** The Raft group: 0 for the main database, or that of a shard. */
+  readonly group?: number;
+  /** Selects the shard of this key; needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
+}
 
 type Selector = ShardOptions & { readonly participant?: string };
 

@@ -2,12 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';
 import { onAbort } from '@cluster/core/support';
-import type { DatabaseManager, QueryResult, ShardOptions, SqlValue } from '@cluster/transactions';
+import type { DatabaseManager, QueryResult, SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
 import { outdated } from '../../errors.ts';
 import { dropsTable, takeSettings } from '../../declared-settings.ts';
 import { parseStatements } from '../../statements.ts';
-import { selectedManager, selectorIn } from '../clients/selected-database.ts';
+import { selectedManager, selectorIn, type ShardOptions } from '../clients/selected-database.ts';
 import { localReplicas } from '../transactions/local-replica.ts';
 import { controlStatement } from '../sqlite/control-statements.ts';
 import { decodeText } from './decode-text.ts';

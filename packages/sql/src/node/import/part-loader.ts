@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError, describeError } from '@cluster/core';
-import type { ShardOptions } from '@cluster/transactions';
+import type { ShardOptions } from '../clients/selected-database.ts';
 import { initialCounters, packScript, type PragmaStep, readOutcome, scriptSql } from '../../script.ts';
 import { succeeded } from '../clients/sqlite-error.ts';
 import { type InputKind, invalidInput, reworded } from './import-errors.ts';
