@@ -376,6 +376,24 @@ describe('the check of a DROP in doubt', () => {
     expect((await manager.query('SELECT id FROM notes')).rows).toEqual([[7]]);
   });
 
+  it('leaves no orphan that is written after the dry runs of a batch with a rename', async () => {
+    await run(['CREATE TABLE a (n)']);
+    afterDryRuns(1, notes('CASCADE').join(';'));
+    await expect(client.batch([dropPosts, dropSections, 'ALTER TABLE a RENAME TO b'])).rejects.toThrow(
+      /FOREIGN KEY|rows of notes/,
+    );
+    await run(['DROP TABLE notes']);
+    await client.batch([dropPosts, dropSections, 'ALTER TABLE a RENAME TO b']);
+    expect(await tables()).toBe('b');
+  });
+
+  it('refuses a batch whose foreign keys would follow a rename only while they are on', async () => {
+    await run(['CREATE TABLE a (n INTEGER PRIMARY KEY)', 'CREATE TABLE child (n REFERENCES a)']);
+    await expect(
+      client.batch([dropPosts, dropSections, 'PRAGMA legacy_alter_table = ON', 'ALTER TABLE a RENAME TO b']),
+    ).rejects.toThrow('was refused');
+  });
+
   it('does not trust a dry run that has failed', async () => {
     await run([dropSections, 'CREATE TABLE once (n INTEGER PRIMARY KEY)', 'INSERT INTO once VALUES (1)']);
     afterDryRuns(1, 'DELETE FROM once');

@@ -521,7 +521,8 @@ export class Connection {
       const execute = (): Promise<SqlSuccess> => this.#execute(statement);
       return limit?.run(statement.sql, execute) ?? execute();
     });
-    return asScript ?? this.#stepByStep(calls, mode, keys);
+    // Like a script, a guarded batch must not conflict with a write that follows its first read.
+    return asScript ?? this.#stepByStep(calls, keys.isGuarded === true ? 'immediate' : mode, keys);
   }
 
   /** Null: nothing has happened, and the batch has to run as an interactive transaction. */

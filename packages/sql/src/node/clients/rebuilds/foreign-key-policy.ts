@@ -24,6 +24,7 @@ import type { PragmaStatus } from './pragma-record.ts';
 import {
   childrenOf,
   hasRows,
+  mayHaveViolations,
   missingParents,
   namedCopy,
   type Query,
@@ -144,7 +145,7 @@ export class ForeignKeyPolicy {
 
   /** @param isInTransaction whether the client may hold the write lock, which a dry run needs. */
   async forBatch(batch: readonly Statement[], isInTransaction = false): Promise<BatchMode> {
-    const { access, begin } = this.#options;
+    const { access, begin, query } = this.#options;
     if (this.own === 'on' && !this.followsClient) return { foreignKeys: 'on' };
     const strings = batch.map(({ sql }) => sql);
     const statements = strings.some(mayDropOrRename) ? strings.flatMap(tableStatements) : [];
@@ -161,8 +162,10 @@ export class ForeignKeyPolicy {
           : (suspected ?? 'unseen');
       if (cascade === 'unseen') return { foreignKeys: 'on', isGuarded };
       // With foreign keys off, rows written since the comparison are safe, too. A rename would make old violations count as new.
-      if (cascade === 'same')
-        return { foreignKeys: statements.some(({ kind }) => kind === 'rename') ? 'off' : 'rebuild' };
+      if (cascade === 'same') {
+        const renames = statements.some(({ kind }) => kind === 'rename');
+        return { foreignKeys: renames && (await mayHaveViolations(query)) ? 'off' : 'rebuild' };
+      }
       // Only the dry run finds the children that a table has gained under another name.
       if (suspected !== null || (await this.#status('foreign_keys')).state !== 'unused')
         throw await this.#refusal(cascade);

@@ -80,3 +80,12 @@ export async function withDependents(query: Query, names: readonly string[]): Pr
   }
   return reached;
 }
+
+/** Whether any row violates a foreign key. Also true if that cannot be checked, as with a foreign key mismatch. */
+export const mayHaveViolations = (query: Query): Promise<boolean> =>
+  query(
+    "SELECT 1 FROM sqlite_schema AS s, pragma_foreign_key_check(s.name) WHERE s.type = 'table' LIMIT 1",
+  ).then(
+    (rows) => rows.length > 0,
+    () => true,
+  );

@@ -9,12 +9,16 @@ import type { Query } from './schema-queries.ts';
 /** A page is hashed without yielding to the event loop. */
 const pageRows = 1024;
 
-/** Of those of the tables that exist. */
+const hashOf = (values: readonly SqlValue[]): bigint => BigInt(`0x${hash('sha256', pack(values))}`);
+
+/** Of those of the tables that exist. `sqlite_schema` stands for all foreign keys, which may not follow a rename while they are off. */
 export async function digestsOf(
   query: Query,
   names: ReadonlySet<string>,
 ): Promise<ReadonlyMap<string, bigint>> {
-  const digests = new Map<string, bigint>();
+  const keys = await query(`SELECT lower(s.name), lower(k."table")
+    FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k WHERE s.type = 'table'`);
+  const digests = new Map([['sqlite_schema', keys.reduce((sum, key) => sum + hashOf(key), 0n)]]);
   for (const [name] of await query("SELECT lower(name) FROM sqlite_schema WHERE type = 'table'"))
     if (names.has(String(name))) digests.set(String(name), await digestOf(query, String(name)));
   return digests;
@@ -35,7 +39,7 @@ async function digestOf(query: Query, table: string): Promise<bigint> {
         : `${offset === 0 ? '' : where} ${order} LIMIT ${limit}`;
     try {
       const rows = await query(`${select} ${page}`, ...last);
-      for (const row of rows) sum += BigInt(`0x${hash('sha256', pack(row.slice(key.length)))}`);
+      for (const row of rows) sum += hashOf(row.slice(key.length));
       if (rows.length < limit) return sum;
       offset += limit;
       last = rows.at(-1)?.slice(0, key.length) ?? [];
