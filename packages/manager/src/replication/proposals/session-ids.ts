@@ -17,6 +17,8 @@ type Log = Pick<LogPort, 'barrier' | 'openSession' | 'position' | 'sessionOwner'
 
 /** How far to search for a tombstone. A miss loses no write, because a discarded session has no other user. */
 const tombstoneDistanceMax = 1024;
+/** The empty entries of one attempt must stay well below the default of `pendingProposalsMax`. */
+const skipMax = 1024;
 
 /** The owner of the session in which a replica numbers its own writes. No caller's session matches it. */
 export const internalOwner = (identity: string): string => boundOwner(identity, 'own');
@@ -76,7 +78,7 @@ export class SessionIds {
       );
     const next = Math.max(log.status().lastIndex, [...opening.keys()].at(-1) ?? 0) + 1;
     let index = next + offset;
-    while (isUsed(index)) index++;
+    while (index - next < skipMax && isUsed(index)) index++;
     this.#opening.set(log, opening.set(index, owner));
     try {
       return await log.openSession({ ...call, skip: index - next });
