@@ -35,6 +35,16 @@ const withoutMsgpackrAddon: Plugin = {
   },
 };
 
+/** Each thread keeps its source in its heap, and msgpackr is the largest part. Our own names stay, for stack traces. */
+const withMinifiedMsgpackr: Plugin = {
+  name: 'with-minified-msgpackr',
+  setup: (bundling) => {
+    bundling.onLoad({ filter: /msgpackr[\\/](?:un)?pack\.js$/ }, async ({ path }) => ({
+      contents: (await bundling.esbuild.transform(readFileSync(path), { minify: true, format: 'esm' })).code,
+    }));
+  },
+};
+
 /** A bundle has its own `Prng`. Under `TEST_SEED_SHIFT`, the test process that loads the bundle shifts that one too. */
 const withShiftedSeeds: Plugin = {
   name: 'with-shifted-seeds',
@@ -76,6 +86,7 @@ export async function bundle<Name extends string>({
     inject: [...inject],
     plugins: [
       withoutMsgpackrAddon,
+      withMinifiedMsgpackr,
       ...plugins,
       ...('clusterShiftSeedsOf' in globalThis ? [withShiftedSeeds] : []),
       ...(packagesOf === undefined ? [] : [importPackagesOf(packagesOf)]),
