@@ -42,7 +42,7 @@ export class Failover {
   async call<T>(
     firstDeadline: Deadline,
     seeksLeader: boolean,
-    ask: (to: string, timeoutMs: number, attempt: number) => Promise<T>,
+    ask: (to: string, timeoutMs: number, attempt: number, mayBeApplied: boolean) => Promise<T>,
     isWrite = false,
   ): Promise<T> {
     const { clock } = this.#options;
@@ -54,6 +54,8 @@ export class Failover {
     let mayBeInLog = false;
     /** Whether an attempt has ended with an unknown outcome. */
     let isInDoubt = false;
+    /** Unlike `isInDoubt`, this also counts the attempts at nodes that may be old. */
+    let mayBeApplied = false;
     const outdated = new Set<string | undefined>();
     for (let attempt = 1; ; attempt++) {
       if (last !== undefined && waitingAt !== null) {
@@ -72,9 +74,10 @@ export class Failover {
         if (to === undefined)
           throw managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the query to.');
         const timeoutMs = Math.min(this.#options.attemptTimeoutMs, deadline.leftMs);
-        return await ask(to, Math.max(1, Math.ceil(timeoutMs)), attempt);
+        return await ask(to, Math.max(1, Math.ceil(timeoutMs)), attempt, mayBeApplied);
       } catch (error) {
         last = asClusterError(error, 'MANAGER_QUERY_FAILED');
+        mayBeApplied ||= mayHaveRun(last);
         if ((error as { remoteCode?: unknown }).remoteCode === 'MANAGER_RATE_LIMITED')
           throw managerError('MANAGER_RATE_LIMITED', last.message, { cause: last });
         if (last.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(last, attempt > 1);

@@ -150,7 +150,7 @@ export class RemoteQueries {
     const answer = await this.#options.failover.call(
       deadline,
       seeksLeader,
-      async (to, timeoutMs, attempt) => {
+      async (to, timeoutMs, attempt, mayBeApplied) => {
         const result = await this.#options.port.query(to, queryMessage(query, session, timeoutMs), {
           priority,
           signal: deadline.signal,
@@ -159,7 +159,9 @@ export class RemoteQueries {
         if (result.failure === null) return result;
         const failure = new ClusterError(result.failure);
         if (!isSessionLost(failure.code, isImplicit)) throw rejectedAt(failure, result.index);
-        // A downgraded node rejects a bound session, but another node may still know the outcome of an earlier attempt.
+        // A downgraded node rejects a bound session. If every earlier attempt was refused, a new session can take the write.
+        if (failure.code === 'MANAGER_SESSION_FORBIDDEN' && !mayBeApplied) throw sessionLost(failure, false);
+        // Otherwise another node may still know the outcome.
         if (attempt > 1 && isImplicit && session.owner !== undefined && refusedBy?.has(to) !== true) {
           (refusedBy ??= new Set()).add(to);
           throw managerError('MANAGER_NO_ENDPOINT', failure.message, { cause: failure, retry: 'unsafe' });
