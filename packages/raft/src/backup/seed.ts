@@ -19,7 +19,7 @@ export const entriesOfSeed = ({ commands }: LogSeed): readonly Entry[] =>
 /**
  * The bytes of a seed in a backup. They precede those of the Raft logs.
  *
- * @param label `logs`: how many Raft logs follow. `warning`: reported to whoever verifies or restores the backup.
+ * @param label `logs`: how many Raft logs follow. `warning`: reported when the backup is verified or restored.
  */
 export function* backupOfSeed(
   seed: LogSeed,
