@@ -95,3 +95,16 @@ it('summarises 256 shards in three lines', () => {
     '8 shards with an unavailable replica: s0, s1, s2, s3, s4 and 3 more. For details: cluster shards',
   ]);
 });
+
+it('`status` prints a warning of many nodes once, and the slowest shards of a node', () => {
+  const node = { addr: '', state: 'Left', votes: false, health: null, warnings: ['members: f is Dead'] } as const;
+  const slow = [1, 2, 3, 4, 5].map((n) => ({ resource: 'apply', latencyMs: n, durationMs: 9000, detail: `s${n}` }) as const);
+  const nodes = [{ ...node, id: 'a', slow }, ...['b', 'c', 'd', 'e'].map((id) => ({ ...node, id }))];
+  expect(statusText({ nodeId: 'a', leaderId: 'a', nodes }).split('\n').slice(7, -1)).toEqual([
+    'a, b, c and 2 more: members: f is Dead',
+    'a: s5 (for the last 9 s)',
+    'a: s4 (for the last 9 s)',
+    'a: s3 (for the last 9 s)',
+    'a: and likewise in 2 more, which --json lists',
+  ]);
+});

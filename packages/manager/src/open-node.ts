@@ -57,6 +57,7 @@ import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
 import { LeadershipTransfers } from './replication/leadership-transfers.ts';
 import { PausedLeader } from './leadership/paused-leader.ts';
+import { waitsOf } from './health/database-waits.ts';
 import { queuedMsOf } from './base/database-load.ts';
 import { EventLoopWatch } from './base/event-loop-watch.ts';
 import { LatencyWatch } from './base/latency-watch.ts';
@@ -111,7 +112,8 @@ export function composeNode(parts: NodeParts, ports: NodePorts) {
     logger,
     tracer,
     stallToleranceMs: config.stallToleranceMs,
-    stalledMs: (nowMs) => eventLoop.stalledMs(nowMs),
+    stalledMs: (sinceMs, nowMs) => eventLoop.stalledMs(sinceMs, nowMs),
+    databases: new Map(shards.map((shard) => [shard.group, waitsOf(shard, nodeId)])),
     queuedMs: () => shards.reduce((ms, shard) => Math.max(ms, queuedMsOf(shard.database)), 0),
     isPaused: () => diskProblems.isAny,
   });

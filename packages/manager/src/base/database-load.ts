@@ -1,6 +1,6 @@
 import { type Logger, silentLogger } from '@cluster/core';
 import { askUser } from '@cluster/core/support';
-import type { Database } from '@cluster/transactions';
+import type { Database, DatabaseLoad } from '@cluster/transactions';
 
 /** The load that a database reports. Undefined if it reports none, or fails to. */
 export const loadOf = (
@@ -8,6 +8,12 @@ export const loadOf = (
   logger?: Logger,
 ): ReturnType<NonNullable<Database['load']>> | undefined =>
   database?.load === undefined ? undefined : askUser(logger, 'database.load()', () => database.load?.());
+
+/** The time since `apply` last waited for a transaction; Infinity if it never has. */
+export function applyBlockedMsAgoOf(load: DatabaseLoad | undefined): number {
+  const ms = load?.applyBlockedMsAgo ?? Infinity;
+  return Number.isFinite(ms) && ms >= 0 ? ms : Infinity;
+}
 
 /** How long the oldest queued query of a database has waited. Its other readers log a `load()` that fails. */
 export function queuedMsOf(database: Database): number {

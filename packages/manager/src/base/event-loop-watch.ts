@@ -8,7 +8,12 @@ const harmlessMs = 1500;
 /** How long a stall is reported. */
 const reportedMs = 30_000;
 /** A timer that is at most this late shows no stall. */
-const lateMsMax = 50;
+const lateMsMax = 25;
+/** A stall may have begun a whole tick before the timer was due. So the timer runs faster after a slow operation. */
+const precise = { tickMs: 25, forMs: 30_000 };
+/** A durable write, or a call to a worker thread, needs at most this many event loop iterations. */
+const iterationsMax = 4;
+const stallsMax = 256;
 /** An overloaded host stalls again and again, so a stall is forgotten slowly. The maximum limits the delay of a failover. */
 const overload = { halfLifeMs: 15_000, msMin: 50, msMax: 400 };
 
@@ -19,7 +24,12 @@ export class EventLoopWatch {
   #dueMs = Infinity;
   #last: { readonly delayMs: number; readonly atMs: number } | null = null;
   #peak = { delayMs: 0, atMs: 0 };
-  #stalledMs = 0;
+  #tickedMs = 0;
+  #preciseUntilMs = -Infinity;
+  /** The latest periods in which the event loop may not have run. */
+  readonly #stalls: { readonly fromMs: number; readonly toMs: number }[] = [];
+  /** The longest delay since the last call of `onTick`. */
+  #sample = { delayMs: 0, sinceMs: -Infinity };
   #onTick: (delayMs: number, nowMs: number) => void = () => undefined;
 
   constructor(clock: Clock, toleranceMs = 0) {
@@ -33,10 +43,19 @@ export class EventLoopWatch {
     this.#tick();
   }
 
-  /** An upper bound of the total stall time: a stall may have begun a whole tick before the timer was due. */
-  stalledMs(nowMs: number): number {
-    const delayMs = nowMs - this.#dueMs;
-    return this.#stalledMs + (delayMs > lateMsMax ? delayMs + tickMs : 0);
+  /**
+   * An upper bound of the time that stalls have added to a slow operation. Only the longest few count: during the others, the operation
+   * was not waiting for the event loop. A call raises the precision of the following ones.
+   */
+  stalledMs(sinceMs: number, nowMs: number): number {
+    this.#preciseUntilMs = nowMs + precise.forMs;
+    const current = nowMs - this.#dueMs > lateMsMax ? [{ fromMs: this.#tickedMs, toMs: nowMs }] : [];
+    return [...this.#stalls, ...current]
+      .filter(({ toMs }) => toMs > sinceMs)
+      .map(({ fromMs, toMs }) => toMs - Math.max(fromMs, sinceMs))
+      .toSorted((a, b) => b - a)
+      .slice(0, iterationsMax)
+      .reduce((sum, ms) => sum + ms, 0);
   }
 
   /**
@@ -65,10 +84,17 @@ export class EventLoopWatch {
   #tick(): void {
     const nowMs = this.#measure();
     const delayMs = Math.max(0, nowMs - this.#dueMs);
-    this.#stalledMs = this.stalledMs(nowMs);
-    this.#dueMs = nowMs + tickMs;
-    this.#timer = this.#clock.setTimer(tickMs, () => this.#tick());
-    this.#onTick(delayMs, nowMs);
+    if (delayMs > lateMsMax && this.#stalls.push({ fromMs: this.#tickedMs, toMs: nowMs }) > stallsMax) this.#stalls.shift();
+    const isPrecise = nowMs < this.#preciseUntilMs;
+    const intervalMs = isPrecise ? precise.tickMs : tickMs;
+    this.#tickedMs = nowMs;
+    this.#dueMs = nowMs + intervalMs;
+    this.#timer = this.#clock.setTimer(intervalMs, () => this.#tick());
+    const sample = this.#sample;
+    sample.delayMs = Math.max(sample.delayMs, delayMs);
+    if (isPrecise && nowMs - sample.sinceMs < tickMs) return;
+    this.#sample = { delayMs: 0, sinceMs: nowMs };
+    this.#onTick(sample.delayMs, nowMs);
   }
 
   #measure(): number {

@@ -97,7 +97,7 @@ export async function openLocalLogs(
     machines: machines.map(({ group, stateMachine }) => ({
       group,
       stateMachine: restoreOnce(
-        local.watching(stateMachine, mayBeDiscarded, options.latency?.stopwatch('apply', String(group))),
+        local.watching(stateMachine, mayBeDiscarded, options.latency?.stopwatch('apply', group)),
       ),
     })),
   });

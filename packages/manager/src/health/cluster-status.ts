@@ -6,9 +6,10 @@ import type { Survival } from './survival.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { type ControlMessage } from '../messaging/control.ts';
 import type { SlowResource } from '../base/latency-watch.ts';
-import type { NodeActivity, NodeHealth, NodeWork } from '../messaging/health-schemas.ts';
+import type { NodeActivity, NodeDiagnosis, NodeHealth, NodeWork } from '../messaging/health-schemas.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
+import type { HealthCheck } from './checks/check.ts';
 import type { HealthReport } from './health-check.ts';
 import type { ShardStatus } from './shard-status.ts';
 import { type Pace, surveyTimeoutMs } from './survey-pace.ts';
@@ -25,6 +26,8 @@ export interface NodeStatus {
   readonly isSpare?: boolean;
   /** Null if it did not respond in time, or runs a release without this report. */
   readonly health: NodeHealth | null;
+  /** Its failing health checks that are not in `health.reasons`, as `name: detail`. Absent if there are none, or it runs a release before 0.8. */
+  readonly warnings?: readonly string[];
   /** Snapshots that it sends, and long entries that it applies. Absent if there are none, or it does not report them. */
   readonly activities?: readonly NodeActivity[];
   /** The resources for which its requests wait far longer than normal. This is advice, and does not affect `health`. Absent if there are none. */
@@ -46,16 +49,30 @@ export interface ClusterStatus {
   readonly shards?: readonly ShardStatus[];
 }
 
+const checkText = ({ name, detail }: HealthCheck): string => `${name}: ${detail}`;
+
+const reasonsAmong = (checks: readonly HealthCheck[]): readonly HealthCheck[] =>
+  checks.filter(({ name, ok, isRequired }) => !ok && (isRequired || name === 'disk' || name === 'participants')).slice(0, 64);
+
+/** The failing checks that `nodeHealth` omits. */
+export function warningsOf({ checks }: HealthReport): readonly string[] {
+  const reasons = reasonsAmong(checks);
+  return checks.filter((check) => !check.ok && !reasons.includes(check)).map(checkText);
+}
+
+/** The form that 0.7 knows, in which a wait for a write lock is one in a queue. */
+export const nodeWork = ({ activities, slow }: NodeDiagnosis): NodeWork => ({
+  activities,
+  slow: slow.map(({ resource, latencyMs, durationMs, detail }) => ({ resource: resource === 'lock' ? 'queue' : resource, latencyMs, durationMs, detail })),
+});
+
 export const nodeHealth = (
   { ready, checks }: HealthReport,
   { role, term, commitIndex, appliedIndex }: LeadershipStatus,
   certificateExpiresSeconds: number | null,
 ): NodeHealth => ({
   ready,
-  reasons: checks
-    .filter(({ name, ok, isRequired }) => !ok && (isRequired || name === 'disk' || name === 'participants'))
-    .map(({ name, detail }) => `${name}: ${detail}`)
-    .slice(0, 64),
+  reasons: reasonsAmong(checks).map(checkText),
   role,
   term,
   commitIndex,
@@ -76,7 +93,7 @@ export interface StatusSurvey {
   readonly engineOf: (nodeId: string, hasReplica: boolean) => Promise<string | null>;
   /** Whether a node without a replica can be promoted automatically. */
   readonly isSpare: (nodeId: string, responds: boolean) => Promise<boolean>;
-  readonly own: { readonly health: NodeHealth; readonly work: NodeWork };
+  readonly own: { readonly health: NodeHealth; readonly work: NodeDiagnosis };
 }
 
 export async function surveyStatus(
@@ -97,7 +114,7 @@ export async function surveyStatus(
   const ask = async <T>(
     member: NodeInfo,
     message: ControlMessage<void, T>,
-    ifUnsupported?: () => Promise<T>,
+    ifUnsupported?: () => Promise<T | null>,
   ): Promise<T | null> => {
     const { id, state, transportAddr } = member;
     if (state === 'Dead' || state === 'Left' || transportAddr === null) return null;
@@ -111,13 +128,19 @@ export async function surveyStatus(
       activities: (await ask(member, controlMessages.nodeActivity)) ?? [],
       slow: [],
     }));
+  // Nodes of 0.7 report no warnings.
+  const askDiagnosis = (member: NodeInfo): Promise<NodeDiagnosis | null> =>
+    ask<NodeDiagnosis>(member, controlMessages.nodeDiagnosis, async () => {
+      const work = await askWork(member);
+      return work && { ...work, warnings: [] };
+    });
   const known = await Promise.all(
     members.map(async (member): Promise<NodeStatus> => {
       const { id, addr, state } = member;
       const [health, work] =
         id === nodeId
           ? [own.health, own.work]
-          : await pace(() => Promise.all([ask(member, controlMessages.nodeHealth), askWork(member)]));
+          : await pace(() => Promise.all([ask(member, controlMessages.nodeHealth), askDiagnosis(member)]));
       const engine = health && (await engineOf(id, health.role !== 'none'));
       const votes = (await reportedVoters).includes(id);
       const hasReplica = votes || (health?.role ?? 'none') !== 'none';
@@ -128,6 +151,7 @@ export async function surveyStatus(
         votes,
         ...(!hasReplica && (await isSpare(id, health !== null)) ? { isSpare: true } : {}),
         health,
+        ...(work?.warnings.length ? { warnings: work.warnings } : {}),
         ...(work?.activities.length ? { activities: work.activities } : {}),
         ...(work?.slow.length ? { slow: work.slow } : {}),
         ...(engine === null ? {} : { engine }),

@@ -17,7 +17,7 @@ import type { NodeMembership } from '../membership/node-membership.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
-import type { NodeHealth, NodeWork } from '../messaging/health-schemas.ts';
+import type { NodeDiagnosis, NodeHealth } from '../messaging/health-schemas.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ClientGuard } from '../queries/client-permissions.ts';
@@ -31,7 +31,7 @@ import type { NodeSessions } from '../sessions/node-sessions.ts';
 import type { NodeTransactions } from '../transactions/node-transactions.ts';
 import type { PathMatrix } from '../types.ts';
 import { isEligible, isManaged } from '../voters/autopilot.ts';
-import { type ClusterStatus, nodeHealth, surveyStatus } from './cluster-status.ts';
+import { type ClusterStatus, nodeHealth, nodeWork, surveyStatus, warningsOf } from './cluster-status.ts';
 import { assessHealth, type HealthInput, type HealthReport } from './health-check.ts';
 import { requestEngine } from '../divergence/engine-versions.ts';
 import { activitiesOf } from './node-activity.ts';
@@ -130,7 +130,8 @@ export class HealthReporter {
     handleControl(messenger, controlMessages.learners, () => this.#learners(node, [], {}));
     handleControl(messenger, controlMessages.nodeHealth, () => this.#summary(node));
     handleControl(messenger, controlMessages.nodeActivity, () => activitiesOf(node.replicas, context.logger));
-    handleControl(messenger, controlMessages.nodeWork, () => this.#work(node));
+    handleControl(messenger, controlMessages.nodeWork, () => nodeWork(this.#diagnosis(node)));
+    handleControl(messenger, controlMessages.nodeDiagnosis, () => this.#diagnosis(node));
     handleControl(messenger, controlMessages.shardReport, () =>
       shardReportOf(node.replicas, context.metrics),
     );
@@ -150,9 +151,9 @@ export class HealthReporter {
     };
   }
 
-  #work({ replicas }: MonitoredNode): NodeWork {
+  #diagnosis(node: MonitoredNode): NodeDiagnosis {
     const { latency, logger } = this.#options.context;
-    return { activities: activitiesOf(replicas, logger), slow: latency?.slow() ?? [] };
+    return { activities: activitiesOf(node.replicas, logger), slow: latency?.slow() ?? [], warnings: warningsOf(this.check(node)) };
   }
 
   stop(): void {
@@ -273,7 +274,7 @@ export class HealthReporter {
       pace: surveyPace(this.#options.context.clock),
       engineOf: (id: string, hasReplica: boolean) => this.#engineOf(node, id, hasReplica, options),
       isSpare: (id: string, responds: boolean) => this.#isSpare(node, id, responds, options),
-      own: { health: this.#summary(node), work: this.#work(node) },
+      own: { health: this.#summary(node), work: this.#diagnosis(node) },
     };
     const linkEnds = new Set(reports.voterSets().flatMap(({ brokenLinks = [] }) => brokenLinks.flat()));
     const [status, { paths }] = await Promise.all([

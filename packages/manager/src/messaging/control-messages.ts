@@ -418,6 +418,13 @@ export const controlMessages = {
     request: empty,
     response: json('node work report', health.nodeWorkSchema, perGroupBytesMax),
   }),
+  /** For `status()`: supersedes `nodeWork`. */
+  nodeDiagnosis: since('0.8', {
+    id: extended(50),
+    from: nodes,
+    request: empty,
+    response: json('node diagnosis', health.nodeDiagnosisSchema, perGroupBytesMax),
+  }),
   /** The cluster's shards; null if the node cannot confirm them now. */
   catalogue: since('0.8', {
     id: extended(36),

@@ -99,6 +99,22 @@ export const nodeWorkSchema = z.object({
 });
 export type NodeWork = z.output<typeof nodeWorkSchema>;
 
+const waitSchema = slowResourceSchema.extend({
+  resource: z.enum([...slowResourceSchema.shape.resource.options, 'lock']),
+  database: z.string().optional(),
+});
+
+/** `NodeWork` with write locks and shard names, and the failing checks that `NodeHealth` omits. Unknown resources are dropped. */
+export const nodeDiagnosisSchema = z.object({
+  activities: activitiesSchema,
+  slow: z
+    .array(z.unknown())
+    .transform((all) => all.flatMap((one) => waitSchema.safeParse(one).data ?? []))
+    .readonly(),
+  warnings: z.array(z.string()).readonly(),
+});
+export type NodeDiagnosis = z.output<typeof nodeDiagnosisSchema>;
+
 /** A node's replicas of shards. `sizeBytes` is 0 if it is not known. */
 export const shardReportSchema = z
   .array(z.object({ group: index, name, term: index, leaderId: name.nullable(), sizeBytes: count }))

@@ -25,7 +25,8 @@ function node(stallToleranceMs = 0) {
     tracer,
     stallToleranceMs,
     logger: { log: (level, message) => void (level === 'warn' && warnings.push(message)) },
-    stalledMs: (nowMs) => eventLoop.stalledMs(nowMs),
+    stalledMs: (sinceMs, nowMs) => eventLoop.stalledMs(sinceMs, nowMs),
+    databases: new Map(),
     queuedMs: () => state.queuedMs,
     isPaused: () => state.isPaused,
   });
@@ -37,7 +38,7 @@ function node(stallToleranceMs = 0) {
     state,
     warnings,
     disk,
-    apply: watch.stopwatch('apply', '0'),
+    apply: watch.stopwatch('apply', 0),
     pass: (ms: number) => timers.advance(ms),
     slow: () => watch.slow().map(({ detail }) => detail),
     traced: () => sink.records.flatMap((one) => (one.kind === 'step' ? [one.input] : [])),
@@ -109,6 +110,40 @@ test.each([
     disk.end();
   }
   expect(warnings).toEqual(expected);
+});
+
+test.each([
+  [9, [expect.stringMatching(/^slow disk/)]],
+  [3, []],
+])('while each event loop iteration takes 100 ms, a write that lasts %i of them reports %j', async (iterations, expected) => {
+  const { disk, state, pass, slow } = node();
+  for (let round = 0; round < 40; round++) {
+    disk.begin();
+    for (let at = 0; at < iterations; at++) {
+      state.stalledMs += 75;
+      await pass(25);
+    }
+    disk.end();
+  }
+  expect(slow()).toEqual(expected);
+});
+
+test('a stall counts for every second that it lasts', async () => {
+  const { state, pass, slow } = node();
+  for (let round = 0; round < 3; round++) {
+    state.stalledMs += 3000;
+    await pass(3000);
+  }
+  expect(slow()).toEqual(['slow event loop: timers are delayed by 3.0 s']);
+});
+
+test('an fsync counts for every second that it lasts', async () => {
+  const { write, slow } = node();
+  for (let round = 0; round < 3; round++) {
+    await write(1, 1800);
+    await write(22, 100);
+  }
+  expect(slow()).toEqual(['slow disk: an fsync of the Raft log takes 1.8 s']);
 });
 
 test('one suspension of the process is not reported', async () => {

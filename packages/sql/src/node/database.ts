@@ -210,7 +210,7 @@ export class SqliteDatabase implements Database {
         path,
         timeMaxMs,
         read: (ask) => this.#read(ask),
-        exclusively: (work) => this.#writer.exclusively(work),
+        exclusively: (work) => this.#writer.exclusively(() => this.#longWork.lockingFile(work)),
       });
     this.#longWork = new LongWork({
       ports,
@@ -355,7 +355,8 @@ export class SqliteDatabase implements Database {
 
   load(): DatabaseLoad & { readonly stuckMs: number } {
     const { writer, reading } = this.#open ?? {};
-    const { applying, hasLongTransaction } = this.#longWork;
+    const { applying, applyBlockedMsAgo, hasLongTransaction } = this.#longWork;
+    const { writeLock } = this.#local;
     const pending = writer?.pending ?? 0;
     return {
       queueDepth: Math.max(0, pending - 1) + (reading?.waiting ?? 0),
@@ -365,6 +366,8 @@ export class SqliteDatabase implements Database {
       // While the entry cannot be applied, the attempts are no progress.
       ...(applying !== undefined && this.#obstacle === null && this.#pause.error === null && { applying }),
       ...(hasLongTransaction && { hasLongTransaction }),
+      ...(writeLock !== undefined && { writeLock }),
+      ...(applyBlockedMsAgo !== undefined && { applyBlockedMsAgo }),
     };
   }
 

@@ -6,6 +6,7 @@
  * granted.
  */
 import { type Clock, type Done, Driver, type Tracer } from '@cluster/core';
+import type { DatabaseLoad } from '../ports/database.ts';
 import type { LockOutcome } from '../ports/held-data.ts';
 import type { writeQueueMachine } from '../write-queue/write-queue.machine.ts';
 import { rethrow, type WriteGrant, WriteQueue } from '../write-queue/write-queue.ts';
@@ -102,6 +103,11 @@ export class InteractiveTransactions {
       barrier: (done) => this.barrier(done),
       hasCaughtUpFor: (number) => this.#caughtUpFor >= number,
     };
+  }
+
+  /** The `writeLock` of the database's `load()`. */
+  get writeLock(): DatabaseLoad['writeLock'] {
+    return this.#queue.load;
   }
 
   /** Begins a transaction, without the lock. */

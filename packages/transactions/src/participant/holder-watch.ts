@@ -24,6 +24,8 @@ export class HolderWatch {
   readonly #waiting = new Set<() => void>();
   readonly #writerListeners = new Set<() => void>();
   readonly #renewalListeners = new Set<() => void>();
+  /** Oldest first. */
+  readonly #lockWaits = new Set<{ readonly sinceMs: number }>();
   #waitingWriters = 0;
   #renewal: { readonly id: string | null; readonly atMs: number } | null = null;
   /** The holder after the last batch. */
@@ -64,6 +66,19 @@ export class HolderWatch {
   /** Number of calls of {@link released} that wait. @internal */
   get waitingWriters(): number {
     return this.#waitingWriters;
+  }
+
+  /** How long the oldest request that needs the lock, or its release, has waited. 0 if there is none. */
+  get waitedMs(): number {
+    const [oldest] = this.#lockWaits;
+    return oldest === undefined ? 0 : this.#clock.nowMs() - oldest.sinceMs;
+  }
+
+  /** Counts a request in {@link waitedMs}, until the returned function is called. @internal */
+  beginWait(): () => void {
+    const wait = { sinceMs: this.#clock.nowMs() };
+    this.#lockWaits.add(wait);
+    return () => void this.#lockWaits.delete(wait);
   }
 
   /** When the holder last committed under its lock; null: it has not. @internal */
@@ -158,7 +173,7 @@ export class HolderWatch {
   released(timeoutMs: number, done: Done<void>): void {
     if (this.holderId === null) return done({ ok: true, value: undefined });
     this.#waitingWriters++;
-    this.changed(timeoutMs, (outcome) => {
+    this.blocked(timeoutMs, (outcome) => {
       this.#waitingWriters--;
       done(outcome);
     });
@@ -176,10 +191,19 @@ export class HolderWatch {
     );
   }
 
+  /** As {@link changed}, for a request that counts in {@link waitedMs}. @internal */
+  blocked(timeoutMs: number, done: Done<void>): void {
+    const endWait = this.beginWait();
+    this.changed(timeoutMs, (outcome) => {
+      endWait();
+      done(outcome);
+    });
+  }
+
   /** Completes when the transaction that is being decided has its outcome, or immediately if there is none. */
   decided(timeoutMs: number, done: Done<void>): void {
     if (this.preparedId === null) done({ ok: true, value: undefined });
-    else this.changed(timeoutMs, done);
+    else this.blocked(timeoutMs, done);
   }
 
   /** Completes when the condition holds after a batch, or with an error at the timeout. */

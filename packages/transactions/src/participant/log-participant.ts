@@ -217,6 +217,7 @@ export class LogParticipant implements Participant {
     const turn = turnOf(id);
     if (work.turn !== null || turn === null) return;
     yield* this.#enter(work);
+    const endWait = watch.beginWait();
     let isTaken = false;
     try {
       let askedUnder: string | null | undefined;
@@ -236,6 +237,7 @@ export class LogParticipant implements Participant {
       }
       isTaken = !work.isOver;
     } finally {
+      endWait();
       work.turn = turn;
       if (!isTaken) this.#leave(work);
     }
@@ -330,7 +332,7 @@ export class LogParticipant implements Participant {
         continue;
       }
       if (isHeld()) {
-        yield* wait<void>((done) => watch.changed(callTimeoutMs, done));
+        yield* wait<void>((done) => watch.blocked(callTimeoutMs, done));
         continue;
       }
       if (mayQueue && work.turn === null && !this.#waiters.isEmpty) {
@@ -366,11 +368,13 @@ export class LogParticipant implements Participant {
 
   *#enter(work: OpenWork): Task<void> {
     if (work.isFirst) return;
+    const endWait = this.#options.watch.beginWait();
     yield* wait<void>((done) => {
       this.#queue.push(() => done({ ok: true, value: undefined }));
       if (this.#queue.length === 1) this.#queue[0]?.();
       else this.#showWaiters();
     });
+    endWait();
     work.isFirst = true;
   }
 

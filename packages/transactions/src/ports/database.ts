@@ -190,6 +190,10 @@ export interface DatabaseLoad {
   readonly applying?: { readonly index: number; readonly elapsedMs: number } | undefined;
   /** Whether a transaction is busy executing long statements. Its database lock does not expire meanwhile. */
   readonly hasLongTransaction?: boolean;
+  /** For a database that queues transactions itself: the longest current wait for the write lock, and the client that holds it on this node. */
+  readonly writeLock?: { readonly waitedMs: number; readonly client?: string | undefined } | undefined;
+  /** The time since `apply` last waited for a transaction, and 0 while it does. `status()` reports that wait under the write lock. */
+  readonly applyBlockedMsAgo?: number | undefined;
 }
 
 /** Optional: admission control, batching, versioning and transactions for writes. */

@@ -13,6 +13,7 @@ import {
 } from '@cluster/core';
 import { backoffMs, FairQueue } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
+import type { DatabaseLoad } from '../ports/database.ts';
 import { type WriteQueueEvent, writeQueueMachine } from './write-queue.machine.ts';
 
 type Effect = MachineEffect<typeof writeQueueMachine>;
@@ -48,6 +49,8 @@ export interface WriteGrant<Lock> {
 }
 
 interface Waiter<Lock> {
+  readonly client: string;
+  readonly sinceMs: number;
   readonly kind: string;
   readonly done: Done<WriteGrant<Lock>>;
 }
@@ -112,6 +115,16 @@ export class WriteQueue<Lock> {
     });
   }
 
+  /** The longest current wait, and the client whose transaction runs. Undefined while none waits or runs. */
+  get load(): DatabaseLoad['writeLock'] {
+    const client = this.#tenure?.running?.client;
+    if (client === undefined && this.#waiting.size === 0) return undefined;
+    const nowMs = this.#options.clock.nowMs();
+    let waitedMs = 0;
+    for (const { sinceMs } of this.#waiting.heads()) waitedMs = Math.max(waitedMs, nowMs - sinceMs);
+    return { waitedMs, client };
+  }
+
   /**
    * Completes when the transaction may run.
    * @param kind a transaction starts only after the commits of other kinds have their results.
@@ -126,6 +139,8 @@ export class WriteQueue<Lock> {
       }),
     );
     const waiter: Waiter<Lock> = {
+      client,
+      sinceMs: clock.nowMs(),
       kind,
       done: (outcome) => {
         timer.cancel();

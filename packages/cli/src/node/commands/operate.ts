@@ -80,9 +80,8 @@ export function statusText({ nodeId, nodes, shards = [], survives }: ClusterStat
     table(head, rows),
     ...engineLines(nodes),
     ...nodes.flatMap((node) => problems(node, (survives?.nodes ?? 0) >= 0)),
-    ...nodes.flatMap(({ id, slow = [] }) =>
-      slow.map(({ detail, durationMs }) => line`${id}: ${detail} (for the last ${periodText(durationMs)})`),
-    ),
+    ...warningLines(nodes),
+    ...nodes.flatMap(slowLines),
     ...nodes.flatMap(({ id, activities = [] }) => activities.map((activity) => activityText(id, activity))),
     shardSummary(shards),
     survives === undefined ? '' : survivalText(survives),
@@ -95,6 +94,28 @@ function engineLines(nodes: readonly NodeStatus[]): readonly string[] {
     (version) =>
       line`${version} runs on ${nodes.flatMap(({ id, engine }) => (engine === version ? id : [])).join(', ')}`,
   );
+}
+
+const namedMax = 3;
+
+/** All nodes notice a dead member, so equal warnings share a line. */
+function warningLines(nodes: readonly NodeStatus[]): readonly string[] {
+  const reporters = new Map<string, readonly string[]>();
+  for (const { id, warnings = [] } of nodes)
+    for (const warning of warnings) reporters.set(warning, [...(reporters.get(warning) ?? []), id]);
+  return [...reporters].map(([warning, ids]) => {
+    const more = ids.length > namedMax ? ` and ${ids.length - namedMax} more` : '';
+    return line`${ids.slice(0, namedMax).join(', ')}${more}: ${warning}`;
+  });
+}
+
+/** The slowest databases for each resource. */
+function slowLines({ id, slow = [] }: NodeStatus): readonly string[] {
+  return [...new Set(slow.map(({ resource }) => resource))].flatMap((resource) => {
+    const all = slow.filter((one) => one.resource === resource).toSorted((a, b) => b.latencyMs - a.latencyMs);
+    const lines = all.slice(0, namedMax).map(({ detail, durationMs }) => line`${id}: ${detail} (for the last ${periodText(durationMs)})`);
+    return all.length > namedMax ? [...lines, line`${id}: and likewise in ${all.length - namedMax} more, which --json lists`] : lines;
+  });
 }
 
 const periodText = (ms: number): string =>

@@ -5,11 +5,22 @@ export interface PeersInput extends Pick<ClusterInput, 'members'> {
   readonly paths: readonly PathView[];
 }
 
+function figuresOf({ averageMs, lossRatio }: PathView): string {
+  const lossPercent = Math.round(100 * (lossRatio ?? 0));
+  const figures = [
+    averageMs === null ? [] : `round trip ${Math.round(averageMs)} ms`,
+    lossPercent === 0 ? [] : `${lossPercent}% of probes lost`,
+  ].flat();
+  return figures.length === 0 ? '' : ` (${figures.join(', ')})`;
+}
+
 /** Problems of other nodes, which do not make this node unready. */
 export function peerChecks({ members, paths }: PeersInput): HealthCheck[] {
   const absent = members.filter(({ state }) => state === 'Suspect' || state === 'Dead');
-  const poor = paths.flatMap(({ peer, state, work }) => {
-    if (state === 'degraded' || state === 'down') return [`${peer} is ${state}`];
+  const poor = paths.flatMap((path) => {
+    const { peer, state, work } = path;
+    if (state === 'down') return [`the link to ${peer} is down`];
+    if (state === 'degraded') return [`the link to ${peer} is degraded${figuresOf(path)}`];
     return work === 'failing' ? [`${peer} responds, but its requests fail`] : [];
   });
   const ofMembers =

@@ -48,6 +48,9 @@ export class LongWork {
   #batch: { readonly batch: Batch; readonly sinceMs: number; isSent: boolean } | null = null;
   /** The transaction that has used the writer last, or an earlier one that is long. */
   #execution: Execution | null = null;
+  /** When a batch last stopped waiting for a transaction. */
+  #unblockedMs: number | null = null;
+  #isFileLocked = false;
 
   constructor(options: LongWorkOptions) {
     this.#options = options;
@@ -65,6 +68,13 @@ export class LongWork {
     const { batch, sinceMs } = this.#batch;
     const index = Math.max(this.currentEntry, batch.entries[0]?.index ?? batch.lastIndex);
     return { index, elapsedMs: this.#clock.nowMs() - sinceMs };
+  }
+
+  /** A batch waits while it is deferred, while the file is locked, and while the writer thread runs a statement that was sent before it. */
+  get applyBlockedMsAgo(): number | undefined {
+    const isExecuting = (this.#execution?.runningMs ?? null) !== null;
+    if (this.#batch !== null && (!this.#batch.isSent || isExecuting || this.#isFileLocked)) return 0;
+    return this.#unblockedMs === null ? undefined : this.#clock.nowMs() - this.#unblockedMs;
   }
 
   get hasLongTransaction(): boolean {
@@ -89,6 +99,7 @@ export class LongWork {
     const send = (mayDefer: boolean): void => {
       if (this.#execution?.isCommitting === false && this.hasLongTransaction)
         return void this.#clock.setTimer(deferMs, () => send(false));
+      if (!mayDefer) this.#unblockedMs = this.#clock.nowMs();
       current.isSent = true;
       this.#options.apply(batch, mayDefer, (outcome) => {
         current.isSent = false;
@@ -127,11 +138,23 @@ export class LongWork {
     execution.isCommitting = false;
     return (isCommitting) => {
       const endMs = this.#clock.nowMs();
+      if (this.#batch !== null && execution.runningMs !== null) this.#unblockedMs = endMs;
       execution.busyMs += endMs - (execution.runningMs ?? endMs);
       execution.runningMs = null;
       execution.expiresMs = isCommitting ? Infinity : endMs + idleMaxMs;
       execution.isCommitting = isCommitting;
     };
+  }
+
+  /** Runs a dry run whose transaction has the write lock of the file. */
+  async lockingFile(work: () => Promise<void>): Promise<void> {
+    this.#isFileLocked = true;
+    try {
+      await work();
+    } finally {
+      this.#isFileLocked = false;
+      if (this.#batch !== null) this.#unblockedMs = this.#clock.nowMs();
+    }
   }
 
   ended(transaction: number): void {

@@ -100,6 +100,7 @@ export class ClusterAccess {
       barrier: (done) => void complete(() => this.barrier().catch(replicaLost), done),
       mayKeepLock: () => supports(local?.rules ?? 0, 'keptLocks'),
     });
+    local?.writeQueues.push(this.transactions);
     local?.onApplied((outcomes) => this.transactions.applied(outcomes));
     local?.onClosed(() => this.transactions.close());
   }

@@ -1,6 +1,6 @@
 /** What interactive transactions need from the replica on this node: its writer thread, read snapshots and dry runs. */
 import { toPromise } from '@cluster/core';
-import type { DatabaseHost, LockOutcome } from '@cluster/transactions/database';
+import type { DatabaseHost, InteractiveTransactions, LockOutcome } from '@cluster/transactions/database';
 import type { SqlColumn, SqlResult } from '../../results.ts';
 import {
   type Counters,
@@ -38,6 +38,8 @@ export interface LocalReplicaParts {
 export class LocalReplica {
   /** The node that the database belongs to; null without a manager. */
   host: DatabaseHost | null = null;
+  /** One for each view of the manager that has opened a connection. */
+  readonly writeQueues: Pick<InteractiveTransactions, 'writeLock'>[] = [];
   readonly #parts: LocalReplicaParts;
   /** The ids of the scripts that were executed here and are being committed, by transaction. */
   readonly #sealed = new Map<number, number>();
@@ -73,6 +75,12 @@ export class LocalReplica {
   /** Whether a migration of `migrate()` is in its dry run here. */
   get checksMigration(): boolean {
     return (this.#parts.dryRuns?.migrations ?? 0) > 0;
+  }
+
+  get writeLock(): InteractiveTransactions['writeLock'] {
+    const loads = this.writeQueues.flatMap(({ writeLock }) => writeLock ?? []);
+    if (loads.length === 0) return undefined;
+    return { waitedMs: Math.max(...loads.map(({ waitedMs }) => waitedMs)), client: loads.find(({ client }) => client !== undefined)?.client };
   }
 
   get lockHolder(): string | null {
