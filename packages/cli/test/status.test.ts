@@ -97,8 +97,16 @@ it('summarises 256 shards in three lines', () => {
 });
 
 it('`status` prints a warning of many nodes once, and the slowest shards of a node', () => {
-  const node = { addr: '', state: 'Left', votes: false, health: null, warnings: ['members: f is Dead'] } as const;
-  const slow = [1, 2, 3, 4, 5].map((n) => ({ resource: 'apply', latencyMs: n, durationMs: 9000, detail: `s${n}` }) as const);
+  const node = {
+    addr: '',
+    state: 'Left',
+    votes: false,
+    health: null,
+    warnings: ['members: f is Dead'],
+  } as const;
+  const slow = [1, 2, 3, 4, 5].map(
+    (n) => ({ resource: 'apply', latencyMs: n, durationMs: 9000, detail: `s${n}` }) as const,
+  );
   const nodes = [{ ...node, id: 'a', slow }, ...['b', 'c', 'd', 'e'].map((id) => ({ ...node, id }))];
   expect(statusText({ nodeId: 'a', leaderId: 'a', nodes }).split('\n').slice(7, -1)).toEqual([
     'a, b, c and 2 more: members: f is Dead',

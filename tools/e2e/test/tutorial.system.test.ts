@@ -14,6 +14,10 @@ const comparable = (output: string): readonly string[] =>
   output
     // `cluster status` reports a busy machine.
     .replaceAll(/^n\d: slow .*\n/gm, '')
+    .replaceAll(/^n\d(?:, n\d)*: (?:eventLoop|paths): .*\n/gm, '')
+    // Either survivor may lead, and `exchangeDigits` changes their order.
+    .replace(/^n\d: (followers: n\d is) \d+/m, '$1')
+    .replace(/^n\d, n\d: members/m, 'members')
     .replaceAll(/ +/g, ' ')
     .replaceAll(/-{4,}/g, '-')
     .replaceAll(/(?:leader|voter) yes \d+ (?:\d+ days|no expiry)/g, 'ready')

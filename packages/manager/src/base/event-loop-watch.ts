@@ -84,7 +84,8 @@ export class EventLoopWatch {
   #tick(): void {
     const nowMs = this.#measure();
     const delayMs = Math.max(0, nowMs - this.#dueMs);
-    if (delayMs > lateMsMax && this.#stalls.push({ fromMs: this.#tickedMs, toMs: nowMs }) > stallsMax) this.#stalls.shift();
+    if (delayMs > lateMsMax && this.#stalls.push({ fromMs: this.#tickedMs, toMs: nowMs }) > stallsMax)
+      this.#stalls.shift();
     const isPrecise = nowMs < this.#preciseUntilMs;
     const intervalMs = isPrecise ? precise.tickMs : tickMs;
     this.#tickedMs = nowMs;

@@ -59,7 +59,12 @@ interface History {
   seconds: Second[];
   lastSlowMs: number;
   /** Null while the resource is not slow. */
-  episode: { readonly sinceMs: number; readonly isLogged: boolean; readonly isTraced: boolean; tracedMs: number } | null;
+  episode: {
+    readonly sinceMs: number;
+    readonly isLogged: boolean;
+    readonly isTraced: boolean;
+    tracedMs: number;
+  } | null;
 }
 
 /** The longest current wait for a write lock, and its holder in words. */
@@ -245,7 +250,9 @@ export class LatencyWatch {
   #begin(history: History, sinceMs: number, nowMs: number): void {
     const { resource } = history;
     const isLogged = nowMs - (this.#warnedMs.get(resource) ?? -Infinity) >= warnedEveryMs;
-    const traced = [...this.#histories.values()].filter((one) => one.resource === resource && one.episode?.isTraced);
+    const traced = [...this.#histories.values()].filter(
+      (one) => one.resource === resource && one.episode?.isTraced,
+    );
     history.episode = { sinceMs, isLogged, isTraced: traced.length < tracedPerResourceMax, tracedMs: nowMs };
     const report = reportOf(history, sinceMs);
     this.#trace(report, history, nowMs, false);
@@ -281,7 +288,10 @@ export class LatencyWatch {
 
 /** An operation counts for every second that it has lasted. A single stall never suffices, because it may be a suspension of the process. */
 function withSlowOperation({ resource, seconds }: History, last: number, ms: number): Second[] {
-  const length = Math.min(Math.max(1, Math.round(ms / 1000)), resource === 'eventLoop' ? slowMin - 1 : secondsMax);
+  const length = Math.min(
+    Math.max(1, Math.round(ms / 1000)),
+    resource === 'eventLoop' ? slowMin - 1 : secondsMax,
+  );
   const first = last - length + 1;
   const covered = Array.from({ length }, (_, at): Second => {
     const second = first + at;
@@ -290,7 +300,10 @@ function withSlowOperation({ resource, seconds }: History, last: number, ms: num
   return [...seconds.filter(({ second }) => second < first), ...covered].slice(-secondsMax);
 }
 
-function reportOf({ resource, database, holder, seconds, lastSlowMs }: History, sinceMs: number): SlowResource {
+function reportOf(
+  { resource, database, holder, seconds, lastSlowMs }: History,
+  sinceMs: number,
+): SlowResource {
   const slow = seconds.flatMap(({ ms }) => (ms > 0 ? ms : [])).toSorted((a, b) => a - b);
   const latencyMs = Math.round(slow[slow.length >> 1] ?? 0);
   const { name, phrase } = resources[resource];

@@ -52,7 +52,9 @@ export interface ClusterStatus {
 const checkText = ({ name, detail }: HealthCheck): string => `${name}: ${detail}`;
 
 const reasonsAmong = (checks: readonly HealthCheck[]): readonly HealthCheck[] =>
-  checks.filter(({ name, ok, isRequired }) => !ok && (isRequired || name === 'disk' || name === 'participants')).slice(0, 64);
+  checks
+    .filter(({ name, ok, isRequired }) => !ok && (isRequired || name === 'disk' || name === 'participants'))
+    .slice(0, 64);
 
 /** The failing checks that `nodeHealth` omits. */
 export function warningsOf({ checks }: HealthReport): readonly string[] {
@@ -63,7 +65,12 @@ export function warningsOf({ checks }: HealthReport): readonly string[] {
 /** The form that 0.7 knows, in which a wait for a write lock is one in a queue. */
 export const nodeWork = ({ activities, slow }: NodeDiagnosis): NodeWork => ({
   activities,
-  slow: slow.map(({ resource, latencyMs, durationMs, detail }) => ({ resource: resource === 'lock' ? 'queue' : resource, latencyMs, durationMs, detail })),
+  slow: slow.map(({ resource, latencyMs, durationMs, detail }) => ({
+    resource: resource === 'lock' ? 'queue' : resource,
+    latencyMs,
+    durationMs,
+    detail,
+  })),
 });
 
 export const nodeHealth = (

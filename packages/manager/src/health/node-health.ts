@@ -153,7 +153,11 @@ export class HealthReporter {
 
   #diagnosis(node: MonitoredNode): NodeDiagnosis {
     const { latency, logger } = this.#options.context;
-    return { activities: activitiesOf(node.replicas, logger), slow: latency?.slow() ?? [], warnings: warningsOf(this.check(node)) };
+    return {
+      activities: activitiesOf(node.replicas, logger),
+      slow: latency?.slow() ?? [],
+      warnings: warningsOf(this.check(node)),
+    };
   }
 
   stop(): void {

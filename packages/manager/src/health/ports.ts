@@ -10,6 +10,8 @@ export interface PathView {
   readonly samples: number;
   /** Null until the first measurement. */
   readonly averageMs: number | null;
+  /** The smoothed round trip, on which `state` is based. */
+  readonly smoothedMs?: number | null;
   readonly p99Ms: number | null;
   readonly lossRatio: number | null;
   readonly score: number | null;

@@ -115,18 +115,21 @@ test.each([
 test.each([
   [9, [expect.stringMatching(/^slow disk/)]],
   [3, []],
-])('while each event loop iteration takes 100 ms, a write that lasts %i of them reports %j', async (iterations, expected) => {
-  const { disk, state, pass, slow } = node();
-  for (let round = 0; round < 40; round++) {
-    disk.begin();
-    for (let at = 0; at < iterations; at++) {
-      state.stalledMs += 75;
-      await pass(25);
+])(
+  'while each event loop iteration takes 100 ms, a write that lasts %i of them reports %j',
+  async (iterations, expected) => {
+    const { disk, state, pass, slow } = node();
+    for (let round = 0; round < 40; round++) {
+      disk.begin();
+      for (let at = 0; at < iterations; at++) {
+        state.stalledMs += 75;
+        await pass(25);
+      }
+      disk.end();
     }
-    disk.end();
-  }
-  expect(slow()).toEqual(expected);
-});
+    expect(slow()).toEqual(expected);
+  },
+);
 
 test('a stall counts for every second that it lasts', async () => {
   const { state, pass, slow } = node();

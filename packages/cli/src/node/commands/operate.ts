@@ -113,8 +113,12 @@ function warningLines(nodes: readonly NodeStatus[]): readonly string[] {
 function slowLines({ id, slow = [] }: NodeStatus): readonly string[] {
   return [...new Set(slow.map(({ resource }) => resource))].flatMap((resource) => {
     const all = slow.filter((one) => one.resource === resource).toSorted((a, b) => b.latencyMs - a.latencyMs);
-    const lines = all.slice(0, namedMax).map(({ detail, durationMs }) => line`${id}: ${detail} (for the last ${periodText(durationMs)})`);
-    return all.length > namedMax ? [...lines, line`${id}: and likewise in ${all.length - namedMax} more, which --json lists`] : lines;
+    const lines = all
+      .slice(0, namedMax)
+      .map(({ detail, durationMs }) => line`${id}: ${detail} (for the last ${periodText(durationMs)})`);
+    return all.length > namedMax
+      ? [...lines, line`${id}: and likewise in ${all.length - namedMax} more, which --json lists`]
+      : lines;
   });
 }
 

@@ -5,10 +5,10 @@ export interface PeersInput extends Pick<ClusterInput, 'members'> {
   readonly paths: readonly PathView[];
 }
 
-function figuresOf({ averageMs, lossRatio }: PathView): string {
+function figuresOf({ averageMs, smoothedMs = averageMs, lossRatio }: PathView): string {
   const lossPercent = Math.round(100 * (lossRatio ?? 0));
   const figures = [
-    averageMs === null ? [] : `round trip ${Math.round(averageMs)} ms`,
+    smoothedMs === null ? [] : `round trip ${Math.round(smoothedMs)} ms`,
     lossPercent === 0 ? [] : `${lossPercent}% of probes lost`,
   ].flat();
   return figures.length === 0 ? '' : ` (${figures.join(', ')})`;

@@ -80,7 +80,10 @@ export class LocalReplica {
   get writeLock(): InteractiveTransactions['writeLock'] {
     const loads = this.writeQueues.flatMap(({ writeLock }) => writeLock ?? []);
     if (loads.length === 0) return undefined;
-    return { waitedMs: Math.max(...loads.map(({ waitedMs }) => waitedMs)), client: loads.find(({ client }) => client !== undefined)?.client };
+    return {
+      waitedMs: Math.max(...loads.map(({ waitedMs }) => waitedMs)),
+      client: loads.find(({ client }) => client !== undefined)?.client,
+    };
   }
 
   get lockHolder(): string | null {
