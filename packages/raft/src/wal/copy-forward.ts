@@ -3,7 +3,8 @@
  *
  * A group that is idle, stopped or without a quorum does not compact its log. Asking it to take a snapshot would help only in the first
  * case, so the log copies the entries by itself. The copy is a truncation to the group's base, followed by all its entries. Both are in
- * one frame, so a crash leaves all or nothing of it, and every release can read it.
+ * one frame, so a crash leaves all or nothing of it, and every release can read it. The frame is read and encoded in slices
+ * (`slices.ts`), and then written with one call. Writes wait while it is encoded, so no group changes between those slices.
  *
  * A copy must free twice what it writes. A large one also waits until the log has grown by its size, because busy groups tend to
  * compact at about the same time. So the log stays within about three times the size of the entries that are needed.

@@ -83,25 +83,42 @@ export function readSegmentHeader(bytes: Uint8Array): SegmentHeader | undefined 
 
 /** Appends a frame with these records to `writer`. @returns the chain after this frame. */
 export function writeFrame(writer: ByteWriter, chain: Chain, records: (writer: ByteWriter) => void): Chain {
+  const start = beginFrame(writer, chain);
+  records(writer);
+  return endFrame(writer, start, chain, frameCrc(endRecords(writer, start)));
+}
+
+/** Writes a frame's header without length and checksum. @returns its offset. */
+export function beginFrame(writer: ByteWriter, chain: Chain): number {
   const start = writer.length;
-  const sequence = chain.sequence + 1;
   writer.u32(frameMagic);
   writer.u32(0);
-  writer.u64(sequence);
+  writer.u64(chain.sequence + 1);
   writer.u32(chain.crc);
   writer.u32(0);
-  records(writer);
+  return start;
+}
+
+/** Fills in the length. @returns the frame so far, for its checksum. */
+export function endRecords(writer: ByteWriter, start: number): Uint8Array {
   writer.patchU32(start + 4, writer.length - start - frameHeaderBytes);
-  const crc = frameCrc(writer.view().subarray(start));
+  return writer.view().subarray(start);
+}
+
+/** Fills in the checksum, and writes the trailer. @returns the chain after this frame. */
+export function endFrame(writer: ByteWriter, start: number, chain: Chain, crc: number): Chain {
   writer.patchU32(start + 20, crc);
   writer.u32(crc);
   writer.u32(frameEnd);
-  return { crc, sequence };
+  return { crc, sequence: chain.sequence + 1 };
 }
+
+/** The seed for the checksum of a frame's records. */
+export const frameHeaderCrc = (frame: Uint8Array): number => crc32c(frame, 0, 0, 20);
 
 /** The checksum of a frame that is complete except for its trailer. */
 const frameCrc = (frame: Uint8Array, end = frame.length): number =>
-  crc32c(frame, crc32c(frame, 0, 0, 20), frameHeaderBytes, end);
+  crc32c(frame, frameHeaderCrc(frame), frameHeaderBytes, end);
 
 export interface FrameHeader {
   readonly length: number;
@@ -122,9 +139,11 @@ export function readFrameHeader(bytes: Uint8Array): FrameHeader | undefined {
 
 /** Whether a complete frame is intact. This does not say whether it continues the chain. */
 export function isSoundFrame(frame: Uint8Array, { crc }: FrameHeader): boolean {
-  const end = frame.length - frameTrailerBytes;
-  return u32At(frame, end) === crc && hasEnd(frame) && frameCrc(frame, end) === crc;
+  return hasTrailer(frame, crc) && frameCrc(frame, frame.length - frameTrailerBytes) === crc;
 }
+
+export const hasTrailer = (frame: Uint8Array, crc: number): boolean =>
+  u32At(frame, frame.length - frameTrailerBytes) === crc && hasEnd(frame);
 
 /** Whether the last bytes of the frame have been written. */
 export const hasEnd = (frame: Uint8Array): boolean => u32At(frame, frame.length - 4) === frameEnd;
@@ -162,13 +181,16 @@ export function writeRecords(writer: ByteWriter, groupId: number, write: LogWrit
     begin(recordTypes.truncate);
     writer.u64(truncateAfter);
   }
-  for (const entry of entries) {
-    begin(recordTypes.entry);
-    writer.u64(entry.index);
-    writer.u64(entry.term);
-    writeEntryBody(writer, entry);
-    writer.align(8);
-  }
+  for (const entry of entries) writeEntryRecord(writer, groupId, entry);
+}
+
+export function writeEntryRecord(writer: ByteWriter, groupId: number, entry: Entry): void {
+  writer.u32(recordTypes.entry);
+  writer.u32(groupId);
+  writer.u64(entry.index);
+  writer.u64(entry.term);
+  writeEntryBody(writer, entry);
+  writer.align(8);
 }
 
 /** Gets each record of a frame, in order. */
@@ -189,8 +211,13 @@ export interface RecordVisitor {
  */
 export function readRecords(records: Uint8Array, visitor: RecordVisitor): boolean {
   const reader = new ByteReader(records, true);
-  while (reader.remaining > 0 && !reader.failed) {
-    const type = reader.u32();
+  while (reader.remaining > 0 && !reader.failed) readRecord(reader, visitor);
+  return !reader.failed;
+}
+
+/** Reads the next record. An invalid one fails the reader. */
+export function readRecord(reader: ByteReader, visitor: RecordVisitor): void {
+const type = reader.u32();
     const groupId = reader.u32();
     switch (type) {
       case recordTypes.hardState: {
@@ -219,9 +246,7 @@ export function readRecords(records: Uint8Array, visitor: RecordVisitor): boolea
         break;
       }
       default:
-        return false;
-    }
-    reader.align(8);
-  }
-  return !reader.failed;
+reader.fail();
+}
+reader.align(8);
 }

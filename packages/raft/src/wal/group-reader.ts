@@ -4,22 +4,26 @@ import { plainCopyOf } from '../bytes.ts';
 import type { Entry, LogBase } from '../core/types.ts';
 import type { DiskRetry } from '../disk-retry.ts';
 import { logDamaged } from '../errors.ts';
-import { readRecords, type RecordVisitor } from './format.ts';
+import type { RecordVisitor } from './format.ts';
 import { Groups } from './groups.ts';
 import type { Segment } from './segment.ts';
 import { scanSegment } from './segment-scan.ts';
+import { decodeRecords } from './sliced-frames.ts';
+import { Slices, type Work } from './slices.ts';
 
 export class GroupReader {
   readonly #disk: Disk;
   readonly #retry: DiskRetry;
+  readonly #sliceBytes: number;
   readonly #groupIds: readonly number[];
   readonly #groups = new Groups();
   readonly #visitor: RecordVisitor;
   #path = '';
 
-  constructor(disk: Disk, retry: DiskRetry, groupIds: readonly number[]) {
+  constructor(disk: Disk, retry: DiskRetry, sliceBytes: number, groupIds: readonly number[]) {
     this.#disk = disk;
     this.#retry = retry;
+    this.#sliceBytes = sliceBytes;
     this.#groupIds = groupIds;
     this.#visitor = only(new Set(groupIds), this.#groups);
   }
@@ -32,20 +36,23 @@ export class GroupReader {
   *read({ number, path, usage, end }: Segment): Task<void> {
     if (!this.#groupIds.some((groupId) => usage.has(groupId))) return;
     this.#path = path;
-    const onFrame = (records: Uint8Array, offset: number): void => {
-      const problem = readRecords(records, this.#visitor) ? this.#groups.problem : 'a record is invalid';
-      if (problem !== null) throw logDamaged(path, offset, problem);
-    };
     const file = yield* this.#retry.run(() =>
       wait<DiskFile>((done) => this.#disk.open(path, { create: false }, done)),
     );
+    const slices = new Slices(file, this.#sliceBytes);
+    const onFrame = (records: Uint8Array, offset: number): Task<void> => slices.run(this.#decode(records, offset));
     try {
-      const scanned = yield* scanSegment({ file, number, chain: null, isLast: false, size: end, onFrame });
+      const scanned = yield* scanSegment({ file, number, chain: null, isLast: false, size: end, onFrame, slices });
       if (scanned?.end !== end)
         throw logDamaged(path, scanned?.end ?? 0, 'the segment lacks its last frames');
     } finally {
       yield* wait<void>((done) => file.close(done));
     }
+  }
+
+  *#decode(records: Uint8Array, offset: number): Work<void> {
+    const problem = (yield* decodeRecords(records, this.#visitor)) ? this.#groups.problem : 'a record is invalid';
+    if (problem !== null) throw logDamaged(this.#path, offset, problem);
   }
 
   /** The entries of a group, once all segments are read. @throws ClusterError `RAFT_LOG_DAMAGED` */

@@ -26,6 +26,8 @@ import {
   segmentHeaderBytes,
   trailingZeroBytes,
 } from './format.ts';
+import { verifyFrame } from './sliced-frames.ts';
+import type { Slices } from './slices.ts';
 
 // Large reads make a start faster on a busy machine, where each read has to wait.
 const windowBytes = 4 * 1024 * 1024;
@@ -52,15 +54,17 @@ export interface ScanOptions {
   readonly isLast: boolean;
   /** Only this many bytes are read. Default: the whole file. */
   readonly size?: number;
-  /** Gets the records of each frame, and the offset and the sequence of the frame. */
-  readonly onFrame: (records: Uint8Array, offset: number, sequence: number) => void;
+  /** Gets the records of each frame, and the offset and the sequence of the frame. The scan waits for a task that it returns. */
+  readonly onFrame: (records: Uint8Array, offset: number, sequence: number) => Task<void> | void;
+  /** Verifies checksums in slices, for a log whose groups are running. */
+  readonly slices?: Slices;
   /** Called if the last segment has a truncated tail. */
   readonly onTruncated?: () => void;
 }
 
 /** @throws ClusterError `RAFT_LOG_DAMAGED`. @returns null for a last segment that was never completed. */
 export function* scanSegment(options: ScanOptions): Task<ScannedSegment | null> {
-  const { file, number, isLast, onFrame } = options;
+  const { file, number, isLast, onFrame, slices } = options;
   const reader = new WindowReader(file, options.size ?? (yield* wait<number>((done) => file.size(done))));
   const header = readSegmentHeader(yield* reader.read(0, segmentHeaderBytes));
   if (header === undefined) {
@@ -79,9 +83,12 @@ export function* scanSegment(options: ScanOptions): Task<ScannedSegment | null> 
   let lastFrameAt: number | null = null;
   for (;;) {
     const found = bufferedFrame(reader, offset) ?? (yield* readFrame(reader, offset));
-    if (found === null || !continues(found, chain)) break;
+    if (found === null || !continues(found.header, chain)) break;
+    const isSound = slices === undefined ? isSoundFrame(found.frame, found.header) : yield* slices.run(verifyFrame(found.frame, found.header));
+    if (!isSound) break;
     const { crc, sequence, length } = found.header;
-    onFrame(found.frame.subarray(frameHeaderBytes, frameHeaderBytes + length), offset, sequence);
+    const reading = onFrame(found.frame.subarray(frameHeaderBytes, frameHeaderBytes + length), offset, sequence);
+    if (reading !== undefined) yield* reading;
     chain = { crc, sequence };
     lastFrameAt = lastFrameAt === null ? 0 : offset;
     offset += found.frame.length;
@@ -98,8 +105,8 @@ interface Found {
   readonly frame: Uint8Array;
 }
 
-const continues = ({ header, frame }: Found, chain: Chain): boolean =>
-  header.sequence === chain.sequence + 1 && header.previousCrc === chain.crc && isSoundFrame(frame, header);
+const continues = (header: FrameHeader, chain: Chain): boolean =>
+  header.sequence === chain.sequence + 1 && header.previousCrc === chain.crc;
 
 /** Reads a frame whose header is plausible and which lies within the file. Its checksum is not checked here. */
 function* readFrame(reader: WindowReader, offset: number): Task<Found | null> {

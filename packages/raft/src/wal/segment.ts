@@ -25,7 +25,7 @@ export interface OpenSegment extends Segment {
 }
 
 /** An entry's record is at most this much larger than its command. */
-const entryOverheadBytes = 52;
+export const entryOverheadBytes = 52;
 
 /** Adds the group to the segment if it is not there yet. */
 export function usageOf({ usage }: Segment, groupId: number): Usage {

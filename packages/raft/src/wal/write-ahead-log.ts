@@ -35,6 +35,7 @@ import { type Copy, CopyPlanner } from './copy-forward.ts';
 import { GroupReader } from './group-reader.ts';
 import {
   type Chain,
+  frameOverheadBytes,
   segmentHeaderBytes,
   segmentName,
   trailingZeroBytes,
@@ -47,7 +48,9 @@ import { type Flush, writeDurably } from './flushing.ts';
 import { emptyMark, HighWaterMark, lossBelow, lossWithout, type Mark, markAfter } from './high-water-mark.ts';
 import { recoverWal } from './recovery.ts';
 import { discardCorrupt, intactPart } from './repair.ts';
-import type { OpenSegment, Segment } from './segment.ts';
+import { entryOverheadBytes, type OpenSegment, type Segment } from './segment.ts';
+import { encodeFrame } from './sliced-frames.ts';
+import { sliceBytesFor, Slices } from './slices.ts';
 import { SpareSegments } from './spare.ts';
 import { deletionOf, isTombstone, noBase, withoutTombstone } from './tombstone.ts';
 
@@ -83,6 +86,7 @@ const keptBufferBytes = 8 * 1024 * 1024;
 export class WriteAheadLog implements LogStorage {
   readonly #disk: Disk;
   readonly #config: WalConfig;
+  readonly #sliceBytes: number;
   readonly #flush: Flush;
   readonly #afterTurn: (run: () => void) => void;
   readonly #spares: SpareSegments;
@@ -139,6 +143,7 @@ export class WriteAheadLog implements LogStorage {
       onFlush?.(purpose, path);
     };
     const { directory, segmentBytes } = this.#config;
+    this.#sliceBytes = sliceBytesFor(segmentBytes);
     this.#planner = new CopyPlanner(segmentBytes);
     this.#spares = new SpareSegments(disk, directory, segmentBytes, this.#flush);
   }
@@ -240,7 +245,7 @@ export class WriteAheadLog implements LogStorage {
     yield* wait<void>((done) => this.#enqueue({ run: nothing, done }));
     const state = this.#obsolete.stateOf(groupId);
     if (this.isDeleted(groupId)) return { ...state, entries: [] };
-    const reader = new GroupReader(this.#disk, this.#retry, [groupId]);
+    const reader = new GroupReader(this.#disk, this.#retry, this.#sliceBytes, [groupId]);
     // A copy of the group may be appended meanwhile, but it has the same entries.
     yield* this.#read(reader, [...this.#segments]);
     return { ...state, entries: reader.entriesAfter(groupId, state.base) };
@@ -384,7 +389,7 @@ export class WriteAheadLog implements LogStorage {
   *#reclaim(): Task<void> {
     yield* this.#dropCovered();
     const copy = this.#planner.next(this.#segments, this.#obsolete, this.#isShrinking);
-    if (copy === null || !(yield* this.#hasSpaceFor(copy))) return void (this.#isShrinking = false);
+    if (copy === null || !(yield* this.#hasSpaceFor(copy.bytes))) return void (this.#isShrinking = false);
     this.#whileReading(this.#copyForward(copy), (copied) => {
       // The error is that of a disk which cannot return entries that a group needs.
       if (!copied.ok && !this.#isClosing)
@@ -393,7 +398,7 @@ export class WriteAheadLog implements LogStorage {
   }
 
   /** A copy that waited for disk space would block writes that still fit. */
-  *#hasSpaceFor({ bytes }: Copy): Task<boolean> {
+  *#hasSpaceFor(bytes: number): Task<boolean> {
     const disk = this.#disk;
     if (disk.freeBytes === undefined) return true;
     const freeBytes = yield* wait<number>((done) =>
@@ -404,7 +409,7 @@ export class WriteAheadLog implements LogStorage {
 
   /** Reads the closed segments while writes continue. Writes wait only for the rest, and for the copy's frame. */
   *#copyForward({ groupIds }: Copy): Task<void> {
-    const reader = new GroupReader(this.#disk, this.#retry, groupIds);
+    const reader = new GroupReader(this.#disk, this.#retry, this.#sliceBytes, groupIds);
     let count = 0;
     // Each round is shorter than the one before, unless the log is written faster than it is read.
     for (let round = 0; round < 3; round++) {
@@ -417,13 +422,19 @@ export class WriteAheadLog implements LogStorage {
 
   *#writeCopy(reader: GroupReader, groupIds: readonly number[], segmentsRead: number): Task<void> {
     for (const segment of this.#segments.slice(segmentsRead)) yield* reader.read(segment);
-    yield* this.#commit(
-      groupIds.map((groupId) => {
-        const { base } = this.#obsolete.stateOf(groupId);
-        const entries = reader.entriesAfter(groupId, base);
-        return { groupId, write: { hardState: null, base: null, truncateAfter: base.index, entries } };
-      }),
-    );
+    const writes = groupIds.map((groupId): GroupWrite => {
+      const { base } = this.#obsolete.stateOf(groupId);
+      const entries = reader.entriesAfter(groupId, base);
+      return { groupId, write: { hardState: null, base: null, truncateAfter: base.index, entries } };
+    });
+    // The disk may have filled up while the segments were read. The planner counts the same bytes, so it does not retry in a loop.
+    const bytes = entryBytesOf(writes);
+    if (!(yield* this.#hasSpaceFor(bytes))) return void (this.#isShrinking = false);
+    // The record of a truncation is smaller than that of an entry.
+    const writer = new ByteWriter(segmentHeaderBytes + frameOverheadBytes + writes.length * entryOverheadBytes + bytes);
+    writer.skip(segmentHeaderBytes);
+    const slices = new Slices((this.#current as OpenSegment).file, this.#sliceBytes);
+    yield* this.#append(writer, yield* slices.run(encodeFrame(writer, this.#chain, writes)), writes);
   }
 
   /**
@@ -467,19 +478,25 @@ export class WriteAheadLog implements LogStorage {
   *#commit(group: readonly GroupWrite[]): Task<number> {
     const writer = this.#writer;
     writer.reset();
-    const records = (to: ByteWriter): void => {
+    writer.skip(segmentHeaderBytes);
+    const chain = writeFrame(writer, this.#chain, (to) => {
       for (const { groupId, write } of group) writeRecords(to, groupId, write);
-    };
-    const chain = writeFrame(writer, this.#chain, records);
-    const segment = yield* this.#segmentFor(writer.length);
+    });
+    if (writer.capacity > keptBufferBytes) this.#writer = new ByteWriter(64 * 1024);
+    return yield* this.#append(writer, chain, group);
+  }
+
+  /** Makes an encoded frame durable. @param writer has room for a segment header, and then the frame. */
+  *#append(writer: ByteWriter, chain: Chain, group: readonly GroupWrite[]): Task<number> {
+    const segment = yield* this.#segmentFor(writer.length - segmentHeaderBytes);
     const isFirst = segment.end === 0;
+    const bytes = writer.view().subarray(isFirst ? 0 : segmentHeaderBytes);
     if (isFirst) {
       // The header is written together with the first frame.
-      writer.reset();
-      writeSegmentHeader(writer, { number: segment.number, chain: this.#chain });
-      writeFrame(writer, this.#chain, records);
+      const header = new ByteWriter(segmentHeaderBytes);
+      writeSegmentHeader(header, { number: segment.number, chain: this.#chain });
+      bytes.set(header.view());
     }
-    const bytes = writer.view();
     yield* this.#grow(segment, segment.end + bytes.length + trailingZeroBytes);
     const markFile = this.#mark as HighWaterMark;
     const { mark, mustFlush } = this.#markAfter(group, chain.sequence, isFirst);
@@ -495,7 +512,6 @@ export class WriteAheadLog implements LogStorage {
     this.#chain = chain;
     for (const written of group) this.#obsolete.note(written, this.#segments);
     this.#bytesWritten?.add(bytes.length);
-    if (writer.capacity > keptBufferBytes) this.#writer = new ByteWriter(64 * 1024);
     return bytes.length;
   }
 
@@ -584,6 +600,13 @@ export class WriteAheadLog implements LogStorage {
       if (current !== null) yield* wait<void>((done) => current.file.close(done));
     }
   }
+}
+
+/** An upper bound of the size of the entries' records. */
+function entryBytesOf(writes: readonly GroupWrite[]): number {
+  let bytes = 0;
+  for (const { write } of writes) for (const { command } of write.entries) bytes += command.length + entryOverheadBytes;
+  return bytes;
 }
 
 const nothing = (): Task<void> => wait((done) => done({ ok: true, value: undefined }));
