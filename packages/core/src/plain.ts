@@ -35,6 +35,23 @@ const circular = '[Circular]';
 /** Objects that all refer to each other have too many paths. After this many cycles, each of them is written only once. */
 const cyclesMax = 10_000;
 
+/** The approximate size of a chunk of {@link stringifyInChunks}. A multiple of three, so that base64 chunks need no padding. */
+const chunkBytes = 48 * 1024;
+/** What each value counts towards a chunk, besides its contents. */
+const valueBytes = 64;
+
+/** What a value leaves of a budget; negative if it does not fit. The budget also bounds this traversal, even in a cycle. */
+function bytesLeft(value: unknown, budget: number): number {
+  let left = budget - valueBytes;
+  if (typeof value === 'string' || value instanceof Uint8Array) return left - value.length;
+  if (typeof value !== 'object' || value === null) return left;
+  for (const inner of Array.isArray(value) ? value : isPlainObject(value) ? Object.values(value) : []) {
+    if (left < 0) break;
+    left = bytesLeft(inner, left);
+  }
+  return left;
+}
+
 /** Gives the JSON form of a value; the same value if it needs no tag. A live node encodes checkpoints, so nothing is copied needlessly. */
 class Encoder {
   /** The objects that contain the current value, the outermost first. */
@@ -65,6 +82,44 @@ class Encoder {
     return encoded;
   }
 
+  /** The JSON of `encode(value)`. Large byte arrays, arrays and plain objects are split, until a cycle is found. */
+  *chunks(value: unknown): Generator<string> {
+    const isSplit = this.#cycles === 0 && bytesLeft(value, chunkBytes) < 0 && isDivisible(value) && !this.#ancestors.includes(value);
+    if (!isSplit) return yield JSON.stringify(this.encode(value)) ?? 'null';
+    if (value instanceof Uint8Array) {
+      yield '{"$bytes":"';
+      for (let at = 0; at < value.length; at += chunkBytes) yield toBase64(value.subarray(at, at + chunkBytes));
+      return yield '"}';
+    }
+    this.#ancestors.push(value);
+    yield* Array.isArray(value) ? this.#itemChunks(value) : this.#fieldChunks(value);
+    this.#ancestors.pop();
+  }
+
+  *#itemChunks(items: readonly unknown[]): Generator<string> {
+    yield '[';
+    for (let start = 0, end = 0; start < items.length; start = end) {
+      let left = chunkBytes;
+      while (end < items.length && (left = bytesLeft(items[end], left)) >= 0) end++;
+      if (start > 0) yield ',';
+      if (end === start) yield* this.chunks(items[end++]);
+      else yield JSON.stringify(this.#items(items.slice(start, end))).slice(1, -1);
+    }
+    yield ']';
+  }
+
+  *#fieldChunks(value: object): Generator<string> {
+    yield '{';
+    let separator = '';
+    for (const [key, field] of Object.entries(value)) {
+      if (typeof field === 'function' || typeof field === 'symbol') continue;
+      yield `${separator}${JSON.stringify(key)}:`;
+      yield* this.chunks(field);
+      separator = ',';
+    }
+    yield '}';
+  }
+
   #object(value: object): unknown {
     if (Array.isArray(value)) return this.#items(value);
     if (value instanceof Map)
@@ -77,8 +132,7 @@ class Encoder {
       return { '$js.object': [kind, kind === 'Error' ? this.#fields(inner as object) : inner] };
     }
     const encoded = this.#fields(value);
-    const keys = Object.keys(encoded);
-    return keys.length === 1 && Object.hasOwn(tags, keys[0] as string) ? { $plain: encoded } : encoded;
+    return looksLikeTag(encoded) ? { $plain: encoded } : encoded;
   }
 
   #items(items: readonly unknown[]): readonly unknown[] {
@@ -102,6 +156,18 @@ class Encoder {
     }
     return copy ?? value;
   }
+}
+
+function looksLikeTag(value: object): boolean {
+  const keys = Object.keys(value);
+  return keys.length === 1 && Object.hasOwn(tags, keys[0] as string);
+}
+
+/** Whether the JSON of a value can be assembled from that of its parts. */
+function isDivisible(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false;
+  if (value instanceof Uint8Array || Array.isArray(value)) return true;
+  return isPlainObject(value) && !('toJSON' in value) && !looksLikeTag(value) && !ClusterError.is(value);
 }
 
 function isPlainObject(value: object): boolean {
@@ -191,6 +257,9 @@ function parse(text: string, restoresCycles: boolean): unknown {
 export function stringifyPlain(value: unknown): string {
   return JSON.stringify(new Encoder().encode(value));
 }
+
+/** As {@link stringifyPlain}, in chunks that are encoded as they are read. */
+export const stringifyInChunks = (value: unknown): Iterable<string> => new Encoder().chunks(value);
 
 /** Reads what `stringifyPlain` has written. A cycle becomes the string `[Circular]`, so that the value can be shown safely. */
 export function parsePlain(text: string): unknown {

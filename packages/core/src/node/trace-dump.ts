@@ -1,18 +1,27 @@
 /** Encodes a trace in short slices, because a blocked event loop misses heartbeats and causes an election. */
 import { writeFile } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { encodeTraceRecord, type TraceRecord } from '../trace.ts';
+import { stringifyInChunks } from '../plain.ts';
+import type { TraceRecord } from '../trace.ts';
 import { systemClock } from './clock.ts';
 import { fromDiskFailure } from './system-error.ts';
 
 const sliceMs = 4;
 const sliceCharactersMax = 256 * 1024;
 
+/** A slice may end within a record: one step of a busy Raft group has thousands of entries, or megabytes of commands. */
+function* chunksOf(records: Iterable<TraceRecord>): Generator<string> {
+  for (const record of records) {
+    yield* stringifyInChunks(record);
+    yield '\n';
+  }
+}
+
 export async function* slicesOf(records: Iterable<TraceRecord>): AsyncGenerator<string> {
   let text = '';
   let endMs = systemClock.nowMs() + sliceMs;
-  for (const record of records) {
-    text += encodeTraceRecord(record);
+  for (const chunk of chunksOf(records)) {
+    text += chunk;
     if (text.length < sliceCharactersMax && systemClock.nowMs() < endMs) continue;
     yield text;
     await nextTurn();

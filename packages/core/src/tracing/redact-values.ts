@@ -13,6 +13,7 @@ import { hashText, redactedId } from './redacted-id.ts';
 type Replace = (value: unknown, field: string) => unknown;
 
 export function* redactValues(records: Iterable<TraceRecord>): Generator<TraceRecord> {
+  const inLog = blankingBytes();
   const byCore: Readonly<Record<string, Replace>> = {
     balancer: numberingStatements(),
     health: inNames,
@@ -44,12 +45,19 @@ function withoutSessionId(record: TraceRecord): TraceRecord {
 }
 
 /** Blanks all bytes, whatever their field is called, so that a new field leaks nothing. */
-const inLog: Replace = (value) => {
-  if (value instanceof Uint8Array) return new Uint8Array(value.length);
+function blankingBytes(): Replace {
+  // Shared, because a step may have thousands of commands, and allocating would be most of the work.
+  let zeros = new Uint8Array(0);
+  return (value) => {
+  if (value instanceof Uint8Array) {
+    if (value.length > zeros.length) zeros = new Uint8Array(value.length);
+    return zeros.subarray(0, value.length);
+  }
   const kind = (value as { readonly kind?: unknown } | null | undefined)?.kind;
   // The protocol has written these entries itself, and reads them in a replay.
   return kind === 'configuration' || kind === 'noop' || kind === 'barrier' ? value : undefined;
 };
+}
 
 /** Besides user events and metadata, payloads carry the gossip key during a key rotation. Only tags and protocol versions are kept. */
 const inGossip: Replace = (value, field) =>
@@ -87,7 +95,10 @@ function replaced(value: unknown, replace: Replace, field = ''): unknown {
     return new Map([...value].map(([key, inner]) => [inNames(key, '') ?? key, replaced(inner, replace)]));
   // An error, a set, and the like.
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([name, inner]) => [withoutCredentials(name), replaced(inner, replace, name)]),
-  );
+  // A step is redacted in one event loop turn, and this is several times faster than `Object.fromEntries`.
+  const copy: Record<string, unknown> = { ...value };
+  const names = Object.keys(copy);
+  for (const name of names) copy[name] = replaced(copy[name], replace, name);
+  if (names.every((name) => withoutCredentials(name) === name)) return copy;
+  return Object.fromEntries(names.map((name) => [withoutCredentials(name), copy[name]]));
 }
