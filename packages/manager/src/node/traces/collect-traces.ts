@@ -76,7 +76,7 @@ export async function collectTraces(dataDir: string, timeoutMs: number): Promise
   };
   await Promise.all(Array.from({ length: concurrency }, work));
   try {
-    for (const name of savedTraces(directory))
+    for (const name of await savedTraces(directory))
       await add(local, name, readFile(join(traceDirectoryOf(directory), name.file)));
   } catch (error) {
     failed(local, error);

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describeError, type Logger, type Recording } from '@cluster/core';
 import { gzipTrace, gzipTraceSync, systemClock, systemWallClock } from '@cluster/core/node';
 import { withoutCredentials } from '@cluster/core/support';
-import { type TraceToSave, writeTrace } from './saved-traces.ts';
+import { type TraceToSave, writeTrace, writeTraceSync } from './saved-traces.ts';
 
 export interface TraceSaverOptions {
   readonly nodeId: string;
@@ -60,7 +60,7 @@ export class TraceSaver {
     if (this.dataDir === null || recording.redacted === undefined) return null;
     try {
       await nextTurn();
-      return this.#write(this.dataDir, kind, await gzipTrace(recording.redacted()));
+      return await writeTrace(this.dataDir, this.#trace(kind, await gzipTrace(recording.redacted())));
     } catch (error) {
       return this.#warn(error);
     }
@@ -70,14 +70,14 @@ export class TraceSaver {
     const { recording } = this.#options;
     if (this.dataDir === null || recording.redacted === undefined) return null;
     try {
-      return this.#write(this.dataDir, 'failure', gzipTraceSync(recording.redacted()));
+      return writeTraceSync(this.dataDir, this.#trace('failure', gzipTraceSync(recording.redacted())));
     } catch (error) {
       return this.#warn(error);
     }
   }
 
-  #write(dataDir: string, kind: TraceToSave['kind'], bytes: Uint8Array): string {
-    return writeTrace(dataDir, { kind, bytes, atMs: systemWallClock.nowMs(), bootId: this.#options.bootId });
+  #trace(kind: TraceToSave['kind'], bytes: Uint8Array): TraceToSave {
+    return { kind, bytes, atMs: systemWallClock.nowMs(), bootId: this.#options.bootId };
   }
 
   #warn(error: unknown): null {

@@ -74,15 +74,15 @@ export class TraceService {
   }
 
   async #respond({ file, offset }: TraceRequest): Promise<TraceResponse> {
-    if (file === null) return { ...nothing, files: [...this.#capture(), ...this.#savedFiles()] };
+    if (file === null) return { ...nothing, files: [...this.#capture(), ...(await this.#savedFiles())] };
     const payload = await this.#read(file, offset);
     return payload === undefined ? { ...nothing, isPending: true } : { ...nothing, payload };
   }
 
-  #savedFiles(): readonly string[] {
+  async #savedFiles(): Promise<readonly string[]> {
     const { dataDir } = this.#options.config;
     try {
-      return dataDir === undefined ? [] : savedTraces(dataDir).map(({ file }) => file);
+      return dataDir === undefined ? [] : (await savedTraces(dataDir)).map(({ file }) => file);
     } catch {
       // The live trace is needed most when the disk has failed.
       return [];
