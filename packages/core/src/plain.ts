@@ -84,11 +84,16 @@ class Encoder {
 
   /** The JSON of `encode(value)`. Large byte arrays, arrays and plain objects are split, until a cycle is found. */
   *chunks(value: unknown): Generator<string> {
-    const isSplit = this.#cycles === 0 && bytesLeft(value, chunkBytes) < 0 && isDivisible(value) && !this.#ancestors.includes(value);
+    const isSplit =
+      this.#cycles === 0 &&
+      bytesLeft(value, chunkBytes) < 0 &&
+      isDivisible(value) &&
+      !this.#ancestors.includes(value);
     if (!isSplit) return yield JSON.stringify(this.encode(value)) ?? 'null';
     if (value instanceof Uint8Array) {
       yield '{"$bytes":"';
-      for (let at = 0; at < value.length; at += chunkBytes) yield toBase64(value.subarray(at, at + chunkBytes));
+      for (let at = 0; at < value.length; at += chunkBytes)
+        yield toBase64(value.subarray(at, at + chunkBytes));
       return yield '"}';
     }
     this.#ancestors.push(value);

@@ -4,7 +4,17 @@ import { encodeTrace, type TraceStep } from '../src/trace.ts';
 
 function stepWith(value: unknown): TraceStep {
   const input = { type: 'PROPOSE', value };
-  return { kind: 'step', seq: 1, t: 0, node: 'a', core: 'raft:0', input, cause: null, machines: [], effects: [] };
+  return {
+    kind: 'step',
+    seq: 1,
+    t: 0,
+    node: 'a',
+    core: 'raft:0',
+    input,
+    cause: null,
+    machines: [],
+    effects: [],
+  };
 }
 
 const bytes = (length: number): Uint8Array => new Uint8Array(length).map((_, at) => at % 251);
@@ -13,7 +23,9 @@ it.each([
   [1, 2_000_000],
   [10_000, 100],
 ])('encodes a step with %i commands of %i bytes over many event loop turns', async (count, length) => {
-  const records = [stepWith(Array.from({ length: count }, (_, index) => ({ index, command: bytes(length) })))];
+  const records = [
+    stepWith(Array.from({ length: count }, (_, index) => ({ index, command: bytes(length) }))),
+  ];
   let text = '';
   let turnStart = 0;
   for await (const slice of slicesOf(records)) {

@@ -49,14 +49,14 @@ function blankingBytes(): Replace {
   // Shared, because a step may have thousands of commands, and allocating would be most of the work.
   let zeros = new Uint8Array(0);
   return (value) => {
-  if (value instanceof Uint8Array) {
-    if (value.length > zeros.length) zeros = new Uint8Array(value.length);
-    return zeros.subarray(0, value.length);
-  }
-  const kind = (value as { readonly kind?: unknown } | null | undefined)?.kind;
-  // The protocol has written these entries itself, and reads them in a replay.
-  return kind === 'configuration' || kind === 'noop' || kind === 'barrier' ? value : undefined;
-};
+    if (value instanceof Uint8Array) {
+      if (value.length > zeros.length) zeros = new Uint8Array(value.length);
+      return zeros.subarray(0, value.length);
+    }
+    const kind = (value as { readonly kind?: unknown } | null | undefined)?.kind;
+    // The protocol has written these entries itself, and reads them in a replay.
+    return kind === 'configuration' || kind === 'noop' || kind === 'barrier' ? value : undefined;
+  };
 }
 
 /** Besides user events and metadata, payloads carry the gossip key during a key rotation. Only tags and protocol versions are kept. */

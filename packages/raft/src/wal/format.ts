@@ -217,36 +217,36 @@ export function readRecords(records: Uint8Array, visitor: RecordVisitor): boolea
 
 /** Reads the next record. An invalid one fails the reader. */
 export function readRecord(reader: ByteReader, visitor: RecordVisitor): void {
-const type = reader.u32();
-    const groupId = reader.u32();
-    switch (type) {
-      case recordTypes.hardState: {
-        const term = reader.u64();
-        const vote = reader.name();
-        if (reader.failed) break;
-        if (isPiece(vote)) visitor.storage(groupId, vote);
-        else visitor.hardState(groupId, { term, vote: vote === '' ? null : vote });
-        break;
-      }
-      case recordTypes.base: {
-        const base = { index: reader.u64(), term: reader.u64() };
-        if (!reader.failed) visitor.base(groupId, base);
-        break;
-      }
-      case recordTypes.truncate: {
-        const after = reader.u64();
-        if (!reader.failed) visitor.truncate(groupId, after);
-        break;
-      }
-      case recordTypes.entry: {
-        const index = reader.u64();
-        const term = reader.u64();
-        const entry = readEntry(reader, index, term);
-        if (!reader.failed) visitor.entry(groupId, entry);
-        break;
-      }
-      default:
-reader.fail();
-}
-reader.align(8);
+  const type = reader.u32();
+  const groupId = reader.u32();
+  switch (type) {
+    case recordTypes.hardState: {
+      const term = reader.u64();
+      const vote = reader.name();
+      if (reader.failed) break;
+      if (isPiece(vote)) visitor.storage(groupId, vote);
+      else visitor.hardState(groupId, { term, vote: vote === '' ? null : vote });
+      break;
+    }
+    case recordTypes.base: {
+      const base = { index: reader.u64(), term: reader.u64() };
+      if (!reader.failed) visitor.base(groupId, base);
+      break;
+    }
+    case recordTypes.truncate: {
+      const after = reader.u64();
+      if (!reader.failed) visitor.truncate(groupId, after);
+      break;
+    }
+    case recordTypes.entry: {
+      const index = reader.u64();
+      const term = reader.u64();
+      const entry = readEntry(reader, index, term);
+      if (!reader.failed) visitor.entry(groupId, entry);
+      break;
+    }
+    default:
+      reader.fail();
+  }
+  reader.align(8);
 }

@@ -40,9 +40,18 @@ export class GroupReader {
       wait<DiskFile>((done) => this.#disk.open(path, { create: false }, done)),
     );
     const slices = new Slices(file, this.#sliceBytes);
-    const onFrame = (records: Uint8Array, offset: number): Task<void> => slices.run(this.#decode(records, offset));
+    const onFrame = (records: Uint8Array, offset: number): Task<void> =>
+      slices.run(this.#decode(records, offset));
     try {
-      const scanned = yield* scanSegment({ file, number, chain: null, isLast: false, size: end, onFrame, slices });
+      const scanned = yield* scanSegment({
+        file,
+        number,
+        chain: null,
+        isLast: false,
+        size: end,
+        onFrame,
+        slices,
+      });
       if (scanned?.end !== end)
         throw logDamaged(path, scanned?.end ?? 0, 'the segment lacks its last frames');
     } finally {
@@ -51,7 +60,9 @@ export class GroupReader {
   }
 
   *#decode(records: Uint8Array, offset: number): Work<void> {
-    const problem = (yield* decodeRecords(records, this.#visitor)) ? this.#groups.problem : 'a record is invalid';
+    const problem = (yield* decodeRecords(records, this.#visitor))
+      ? this.#groups.problem
+      : 'a record is invalid';
     if (problem !== null) throw logDamaged(this.#path, offset, problem);
   }
 

@@ -84,10 +84,17 @@ export function* scanSegment(options: ScanOptions): Task<ScannedSegment | null> 
   for (;;) {
     const found = bufferedFrame(reader, offset) ?? (yield* readFrame(reader, offset));
     if (found === null || !continues(found.header, chain)) break;
-    const isSound = slices === undefined ? isSoundFrame(found.frame, found.header) : yield* slices.run(verifyFrame(found.frame, found.header));
+    const isSound =
+      slices === undefined
+        ? isSoundFrame(found.frame, found.header)
+        : yield* slices.run(verifyFrame(found.frame, found.header));
     if (!isSound) break;
     const { crc, sequence, length } = found.header;
-    const reading = onFrame(found.frame.subarray(frameHeaderBytes, frameHeaderBytes + length), offset, sequence);
+    const reading = onFrame(
+      found.frame.subarray(frameHeaderBytes, frameHeaderBytes + length),
+      offset,
+      sequence,
+    );
     if (reading !== undefined) yield* reading;
     chain = { crc, sequence };
     lastFrameAt = lastFrameAt === null ? 0 : offset;

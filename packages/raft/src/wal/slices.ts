@@ -20,7 +20,7 @@ export class Slices {
 
   /** @param file any open file. The log has no scheduler, so it ends a turn by waiting for a cheap disk operation. */
   constructor(file: DiskFile, sliceBytes: number) {
-this.#sliceBytes = sliceBytes;
+    this.#sliceBytes = sliceBytes;
     this.#file = file;
   }
 

@@ -431,7 +431,9 @@ export class WriteAheadLog implements LogStorage {
     const bytes = entryBytesOf(writes);
     if (!(yield* this.#hasSpaceFor(bytes))) return void (this.#isShrinking = false);
     // The record of a truncation is smaller than that of an entry.
-    const writer = new ByteWriter(segmentHeaderBytes + frameOverheadBytes + writes.length * entryOverheadBytes + bytes);
+    const writer = new ByteWriter(
+      segmentHeaderBytes + frameOverheadBytes + writes.length * entryOverheadBytes + bytes,
+    );
     writer.skip(segmentHeaderBytes);
     const slices = new Slices((this.#current as OpenSegment).file, this.#sliceBytes);
     yield* this.#append(writer, yield* slices.run(encodeFrame(writer, this.#chain, writes)), writes);
@@ -605,7 +607,8 @@ export class WriteAheadLog implements LogStorage {
 /** An upper bound of the size of the entries' records. */
 function entryBytesOf(writes: readonly GroupWrite[]): number {
   let bytes = 0;
-  for (const { write } of writes) for (const { command } of write.entries) bytes += command.length + entryOverheadBytes;
+  for (const { write } of writes)
+    for (const { command } of write.entries) bytes += command.length + entryOverheadBytes;
   return bytes;
 }
 

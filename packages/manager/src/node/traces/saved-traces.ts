@@ -18,9 +18,11 @@ export async function savedTraces(dataDir: string): Promise<readonly TraceName[]
   return parseTraceNames((await readdir(traceDirectoryOf(dataDir)).catch(ignoring('ENOENT'))) ?? []);
 }
 
-const ignoring = (code: string) => (error: NodeJS.ErrnoException): undefined => {
-  if (error.code !== code) throw error;
-};
+const ignoring =
+  (code: string) =>
+  (error: NodeJS.ErrnoException): undefined => {
+    if (error.code !== code) throw error;
+  };
 
 export interface TraceToSave extends Pick<TraceName, 'atMs' | 'bootId'> {
   readonly kind: 'failure' | 'signal';
@@ -69,7 +71,10 @@ function checkSpace({ bavail, blocks, bsize }: StatsFs, trace: TraceToSave): voi
 }
 
 /** The file for a new trace, and the traces that it evicts. */
-function placeAmong(saved: readonly TraceName[], trace: TraceToSave): { readonly file: string; readonly evicted: readonly TraceName[] } {
+function placeAmong(
+  saved: readonly TraceName[],
+  trace: TraceToSave,
+): { readonly file: string; readonly evicted: readonly TraceName[] } {
   const failures = trace.kind === 'failure' ? saved.filter(({ kind }) => kind !== 'signal') : [];
   const replaced = failures.find(({ bootId }) => bootId === trace.bootId);
   const isRepeat = failures.some(({ atMs }) => Math.abs(trace.atMs - atMs) < crashLoopMs);

@@ -2,6 +2,7 @@
 import { type Disk, type DiskFile, type Done, memoryDisk, Prng } from '@cluster/core';
 import { afterEach, expect, it, vi } from 'vitest';
 import { ByteReader, ByteWriter } from '../src/bytes.ts';
+import type * as Checksums from '../src/crc32c.ts';
 import { type Entry, type LogWrite, WriteAheadLog } from '../src/index.ts';
 import { writeFrame, writeRecords } from '../src/wal/format.ts';
 import { encodeFrame } from '../src/wal/sliced-frames.ts';
@@ -13,7 +14,7 @@ const sliceBytes = 4096;
 const work = vi.hoisted(() => ({ bytes: 0 }));
 
 vi.mock('../src/crc32c.ts', async (original) => {
-  const { crc32c } = await original<typeof import('../src/crc32c.ts')>();
+  const { crc32c } = await original<typeof Checksums>();
   const counted: typeof crc32c = (bytes, seed, from = 0, to = bytes.length) => {
     work.bytes += to - from;
     return crc32c(bytes, seed, from, to);
@@ -25,7 +26,8 @@ afterEach(() => void vi.restoreAllMocks());
 const [busy, idle] = [0, 1];
 const entries = (first: number, last: number, term = 1): Entry[] =>
   Array.from({ length: last - first + 1 }, (_, at) => entry(first + at, term, `${first + at}`.padEnd(500)));
-const open = (disk: Disk): WriteAheadLog => new WriteAheadLog({ disk, segmentBytes: 16_384, growthBytes: 16_384 });
+const open = (disk: Disk): WriteAheadLog =>
+  new WriteAheadLog({ disk, segmentBytes: 16_384, growthBytes: 16_384 });
 const text = (log: readonly Entry[]): string[] =>
   log.map(({ index, term, command }) => `${index} ${term} ${new TextDecoder().decode(command)}`);
 const stored = (disk: Disk, groupId = idle): string[] => text(recovered(open(disk), groupId).entries);
@@ -36,8 +38,10 @@ class Turns {
   #pending: (() => void)[] | null = null;
 
   constructor(disk: Disk, groups = 1, count = 20) {
-    const later = <T>(done: Done<T>): Done<T> => (outcome) =>
-      this.#pending === null ? done(outcome) : void this.#pending.push(() => done(outcome));
+    const later =
+      <T>(done: Done<T>): Done<T> =>
+      (outcome) =>
+        this.#pending === null ? done(outcome) : void this.#pending.push(() => done(outcome));
     const delayed = (file: DiskFile): DiskFile => ({
       path: file.path,
       size: (done) => file.size(later(done)),
@@ -50,7 +54,10 @@ class Turns {
     });
     this.wal = open({
       ...disk,
-      open: (path, options, done) => disk.open(path, options, (file) => later(done)(file.ok ? { ok: true, value: delayed(file.value) } : file)),
+      open: (path, options, done) =>
+        disk.open(path, options, (file) =>
+          later(done)(file.ok ? { ok: true, value: delayed(file.value) } : file),
+        ),
       rename: (from, to, done) => disk.rename(from, to, later(done)),
       remove: (path, done) => disk.remove(path, later(done)),
       freeBytes: (done) => done({ ok: true, value: this.freeBytes }),
@@ -89,7 +96,7 @@ it.each([
   for (let copy = 0; copy < 2; copy++) {
     const before = turns.wal.segments;
     turns.begin(500);
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       work.bytes = 0;
       for (const spy of commands) spy.mockClear();
       isBusy = turns.run(1);
@@ -99,7 +106,8 @@ it.each([
     expect(turns.wal.segments).not.toContain(before[0]);
   }
   const wal = open(disk);
-  for (let id = 1; id <= groups; id++) expect(text(recovered(wal, id).entries)).toEqual(text(entries(1, count)));
+  for (let id = 1; id <= groups; id++)
+    expect(text(recovered(wal, id).entries)).toEqual(text(entries(1, count)));
 });
 
 it('encodes the same bytes in slices as in one step', () => {
@@ -107,7 +115,13 @@ it('encodes the same bytes in slices as in one step', () => {
   const copy = write({ truncateAfter: 0, entries: entries(1, 20) });
   const [whole, sliced] = [new ByteWriter(), new ByteWriter()];
   writeFrame(whole, chain, (to) => [1, 2].forEach((groupId) => writeRecords(to, groupId, copy)));
-  Array.from(encodeFrame(sliced, chain, [1, 2].map((groupId) => ({ groupId, write: copy }))));
+  Array.from(
+    encodeFrame(
+      sliced,
+      chain,
+      [1, 2].map((groupId) => ({ groupId, write: copy })),
+    ),
+  );
   expect(sliced.view()).toEqual(whole.view());
 });
 
@@ -118,7 +132,7 @@ function atEveryTurn(check: (turns: Turns, disk: TornDisk, at: number) => void):
     const turns = new Turns(disk.port()).begin();
     const [first] = turns.wal.segments;
     isBusy = turns.run(at);
-    if (!isBusy) expect(turns.wal.segments).not.toContain(first);
+    expect(isBusy || turns.wal.segments[0] !== first).toBe(true);
     check(turns, disk, at);
   }
 }
