@@ -27,6 +27,8 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
   readonly execute: (effect: E) => void;
   /** How much later than the core has asked a timer fires. It lets an overloaded process postpone periodic work. Default: 0. */
   readonly postponeMs?: (timer: string) => number;
+  /** What sets this timer in place of `clock`, such as a `StallMeter` for the timeout of a failure detector. */
+  readonly clockOf?: (timer: string) => Pick<Clock, 'setTimer'> | undefined;
   /** Called if the core throws, which is a bug. The driver has stopped; the owner must release its resources and report the error. */
   readonly onBug: (error: unknown) => void;
   readonly tracer?: Tracer | undefined;
@@ -287,7 +289,7 @@ export class Driver<I extends Typed, E extends Typed> {
     };
     // Deleted first, so that a timer that is armed again moves to the end of the order.
     this.#timers.delete(timer);
-    const handle = clock.setTimer(delayMs, fire);
+    const handle = (this.#options.clockOf?.(timer) ?? clock).setTimer(delayMs, fire);
     this.#timers.set(timer, { dueMs: this.#lastMs + delayMs, handle });
   }
 }

@@ -6,26 +6,46 @@
  */
 import type { Clock, TimerHandle } from './ports.ts';
 
-const tickMs = 50;
 /** A timer that is at most this late does not count as a stall. */
 const lateMsMax = 20;
+/** Even a short timeout may be extended to this length, so that it outlasts an ordinary stall. */
+const extendedMsMin = 2000;
 
 /** Measures durations without event loop stalls. */
 export class StallMeter {
+  /** How often `setTimer` extends a timeout. So a process that stalls all the time still detects failures. */
+  static readonly extensionsMax: number = 4;
   readonly #clock: Clock;
+  readonly #nextTickMs: () => number;
+  readonly #onTick: ((lateMs: number, nowMs: number) => void) | undefined;
   #timer: TimerHandle | null = null;
   /** The number of measurements in progress. */
   #open = 0;
+  #tickMs = 0;
   #tickedMs = 0;
+  #dueMs = 0;
   #stalledMs = 0;
+  /** The end of the last stall, which several timers may reveal. */
+  #resumedMs = -Infinity;
 
-  constructor(clock: Clock) {
+  /**
+   * @param tickMs gives the next interval of the timer. A stall may be up to that much longer than measured.
+   * @param onTick is told how late the timer was.
+   */
+  constructor(clock: Clock, tickMs = (): number => 50, onTick?: (lateMs: number, nowMs: number) => void) {
+    this.#nextTickMs = tickMs;
+    this.#onTick = onTick;
     this.#clock = clock;
   }
 
   /** The total stall time so far. */
   get stalledMs(): number {
     return this.#stalledMs;
+  }
+
+  /** How long the timer is overdue: a stall that is in progress, or has only just ended. */
+  lateMs(nowMs: number): number {
+    return this.#timer === null ? 0 : Math.max(0, nowMs - this.#dueMs);
   }
 
   /** Starts a measurement. @returns the value to pass to {@link end}. */
@@ -55,11 +75,41 @@ export class StallMeter {
       nowMs: () => {
         const nowMs = this.#clock.nowMs();
         // The timer has not yet seen a stall that is still in progress.
-        const currentMs = this.#timer === null ? 0 : this.#currentStallMs(nowMs);
+        const currentMs = this.#timer === null ? 0 : this.#uncountedMs(nowMs);
         return nowMs - Math.min(this.#stalledMs + currentMs, stalledMsMax);
       },
       setTimer: (delayMs, fire) => this.#clock.setTimer(delayMs, fire),
     };
+  }
+
+  /**
+   * Sets the timeout of a failure detector. If the process has stalled meanwhile, the peer gets that time again: up to `delayMs`, and up to
+   * four times. Later timeouts are not affected. Never use it for a lease or for a caller's deadline.
+   */
+  setTimer(delayMs: number, fire: () => void): TimerHandle {
+    const latestMs = this.#clock.nowMs() + Math.max(extendedMsMin, (1 + StallMeter.extensionsMax) * delayMs);
+    let timer: TimerHandle | null = null;
+    const cancel = (): void => {
+      if (timer === null) return;
+      timer.cancel();
+      timer = null;
+      this.#open--;
+      this.stopIfUnused();
+    };
+    const wait = (ms: number, extensions: number): void => {
+      const [dueMs, beforeMs] = [this.#clock.nowMs() + ms, this.#stalledMs];
+      timer = this.#clock.setTimer(ms, () => {
+        const nowMs = this.#clock.nowMs();
+        this.#countStall(nowMs, dueMs);
+        const lostMs = Math.min(delayMs, this.#stalledMs - beforeMs, latestMs - nowMs);
+        if (lostMs > 0 && extensions > 0) return wait(lostMs, extensions - 1);
+        cancel();
+        fire();
+      });
+    };
+    this.begin();
+    wait(delayMs, StallMeter.extensionsMax);
+    return { cancel };
   }
 
   /** Stops the timer if nothing is being measured. Use it when measurements are seconds apart. */
@@ -73,21 +123,30 @@ export class StallMeter {
   }
 
   #tick(): void {
-    this.#timer = this.#clock.setTimer(tickMs, () => {
-      this.#countStall(this.#clock.nowMs());
+    this.#tickMs = this.#nextTickMs();
+    this.#dueMs = this.#tickedMs + this.#tickMs;
+    this.#timer = this.#clock.setTimer(this.#tickMs, () => {
+      const nowMs = this.#clock.nowMs();
+      const lateMs = this.lateMs(nowMs);
+      this.#countStall(nowMs);
+      this.#tickedMs = nowMs;
       this.#timer = null;
       // The timer outlives the last measurement, so that consecutive short calls do not create one each.
       if (this.#open > 0) this.#tick();
+      this.#onTick?.(lateMs, nowMs);
     });
   }
 
-  #currentStallMs(nowMs: number): number {
-    const lateMs = nowMs - this.#tickedMs - tickMs;
+  /** @param dueMs when another timer was due, which fires only now. */
+  #uncountedMs(nowMs: number, dueMs = Infinity): number {
+    const lateMs = nowMs - Math.max(this.#resumedMs, Math.min(dueMs, this.#tickedMs + this.#tickMs));
     return lateMs > lateMsMax ? lateMs : 0;
   }
 
-  #countStall(nowMs: number): void {
-    this.#stalledMs += this.#currentStallMs(nowMs);
-    if (nowMs - this.#tickedMs >= tickMs) this.#tickedMs = nowMs;
+  #countStall(nowMs: number, dueMs?: number): void {
+    const ms = this.#uncountedMs(nowMs, dueMs);
+    this.#stalledMs += ms;
+    if (ms > 0) this.#resumedMs = nowMs;
+    if (nowMs - this.#tickedMs >= this.#tickMs) this.#tickedMs = nowMs;
   }
 }

@@ -5,3 +5,4 @@ export { CachedResults } from './cached-results.ts';
 export { LazySignal } from './lazy-signal.ts';
 export { signalFor } from './signal-for.ts';
 export { type StateMachineOverrides, wrapStateMachine } from './wrap-state-machine.ts';
+export { TimerLag } from './timer-lag.ts';

@@ -25,6 +25,22 @@ describe('time without stalls', () => {
     expect(steady.end(after)).toBe(1000);
   });
 
+  it.each([
+    ['never', 0, 250],
+    ['all the time, and extends it four times', 30, 520],
+    ['for seconds, and does not extend it', 5000, 5250],
+  ])('ends a timeout in a process that stalls %s', (_how, lateMs, expectedMs) => {
+    const virtual = new VirtualClock();
+    const clock = {
+      nowMs: () => virtual.nowMs(),
+      setTimer: (delayMs: number, fire: () => void) => virtual.setTimer(delayMs + lateMs, fire),
+    };
+    const [beganMs, firedMs] = [virtual.nowMs(), [] as number[]];
+    new StallMeter(clock, () => 1000).setTimer(250, () => void firedMs.push(virtual.nowMs() - beganMs));
+    virtual.runUntil(beganMs + 60_000);
+    expect(firedMs).toEqual([expectedMs]);
+  });
+
   it('makes a clock that omits stalls, up to a limit', () => {
     const virtual = new VirtualClock();
     let lateMs = 0;

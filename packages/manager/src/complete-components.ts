@@ -175,7 +175,6 @@ export function completeContext(given: NodeContext): CompleteContext {
     diskProblems: given.diskProblems ?? { current: [], onChange: ignore },
     readinessHolds: given.readinessHolds ?? (() => []),
     onReadinessHolds: given.onReadinessHolds ?? ignore,
-    canStall: given.canStall,
     eventLoop: given.eventLoop ?? new EventLoopWatch(clock),
   };
 }

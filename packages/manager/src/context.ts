@@ -42,7 +42,7 @@ export interface NodeContext {
   readonly readinessHolds?: (() => readonly string[]) | undefined;
   /** Sets the listener for changes of `readinessHolds`. */
   readonly onReadinessHolds?: ((listener: () => void) => void) | undefined;
-  /** Whether other code can block the event loop. False in virtual time. */
+  /** @deprecated Has no effect: every node measures its stalls. */
   readonly canStall?: boolean | undefined;
   readonly eventLoop?: EventLoopWatch | undefined;
   readonly latency?: LatencyWatch | undefined;
@@ -63,7 +63,9 @@ export interface NodeContext {
 type WithFallback = 'diskProblems' | 'eventLoop' | 'onReadinessHolds' | 'participants' | 'readinessHolds';
 
 /** What the features use: `complete-components.ts` fills in the optional members. Those that a host may lack can be undefined. */
-export type CompleteContext = Required<NodeContext> & { [K in WithFallback]: NonNullable<NodeContext[K]> };
+export type CompleteContext = Required<Omit<NodeContext, 'canStall'>> & {
+  [K in WithFallback]: NonNullable<NodeContext[K]>;
+};
 
 /** The deadline of a call, `queryTimeoutMs` by default. @throws ClusterError if it has expired or was aborted already. */
 export function queryDeadline(

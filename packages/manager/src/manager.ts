@@ -453,7 +453,7 @@ export class PortableManager implements AsyncDisposable {
   /**
    * Sends a message to all other members that may be alive, and resolves when every call has completed or failed.
    * `results` has each node's response, its error, or the fact that it is considered dead. An unresponsive node delays
-   * the result by two seconds, or longer if many connections have to be opened or a large cluster overloads this host.
+   * the result by two seconds, or longer if many connections have to be opened or this process stalls meanwhile.
    * @throws ClusterError `MANAGER_MESSAGE_INVALID`; nothing was sent.
    */
   async broadcastMessage(

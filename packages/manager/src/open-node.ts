@@ -63,7 +63,7 @@ import { EventLoopWatch } from './base/event-loop-watch.ts';
 import { LatencyWatch } from './base/latency-watch.ts';
 import { guardAdmission } from './removals/admission-adapter.ts';
 import { openTombstoneFile } from './removals/tombstone-file.ts';
-import { raftChannel, withOverload } from './replication/raft-channel.ts';
+import { raftChannel } from './replication/raft-channel.ts';
 import { openRevocations } from './coordination/revocations.ts';
 import { Relays } from './health/relays.ts';
 import { packageLogger } from './base/package-logger.ts';
@@ -288,7 +288,6 @@ async function openNode(
       messenger,
       balancer: { endpoints: () => router?.endpoints() ?? [] },
     });
-    const overloadMs = (): number => parts.eventLoop.overloadMs(directory.size);
     const { disk } = folder;
     parts.diskProblems.watch(databases);
     closers.push(() => parts.diskProblems.stop());
@@ -300,7 +299,8 @@ async function openNode(
       folder,
       foundings,
       transfers,
-      channel: withOverload(raftChannel(transport, isFar), overloadMs),
+      channel: raftChannel(transport, isFar),
+      stalls: parts.eventLoop.meter,
       beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
       onError,
     });
@@ -332,7 +332,6 @@ async function openNode(
       data: log,
       messenger,
       membership,
-      overloadMs,
       mayBeVoter: ({ tags }) => (decodeClaim(tags[tagNames.log])?.type ?? 'kept') === 'kept',
       onError,
     });
@@ -461,7 +460,7 @@ function openPaths(
     { nodeId, idleDatagrams, ...config.health },
     {
       clock,
-      prober: pathProber(membership, messenger, isDirect, () => directory.size),
+      prober: pathProber(membership, messenger, isDirect, () => directory.liveCount),
       seed: seed(),
       acknowledgedBytes: acknowledgedBytes(transport, clock),
       sendTrain: trainOver(messenger),

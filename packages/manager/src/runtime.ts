@@ -291,11 +291,7 @@ export class Runtime {
     const [context, guard, events] = [this.#context, this.#guard, this.events.hub];
     const isOpen = (): boolean => lifecycle.isOpen;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
-    dispatcher.bind(
-      messenger,
-      components.paths.beginCall,
-      () => context.eventLoop.overloadMs(members.count) > 0,
-    );
+    dispatcher.bind(messenger, components.paths.beginCall);
 
     const members = new NodeMembership({
       context,

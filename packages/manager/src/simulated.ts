@@ -14,6 +14,7 @@ import {
   toPromise,
   type WallClock,
 } from '@cluster/core';
+import { TimerLag } from '@cluster/core/support';
 import { SnapshotFiles, WriteAheadLog } from '@cluster/raft';
 import { diskIncarnations, diskKeys, diskPeers, Swim } from '@cluster/swim';
 import type { StateMachine } from '@cluster/transactions';
@@ -167,10 +168,12 @@ function nodePorts(ports: SimulatedPorts, inMemory: boolean): NodePorts {
         peers: diskPeers(disk, 'swim'),
         keys: diskKeys(disk, 'swim'),
       };
+      const lag = new TimerLag(clock);
       return Swim.start(config, {
         ...given,
         ...(!inMemory && stores),
-        clock,
+        clock: lag.clock,
+        lagMs: () => lag.ms,
         datagrams,
         streams: ports.streams,
         seed: seed(),

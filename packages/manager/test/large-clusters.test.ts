@@ -282,33 +282,6 @@ describe('a broadcast', () => {
     expect((await sent).delivered).toHaveLength(100);
   });
 
-  it.each([
-    [true, 30],
-    [false, 0],
-  ])(
-    'on a host that is overloaded (%s) reaches %i nodes whose pings time out',
-    async (isOverloaded, delivered) => {
-      const { clock, messenger, dispatcher } = broadcasting();
-      const request: MessengerComponent['request'] = (_to, _typeId, _bytes, { signal }) =>
-        new Promise((resolve, reject) => {
-          clock.setTimer(5000, () => resolve(new Uint8Array(0)));
-          onAbort(signal, () => reject(failure('TRANSPORT_ABORTED', 'unsafe')));
-        });
-      messenger.pingPlan = () => Promise.reject(failure('TRANSPORT_TIMEOUT', 'unsafe'));
-      dispatcher.bind(
-        Object.assign(messenger, { request, isConnected: () => true }),
-        undefined,
-        () => isOverloaded,
-      );
-      const sent = dispatcher.broadcast(names(30), [], { kind: 'Custom', topic: 'x' }, { timeoutMs: 30_000 });
-      for (let second = 0; second < 5; second++) {
-        await clock.advance(1000);
-        await settle();
-      }
-      expect((await sent).delivered).toHaveLength(delivered);
-    },
-  );
-
   it('of megabytes goes to a few nodes at a time, and an unresponsive node does not block it until the deadline', async () => {
     const { clock, messenger, dispatcher } = broadcasting();
     const [begun, times]: [string[], number[]] = [[], []];

@@ -222,9 +222,9 @@ it('an idle node is woken by few timers', async () => {
   await world.pass(30_000);
   fired = 0;
   await world.pass(60_000);
-  // Gossip takes one a second, and so does the log's leader.
-  expect(fired / 60 / voters.length).toBeGreaterThan(1.6);
-  expect(fired / 60 / voters.length).toBeLessThan(3);
+  // Gossip takes one a second, and so does the log's leader. The stall meter takes four.
+  expect(fired / 60 / voters.length).toBeGreaterThan(5.6);
+  expect(fired / 60 / voters.length).toBeLessThan(7);
 });
 
 it('the Raft group does not quiesce if a program has listened since before the start', async () => {

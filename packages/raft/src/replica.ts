@@ -79,6 +79,9 @@ import { recoverState } from './state-recovery.ts';
 import { namedRaftView } from './view.ts';
 import { decodeMessage, encodeMessage, groupOf } from './wire.ts';
 
+/** The timers of the role machine that detect a failed peer. Leases do not depend on them. */
+const failureTimers = /electionTimeout|quorumCheck/;
+
 type Phase = 'idle' | 'starting' | 'running' | 'stopped';
 
 const noCommand = new Uint8Array(0);
@@ -188,6 +191,7 @@ export class RaftReplica {
       name: `raft:${this.config.groupId}`,
       core: this.core,
       clock: ports.clock,
+      clockOf: (timer) => (failureTimers.test(timer) ? ports.stalls : undefined),
       execute: (effect) => this.#execute(effect),
       onBug: (error) => this.#stopWith(errors.bugFound(this.config.groupId, error)),
       tracer: ports.tracer,

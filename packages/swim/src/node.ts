@@ -15,13 +15,13 @@ import {
   splitTelemetry,
   startWithSignal,
   toAddress,
+  TimerLag,
 } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { SwimConfigInput } from './generated/options.ts';
 import { type DatacenterConfigInput, parseDatacenterConfig } from './datacenter/config.ts';
 import { Datacenter } from './datacenter/datacenter.ts';
 import { keyring } from './node/keyring.ts';
-import { TimerLag } from './node/timer-lag.ts';
 import type { Admission, IncarnationStore, KeyStore, PeerStore, SwimDelegate, SwimPorts } from './ports.ts';
 import { diskIncarnations, diskKeys, diskPeers } from './stores.ts';
 import { type Cancellable, joinInBackground, parseSeeds, type Seeds, Swim } from './swim.ts';

@@ -1,6 +1,6 @@
+import { TimerLag } from '@cluster/core/support';
 import { expect, it } from 'vitest';
 import { overloadPauseMs } from '../src/core/scaling.ts';
-import { TimerLag } from '../src/node/timer-lag.ts';
 
 it('postpones timers only while a late process has a burst of claims to gossip', () => {
   expect(overloadPauseMs('gossip', 3, 5000, 32)).toBe(0);

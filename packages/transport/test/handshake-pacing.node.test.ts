@@ -1,7 +1,7 @@
+import { StallMeter } from '@cluster/core/support';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { DialQueue } from '../src/node/dial-queue.ts';
-import { setHandshakeTimer } from '../src/node/handshake-timer.ts';
 
 it('starts one dial per event loop iteration, in order', async () => {
   const [queue, started] = [new DialQueue(), [] as number[]];
@@ -29,7 +29,7 @@ it.each([
     },
   };
   let firedMs: number | undefined;
-  setHandshakeTimer(clock, 3000, () => (firedMs = nowMs));
+  new StallMeter(clock).setTimer(3000, () => (firedMs = nowMs));
   for (nowMs = stallMs; timers.size > 0; nowMs += 50)
     for (const timer of timers) if (timer.dueMs <= nowMs && timers.delete(timer)) timer.fire();
   expect(firedMs).toBe(expectedMs);

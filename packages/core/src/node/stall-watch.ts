@@ -1,7 +1,7 @@
-/** Detects when this process did not run: because of a long callback, garbage collection, CPU starvation or a suspension. */
-import { clearInterval, setInterval } from 'node:timers';
+/** Reports the stalls of this process to a trace, each before the first step after it. */
+import { StallMeter } from '../stall-meter.ts';
 import { withoutAsyncContext } from './async-context.ts';
-import { systemClock, systemWallClock } from './clock.ts';
+import { makeSystemClock, systemClock, systemWallClock } from './clock.ts';
 
 const tickMs = 100;
 /** So every stall of 150 ms is detected. With Raft's defaults, it takes 200 ms to cause an election. */
@@ -9,9 +9,13 @@ const lateMsMin = 50;
 
 export class StallWatch {
   readonly #onStall: (ms: number) => void;
-  #timer: NodeJS.Timeout | undefined;
-  /** By the monotonic clock, so that setting the wall clock is not mistaken for a stall. */
-  #dueMs = Infinity;
+  readonly #meter = new StallMeter(
+    makeSystemClock({ unref: true }),
+    () => tickMs,
+    (lateMs) => this.#tick(lateMs),
+  );
+  /** The part of the timer's current delay that has been reported. */
+  #reportedMs = 0;
   /** When the process was last seen running, by the wall clock. */
   #seenMs = 0;
 
@@ -24,36 +28,37 @@ export class StallWatch {
   start(): void {
     this.stop();
     this.#seenMs = systemWallClock.nowMs();
-    this.#dueMs = systemClock.nowMs() + tickMs;
-    this.#timer = withoutAsyncContext(() => setInterval(() => this.#tick(), tickMs).unref());
+    this.#reportedMs = 0;
+    withoutAsyncContext(() => this.#meter.begin());
   }
 
   stop(): void {
-    clearInterval(this.#timer);
-    this.#dueMs = Infinity;
+    this.#meter.stop();
   }
 
   /** Reads the wall clock for a step. A stall is reported before the first step after it, which may come before the timer. */
-  readonly wallMs = (): number => {
+  readonly wallMs = (): number => this.#see();
+
+  #see(delayMs?: number): number {
     const nowMs = systemWallClock.nowMs();
     const unseenMs = nowMs - this.#seenMs;
     this.#seenMs = nowMs;
-    if (unseenMs >= tickMs) this.#check(unseenMs, lateMsMin);
+    if (unseenMs >= tickMs)
+      this.#check(delayMs ?? this.#meter.lateMs(systemClock.nowMs()), unseenMs, lateMsMin);
     return nowMs;
-  };
-
-  #tick(): void {
-    this.wallMs();
-    // An unbroken run of steps blocks timers and sockets, too.
-    this.#check(0, tickMs);
-    this.#dueMs = systemClock.nowMs() + tickMs;
   }
 
-  #check(unseenMs: number, lateMsAtLeast: number): void {
-    const nowMs = systemClock.nowMs();
-    const lateMs = nowMs - this.#dueMs;
+  #tick(delayMs: number): void {
+    this.#see(delayMs);
+    // An unbroken run of steps blocks timers and sockets, too.
+    this.#check(delayMs, 0, tickMs);
+    this.#reportedMs = 0;
+  }
+
+  #check(delayMs: number, unseenMs: number, lateMsAtLeast: number): void {
+    const lateMs = delayMs - this.#reportedMs;
     if (lateMs < lateMsAtLeast) return;
-    this.#dueMs = nowMs;
+    this.#reportedMs = delayMs;
     this.#onStall(Math.round(unseenMs === 0 ? lateMs : Math.min(unseenMs, lateMs + tickMs)));
   }
 }

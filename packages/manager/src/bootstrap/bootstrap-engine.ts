@@ -3,7 +3,7 @@ import { type Clock, type Done, Driver, type TimerHandle, type Tracer } from '@c
 import { BurstLimiter } from '../base/burst-limiter.ts';
 import type { MemberUsage } from '../messaging/control-schemas.ts';
 import { BootstrapCore, type BootstrapOptions } from './bootstrap-core.ts';
-import { type BootstrapEvent, smallClusterPeersMax } from './bootstrap.machine.ts';
+import type { BootstrapEvent } from './bootstrap.machine.ts';
 import type {
   BootstrapEffect,
   BootstrapInput,
@@ -167,14 +167,12 @@ export class BootstrapEngine {
   }
 
   /**
-   * A survey visits every member, so a large cluster surveys at intervals during a burst of changes, and before each decision. A node
+   * A survey visits every member, so it runs at intervals during a burst of changes, and before each decision. A node
    * that would accept its first write cannot wait.
    */
   membersChanged(): void {
     this.#isStale = true;
-    const isUrgent =
-      this.situation.peers.length <= smallClusterPeersMax || this.state === 'provisional.uncontested';
-    if (isUrgent || this.#surveys.take()) this.refresh();
+    if (this.state === 'provisional.uncontested' || this.#surveys.take()) this.refresh();
   }
 
   /** Call it before a decision that depends on `situation`. */

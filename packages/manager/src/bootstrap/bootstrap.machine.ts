@@ -49,7 +49,7 @@ export interface BootstrapTimings {
 }
 
 /** A proposal connects to every node, and fails if it omits one. So in a large cluster it waits until nodes have stopped joining. */
-export const smallClusterPeersMax = 12;
+const smallClusterPeersMax = 12;
 const settleMsPerParticipant = 20;
 
 type Args = { readonly event: BootstrapEvent };

@@ -28,7 +28,7 @@ const isUp = ({ state }: MemberView): boolean => state === 'Alive' || state === 
 
 /** A restarting node gossips before it has a claim. If every spare of a large cluster then asked it, each would have to connect to it. */
 const isLargeAndFormed = (members: readonly MemberView[]): boolean =>
-  members.length > smallClusterNodesMax &&
+  members.filter(isUp).length > smallClusterNodesMax &&
   members.some((member) => {
     const claim = isUp(member) ? decodeClaim(member.tags[tagNames.log]) : null;
     return claim?.type === 'kept' && claim.log !== null;

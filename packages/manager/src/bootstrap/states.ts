@@ -1,6 +1,7 @@
 /** What each state of `manager.bootstrap` means for the rest of the node. */
 import type { SnapshotFrom } from 'xstate';
-import { type bootstrapMachine, smallClusterPeersMax } from './bootstrap.machine.ts';
+import { paceMs } from '../base/cluster-size.ts';
+import type { bootstrapMachine } from './bootstrap.machine.ts';
 import { type Situation, votersOf } from './survey.ts';
 
 type PathOf<V> = V extends string ? V : { [K in keyof V & string]: `${K}.${PathOf<V[K]>}` }[keyof V & string];
@@ -56,7 +57,10 @@ export function surveyIntervalMs(state: StateName, situation: Situation, isAwait
   const awaitsLogId = claim.type === 'kept' && claim.log === null && log?.hasLeader === true;
   const isChanging = isAwaited || state === 'opening' || state === 'member.growing' || awaitsLogId;
   const isSettled = log === null || (state === 'member.serving' && log.id !== null);
-  // A survey scans all peers, so in a large cluster only the voters poll frequently.
-  const isFrequent = isChanging && (log?.standing === 'voter' || peers.length <= smallClusterPeersMax);
-  return surveyIntervalsMs[isFrequent ? 'changing' : isSettled && !isChanging ? 'settled' : 'unsettled'];
+  const { changing, unsettled, settled } = surveyIntervalsMs;
+  if (!isChanging) return isSettled ? settled : unsettled;
+  // The cluster waits for its voters. For the other nodes, a survey is background work.
+  const pauseMs =
+    log?.standing === 'voter' ? 0 : paceMs(peers.filter((peer) => peer.state === 'alive').length);
+  return Math.min(unsettled, changing + pauseMs);
 }

@@ -31,6 +31,7 @@ import { managerError } from '../errors.ts';
 import { agreedMembers } from '../replication/committed-members.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../messaging/control-messages.ts';
+import { paceMs } from '../base/cluster-size.ts';
 import { keptSpans, raftGroups, usageSpans } from '../replication/durable-state.ts';
 import type { GroupFoundings } from '../replication/founding/group-foundings.ts';
 import type { GroupLocator } from '../replication/group-locator.ts';
@@ -63,8 +64,6 @@ export interface OpenCoordinationInput {
    * used only if the locator names it. Default: any member may be a voter.
    */
   readonly mayBeVoter?: (member: MemberView) => boolean;
-  /** How late responses may be on this host. Default: 0. */
-  readonly overloadMs?: () => number;
   readonly onError: (error: unknown) => void;
 }
 
@@ -133,9 +132,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     isIsolated() || locator?.isDetached === true ? null : (group?.store() ?? null);
   // Each commit costs one call for every node that is watching.
   const watchPauseMs = (): number =>
-    coordination.leases.claims.limitWatchPause(
-      Math.min(timings.heartbeatMs, 10 * (input.overloadMs?.() ?? 0)),
-    );
+    coordination.leases.claims.limitWatchPause(Math.min(timings.heartbeatMs, paceMs(alive().length + 1)));
   const etcdStore = etcd === undefined ? null : await input.openEtcd(etcd, timings);
   const coordination: Coordination = new Coordination({
     nodeId,

@@ -116,7 +116,10 @@ export async function surveyStatus(
     isSpare,
     own,
   }: StatusSurvey,
-  { timeoutMs = surveyTimeoutMs(members.length), signal }: CallOptions,
+  {
+    timeoutMs = surveyTimeoutMs(members.filter(({ state }) => state !== 'Dead' && state !== 'Left').length),
+    signal,
+  }: CallOptions,
 ): Promise<ClusterStatus> {
   const ask = async <T>(
     member: NodeInfo,

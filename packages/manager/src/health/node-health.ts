@@ -2,7 +2,6 @@
 import type { CallOptions } from '@cluster/core';
 import { askUser } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
-import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import { loadOf } from '../base/database-load.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { CompleteContext } from '../context.ts';
@@ -92,7 +91,7 @@ export class HealthReporter {
   /** Serves the health of this node to other nodes, and the path matrix to clients. */
   serve(node: MonitoredNode): void {
     const { context, guard, lifecycle } = this.#options;
-    if (context.canStall === true) context.eventLoop.start(this.#sampler(node));
+    context.eventLoop.start(this.#sampler(node));
     const { membership, messenger } = node.components;
     this.#announcer = new ReadinessAnnouncer({
       clock: context.clock,
@@ -107,9 +106,8 @@ export class HealthReporter {
     this.#announcer.refresh();
     const changed = (): void => this.#announcer?.changed();
     membership.onEvent(({ member }) => {
-      // Each node of a large cluster would otherwise assess itself for seconds after any other has changed.
-      const isSmall = node.members.count <= smallClusterNodesMax;
-      if (isSmall || member === null || node.knownVoters.all().includes(member.id)) changed();
+      // Readiness depends on the voters, and not on the other members.
+      if (member === null || node.knownVoters.all().includes(member.id)) changed();
     });
     messenger.onPeer(changed);
     node.reports.onReport(changed);
@@ -232,7 +230,7 @@ export class HealthReporter {
               status,
               isCaughtUp: data.freshness.isCaughtUp,
               leaderlessMs: status.leaderId === null ? (data.freshness.leaderlessMs ?? 0) : null,
-              isOverloaded: context.eventLoop.overloadMs(node.members.count) > 0,
+              toleratesCutOff: node.reports.toleratesCutOff,
             },
       // Nothing repairs the log of a spare, and nothing relies on it. It catches up like an empty one when the spare is promoted.
       corruption:

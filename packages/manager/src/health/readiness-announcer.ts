@@ -29,7 +29,7 @@ export interface ReadinessAnnouncerOptions {
   readonly membership: Pick<MembershipPort, 'setTag'>;
   readonly nodeId: string;
   readonly readiness: () => Readiness;
-  /** The number of known nodes. */
+  /** The number of live nodes. */
   readonly nodes: () => number;
   /** Whether the application holds readiness back, which is announced without delay. */
   readonly isHeld: () => boolean;

@@ -3,8 +3,7 @@
  * other's timeouts, so that healthy nodes would be reported as unresponsive.
  */
 import type { Clock } from '@cluster/core';
-import { smallClusterNodesMax } from '../base/cluster-size.ts';
-import { handshakesMs } from '../messaging/fan-out.ts';
+import { handshakesMs, smallClusterNodesMax } from '../base/cluster-size.ts';
 
 /** An unresponsive node delays the next one by at most this time. */
 const slotMs = 500;

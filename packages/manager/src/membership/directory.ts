@@ -15,6 +15,7 @@ export class MemberDirectory {
   #configured: Readonly<Record<string, Address>>;
   readonly #prefersConfigured: boolean;
   readonly #learned = new Map<string, Address>();
+  readonly #live = new Set<string>();
   /** The cached result of `nodes`. */
   #nodes: readonly string[] | null = null;
   readonly #datacenters = new Map<string, string>();
@@ -39,9 +40,9 @@ export class MemberDirectory {
     return (this.#nodes ??= [...new Set([...Object.keys(this.#configured), ...this.#learned.keys()])]);
   }
 
-  /** The number of nodes whose address gossip has brought. */
-  get size(): number {
-    return this.#learned.size;
+  /** The number of members that are alive or suspected. */
+  get liveCount(): number {
+    return this.#live.size;
   }
 
   /** Adds a node that was found at a configured address. */
@@ -83,6 +84,7 @@ export class MemberDirectory {
   learn({ type, member }: MembershipChange): void {
     if (member === null) return;
     this.#nodes = null;
+    this.#live.delete(member.id);
     if (type === 'Reaped') this.#datacenters.delete(member.id);
     if (type === 'Left' || type === 'Reaped') this.#learned.delete(member.id);
     else this.#learnMember(member);
@@ -90,7 +92,9 @@ export class MemberDirectory {
 
   /** Loads the addresses of all members, after events were missed. */
   learnAll(members: readonly MemberView[]): void {
-    for (const member of members) if (member.state !== 'Left') this.#learnMember(member);
+    for (const member of members)
+      if (member.state === 'Left') this.#live.delete(member.id);
+      else this.#learnMember(member);
   }
 
   /**
@@ -106,7 +110,9 @@ export class MemberDirectory {
     for (const [nodeId, address] of addresses) this.#learned.set(nodeId, address);
   }
 
-  #learnMember({ id, tags }: MemberView): void {
+  #learnMember({ id, state, tags }: MemberView): void {
+    if (state === 'Dead') this.#live.delete(id);
+    else this.#live.add(id);
     this.#datacenters.set(id, tags[tagNames.datacenter] ?? '');
     const address = splitAddress(tags[tagNames.transport] ?? '');
     if (address === null || address.port === 0) return;

@@ -64,9 +64,9 @@ export class NodeMembership {
     return this.#options.isOpen();
   }
 
-  /** The number of members that have not left, this node included. */
+  /** The number of members that are alive, this node included. */
   get count(): number {
-    return this.#partitions.size;
+    return this.#partitions.aliveCount;
   }
 
   /** All known members, this node included. */

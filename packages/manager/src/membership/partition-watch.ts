@@ -16,9 +16,9 @@ export class PartitionWatch {
     this.#recount();
   }
 
-  /** The number of members that have not left. */
-  get size(): number {
-    return this.#expected.size;
+  /** The number of members that are alive. */
+  get aliveCount(): number {
+    return this.#expected.size - this.#missing.size;
   }
 
   /** @returns whether a partition has begun with this change. */

@@ -8,7 +8,8 @@ import type { Priority } from '../types.ts';
 import type { MessageCodec } from './codec.ts';
 import { InFlightCalls } from './in-flight-calls.ts';
 import { withoutId } from './query-envelope.ts';
-import { fanOut, handshakesMs } from './fan-out.ts';
+import { handshakesMs } from '../base/cluster-size.ts';
+import { fanOut } from './fan-out.ts';
 import { Silence } from './silence.ts';
 import {
   clientKinds,
@@ -164,9 +165,9 @@ export class Dispatcher {
    * Registers every kind; a client's certificate allows only the client kinds.
    * @param beginCall called for every call. It returns a function that records whether the peer succeeded.
    */
-  bind(messenger: MessengerComponent, beginCall?: BeginCall, isOverloaded?: () => boolean): void {
+  bind(messenger: MessengerComponent, beginCall?: BeginCall): void {
     this.#messenger = messenger;
-    this.#silence = new Silence(this.#clock, messenger, undefined, isOverloaded);
+    this.#silence = new Silence(this.#clock, messenger);
     this.#beginCall = beginCall;
     for (const kind of messageKinds) {
       if (kind === 'Custom' && messenger.direct !== undefined) {

@@ -7,9 +7,6 @@ import type { Clock } from '@cluster/core';
 
 const inFlightBytesMax = 32 * 1024 * 1024;
 
-/** How long concurrent handshakes may delay each other on a busy host. The few of a small cluster do not. */
-export const handshakesMs = (count: number): number => 100 * Math.max(0, count - 12);
-
 export interface FanOut<T> {
   readonly nodes: readonly string[];
   /** Size of the message. */

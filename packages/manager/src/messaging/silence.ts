@@ -1,6 +1,6 @@
 /** Stops waiting for a node that is frozen or partitioned. Such a node does not respond to pings, whereas a slow one does. */
 import type { Clock, TimerHandle } from '@cluster/core';
-import { LazySignal } from '@cluster/core/support';
+import { LazySignal, StallMeter } from '@cluster/core/support';
 import type { MessengerComponent } from './ports.ts';
 import { managerError } from '../errors.ts';
 
@@ -19,20 +19,12 @@ export class Silence {
   readonly #clock: Clock;
   readonly #messenger: Pick<MessengerComponent, 'ping'>;
   readonly #halfMs: number;
-  readonly #isOverloaded: () => boolean;
+  readonly #stalls: StallMeter;
   readonly #latest = new Map<string, Waits>();
 
-  /**
-   * @param limitMs how long a node may be unresponsive: it is pinged after half of it, and has the other half to respond.
-   * @param isOverloaded a late ping then says nothing about the node, and only the timeout of the call ends the wait.
-   */
-  constructor(
-    clock: Clock,
-    messenger: Pick<MessengerComponent, 'ping'>,
-    limitMs = 2000,
-    isOverloaded: () => boolean = () => false,
-  ) {
-    this.#isOverloaded = isOverloaded;
+  /** @param limitMs how long a node may be unresponsive: it is pinged after half of it, and has the other half to respond. */
+  constructor(clock: Clock, messenger: Pick<MessengerComponent, 'ping'>, limitMs = 2000) {
+    this.#stalls = new StallMeter(clock);
     this.#halfMs = limitMs / 2;
     this.#clock = clock;
     this.#messenger = messenger;
@@ -83,13 +75,16 @@ export class Silence {
 
   #pingLater(nodeId: string, waits: Waits, graceMs = 0): void {
     const ping = async (): Promise<void> => {
+      const timeout = (waits.timer = this.#stalls.setTimer(this.#halfMs, () => waits.silent.abort()));
       try {
-        await this.#messenger.ping(nodeId, { timeoutMs: Math.ceil(this.#halfMs) });
+        // The ping stays in flight while stalls extend the timeout.
+        const timeoutMs = Math.ceil((1 + StallMeter.extensionsMax) * this.#halfMs);
+        await this.#messenger.ping(nodeId, { timeoutMs, signal: waits.silent });
         if (waits.count > 0) this.#pingLater(nodeId, waits);
       } catch (error) {
-        if (waits.count === 0) return;
-        if (this.#isOverloaded()) this.#pingLater(nodeId, waits);
-        else waits.silent.abort(error);
+        waits.silent.abort(error);
+      } finally {
+        timeout.cancel();
       }
     };
     waits.timer = this.#clock.setTimer(this.#halfMs + graceMs, () => void ping());

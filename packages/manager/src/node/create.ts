@@ -281,7 +281,6 @@ export class ClusterNetworkManager extends PortableManager {
       recording,
       admin,
       utilization: eventLoopUtilization(),
-      canStall: true,
       afterTurn: (run) => void setImmediate(run),
       // A tick that is scheduled from a microtask runs only once the microtask queue is empty.
       afterCallback: (run) => void Promise.resolve().then(() => process.nextTick(run)),
@@ -290,7 +289,7 @@ export class ClusterNetworkManager extends PortableManager {
       knownSessions: knownSessionsFile(config, logger),
       seedsOf,
       writeBackup: (path, bytes) => writeBackupFile(path, bytes, config.dataDir),
-    } satisfies Required<Environment>);
+    } satisfies Required<Omit<Environment, 'canStall'>>);
     manager.#renewal = renewal;
     manager.#admin = admin;
     traceSavers.set(manager, traceSaver);

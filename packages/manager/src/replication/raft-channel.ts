@@ -33,20 +33,3 @@ export function raftChannel(
       }),
   };
 }
-
-/** An overloaded host delays messages as a slow link does, and election timeouts grow in the same way. */
-export function withOverload(channel: RaftChannel, overloadMs: () => number): RaftChannel {
-  const { links } = channel;
-  if (links === undefined) return channel;
-  return {
-    ...channel,
-    links: {
-      roundTripMs: (peer, remeasure) => {
-        const ms = links.roundTripMs(peer, remeasure);
-        return ms === null ? null : Math.max(ms, overloadMs());
-      },
-      backlogMs: (peer) => links.backlogMs(peer),
-      onReceiving: (listener) => links.onReceiving(listener),
-    },
-  };
-}

@@ -83,6 +83,7 @@ export interface LogsOptions {
   /** The initial voters of a main log that is still empty. Empty: it waits to be added. Null: the node hosts no groups. */
   readonly voters: readonly string[] | null;
   readonly channel: RaftChannel;
+  readonly stalls?: RaftPorts['stalls'];
   /** Awaited before a restored or recovered main log starts, until its new cluster has committed a log ID. */
   readonly beforeRestoredStart?: () => Promise<void>;
   readonly onError: (error: unknown) => void;
@@ -360,6 +361,7 @@ export class Logs {
         storage,
         ...group,
         snapshotLimiter: this.#snapshotLimiter,
+        stalls: this.#options.stalls,
         seed: ports.seed(),
         logger,
         metrics,

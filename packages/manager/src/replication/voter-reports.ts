@@ -5,7 +5,7 @@
  */
 import type { ClusterError, TimerHandle } from '@cluster/core';
 import { askUser } from '@cluster/core/support';
-import { smallClusterNodesMax } from '../base/cluster-size.ts';
+import { paceMs, smallClusterNodesMax } from '../base/cluster-size.ts';
 import { isPause } from '../base/disk-problem.ts';
 import type { CompleteContext } from '../context.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
@@ -52,8 +52,6 @@ export interface VoterReportsOptions {
 export const leaderlessMsMax = 3000;
 /** Raft has no event for some changes, such as the end of catching up. A settled node does not poll. */
 const pollMs = { changing: 50, unsettled: 1000 };
-/** In a large cluster, a member updates the nodes that are not voters at most once in this time for each node. */
-const fanOutMsPerNode = 20;
 /** A third of the transport's default `idleCloseMs`. */
 const pingEveryMsMax = 100_000;
 const call = { timeoutMs: 1000, failFast: true, priority: 'High' } as const;
@@ -93,7 +91,6 @@ export class VoterReports {
   /** Single peers that may lack it. */
   readonly #duePeers = new Set<string>();
   #nextFanOutMs = -Infinity;
-  #hadLeader = false;
   /** This node has been a member, so its peers may hold a report that says so. */
   #hasBeenMember = false;
   readonly #watched = new WeakSet<CompleteLog>();
@@ -241,11 +238,21 @@ export class VoterReports {
     await Promise.all(this.#options.knownVoters.all().flatMap((id) => this.#inFlight.get(id) ?? []));
   }
 
+  /**
+   * Whether a leader that misses its quorum counts as a leader until it steps down. In a large cluster, one late heartbeat response would
+   * otherwise make many gateways unready.
+   */
+  get toleratesCutOff(): boolean {
+    return this.#options.members.count > smallClusterNodesMax;
+  }
+
   #hasLeader(): boolean {
     const { data } = this.#options.replicas;
     if (data === null) return false;
     const { isCutOff, leaderId } = data.log.status();
-    return leaderId === null ? (data.freshness.leaderlessMs ?? 0) <= leaderlessMsMax : !isCutOff;
+    return leaderId === null
+      ? (data.freshness.leaderlessMs ?? 0) <= leaderlessMsMax
+      : !isCutOff || this.toleratesCutOff;
   }
 
   #replicas(): Pick<VoterReport, 'replicas' | 'leaderless'> {
@@ -346,7 +353,7 @@ export class VoterReports {
       (peer) =>
         messenger.isConnected(peer) && this.#sent.get(peer) !== own.sequence && !this.#inFlight.has(peer),
     );
-    for (const peer of this.#paced(outdated, own)) this.#inFlight.set(peer, this.#exchange(peer, own));
+    for (const peer of this.#paced(outdated)) this.#inFlight.set(peer, this.#exchange(peer, own));
     const [data] = own.replicas;
     const isChanging = own.replicas.some(
       ({ outgoing, state, voters }) =>
@@ -375,19 +382,13 @@ export class VoterReports {
     return peers;
   }
 
-  /**
-   * A membership change alters the report dozens of times. The voters, and a peer that has no report yet, never wait. A leader that is cut
-   * off for a moment would make many gateways unready, so that news waits as long as a follower's does.
-   */
-  #paced(peers: readonly string[], { hasLeader }: VoterReport): readonly string[] {
+  /** A membership change alters the report dozens of times. The voters, and a peer that has no report yet, never wait. */
+  #paced(peers: readonly string[]): readonly string[] {
     const { context, knownVoters, members } = this.#options;
-    if (members.count <= smallClusterNodesMax) return peers;
     const [nowMs, hosts] = [context.clock.nowMs(), knownVoters.hosts()];
     const canWait = (peer: string): boolean => this.#sent.has(peer) && !hosts.includes(peer);
-    if (hasLeader !== this.#hadLeader) this.#nextFanOutMs = hasLeader ? nowMs : nowMs + leaderlessMsMax;
-    this.#hadLeader = hasLeader;
     if (nowMs >= this.#nextFanOutMs) {
-      if (peers.some(canWait)) this.#nextFanOutMs = nowMs + fanOutMsPerNode * members.count;
+      if (peers.some(canWait)) this.#nextFanOutMs = nowMs + paceMs(members.count);
       return peers;
     }
     for (const peer of peers.filter(canWait)) this.#dueAfter(this.#nextFanOutMs - nowMs, peer);

@@ -30,7 +30,7 @@ import {
   restartRecord,
   controllerRecord,
 } from '@cluster/leases';
-import { smallClusterNodesMax } from '../base/cluster-size.ts';
+import { paceMs } from '../base/cluster-size.ts';
 import { managerError } from '../errors.ts';
 import type { RestartProgress, RestartStep } from '../types.ts';
 import type { NodeReport } from '../messaging/control-schemas.ts';
@@ -98,9 +98,6 @@ const pollMs = 200;
 const reportMsDefault = 2000;
 /** The first pause between two checks of a step. It doubles up to `pollMs`, so that a short step ends soon, and a long one costs little. */
 const pollMsMin = 20;
-/** Limits the requests per second, however many nodes a check asks. */
-const surveyPauseMs = ({ reports }: Situation): number =>
-  10 * Math.max(0, reports.size - smallClusterNodesMax);
 
 /** Restarts all nodes, one at a time. */
 export class RollingRestart {
@@ -284,7 +281,9 @@ export class RollingRestart {
       if (obstacle === null) return this.#callHook(node, revision);
       this.#reason = obstacle;
       if (clock.nowMs() - this.#enteredMs >= patienceMs) return this.#fail(obstacle);
-      this.#timer = clock.setTimer(Math.max(pollMs, surveyPauseMs(situation)), () => this.#stopWhenSafe());
+      this.#timer = clock.setTimer(Math.max(pollMs, paceMs(situation.reports.size)), () =>
+        this.#stopWhenSafe(),
+      );
     });
   }
 
@@ -306,7 +305,7 @@ export class RollingRestart {
         if (this.#step !== step || this.#isOver) return;
         const nextMs = backoffMs(pauseMs, 1, pollMs);
         this.#timer = this.#parts.clock.setTimer(
-          Math.min(Math.max(pauseMs, surveyPauseMs(situation)), this.#soakLeftMs()),
+          Math.min(Math.max(pauseMs, paceMs(situation.reports.size)), this.#soakLeftMs()),
           () => this.#poll(step, nextMs),
         );
       }),

@@ -11,7 +11,7 @@ import { toNodeInfo } from '../../src/membership/node-info.ts';
 import { FakeLog, member } from '../fakes.ts';
 
 const status = new FakeLog().state;
-const log = { status, isCaughtUp: true, leaderlessMs: null, isOverloaded: false };
+const log = { status, isCaughtUp: true, leaderlessMs: null, toleratesCutOff: false };
 const info = (id: string, state: 'Alive' | 'Suspect' | 'Dead') => toNodeInfo(member(id), state, 0);
 
 type Overrides = Partial<HealthInput & LifecycleInput>;

@@ -4,7 +4,6 @@ import { expect, test } from 'vitest';
 import { checkSections } from '../../src/config-sections.ts';
 import { parseManagerConfig } from '../../src/config.ts';
 import { EventLoopWatch } from '../../src/base/event-loop-watch.ts';
-import { withOverload } from '../../src/replication/raft-channel.ts';
 
 test.each([1, 2001, 30_000])(
   'with stallToleranceMs %i, the timeouts are valid and outlast a stall',
@@ -51,32 +50,4 @@ test('a stall beyond the tolerance is reported for 30 s', async () => {
   ]);
   await timers.advance(30_000);
   expect(strict.problem()).toBeNull();
-});
-
-test('stalls lengthen the round trips of Raft only in a large cluster, up to a limit, and are forgotten', async () => {
-  const timers = new ManualClock();
-  let stalledMs = 0;
-  const watch = new EventLoopWatch({
-    nowMs: () => timers.nowMs() + stalledMs,
-    setTimer: (ms, fire) => timers.setTimer(ms, fire),
-  });
-  const roundTripMs = (nodes: number, linkMs: number | null) =>
-    withOverload({ links: { roundTripMs: () => linkMs } } as never, () =>
-      watch.overloadMs(nodes),
-    ).links?.roundTripMs('n2', false);
-  watch.start();
-  await timers.advance(1000);
-  expect(roundTripMs(100, 0)).toBe(0);
-  stalledMs = 10_000;
-  await timers.advance(250);
-  expect([roundTripMs(12, 0), roundTripMs(13, 0), roundTripMs(13, 900), roundTripMs(13, null)]).toEqual([
-    0,
-    400,
-    900,
-    null,
-  ]);
-  await timers.advance(15_000);
-  expect(roundTripMs(13, 0)).toBeCloseTo(200);
-  await timers.advance(31_000);
-  expect(roundTripMs(13, 0)).toBe(0);
 });

@@ -2,8 +2,8 @@
 import { constants, type X509Certificate } from 'node:crypto';
 import type { ConnectionOptions, SecureContext, SecureContextOptions, Server, TLSSocket } from 'node:tls';
 import { ClusterError, describeError } from '@cluster/core';
+import { StallMeter } from '@cluster/core/support';
 import type { TlsCredentials } from './credentials.ts';
-import { stalledShareMax } from './handshake-timer.ts';
 
 // An import of the module would also load the root certificates that come with Node: 230 KiB of V8's heap.
 const { connect, createSecureContext, createServer } = process.getBuiltinModule('node:tls');
@@ -52,7 +52,7 @@ export const secureServer = (settings: SecureContextOptions, handshakeTimeoutMs:
     requestCert: true,
     rejectUnauthorized: false,
     // Only a backstop: `TlsStreams` times the handshake itself.
-    handshakeTimeout: (2 + stalledShareMax) * handshakeTimeoutMs,
+    handshakeTimeout: (2 + StallMeter.extensionsMax) * handshakeTimeoutMs,
     noDelay: true,
   });
 

@@ -20,6 +20,7 @@ import {
   type TimerHandle,
 } from '@cluster/core';
 import { listenOptions, markShared, systemClock, withoutAsyncContext } from '@cluster/core/node';
+import { StallMeter } from '@cluster/core/support';
 import { type Attempt, dialPlace, type Stop } from '../staggered-dial.ts';
 import { identityOf, isRefusal } from '../peer/lifecycle/identity.ts';
 import type { Certified } from '../peer/lifecycle/protocol.ts';
@@ -30,7 +31,6 @@ import { connectFirst } from './happy-eyeballs.ts';
 import { reuseReadBuffer } from './read-buffer.ts';
 import { isCertified, readAuthorities, readChain, sansOf, type TlsCredentials } from './credentials.ts';
 import { DialQueue } from './dial-queue.ts';
-import { setHandshakeTimer } from './handshake-timer.ts';
 import { withTimeSlices } from './fair-reads.ts';
 import { connectSecurely, type SecureSetup, secureServer, secureSetupWithServer } from './secure-context.ts';
 
@@ -120,7 +120,9 @@ export class TlsStreams implements SecureStreamPort {
       const { remoteAddress = '' } = socket;
       const key = remoteOf(socket);
       sockets.set(key, socket);
-      const timer = setHandshakeTimer(systemClock, handshakeTimeoutMs, () => socket.destroy(timedOut()));
+      const timer = new StallMeter(systemClock).setTimer(handshakeTimeoutMs, () =>
+        socket.destroy(timedOut()),
+      );
       timers.set(socket, timer);
       socket.once('close', () => {
         timer.cancel();
@@ -245,7 +247,7 @@ export class TlsStreams implements SecureStreamPort {
     };
     const closed = (): void =>
       fail('TRANSPORT_CONNECT_FAILED', 'closed the connection during the TLS handshake');
-    const timer = setHandshakeTimer(systemClock, timeoutMs, () =>
+    const timer = new StallMeter(systemClock).setTimer(timeoutMs, () =>
       fail('TRANSPORT_CONNECT_FAILED', `did not answer within ${timeoutMs} ms`),
     );
     try {

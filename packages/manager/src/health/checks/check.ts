@@ -72,7 +72,7 @@ export interface ClusterInput {
     readonly isCaughtUp: boolean;
     /** How long no leader has been known; null while one is. */
     readonly leaderlessMs: number | null;
-    readonly isOverloaded: boolean;
+    readonly toleratesCutOff: boolean;
   } | null;
   readonly logFailure: ClusterError | null;
   /** The voters, as far as this node knows. */

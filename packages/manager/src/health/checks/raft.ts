@@ -17,7 +17,7 @@ const groupsNamedMax = 5;
 
 export function replicaChecks({ log }: RaftInput): HealthCheck[] {
   if (log === null) return [];
-  const { status, isCaughtUp, leaderlessMs, isOverloaded } = log;
+  const { status, isCaughtUp, leaderlessMs, toleratesCutOff } = log;
   const { appliedIndex, commitIndex, isCutOff } = status;
   const leaderId = isCutOff ? null : status.leaderId;
   const isLong = leaderlessMs !== null && leaderlessMs > leaderlessMsMax;
@@ -30,8 +30,7 @@ export function replicaChecks({ log }: RaftInput): HealthCheck[] {
         (isCutOff
           ? 'this node was the leader, and has lost contact with the quorum'
           : `no leader for ${Math.round(leaderlessMs ?? 0)} ms`),
-      // Responses to an overloaded leader are often late. If they stay out, it steps down and counts as leaderless.
-      isRequired: isLong || (isCutOff && !isOverloaded),
+      isRequired: isLong || (isCutOff && !toleratesCutOff),
     },
     {
       name: 'replica',

@@ -1,8 +1,9 @@
 /** Measures how late timers fire, which shows that the process is short of CPU time. It sets no timer of its own. */
-import type { Clock } from '@cluster/core';
+import type { Clock } from './ports.ts';
 
 const halfLifeMs = 2000;
 
+/** The recent delay of the timers of a clock. */
 export class TimerLag {
   /** The clock to set timers with. */
   readonly clock: Clock;
