@@ -352,11 +352,11 @@ export const managerConfigSchema = z
       ),
       attemptTimeoutMs: milliseconds(10, 600_000, 2_000).meta(
         meta(
-          'How long a node may be unresponsive before a query is retried on another one. A read on a responsive node continues, and may be hedged.',
+          'How long a node may be unresponsive before a query is retried on another one. The earlier attempt of a write stays in flight, and the first response counts. A read on a responsive node continues, and may be hedged.',
           {
             unit: 'ms',
             advice:
-              'Keep it above the longest expected process pause, and above the time that a write needs to commit.',
+              'Keep it above the longest expected process pause, and above the usual commit latency: each retry of a write may add a Raft log entry.',
           },
         ),
       ),

@@ -23,6 +23,7 @@ import { mainGroup } from '../replication/durable-state.ts';
 import type { Replica } from '../replication/replica.ts';
 import { serveReleases } from '../replication/proposals/result-release.ts';
 import { rejectionIndex } from '../replication/proposals/write-outcome.ts';
+import { openTimeoutMs } from '../replication/proposals/writer.ts';
 import type { ClientGuard } from './client-permissions.ts';
 import { databaseError, rowsToSend } from './database-error.ts';
 import { GroupCallServer } from './group-call-server.ts';
@@ -354,6 +355,8 @@ export class QueryServer {
         `This node has no usable replica of the database of ${owner}.`,
       );
     await replica?.longWrites?.writable(new Deadline(clock, config.attemptTimeoutMs, signal), 0.5);
-    return { owner, replica, deadline: new Deadline(clock, config.queryTimeoutMs, signal) };
+    // The request carries no timeout. Its sender cancels it through the signal.
+    const timeoutMs = Math.max(config.queryTimeoutMs, openTimeoutMs);
+    return { owner, replica, deadline: new Deadline(clock, timeoutMs, signal) };
   }
 }

@@ -1,10 +1,15 @@
 /**
  * Sends a call to one node after another, until one gives a final response. Gateways and clients use it for calls that are safe to retry.
+ *
+ * A slow attempt is hedged: the next node is tried too, and the first final response counts. If the attempt were cancelled, no commit that
+ * takes longer than `attemptTimeoutMs` would ever be acknowledged. Pings cannot replace this, because a node with a hung disk or without a
+ * leader responds to them.
  */
 import type { Clock, ClusterError } from '@cluster/core';
-import { type Deadline, renewed, retryPauseMs } from '../deadline.ts';
-import { asClusterError, codeOf, managerError, stoppedMeanwhile } from '../errors.ts';
+import { type Deadline, messageTimeoutMs, renewed, retryPauseMs } from '../deadline.ts';
+import { codeOf, managerError, stoppedMeanwhile } from '../errors.ts';
 import { classify } from '../messaging/peer-support.ts';
+import { Attempts, type Ended, mayHaveRun, type Send, type Sent } from './attempts.ts';
 import { afterDoubt } from './proposals/write-outcome.ts';
 
 /** A node could not refuse a shorter attempt in time, so the outcome of the write would become unknown. */
@@ -23,86 +28,182 @@ export interface Targets {
 export interface FailoverOptions {
   readonly clock: Clock;
   readonly targets: Targets;
-  /** How long one node may take to respond. */
+  /** How long one node may take to respond before the next one is tried too. */
   readonly attemptTimeoutMs: number;
+}
+
+export interface FailoverCall {
+  /** Whether the leader is tried first, if it is known. */
+  readonly seeksLeader: boolean;
+  /** Whether its error has to say that another attempt may have been applied. */
+  readonly isWrite?: boolean;
+  /** False for a call that detects an unresponsive node by itself: it has one attempt at a time. */
+  readonly isHedged?: boolean;
+  /** Whether the call is an attempt of another process, which has to learn in time that the write is waiting. */
+  readonly isRelayed?: boolean;
+}
+
+/** The position of the target that is next in turn. All calls share it. */
+interface Rotation {
+  at: number;
 }
 
 export class Failover {
   readonly #options: FailoverOptions;
-  #preferred = 0;
+  readonly #rotation: Rotation = { at: 0 };
 
   constructor(options: FailoverOptions) {
     this.#options = options;
   }
 
-  /**
-   * @param seeksLeader whether the leader is tried first, if it is known.
-   * @param isWrite whether its error has to say that an earlier attempt may have been applied.
-   */
-  async call<T>(
-    firstDeadline: Deadline,
-    seeksLeader: boolean,
-    ask: (to: string, timeoutMs: number, attempt: number, mayBeApplied: boolean) => Promise<T>,
-    isWrite = false,
-  ): Promise<T> {
-    const { clock } = this.#options;
-    const startMs = clock.nowMs();
-    let deadline = firstDeadline;
-    let last: ClusterError | undefined;
-    /** The node that has made the last attempt wait, and has not proposed it. */
-    let waitingAt: string | null = null;
-    let mayBeInLog = false;
-    /** Whether an attempt has ended with an unknown outcome. */
-    let isInDoubt = false;
-    /** Unlike `isInDoubt`, this also counts the attempts at nodes that may be old. */
-    let mayBeApplied = false;
-    const outdated = new Set<string | undefined>();
-    for (let attempt = 1; ; attempt++) {
-      if (last !== undefined && waitingAt !== null) {
-        // As at a replica, the default timeout starts again while the write is being checked, or may be in the log.
-        if (mayBeInLog || last.code === 'MANAGER_WRITE_PENDING')
-          deadline = renewed(clock, deadline) ?? deadline;
-        if (!mayBeInLog && deadline.leftMs < attemptMinMs) throw last;
-      }
-      deadline.check('MANAGER_QUERY_TIMEOUT', last);
-      const targets = this.#options.targets.all();
-      const at = this.#preferred;
-      const next = targets[at % Math.max(1, targets.length)];
-      const leader = seeksLeader && attempt === 1 ? this.#options.targets.first(targets, next) : null;
-      const to: string | undefined = waitingAt ?? leader ?? next;
-      try {
-        if (to === undefined)
-          throw managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the query to.');
-        const timeoutMs = Math.min(this.#options.attemptTimeoutMs, deadline.leftMs);
-        return await ask(to, Math.max(1, Math.ceil(timeoutMs)), attempt, mayBeApplied);
-      } catch (error) {
-        last = asClusterError(error, 'MANAGER_QUERY_FAILED');
-        mayBeApplied ||= mayHaveRun(last);
-        if ((error as { remoteCode?: unknown }).remoteCode === 'MANAGER_RATE_LIMITED')
-          throw managerError('MANAGER_RATE_LIMITED', last.message, { cause: last });
-        if (last.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(last, attempt > 1);
-        if (isFinal(last)) throw isWrite && isInDoubt ? afterDoubt(last) : last;
-        // Nodes take calls for a Raft group since 0.4. One that is only restarting may have applied an earlier attempt.
-        const mayBeOld =
-          codeOf(last) === 'MANAGER_GROUP_UNAVAILABLE' || classify(last, '0.4') === 'undetermined';
-        if (!isInDoubt && mayBeOld && outdated.add(to).size >= targets.length) throw upgradeNeeded(last);
-        waitingAt = isWaiting(last) ? (to ?? null) : null;
-        if (waitingAt !== null) continue;
-        mayBeInLog = true;
-        isInDoubt ||= mayHaveRun(last) && !mayBeOld;
-        if (leader !== null) {
-          this.#options.targets.failed(leader);
-          continue;
-        }
-        if (this.#preferred === at) this.#preferred = (at + 1) % Math.max(1, targets.length);
-        const haveAllFailed = attempt % Math.max(1, targets.length) === 0;
-        // More attempts would only be more load. The refusal says nothing about an earlier attempt.
-        if (haveAllFailed && last.code === 'MANAGER_OVERLOADED')
-          throw isInDoubt ? deadline.error('MANAGER_QUERY_TIMEOUT', last) : last;
-        // The cause needs time.
-        if (haveAllFailed) await deadline.sleep(retryPauseMs(clock.nowMs() - startMs));
-      }
+  call<T>(deadline: Deadline, call: FailoverCall, send: Send<T>): Promise<T> {
+    return new RunningCall(this.#options, this.#rotation, call, deadline, send).run();
+  }
+}
+
+class RunningCall<T> {
+  readonly #options: FailoverOptions;
+  readonly #rotation: Rotation;
+  readonly #call: FailoverCall;
+  readonly #attempts: Attempts<T>;
+  readonly #startMs: number;
+  #deadline: Deadline;
+  /** Replaces the deadline if it turns out that the write may be in the log, behind a long write. */
+  #renewal: Deadline | null = null;
+  #last: ClusterError | undefined;
+  /** The node that has made the write wait, and has not proposed it. */
+  #waitingAt: string | null = null;
+  #mayBeInLog = false;
+  /** Whether an attempt has ended with an unknown outcome, at a node that is known to support the call. */
+  #isInDoubt = false;
+  #outdated: Set<string> | undefined;
+  /** Until then, a node with an attempt in flight gets no other. */
+  #resendAtMs = -Infinity;
+  #result: { readonly value: T } | null = null;
+
+  constructor(options: FailoverOptions, rotation: Rotation, call: FailoverCall, deadline: Deadline, send: Send<T>) {
+    this.#options = options;
+    this.#rotation = rotation;
+    this.#call = call;
+    this.#deadline = deadline;
+    this.#startMs = options.clock.nowMs();
+    this.#attempts = new Attempts(options.clock, deadline.signal, send);
+  }
+
+  async run(): Promise<T> {
+    try {
+      for (let turn = 1; this.#result === null; turn++) await this.#tryNext(turn);
+      return this.#result.value;
+    } finally {
+      this.#attempts.close();
     }
+  }
+
+  get #hasInFlight(): boolean {
+    return this.#attempts.inFlight.length > 0;
+  }
+
+  /** Sends an attempt to the next node, and returns when the call has a result or is due for another attempt. */
+  async #tryNext(turn: number): Promise<void> {
+    const { attemptTimeoutMs, clock, targets } = this.#options;
+    this.#checkDeadline();
+    const all = targets.all();
+    const size = Math.max(1, all.length);
+    const { at } = this.#rotation;
+    const next = all[at % size];
+    const leader = this.#call.seeksLeader && turn === 1 ? targets.first(all, next) : null;
+    const to = this.#waitingAt ?? leader ?? this.#available(all, at);
+    if (to === undefined) {
+      if (all.length === 0)
+        this.#last = managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the query to.');
+      return this.#pause();
+    }
+    const { leftMs } = this.#deadline;
+    // Whatever its release and settings, a node reports within half of the timeout that the write is still waiting.
+    const timeoutMs = this.#waitingAt === null ? leftMs : Math.min(attemptTimeoutMs, leftMs);
+    const sent = this.#attempts.start(to, messageTimeoutMs(timeoutMs));
+    const isHedged = this.#call.isHedged !== false && timeoutMs > attemptTimeoutMs;
+    const hedgeAtMs = isHedged ? sent.atMs + attemptTimeoutMs : Infinity;
+    let ended: Ended<T> | undefined;
+    do {
+      await this.#attempts.wait(Math.ceil(hedgeAtMs - clock.nowMs()));
+      ended = this.#receive(sent);
+      if (this.#result !== null) return;
+    } while (ended !== undefined && ended.sent !== sent);
+    if (this.#waitingAt !== null) return;
+    if (ended === undefined) {
+      // Each attempt may add a log entry, so they back off exponentially. The last is in time to learn of a long write.
+      this.#resendAtMs = Math.min(2 * sent.atMs - this.#startMs, this.#deadline.dueMs - attemptTimeoutMs);
+    }
+    if (leader !== null) targets.failed(leader);
+    const movesOn = leader === null || (ended === undefined && leader === next);
+    if (movesOn && this.#rotation.at === at) this.#rotation.at = (all.indexOf(to) + 1) % size;
+    const haveAllFailed = ended !== undefined && leader === null && turn % size === 0;
+    if (!haveAllFailed) return;
+    const last = this.#last;
+    // The cause needs time.
+    if (last?.code !== 'MANAGER_OVERLOADED') return this.#pause();
+    // More attempts would only be more load. The refusal says nothing about an earlier attempt.
+    if (this.#hasInFlight) return this.#pause(attemptTimeoutMs);
+    throw this.#isInDoubt ? this.#deadline.error('MANAGER_QUERY_TIMEOUT', last) : last;
+  }
+
+  #checkDeadline(): void {
+    const isEnding = this.#deadline.leftMs < attemptMinMs;
+    if (this.#mayBeInLog || (isEnding && this.#hasInFlight)) this.#deadline = this.#renewal ?? this.#deadline;
+    const isUnwritten = this.#waitingAt !== null && !this.#mayBeInLog && !this.#hasInFlight;
+    if (isUnwritten && (isEnding || this.#call.isRelayed === true)) throw this.#last;
+    this.#deadline.check('MANAGER_QUERY_TIMEOUT', this.#last);
+  }
+
+  /** The first node from this position on that may get an attempt now. */
+  #available(all: readonly string[], at: number): string | undefined {
+    const mayResend = this.#options.clock.nowMs() >= this.#resendAtMs;
+    for (let offset = 0; offset < all.length; offset++) {
+      const node = all[(at + offset) % all.length];
+      if (mayResend || !this.#attempts.inFlight.some(({ to }) => to === node)) return node;
+    }
+    return undefined;
+  }
+
+  async #pause(pauseMs = retryPauseMs(this.#options.clock.nowMs() - this.#startMs)): Promise<void> {
+    await this.#deadline.sleep(pauseMs, (wake) => this.#attempts.onEnded(wake));
+    this.#receive(null);
+  }
+
+  /** Handles the outcome of one attempt, if there is any. @throws ClusterError if it ends the call. */
+  #receive(current: Sent | null): Ended<T> | undefined {
+    const ended = this.#attempts.take();
+    if (ended === undefined) return undefined;
+    if (ended.sent === current) this.#waitingAt = null;
+    if (ended.error === null) this.#result = ended;
+    else this.#failed(ended.sent.to, ended.error);
+    return ended;
+  }
+
+  #failed(to: string, error: ClusterError): void {
+    const { clock, targets } = this.#options;
+    const isInDoubt = this.#isInDoubt || this.#hasInFlight;
+    this.#last = error;
+    if ((error as { remoteCode?: unknown }).remoteCode === 'MANAGER_RATE_LIMITED') {
+      if (this.#hasInFlight) return;
+      throw managerError('MANAGER_RATE_LIMITED', error.message, { cause: error });
+    }
+    if (error.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(error, this.#attempts.count > 1);
+    if (isFinal(error)) throw this.#call.isWrite === true && isInDoubt ? afterDoubt(error) : error;
+    // Nodes take calls for a Raft group since 0.4. One that is only restarting may have applied an earlier attempt.
+    const mayBeOld = codeOf(error) === 'MANAGER_GROUP_UNAVAILABLE' || classify(error, '0.4') === 'undetermined';
+    if (!isInDoubt && mayBeOld && (this.#outdated ??= new Set()).add(to).size >= targets.all().length)
+      throw upgradeNeeded(error);
+    if (!isWaiting(error)) {
+      this.#mayBeInLog = true;
+      this.#isInDoubt ||= mayHaveRun(error) && !mayBeOld;
+      return;
+    }
+    this.#waitingAt ??= to;
+    // As at a replica, the default timeout starts again while the write is being checked, or may be in the log.
+    this.#renewal = renewed(clock, this.#deadline);
+    if (error.code === 'MANAGER_WRITE_PENDING') this.#deadline = this.#renewal ?? this.#deadline;
   }
 }
 
@@ -114,10 +215,6 @@ const upgradeNeeded = (cause: ClusterError): ClusterError =>
         'This node has no replica, and the voters run a release that cannot take the call for it.',
         { cause },
       );
-
-const mayHaveRun = ({ code, retry, stateChanged }: ClusterError): boolean =>
-  // The last is a response that could not be decoded.
-  retry === 'unsafe' || stateChanged || code === 'MANAGER_MESSAGE_REFUSED';
 
 const isWaiting = ({ code }: ClusterError): boolean =>
   code === 'MANAGER_WRITES_BLOCKED' || code === 'MANAGER_WRITE_PENDING';

@@ -1,8 +1,10 @@
 import { World } from '@cluster/sim';
 import { RemoteHandlerError } from '@cluster/transport';
 import { expect, it } from 'vitest';
-import { Deadline } from '../../src/deadline.ts';
+import { Deadline, renewableDeadline } from '../../src/deadline.ts';
 import { managerError } from '../../src/errors.ts';
+import { RemoteQueries } from '../../src/queries/writes/remote.ts';
+import { afterDoubt } from '../../src/replication/proposals/write-outcome.ts';
 import { Failover } from '../../src/replication/failover.ts';
 
 /** Makes a call to a single node. @param failureOf the error of an attempt, if it fails. */
@@ -14,9 +16,10 @@ async function callWith(failureOf: (attempt: number, nowMs: number) => Error | u
   };
   const targets = { all: () => ['a'], first: () => null, failed: () => undefined };
   const failover = new Failover({ clock, targets, attemptTimeoutMs: 2000 });
+  let attempts = 0;
   return world.settle(
-    failover.call(new Deadline(clock, 10_000, undefined), true, async (_to, _timeoutMs, attempts) => {
-      const failure = failureOf(attempts, world.nowMs);
+    failover.call(new Deadline(clock, 10_000, undefined), { seeksLeader: true }, async () => {
+      const failure = failureOf(++attempts, world.nowMs);
       if (failure !== undefined) throw failure;
       return { attempts, endMs: world.nowMs };
     }),
@@ -50,3 +53,79 @@ it('keeps retrying a call with an unknown outcome while a node of an older relea
   const failures = [managerError('MANAGER_PEER_LOST', 'The connection was lost.'), unknownType, unknownType];
   expect(await callWith((attempt) => failures[attempt - 1])).toMatchObject({ attempts: 4 });
 });
+
+/** How long a node takes to respond, and its failure. */
+type Respond = (to: string, nowMs: number) => readonly [delayMs: number, failure?: Error];
+
+/** Sends a write. The default timeout is 10 s. */
+async function writeTo(nodes: readonly string[], respond: Respond, timeoutMs?: number) {
+  const world = new World({ seed: 1 });
+  const clock = { nowMs: () => world.nowMs, setTimer: world.after.bind(world) };
+  const targets = { all: () => nodes, first: () => null, failed: () => undefined };
+  const sent: string[] = [];
+  const open = new Set<{ readonly signal?: AbortSignal | undefined }>();
+  let sessions = 0;
+  const queries = new RemoteQueries({
+    clock,
+    failover: new Failover({ clock, targets, attemptTimeoutMs: 2000 }),
+    port: {
+      openWriter: async () => ++sessions,
+      query: async (to, _message, call) => {
+        sent.push(`${to}@${world.nowMs / 1000}`);
+        const [delayMs, failure = null] = respond(to, world.nowMs);
+        open.add(call);
+        await world.wait(Math.min(delayMs, call.timeoutMs));
+        open.delete(call);
+        if (delayMs > call.timeoutMs) throw managerError('MANAGER_QUERY_TIMEOUT', 'No response.');
+        return { failure, nodeId: to, index: null } as never;
+      },
+    },
+  });
+  const query = { sql: 'write', params: [], consistency: 'stale', actor: null, key: null, minIndex: 0, routed: false } as const;
+  const written = queries.write(query, undefined, undefined, renewableDeadline(clock, 10_000, { timeoutMs }));
+  const outcome = await world.settle(written.catch((error: unknown) => error), 200_000);
+  const leaked = [...open].filter(({ signal }) => signal?.aborted !== true).length;
+  return { outcome, sent: sent.join(' '), sessions, leaked, endMs: world.nowMs };
+}
+
+it('takes the response of a slow attempt, backs off meanwhile, and cancels the others', async () => {
+  expect(await writeTo(['a', 'b', 'c'], () => [50_000], 120_000)).toMatchObject({
+    outcome: { nodeId: 'a' },
+    sent: 'a@0 b@2 c@4 a@8 b@16 c@32',
+    leaked: 0,
+    endMs: 50_000,
+  });
+});
+
+it('waits for a slow attempt while the other nodes are overloaded', async () => {
+  const overloaded = managerError('MANAGER_OVERLOADED', 'The queue is full.');
+  const { outcome, sent } = await writeTo(['a', 'b'], (to) => (to === 'a' ? [7000] : [0, overloaded]));
+  expect(outcome).toMatchObject({ nodeId: 'a' });
+  expect(sent.split(' ').length).toBeLessThan(8);
+});
+
+const blocked = managerError('MANAGER_WRITES_BLOCKED', 'A long write is running.');
+
+it('renews the default timeout if its only node reports a long write late', async () => {
+  const respond: Respond = (_to, nowMs) => (nowMs < 7000 ? [Infinity] : nowMs < 30_000 ? [100, blocked] : [1]);
+  expect((await writeTo(['a'], respond)).outcome).toMatchObject({ nodeId: 'a' });
+});
+
+it('knows that nothing was written once the slow attempts have been refused too', async () => {
+  const { outcome } = await writeTo(['a', 'b'], (_to, nowMs) => [nowMs < 5000 ? 5000 : 100, blocked]);
+  expect(outcome).toMatchObject({ code: 'MANAGER_WRITES_BLOCKED', stateChanged: false });
+});
+
+for (const code of ['MANAGER_SESSION_FORBIDDEN', 'MANAGER_SESSION_EXPIRED'] as const) {
+  const lost = managerError(code, 'The session is unknown.', code === 'MANAGER_SESSION_EXPIRED' ? { retry: 'safe' } : {});
+  it.each<[string, Respond]>([
+    ['an earlier attempt is in flight', (to) => (to === 'a' ? [9000] : [1, lost])],
+    ['a later attempt is in flight', (to) => (to === 'a' ? [3000, lost] : [5000])],
+    ['a forwarding node is in doubt', () => [1, afterDoubt(lost)]],
+  ])(`does not repeat a write in a new session after ${code} if %s`, async (_name, respond) => {
+    expect(await writeTo(['a', 'b'], respond)).toMatchObject({
+      outcome: { code: 'MANAGER_SESSION_EXPIRED', stateChanged: true },
+      sessions: 1,
+    });
+  });
+}

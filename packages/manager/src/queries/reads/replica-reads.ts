@@ -140,7 +140,7 @@ export class ReplicaReads {
     const { messenger, replicas } = this.#options;
     return replicas
       .requireRemote(group, 'read')
-      .failover.call(deadline, consistency !== 'stale', async (to) => {
+      .failover.call(deadline, { seeksLeader: consistency !== 'stale', isHedged: false }, async (to) => {
         const timeoutMs = messageTimeoutMs(deadline.leftMs);
         const payload = this.#codec.encode({ kind: 'Query', sql, params: [...params], timeoutMs });
         const response = await this.#silence.unlessSilent(to, deadline.signal, (signal) =>

@@ -107,9 +107,10 @@ export class Admissions {
       if (this.#retried.get(key) === check) this.#retried.delete(key);
       check.cancel();
     };
-    check.expiry = clock.setTimer(deadline.leftMs + 2 * attemptTimeoutMs, forget);
-    // The response has to reach the sender before its attempt times out.
-    const hasEnded = await endsWithin(result, deadline.leftMs / 2, deadline).catch((error: unknown) => {
+    const attemptMs = Math.min(deadline.leftMs, attemptTimeoutMs);
+    check.expiry = clock.setTimer(attemptMs + 2 * attemptTimeoutMs, forget);
+    // The response has to reach the sender before it tries another node.
+    const hasEnded = await endsWithin(result, attemptMs / 2, deadline).catch((error: unknown) => {
       forget();
       throw error;
     });

@@ -85,19 +85,24 @@ export class RemoteQueries {
     );
   }
 
-  /** Executes any statement, exactly once. @param session default: the next mark of this process's own client session. */
+  /**
+   * Executes any statement, exactly once.
+   * @param session default: the next mark of this process's own client session.
+   * @param isRelayed whether it comes from another process, which retries it with that mark.
+   */
   async write(
     query: QueryToSend,
     session: SessionMark | undefined,
     priority: Priority | undefined,
     deadline: Deadline,
+    isRelayed = false,
   ): Promise<QueryResult> {
-    if (session !== undefined) return this.#askAs(query, session, priority, deadline);
+    if (session !== undefined) return this.#askAs(query, session, priority, deadline, { isRelayed });
     let isSent = false;
     try {
       return await this.#writer.use(deadline, (mark) => {
         isSent = true;
-        return this.#askAs(query, mark, priority, deadline, true);
+        return this.#askAs(query, mark, priority, deadline, { isImplicit: true });
       });
     } catch (error) {
       throw (
@@ -129,8 +134,8 @@ export class RemoteQueries {
   }
 
   #open<T>(deadline: Deadline, request: (to: string, call: RemoteCall) => Promise<T>): Promise<T> {
-    return this.#options.failover.call(deadline, true, (to, timeoutMs) =>
-      request(to, { signal: deadline.signal, timeoutMs }).catch((error: unknown) => {
+    return this.#options.failover.call(deadline, { seeksLeader: true }, (to, { signal, timeoutMs }) =>
+      request(to, { signal, timeoutMs }).catch((error: unknown) => {
         const isBlocked = remoteCodeOf(error) === 'MANAGER_WRITES_BLOCKED';
         this.#openBlocker = isBlocked ? managerError('MANAGER_WRITES_BLOCKED', describeError(error)) : null;
         throw this.#openBlocker ?? error;
@@ -143,32 +148,31 @@ export class RemoteQueries {
     session: BoundMark,
     priority: Priority | undefined,
     deadline: Deadline,
-    isImplicit = false,
+    { isImplicit = false, isRelayed = false },
   ): Promise<QueryResult> {
     let refusedBy: Set<string> | undefined;
     const seeksLeader = !query.routed || this.#options.staysAtNode !== true;
     const answer = await this.#options.failover.call(
       deadline,
-      seeksLeader,
-      async (to, timeoutMs, attempt, mayBeApplied) => {
+      { seeksLeader, isWrite: true, isRelayed },
+      async (to, { hasOthers, mayBeApplied, signal, timeoutMs }) => {
         const result = await this.#options.port.query(to, queryMessage(query, session, timeoutMs), {
           priority,
-          signal: deadline.signal,
+          signal,
           timeoutMs,
         });
         if (result.failure === null) return result;
         const failure = new ClusterError(result.failure);
         if (!isSessionLost(failure.code, isImplicit)) throw rejectedAt(failure, result.index);
-        // A downgraded node rejects a bound session. If every earlier attempt was refused, a new session can take the write.
-        if (failure.code === 'MANAGER_SESSION_FORBIDDEN' && !mayBeApplied) throw sessionLost(failure, false);
+        // A downgraded node rejects a bound session. If every other attempt was refused, a new session can take the write.
+        if (failure.code === 'MANAGER_SESSION_FORBIDDEN' && !mayBeApplied()) throw sessionLost(failure, false);
         // Otherwise another node may still know the outcome.
-        if (attempt > 1 && isImplicit && session.owner !== undefined && refusedBy?.has(to) !== true) {
+        if (hasOthers() && isImplicit && session.owner !== undefined && refusedBy?.has(to) !== true) {
           (refusedBy ??= new Set()).add(to);
           throw managerError('MANAGER_NO_ENDPOINT', failure.message, { cause: failure, retry: 'unsafe' });
         }
-        throw sessionLost(failure, attempt > 1);
+        throw sessionLost(failure, hasOthers());
       },
-      true,
     );
     const { columns, rows, rowsAffected, lastInsertRowid, nodeId, index } = answer;
     return { columns, rows, rowsAffected, lastInsertRowid, nodeId, index };

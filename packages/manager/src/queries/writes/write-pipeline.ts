@@ -126,7 +126,7 @@ export class WritePipeline {
       // With its own client session, this node acts under its own identity.
       actor: session === undefined || actor === this.#self ? null : actor,
     } as const;
-    return remote.write(query, session, priority, deadline);
+    return remote.write(query, session, priority, deadline, source !== 'application');
   }
 
   /** Resolves to the deadline for the rest of the write. Undefined: it is admitted immediately, as most are. */
@@ -135,9 +135,9 @@ export class WritePipeline {
     const obstacle = database.obstacle?.();
     if (obstacle) throw obstacle;
     const retriedAs = source === 'application' ? undefined : session;
-    // A sender that retries has to get the response before its attempt times out.
+    // A sender that retries has to get the response before it tries another node.
     const writable = (until: Deadline): Promise<void> | undefined =>
-      longWrites?.writable(until, retriedAs === undefined ? 1 : 0.5);
+      longWrites?.writable(until, retriedAs === undefined ? 1 : Math.min(1, this.#options.attemptTimeoutMs / until.leftMs) / 2);
     const check = (until: Deadline): Promise<Deadline> | undefined =>
       this.#admissions.admit(database, { sql, params, actor, retriedAs }, until)?.then(async (rest) => {
         await writable(rest);

@@ -1,5 +1,5 @@
 /** Proposes commands through another member of a Raft group, for a node that has no replica or a detached one. */
-import { type CallOptions, ClusterError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
 import type { NodeContext } from '../../context.ts';
 import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
@@ -9,6 +9,7 @@ import type { Settled } from '../../messaging/control-schemas.ts';
 import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { type BoundMark, boundOwner, identityIn, withOwner } from '../../messaging/session-owner.ts';
+import type { Attempt } from '../attempts.ts';
 import { Failover, type FailoverOptions } from '../failover.ts';
 import type { Committed } from '../ports.ts';
 import type { Replica } from '../replica.ts';
@@ -82,10 +83,8 @@ export class RemoteLog {
   ): Promise<Value> {
     return this.failover.call(
       deadline,
-      true,
-      (to, timeoutMs, attempt) =>
-        this.#send(to, message, body(timeoutMs), { timeoutMs, signal: deadline.signal }, attempt, isBound),
-      message.id === controlMessages.groupProposal.id,
+      { seeksLeader: true, isWrite: message.id === controlMessages.groupProposal.id },
+      (to, attempt) => this.#send(to, message, body(attempt.timeoutMs), attempt, isBound),
     );
   }
 
@@ -117,14 +116,13 @@ export class RemoteLog {
     to: string,
     message: ControlMessage<Request, Settled<Value>>,
     body: Request,
-    call: CallOptions,
-    attempt: number,
+    { hasOthers, signal, timeoutMs }: Attempt,
     isBound: boolean,
   ): Promise<Value> {
-    const options = { ...call, failFast: true };
+    const options = { signal, timeoutMs, failFast: true };
     const response = orThrow(await tryControl(this.#options.messenger, to, message, body, options));
     if ('failure' in response && isSessionLost(response.failure.code, isBound))
-      throw sessionLost(new ClusterError(response.failure), attempt > 1);
+      throw sessionLost(new ClusterError(response.failure), hasOthers());
     return unwrap(response);
   }
 }

@@ -28,9 +28,9 @@ export const remoteRelease =
   ): Release =>
   async ({ clientId, sequence, owner }, deadline) =>
     owner !== undefined &&
-    failover.call(deadline, true, async (to, timeoutMs) => {
+    failover.call(deadline, { seeksLeader: true }, async (to, { signal, timeoutMs }) => {
       const request = { group, session: { clientId, sequence }, owner };
-      const call = { timeoutMs, failFast: true };
+      const call = { signal, timeoutMs, failFast: true };
       const reply = await tryControl(messenger, to, controlMessages.releaseResults, request, call);
       return reply.type !== 'unsupported' && unwrap(orThrow(reply));
     });

@@ -9,10 +9,11 @@ import { resultBytes } from './result-bytes.ts';
 import { Sequencer } from './sequencer.ts';
 import { WaitQueue } from '../../base/semaphore.ts';
 import { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
+import { codeOf, managerError } from '../../errors.ts';
 import type { BoundMark, BoundSession } from '../../messaging/session-owner.ts';
 
-const openTimeoutMs = 60_000;
+/** How long one request for a client session may take. */
+export const openTimeoutMs = 60_000;
 const heldPauseMs = 5;
 /** How often a writer with an unbound session asks whether the cluster has been upgraded. */
 const bindRetryMs = 5000;
@@ -118,11 +119,11 @@ type OpenBound = (deadline: Deadline) => Promise<BoundSession | null>;
 export const isSessionLost = (code: string, isImplicit: boolean): boolean =>
   code === 'MANAGER_SESSION_EXPIRED' || (isImplicit && code === 'MANAGER_SESSION_FORBIDDEN');
 
-/** @param isInDoubt whether an earlier attempt may have been applied before the session was lost. */
+/** @param isInDoubt whether another attempt may have been applied. The cause says so for those of a forwarding node. */
 export const sessionLost = (cause: ClusterError, isInDoubt: boolean): ClusterError =>
   cause.code === 'MANAGER_SESSION_EXPIRED' && !isInDoubt
     ? cause
-    : managerError('MANAGER_SESSION_EXPIRED', cause.message, { cause, retry: isInDoubt ? 'unsafe' : 'safe' });
+    : managerError('MANAGER_SESSION_EXPIRED', cause.message, { cause, retry: isInDoubt || cause.stateChanged ? 'unsafe' : 'safe' });
 
 export class Writer {
   readonly #clock: Clock;
@@ -132,7 +133,7 @@ export class Writer {
   /** When to try again to replace an unbound session; null: never. */
   #bindAtMs: number | null = null;
   #marks: Marks | null = null;
-  #opening: Promise<Marks> | null = null;
+  #opening: { readonly marks: Promise<Marks>; readonly deadline: Deadline } | null = null;
 
   /** @param openBound for a writer that can outlive the Raft log. */
   constructor(
@@ -191,19 +192,29 @@ export class Writer {
         bytes = resultBytes(error);
         const expired = error.code === 'MANAGER_SESSION_EXPIRED';
         if (expired && this.#marks === marks) this.#marks = null;
-        if (!expired || !isFirst || error.retry !== 'safe') throw error;
+        if (!expired || !isFirst || error.retry !== 'safe' || error.stateChanged) throw error;
       } finally {
         marks.settle(mark, bytes);
       }
     }
   }
 
-  #opened(deadline: Deadline): Promise<Marks> {
-    // All waiting calls share it, so it must not end with the deadline of the first one.
-    this.#opening ??= this.#openAny(new Deadline(this.#clock, openTimeoutMs, undefined)).finally(
-      () => (this.#opening = null),
-    );
-    return deadline.limit(this.#opening, 'MANAGER_NO_LEADER');
+  async #opened(deadline: Deadline): Promise<Marks> {
+    for (;;) {
+      if (this.#opening === null) {
+        // All waiting calls share it, so it must not end with the deadline of the first one.
+        const shared = new Deadline(this.#clock, openTimeoutMs, undefined);
+        this.#opening = { deadline: shared, marks: this.#openAny(shared).finally(() => (this.#opening = null)) };
+      }
+      const opening = this.#opening;
+      try {
+        return await deadline.limit(opening.marks, 'MANAGER_NO_LEADER');
+      } catch (error) {
+        // Nor must a call end with the shared deadline. A long write makes the request fail shortly before that.
+        const hasTimedOut = opening.deadline.leftMs <= 0 || codeOf(error) === 'MANAGER_WRITES_BLOCKED';
+        if (!hasTimedOut || deadline.leftMs <= 0 || deadline.signal?.aborted === true) throw error;
+      }
+    }
   }
 
   async #openAny(deadline: Deadline): Promise<Marks> {
