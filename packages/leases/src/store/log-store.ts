@@ -1,6 +1,6 @@
 /** The control store, accessed through this node's own replica of its Raft group. */
-import type { ClusterError, Done, Retry } from '@cluster/core';
-import { asClusterError } from '@cluster/core/support';
+import type { Clock, ClusterError, Done, Retry } from '@cluster/core';
+import { asClusterError, LazySignal } from '@cluster/core/support';
 import { leasesError } from '../errors.ts';
 import type { LeaseTimings } from '../timings.ts';
 import {
@@ -14,11 +14,12 @@ import {
   type Snapshot,
 } from './control-store.ts';
 import { decodeAnswer, encodeCommand, type RecordsReplica, resultOf } from './records-replica.ts';
+import { probeStore, slowCommitMs } from './slow-commits.ts';
 
 /** The part of a Raft group that the control store needs. */
 export interface RecordsLog {
-  /** Proposes a command through the leader. Completes with the result from this node's replica. */
-  propose(command: Uint8Array, timeoutMs: number, done: Done<Uint8Array>): void;
+  /** Proposes a command through the leader. Completes with the result from this node's replica, or with an error when the signal aborts. */
+  propose(command: Uint8Array, timeoutMs: number, done: Done<Uint8Array>, signal?: AbortSignal): void;
   /** Completes when this node's replica has applied everything that was committed before the call. Writes nothing. */
   barrier(timeoutMs: number, done: Done<unknown>): void;
   leader(): string | null;
@@ -30,8 +31,11 @@ export class LogStore implements ControlStore {
   readonly #replica: RecordsReplica;
   readonly #watches = new Set<Cancellable>();
   readonly #timeoutMs: number;
+  readonly #clock: Clock | undefined;
 
-  constructor(log: RecordsLog, replica: RecordsReplica, { callMs }: Pick<LeaseTimings, 'callMs'>) {
+  /** @param clock with it, a commit may outlast `callMs` while reads succeed. The log must then observe the signal of `propose`. */
+  constructor(log: RecordsLog, replica: RecordsReplica, { callMs }: Pick<LeaseTimings, 'callMs'>, clock?: Clock) {
+    this.#clock = clock;
     this.#timeoutMs = callMs;
     this.#log = log;
     this.#replica = replica;
@@ -50,8 +54,8 @@ export class LogStore implements ControlStore {
     } catch (error) {
       return done({ ok: false, error: asClusterError(error) });
     }
-    this.#log.propose(encodeCommand(commit), this.#timeoutMs, (outcome) => {
-      if (!outcome.ok) return done({ ok: false, error: unavailable(outcome.error, outcome.error.retry) });
+    this.#propose(encodeCommand(commit), (outcome) => {
+      if (!outcome.ok) return done(outcome);
       const answer = decodeAnswer(outcome.value);
       if (answer.verdict === 'full')
         return done({
@@ -68,6 +72,19 @@ export class LogStore implements ControlStore {
         });
       done({ ok: true, value: resultOf(answer) });
     });
+  }
+
+  #propose(command: Uint8Array, done: Done<Uint8Array>): void {
+    const signal = new LazySignal();
+    let readError: ClusterError | undefined;
+    const read = (timeoutMs: number, then: Done<unknown>): void => this.#log.barrier(timeoutMs, then);
+    const probes = this.#clock && probeStore(this.#clock, this.#timeoutMs, read, (error) => signal.abort((readError = error)));
+    const end: Done<Uint8Array> = (outcome) => {
+      probes?.cancel();
+      done(outcome.ok ? outcome : { ok: false, error: unavailable(readError ?? outcome.error, outcome.error.retry) });
+    };
+    if (probes === undefined) this.#log.propose(command, this.#timeoutMs, end);
+    else this.#log.propose(command, slowCommitMs(this.#timeoutMs), end, signal);
   }
 
   watch(revision: number, listener: (news: News) => void): Cancellable {

@@ -16,6 +16,7 @@ import {
   type Snapshot,
 } from './control-store.ts';
 import type { LogStore } from './log-store.ts';
+import { probeStore, slowCommitMs } from './slow-commits.ts';
 import {
   type AnswerTo,
   decodeEnvelope,
@@ -41,6 +42,8 @@ export interface MemberStoreOptions {
   readonly members: () => readonly string[];
   /** A watch ends with `reset` when no replica responds. They may all return with older data, which only a read reveals. */
   readonly resetsWatches?: boolean;
+  /** A commit through another node may outlast `callMs` while reads through that node succeed. */
+  readonly awaitsSlowCommits?: boolean;
   /** How long a watch through another node pauses after an event, so that it gets the next ones together. Default: 0. */
   readonly watchPauseMs?: () => number;
 }
@@ -143,9 +146,30 @@ export class MemberStore implements ControlStore {
     done({ ok: true, value: undefined });
   }
 
+  readonly #askWhileReadable: Ask = (to, question, limitMs, done) => {
+    const { ask, clock } = this.#options;
+    let hasEnded = false;
+    const end: Done<Uint8Array> = (outcome) => {
+      if (hasEnded) return;
+      hasEnded = true;
+      probes.cancel();
+      done(outcome);
+    };
+    // Any response will do: a node whose reads fail ends the commit by itself.
+    const probes = probeStore(
+      clock,
+      limitMs,
+      (timeoutMs, then) => ask(to, encodeQuestion({ type: 'read', spans: [] }), timeoutMs, then),
+      // The read may be safe to retry, but the commit is not.
+      (cause) => end({ ok: false, error: leasesError('MANAGER_RECORDS_UNAVAILABLE', cause.message, { cause, retry: 'unsafe' }) }),
+    );
+    ask(to, question, slowCommitMs(limitMs), end);
+  };
+
   /** Tries nodes in sequence, until one with a replica responds. A commit that may have been applied is not sent to a second node. */
   #request<T extends StoreQuestion>(question: T, timeoutMs: number, done: Done<AnswerTo<T['type']>>): void {
-    const { ask, clock, nodeId } = this.#options;
+    const { awaitsSlowCommits = false, clock, nodeId } = this.#options;
+    const ask = awaitsSlowCommits && question.type === 'commit' ? this.#askWhileReadable : this.#options.ask;
     const bytes = encodeQuestion(question);
     const tried = new Set([nodeId]);
     const candidates = [...(this.#preferred === null ? [] : [this.#preferred]), ...this.#options.members()];

@@ -4,6 +4,7 @@
  * configuration then follows that of the main group.
  */
 import { type Clock, type ClusterError, describeError, type Logger } from '@cluster/core';
+import { onAbort } from '@cluster/core/support';
 import { type LeaseTimings, LogStore, type Records, RecordsReplica } from '@cluster/leases';
 import type { Raft, RaftChannel } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
@@ -163,15 +164,18 @@ export class ControlStoreGroup {
     });
     const store = new LogStore(
       {
-        propose: (command, timeoutMs, done) =>
-          void raft.replica.propose(command, { timeoutMs }, (outcome) =>
+        propose: (command, timeoutMs, done, signal) => {
+          const cancel = raft.replica.propose(command, { timeoutMs }, (outcome) =>
             done(outcome.ok ? { ok: true, value: outcome.value.result } : outcome),
-          ),
+          );
+ onAbort(signal, cancel);
+ },
         barrier: (timeoutMs, done) => void raft.replica.read(done, { timeoutMs }),
         leader: () => raft.replica.status().leaderId,
       },
       replica,
       timings,
+ this.#options.clock,
     );
     this.#failure = null;
     this.#opened = {

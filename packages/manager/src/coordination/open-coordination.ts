@@ -154,6 +154,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     controlStore:
       etcdStore ??
       new MemberStore({
+        awaitsSlowCommits: true,
         nodeId,
         clock,
         timings,

@@ -62,6 +62,17 @@ it.each(Object.entries(senders))('a %s waits for one flush per commit', async (_
   expect(Number(await cluster.query('n1', 'GET a'))).toBe(3);
 });
 
+it('a lock is granted although each control store commit takes longer than half of the lease TTL', async () => {
+  const cluster = await start();
+  const acquire = (name: string) =>
+    cluster.outcome(Promise.all(['n1', 'gateway'].map((id) => cluster.at(id).leases.acquire(`${name}-${id}`, patient))));
+  await acquire('first');
+  cluster.flushMs = () => 3000;
+  const { code, tookMs } = await acquire('second');
+  expect(code).toBe('ok');
+  expect(tookMs).toBeLessThan(5 * 3000);
+});
+
 it('a first write waits for a quorum for as long as its timeout allows', async () => {
   const cluster = await start();
   for (const id of ['n2', 'n3']) cluster.world.pause(id);
