@@ -34,7 +34,12 @@ export class LogStore implements ControlStore {
   readonly #clock: Clock | undefined;
 
   /** @param clock with it, a commit may outlast `callMs` while reads succeed. The log must then observe the signal of `propose`. */
-  constructor(log: RecordsLog, replica: RecordsReplica, { callMs }: Pick<LeaseTimings, 'callMs'>, clock?: Clock) {
+  constructor(
+    log: RecordsLog,
+    replica: RecordsReplica,
+    { callMs }: Pick<LeaseTimings, 'callMs'>,
+    clock?: Clock,
+  ) {
     this.#clock = clock;
     this.#timeoutMs = callMs;
     this.#log = log;
@@ -78,10 +83,16 @@ export class LogStore implements ControlStore {
     const signal = new LazySignal();
     let readError: ClusterError | undefined;
     const read = (timeoutMs: number, then: Done<unknown>): void => this.#log.barrier(timeoutMs, then);
-    const probes = this.#clock && probeStore(this.#clock, this.#timeoutMs, read, (error) => signal.abort((readError = error)));
+    const probes =
+      this.#clock &&
+      probeStore(this.#clock, this.#timeoutMs, read, (error) => signal.abort((readError = error)));
     const end: Done<Uint8Array> = (outcome) => {
       probes?.cancel();
-      done(outcome.ok ? outcome : { ok: false, error: unavailable(readError ?? outcome.error, outcome.error.retry) });
+      done(
+        outcome.ok
+          ? outcome
+          : { ok: false, error: unavailable(readError ?? outcome.error, outcome.error.retry) },
+      );
     };
     if (probes === undefined) this.#log.propose(command, this.#timeoutMs, end);
     else this.#log.propose(command, slowCommitMs(this.#timeoutMs), end, signal);

@@ -161,7 +161,11 @@ export class MemberStore implements ControlStore {
       limitMs,
       (timeoutMs, then) => ask(to, encodeQuestion({ type: 'read', spans: [] }), timeoutMs, then),
       // The read may be safe to retry, but the commit is not.
-      (cause) => end({ ok: false, error: leasesError('MANAGER_RECORDS_UNAVAILABLE', cause.message, { cause, retry: 'unsafe' }) }),
+      (cause) =>
+        end({
+          ok: false,
+          error: leasesError('MANAGER_RECORDS_UNAVAILABLE', cause.message, { cause, retry: 'unsafe' }),
+        }),
     );
     ask(to, question, slowCommitMs(limitMs), end);
   };

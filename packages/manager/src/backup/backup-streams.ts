@@ -87,7 +87,9 @@ export class BackupStreams {
     let stream: number | null = null;
     try {
       const deadline = new Deadline(context.clock, context.config.queryTimeoutMs, signal);
-      let chunk = await failover.call(deadline, { seeksLeader: false, isHedged: false }, (to) => ask((member = to), { step: 'open', stale }));
+      let chunk = await failover.call(deadline, { seeksLeader: false, isHedged: false }, (to) =>
+        ask((member = to), { step: 'open', stale }),
+      );
       while ((stream = chunk.stream) !== null) {
         yield chunk.payload;
         chunk = await ask(member, { step: 'next', stream });

@@ -168,14 +168,14 @@ export class ControlStoreGroup {
           const cancel = raft.replica.propose(command, { timeoutMs }, (outcome) =>
             done(outcome.ok ? { ok: true, value: outcome.value.result } : outcome),
           );
- onAbort(signal, cancel);
- },
+          onAbort(signal, cancel);
+        },
         barrier: (timeoutMs, done) => void raft.replica.read(done, { timeoutMs }),
         leader: () => raft.replica.status().leaderId,
       },
       replica,
       timings,
- this.#options.clock,
+      this.#options.clock,
     );
     this.#failure = null;
     this.#opened = {

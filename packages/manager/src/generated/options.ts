@@ -109,7 +109,7 @@ export type ManagerConfigInput = {
   membershipTimeoutMs?: ManagerConfigInputValues['membershipTimeoutMs'];
   /** The former name of `membershipTimeoutMs`. Default `60000` ms, 100 to 3600000. */
   rosterTimeoutMs?: ManagerConfigInputValues['rosterTimeoutMs'];
-  /** How long a node may be unresponsive before a query is retried on another one. A read on a responsive node continues, and may be hedged. Keep it above the longest expected process pause, and above the time that a write needs to commit. Default `2000` ms, 10 to 600000. */
+  /** How long a node may be unresponsive before a query is retried on another one. The earlier attempt of a write stays in flight, and the first response counts. A read on a responsive node continues, and may be hedged. Keep it above the longest expected process pause, and above the usual commit latency: each retry of a write may add a Raft log entry. Default `2000` ms, 10 to 600000. */
   attemptTimeoutMs?: ManagerConfigInputValues['attemptTimeoutMs'];
   /** Maximum staleness of a stale read; 0 = unlimited. A replica with more replication lag serves no reads. With 0, stale reads continue without a quorum. Default `10000` ms, 0 to 3600000. */
   maxStalenessMs?: ManagerConfigInputValues['maxStalenessMs'];

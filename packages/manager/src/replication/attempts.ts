@@ -9,9 +9,9 @@ export interface Attempt {
   /** Aborts when the caller cancels, or when another attempt has ended the call. */
   readonly signal: AbortSignal;
   /** Whether the call has made another attempt, before or after this one. */
-  hasOthers(): boolean;
+  readonly hasOthers: () => boolean;
   /** Whether another attempt is in flight, or has ended with an unknown outcome. */
-  mayBeApplied(): boolean;
+  readonly mayBeApplied: () => boolean;
 }
 
 export type Send<T> = (to: string, attempt: Attempt) => Promise<T>;

@@ -81,7 +81,13 @@ class RunningCall<T> {
   #resendAtMs = -Infinity;
   #result: { readonly value: T } | null = null;
 
-  constructor(options: FailoverOptions, rotation: Rotation, call: FailoverCall, deadline: Deadline, send: Send<T>) {
+  constructor(
+    options: FailoverOptions,
+    rotation: Rotation,
+    call: FailoverCall,
+    deadline: Deadline,
+    send: Send<T>,
+  ) {
     this.#options = options;
     this.#rotation = rotation;
     this.#call = call;
@@ -152,7 +158,8 @@ class RunningCall<T> {
     const isEnding = this.#deadline.leftMs < attemptMinMs;
     if (this.#mayBeInLog || (isEnding && this.#hasInFlight)) this.#deadline = this.#renewal ?? this.#deadline;
     const isUnwritten = this.#waitingAt !== null && !this.#mayBeInLog && !this.#hasInFlight;
-    if (isUnwritten && (isEnding || this.#call.isRelayed === true)) throw this.#last;
+    if (this.#last !== undefined && isUnwritten && (isEnding || this.#call.isRelayed === true))
+      throw this.#last;
     this.#deadline.check('MANAGER_QUERY_TIMEOUT', this.#last);
   }
 
@@ -192,7 +199,8 @@ class RunningCall<T> {
     if (error.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(error, this.#attempts.count > 1);
     if (isFinal(error)) throw this.#call.isWrite === true && isInDoubt ? afterDoubt(error) : error;
     // Nodes take calls for a Raft group since 0.4. One that is only restarting may have applied an earlier attempt.
-    const mayBeOld = codeOf(error) === 'MANAGER_GROUP_UNAVAILABLE' || classify(error, '0.4') === 'undetermined';
+    const mayBeOld =
+      codeOf(error) === 'MANAGER_GROUP_UNAVAILABLE' || classify(error, '0.4') === 'undetermined';
     if (!isInDoubt && mayBeOld && (this.#outdated ??= new Set()).add(to).size >= targets.all().length)
       throw upgradeNeeded(error);
     if (!isWaiting(error)) {

@@ -449,7 +449,7 @@ describe('a write', () => {
     const clock = new ManualClock();
     const write = failoverAmong(clock, ['n2', 'n3'], null).call(
       new Deadline(clock, 5000, undefined),
-      false,
+      { seeksLeader: false },
       (to) =>
         Promise.reject(to === 'n2' ? failure('LINK_DOWN', retry) : failure('MANAGER_OVERLOADED', 'safe')),
     );

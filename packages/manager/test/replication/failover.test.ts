@@ -81,9 +81,20 @@ async function writeTo(nodes: readonly string[], respond: Respond, timeoutMs?: n
       },
     },
   });
-  const query = { sql: 'write', params: [], consistency: 'stale', actor: null, key: null, minIndex: 0, routed: false } as const;
+  const query = {
+    sql: 'write',
+    params: [],
+    consistency: 'stale',
+    actor: null,
+    key: null,
+    minIndex: 0,
+    routed: false,
+  } as const;
   const written = queries.write(query, undefined, undefined, renewableDeadline(clock, 10_000, { timeoutMs }));
-  const outcome = await world.settle(written.catch((error: unknown) => error), 200_000);
+  const outcome = await world.settle(
+    written.catch((error: unknown) => error),
+    200_000,
+  );
   const leaked = [...open].filter(({ signal }) => signal?.aborted !== true).length;
   return { outcome, sent: sent.join(' '), sessions, leaked, endMs: world.nowMs };
 }
@@ -107,7 +118,8 @@ it('waits for a slow attempt while the other nodes are overloaded', async () => 
 const blocked = managerError('MANAGER_WRITES_BLOCKED', 'A long write is running.');
 
 it('renews the default timeout if its only node reports a long write late', async () => {
-  const respond: Respond = (_to, nowMs) => (nowMs < 7000 ? [Infinity] : nowMs < 30_000 ? [100, blocked] : [1]);
+  const respond: Respond = (_to, nowMs) =>
+    nowMs < 7000 ? [Infinity] : nowMs < 30_000 ? [100, blocked] : [1];
   expect((await writeTo(['a'], respond)).outcome).toMatchObject({ nodeId: 'a' });
 });
 
@@ -117,7 +129,11 @@ it('knows that nothing was written once the slow attempts have been refused too'
 });
 
 for (const code of ['MANAGER_SESSION_FORBIDDEN', 'MANAGER_SESSION_EXPIRED'] as const) {
-  const lost = managerError(code, 'The session is unknown.', code === 'MANAGER_SESSION_EXPIRED' ? { retry: 'safe' } : {});
+  const lost = managerError(
+    code,
+    'The session is unknown.',
+    code === 'MANAGER_SESSION_EXPIRED' ? { retry: 'safe' } : {},
+  );
   it.each<[string, Respond]>([
     ['an earlier attempt is in flight', (to) => (to === 'a' ? [9000] : [1, lost])],
     ['a later attempt is in flight', (to) => (to === 'a' ? [3000, lost] : [5000])],

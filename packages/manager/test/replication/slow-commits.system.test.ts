@@ -14,7 +14,9 @@ class SlowDiskCluster extends SimulatedCluster {
     const world = new World({ seed: 7 });
     const spawn = world.spawn.bind(world);
     world.spawn = (name, boot, options) =>
-      spawn(name, (ports, ...rest) => {
+      spawn(
+        name,
+        (ports, ...rest) => {
           const open: typeof ports.disk.open = (path, how, done) =>
             ports.disk.open(path, how, (opened) => {
               if (!opened.ok) return done(opened);
@@ -24,7 +26,9 @@ class SlowDiskCluster extends SimulatedCluster {
               done({ ok: true, value: { ...file, sync } });
             });
           return boot({ ...ports, disk: { ...ports.disk, open } }, ...rest);
-        }, options);
+        },
+        options,
+      );
     return world;
   }
 
@@ -50,7 +54,11 @@ it.each(Object.entries(senders))('a %s waits for one flush per commit', async (_
   const cluster = await start();
   const sender = await connect(cluster);
   // The first write also opens a client session, whose retries take another flush.
-  for (const [flushMs, flushes] of [[12_000, 3], [2100, 1], [7000, 1]] as const) {
+  for (const [flushMs, flushes] of [
+    [12_000, 3],
+    [2100, 1],
+    [7000, 1],
+  ] as const) {
     cluster.flushMs = () => flushMs;
     const { code, tookMs } = await cluster.outcome(sender.query('ADD a 1', patient));
     expect(code).toBe('ok');
@@ -65,7 +73,9 @@ it.each(Object.entries(senders))('a %s waits for one flush per commit', async (_
 it('a lock is granted although each control store commit takes longer than half of the lease TTL', async () => {
   const cluster = await start();
   const acquire = (name: string) =>
-    cluster.outcome(Promise.all(['n1', 'gateway'].map((id) => cluster.at(id).leases.acquire(`${name}-${id}`, patient))));
+    cluster.outcome(
+      Promise.all(['n1', 'gateway'].map((id) => cluster.at(id).leases.acquire(`${name}-${id}`, patient))),
+    );
   await acquire('first');
   cluster.flushMs = () => 3000;
   const { code, tookMs } = await acquire('second');

@@ -165,7 +165,8 @@ export class RemoteQueries {
         const failure = new ClusterError(result.failure);
         if (!isSessionLost(failure.code, isImplicit)) throw rejectedAt(failure, result.index);
         // A downgraded node rejects a bound session. If every other attempt was refused, a new session can take the write.
-        if (failure.code === 'MANAGER_SESSION_FORBIDDEN' && !mayBeApplied()) throw sessionLost(failure, false);
+        if (failure.code === 'MANAGER_SESSION_FORBIDDEN' && !mayBeApplied())
+          throw sessionLost(failure, false);
         // Otherwise another node may still know the outcome.
         if (hasOthers() && isImplicit && session.owner !== undefined && refusedBy?.has(to) !== true) {
           (refusedBy ??= new Set()).add(to);

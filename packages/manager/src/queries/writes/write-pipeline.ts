@@ -137,7 +137,10 @@ export class WritePipeline {
     const retriedAs = source === 'application' ? undefined : session;
     // A sender that retries has to get the response before it tries another node.
     const writable = (until: Deadline): Promise<void> | undefined =>
-      longWrites?.writable(until, retriedAs === undefined ? 1 : Math.min(1, this.#options.attemptTimeoutMs / until.leftMs) / 2);
+      longWrites?.writable(
+        until,
+        retriedAs === undefined ? 1 : Math.min(1, this.#options.attemptTimeoutMs / until.leftMs) / 2,
+      );
     const check = (until: Deadline): Promise<Deadline> | undefined =>
       this.#admissions.admit(database, { sql, params, actor, retriedAs }, until)?.then(async (rest) => {
         await writable(rest);

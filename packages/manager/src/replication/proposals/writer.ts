@@ -123,7 +123,10 @@ export const isSessionLost = (code: string, isImplicit: boolean): boolean =>
 export const sessionLost = (cause: ClusterError, isInDoubt: boolean): ClusterError =>
   cause.code === 'MANAGER_SESSION_EXPIRED' && !isInDoubt
     ? cause
-    : managerError('MANAGER_SESSION_EXPIRED', cause.message, { cause, retry: isInDoubt || cause.stateChanged ? 'unsafe' : 'safe' });
+    : managerError('MANAGER_SESSION_EXPIRED', cause.message, {
+        cause,
+        retry: isInDoubt || cause.stateChanged ? 'unsafe' : 'safe',
+      });
 
 export class Writer {
   readonly #clock: Clock;
@@ -204,7 +207,10 @@ export class Writer {
       if (this.#opening === null) {
         // All waiting calls share it, so it must not end with the deadline of the first one.
         const shared = new Deadline(this.#clock, openTimeoutMs, undefined);
-        this.#opening = { deadline: shared, marks: this.#openAny(shared).finally(() => (this.#opening = null)) };
+        this.#opening = {
+          deadline: shared,
+          marks: this.#openAny(shared).finally(() => (this.#opening = null)),
+        };
       }
       const opening = this.#opening;
       try {
