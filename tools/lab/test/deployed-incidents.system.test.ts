@@ -32,7 +32,7 @@ const entriesOf = (page: Page, hasText: RegExp): Locator =>
   page.getByRole('list', { name: 'What went wrong' }).getByRole('listitem').filter({ hasText });
 
 const causesOn = (page: Page): Promise<string[]> =>
-  page.getByRole('button', { name: /cause: / }).allInnerTexts();
+  page.getByRole('button', { name: /cause: /, includeHidden: true }).allTextContents();
 
 describe.skipIf(executablePath === undefined || lacksNamespaces)(
   'a deployed cluster (skipped without Chromium or network namespaces)',

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { encodeTrace } from '@cluster/core';
+import { chartMetrics } from '@cluster/diagrams/chart';
 import { openRun } from '@cluster/worlds/lab';
 import type Axe from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
@@ -77,9 +78,14 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     page.setDefaultTimeout(0);
     page.on('pageerror', (error) => errors.push(String(error)));
     await page.addInitScript(recordCanvasTexts);
-    await page.goto(pathToFileURL(file).href);
-    await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'));
+    await load();
   });
+
+  async function load(): Promise<void> {
+    await page.goto(pathToFileURL(join(folder, 'lab.html')).href);
+    await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'));
+    await page.getByRole('button', { name: 'FIRST', exact: true }).waitFor();
+  }
 
   afterAll(async () => {
     await browser.close();
@@ -240,6 +246,8 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     let cluster: SlowCluster;
     let [leader, follower] = ['', ''];
 
+    // Forgets what the earlier tests have chosen, such as the size of the chart.
+    beforeAll(load);
     beforeEach(async () => {
       cluster = await SlowCluster.start();
       await cluster.partition((await cluster.byRole())[0], 6000);
@@ -263,10 +271,9 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       await page.getByRole('button', { name: files[0]?.name ?? '' }).waitFor();
       const timeline = await page.getByRole('group', { name: /^Timeline of/ }).innerText();
       expect(await page.locator('.chart').count()).toBe(0);
-      expect(await page.innerText('.incidents')).not.toContain('network partition');
+      expect(await page.getByLabel('What went wrong', { exact: true }).innerText()).not.toContain('network partition');
       const screenshots = process.env['LAB_SCREENSHOTS'];
       if (screenshots !== undefined) await page.screenshot({ path: join(screenshots, `${name}.png`) });
-      await page.getByRole('button', { name: /^Show \d+ more/ }).click();
       expect(await page.innerText('.incidents')).toContain('cause: network partition');
       return { status, sentence: await page.innerText('.headline p'), timeline };
     }
@@ -294,8 +301,28 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       await page.getByRole('button', { name: 'Step through the machines' }).click();
       await page.locator('.chart').waitFor();
       expect(await page.innerText('.details')).toContain('slow disk');
+      await page.selectOption('[aria-label=Machine]', { label: 'raft.role' });
+      const scale = await page.getByLabel('Statechart raft.role').evaluate((chart: SVGSVGElement) => chart.getScreenCTM()?.a);
+      expect(scale).toBeGreaterThan(11 / chartMetrics.fontSize);
+      expect((await page.locator('.ring').boundingBox())?.height).toBeGreaterThan(170);
+      expect(await page.locator('.incidents li').first().isVisible()).toBe(false);
       await page.getByRole('button', { name: 'Show the incident' }).click();
       await page.locator('.incident-timeline').waitFor();
+    });
+
+    test.for([
+      ['lossy', { lossRate: 0.25 }, 'loses [12]\\d% of its packets', '^[12]\\d% loss$'],
+      ['slow', { delayMinMs: 200, delayMeanMs: 201 }, 'is slow: a round trip takes 4\\d\\d ms', '^4\\d\\d ms$'],
+    ] as const)('a link is %s', async ([name, network, words, label]) => {
+      const [a = '', b = ''] = names.filter((one) => one !== leader);
+      cluster.world.setLink(a, b, network);
+      cluster.world.setLink(b, a, network);
+      await cluster.load(80_000, [[leader, 'ADD writes 1']]);
+      const { sentence, timeline } = await firstScreen(`${name}-link`);
+      expect(sentence).toMatch(new RegExp(`^The link between ${a} and ${b} ${words}\\.$`));
+      expect(timeline).toContain(`link to ${b}`);
+      await page.waitForFunction((pattern) =>
+        [...(globalThis as unknown as { canvasTexts: Map<string, number> }).canvasTexts.keys()].some((text) => new RegExp(pattern).test(text)), label);
     });
 
     test('heavy queries overload all nodes', { tags: 'night' }, async () => {
@@ -312,7 +339,7 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
         /^n1, n2, n3 could not keep up with queries \(overloaded\) for at least 2\d\.\d s: [^,]*$/,
       );
       const timeouts = await page.getByRole('listitem').filter({ hasText: 'QUERY_TIMEOUT' }).allInnerTexts();
-      expect(timeouts.at(-1)).toMatch(/cause: n1, n2, n3 could not keep up/);
+      expect(timeouts[0]).toMatch(/cause: n1, n2, n3 could not keep up/);
     });
 
     test('apply is slow', { tags: 'night' }, async () => {

@@ -1,5 +1,5 @@
 /** What the page makes of the traces of real nodes: incidents, gaps, Raft groups, titles and the search. */
-import { redactedId, traceHeader, type TraceStep } from '@cluster/core';
+import { redactedId, type TraceStep } from '@cluster/core';
 import { describe, expect, test } from 'vitest';
 import { headlineOf, sentenceOf } from '../src/page/run/incidents/headline.ts';
 import type { Incident } from '../src/page/run/incidents/incident.ts';
@@ -7,33 +7,10 @@ import { incidentsOf } from '../src/page/run/incidents/incidents.ts';
 import { routesOf } from '../src/page/run/incidents/routing.ts';
 import { mergeLogs } from '../src/page/run/merge-logs.ts';
 import { inSelectedGroup, Moments } from '../src/page/run/moments.ts';
-import { RunLog } from '../src/page/run/run-log.ts';
+import type { RunLog } from '../src/page/run/run-log.ts';
 import { matcherOf } from '../src/page/run/search.ts';
 import { titleOf } from '../src/page/run/titles.ts';
-
-type Fields = Readonly<Record<string, unknown>> & { readonly type: string };
-type Parts = Partial<Pick<TraceStep, 'machines' | 'view' | 'repeats'>> & {
-  readonly effects?: readonly Fields[];
-};
-type Draft = readonly [ms: number, node: string, core: string, input: Fields, parts?: Parts];
-
-const originMs = Date.UTC(2027, 0, 2, 3, 4, 5);
-
-/** Merges one trace for each node. */
-function logOf(...drafts: readonly Draft[]): RunLog {
-  const logs = [...new Set(drafts.map(([, node]) => node))].map((name) => {
-    const log = new RunLog(traceHeader());
-    const own = drafts.filter(([, node]) => node === name).toSorted(([a], [b]) => a - b);
-    log.append(
-      own.map(([t, node, core, input, parts], at) => {
-        const place = { seq: at + 1, t, at: originMs + t, node, core, cause: null };
-        return { kind: 'step', ...place, input, machines: [], effects: [], ...parts };
-      }),
-    );
-    return log;
-  });
-  return mergeLogs(logs) ?? (logs[0] as RunLog);
-}
+import { type Draft, type Fields, logOf, originMs, type Parts, stall } from './drafts.ts';
 
 const role = (from: string, to: string, silentMs = 0): TraceStep['machines'] => [
   {
@@ -55,10 +32,6 @@ const raft = (ms: number, node: string, view: NonNullable<Parts['view']>, core =
   { view },
 ];
 const electionTimer = { type: 'TIMER', timer: 'role/xstate.after.electionTimeout.raft.role.follower' };
-const stall = (ms: number, node: string, forMs: number): Draft[] => [
-  [ms, node, 'world', { type: 'PAUSED', ms: forMs }],
-  [ms + forMs, node, 'world', { type: 'RESUMED', ms: forMs }],
-];
 const texts = (log: RunLog): readonly (readonly (string | undefined)[])[] =>
   incidentsOf(log).map(({ text, cause }) => [
     text,

@@ -1,5 +1,7 @@
 /** What went wrong in the open trace of real nodes, as signals, and the incident that the page shows. */
 import { batch, computed, signal } from '@preact/signals';
+import type { DegradedLink } from './run/incidents/degraded-links.ts';
+import { Evidence } from './run/incidents/evidence.ts';
 import { headlineOf } from './run/incidents/headline.ts';
 import {
   type BrokenLink,
@@ -11,7 +13,7 @@ import {
 } from './run/incidents/incident.ts';
 import { incidentsOf } from './run/incidents/incidents.ts';
 import { routesOf } from './run/incidents/routing.ts';
-import { type SlowPeriod, slowPeriodsOf } from './run/incidents/slowness.ts';
+import type { SlowPeriod } from './run/incidents/slowness.ts';
 import { isStepping, reveal, run, seekTime } from './state.ts';
 
 /** Null for a simulation and for live nodes. */
@@ -19,8 +21,10 @@ export const report = computed(() => {
   const open = run.value;
   if (open === null || !open.log.isReal || open.connections.value !== null) return null;
   const { log } = open;
-  const incidents = incidentsOf(log);
-  return { log, incidents, routes: routesOf(log), slow: slowPeriodsOf(log), links: linksOf(incidents) };
+  const evidence = new Evidence(log);
+const { slow, degraded } = evidence;
+const incidents = incidentsOf(log, evidence);
+  return { log, incidents, routes: routesOf(log), slow, degraded, links: linksOf(incidents) };
 });
 
 /** Several incidents prove the same link broken, each for a part of the time. */
@@ -61,13 +65,17 @@ export function showIncident(): void {
   batch(() => {
     reveal(incident?.index ?? 0);
     if (incident === undefined) return;
-    if (incident.toMs > incident.fromMs) seekTime((incident.fromMs + incident.toMs) / 2);
+    const { fromMs, toMs } = incident.stalls?.at(-1) ?? incident;
+    if (toMs > fromMs) seekTime((fromMs + toMs) / 2);
     isStepping.value = false;
   });
 }
 
 export const brokenLinksAt = (ms: number): readonly BrokenLink[] =>
   report.value?.links.filter((link) => overlap(link, instant(ms))) ?? [];
+
+export const degradedLinksAt = (ms: number): readonly DegradedLink[] =>
+  report.value?.degraded.filter((link) => overlap(link, instant(ms))) ?? [];
 
 export const slowAt = (node: string, ms: number): readonly SlowPeriod[] =>
   report.value?.slow.filter((one) => one.node === node && overlap(one, instant(ms))) ?? [];

@@ -67,12 +67,14 @@ export function subtitleOf(node: NodeNow | undefined): string {
   return '';
 }
 
-/** The variable of the style sheet with the colour of a status. */
+/** The variable of the style sheet with the colour of a status. Orange is reserved for what is slow. */
 export function colourOf(status: string): string {
   if (/^(leader|steward)/.test(status)) return '--good';
-  if (/candidate|^(taking|joining|lapsed|frozen)/i.test(status)) return '--warm';
+  if (/candidate|^(taking|joining)/i.test(status)) return '--violet';
+  if (status.startsWith('frozen')) return '--frozen';
+  if (status.startsWith('lapsed')) return '--bad';
   if (/^(down|failed|ended|silent)/.test(status)) return '--faint';
-  if (status.startsWith('learner')) return '--violet';
+  if (status.startsWith('learner')) return '--soft';
   return '--accent';
 }
 

@@ -29,3 +29,5 @@ export function duration(ms: number): string {
   if (ms < 120_000) return `${(ms / 1000).toFixed(1)} s`;
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
 }
+
+export const latencyText = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : duration(ms));

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import { report, showIncident, shownIncident } from '../report.ts';
 import { sentenceOf } from '../run/incidents/headline.ts';
+import { severities } from '../run/incidents/incident.ts';
 import { dayAndTime } from '../run/times.ts';
 import { isStepping, reveal } from '../state.ts';
 
@@ -10,7 +11,7 @@ export function Headline(): JSX.Element | null {
   if (report.value === null || incident === undefined) return null;
   const sentence = sentenceOf(incident);
   return (
-    <section class={`headline${isStepping.value ? ' brief' : ''}`} aria-label="What happened">
+    <section class={`headline${isStepping.value ? ' brief' : ''}${incident.severity === severities.serious ? ' serious' : ''}`} aria-label="What happened">
       <time>{dayAndTime(report.value.log, incident.fromMs)}</time>
       <p title={sentence}>{sentence}</p>
       <button onClick={() => (isStepping.value ? showIncident() : reveal(incident.index))}>

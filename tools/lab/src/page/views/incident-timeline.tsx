@@ -2,6 +2,7 @@
 import { computed } from '@preact/signals';
 import type { JSX, TargetedMouseEvent } from 'preact';
 import { report, shortList, shownIncident } from '../report.ts';
+import { linkLabel } from '../run/incidents/degraded-links.ts';
 import {
   type BrokenLink,
   type Incident,
@@ -33,7 +34,7 @@ const ticksMax = 12;
 const labelledPercentMin = 4;
 
 function windowOf(log: RunLog, incident: Incident): Period {
-  const { fromMs, toMs } = spanOf([incident, ...(incident.cause?.links ?? [])]);
+  const { fromMs, toMs } = spanOf([incident, ...(incident.cause?.links ?? []), ...(incident.cause?.stalls ?? [])]);
   const marginMs = Math.max(marginMsMin, (toMs - fromMs) / 6);
   return {
     fromMs: Math.max(0, fromMs - marginMs),
@@ -72,16 +73,23 @@ function linkBarsOf(node: string, links: readonly BrokenLink[]): readonly Bar[] 
 }
 
 function troublesOf(node: string): readonly Bar[] {
-  const { slow = [], links = [] } = report.value ?? {};
+  const { slow = [], links = [], degraded = [] } = report.value ?? {};
+  const stalls = shownIncident.value?.stalls ?? shownIncident.value?.cause?.stalls ?? [];
   const incidents = new Set([shownIncident.value ?? [], shortList.value].flat());
   return [
     ...slow
       .filter((one) => one.node === node)
       .map((one) => ({ ...one, text: slowLabel(one), paint: '--warm' })),
+    ...stalls.filter((one) => one.node === node).map((one) => ({ ...one, text: duration(one.toMs - one.fromMs), paint: '--frozen' })),
     ...linkBarsOf(node, links),
+    ...degraded.filter(({ ends }) => ends.includes(node)).map((link) => ({
+      ...link,
+      text: `link to ${link.ends.find((end) => end !== node)}: ${linkLabel(link)}`,
+      paint: link.fault === 'loss' ? '--bad' : '--warm',
+    })),
     ...[...incidents]
       .filter((one) => !isResource(one.kind) && (one.kind !== 'routing' || one === shownIncident.value))
-      .filter(({ nodes }) => nodes.includes(node))
+      .filter(({ kind, nodes }) => kind !== 'link' && kind !== 'stall' && nodes.includes(node))
       .map((one) => ({ ...one, text: one.summary ?? one.text, paint: '--bad' })),
   ];
 }

@@ -11,6 +11,12 @@ import { index, isStepping, reveal, run, selectedMachine, selectedNode } from '.
 import { Splitter } from './splitter.tsx';
 
 const routesMax = 50;
+/** Of the earlier and less severe entries, the latest are listed: more than fill the panel. */
+const othersMax = 50;
+/** A window that has no room for both the list and the ring while stepping. */
+const lowWindow = matchMedia('(height < 850px)');
+const isLow = signal(lowWindow.matches);
+lowWindow.addEventListener('change', ({ matches }) => (isLow.value = matches));
 /** The run whose list is expanded. */
 const expanded = signal<unknown>(null);
 
@@ -22,15 +28,15 @@ export function Incidents(): JSX.Element | null {
   if (report.value === null) return null;
   const { log, incidents, routes } = report.value;
   const current = isStepping.value ? undefined : shownIncident.value;
-  // Beside an incident, one that was over before it began would look like its cause.
+  // Beside an incident, one that was over before it began would look like its cause, so it is listed apart.
   const major = shortList.value.filter(({ toMs }) => current === undefined || toMs >= current.fromMs);
-  const isLong = expanded.value === run.value?.id;
-  const shown = isLong ? incidents : major;
-  const more = incidents.length - major.length;
+  const others = incidents.filter((one) => !major.includes(one)).toReversed();
+  const more = expanded.value === run.value?.id ? 0 : Math.max(0, others.length - othersMax);
+  const entry = (incident: Incident): JSX.Element => <Entry key={`${incident.index} ${incident.text}`} log={log} incident={incident} />;
   return (
     <>
       <section class="panel incidents" key={run.value?.id} ref={panel}>
-        <details open>
+        <details open={!(isStepping.value && isLow.value)}>
           <summary>
             <h2>
               {shortList.value.length === 0
@@ -39,17 +45,10 @@ export function Incidents(): JSX.Element | null {
             </h2>
           </summary>
           <ol aria-label="What went wrong">
-            {shown.map((incident) => (
-              <Entry key={`${incident.index} ${incident.text}`} log={log} incident={incident} />
-            ))}
-          </ol>
-          {more === 0 ? null : (
-            <button class="link" onClick={() => (expanded.value = isLong ? null : run.value?.id)}>
-              {isLong
-                ? 'Show fewer'
-                : `Show ${more} more, ${major.length < shortList.value.length ? 'earlier or ' : ''}less severe`}
-            </button>
-          )}
+{major.map(entry)}</ol>
+{others.length === 0 ? null : (<><h3>Earlier or less severe, latest first</h3>
+<ol aria-label="What went wrong earlier, or was less severe">{others.slice(0, others.length - more).map(entry)}</ol></>)}
+{more === 0 ? null : (<button class="link" onClick={() => (expanded.value = run.value?.id)}>Show {more} more</button>)}
         </details>
         {routes.length === 0 ? null : (
           <details>

@@ -9,6 +9,7 @@ import { activePaths, breakpointOn, nameInTrace, whyNot } from '../run/why-not.t
 import { brief, milliseconds, noDataSince, spaced, timerName } from '../run/labels.ts';
 import { toggleBreakpoint } from '../breakpoints.ts';
 import { chartOf } from '../charts.ts';
+import { report } from '../report.ts';
 import { guardsOf, namesOf } from '../run/source-names.ts';
 import {
   askWhoWrote,
@@ -99,7 +100,7 @@ export function MachinePanel(): JSX.Element {
         <button
           aria-pressed={isWhole.value}
           title="Show the whole statechart, or draw it at full size and scroll"
-          onClick={() => (isWhole.value = !isWhole.value)}
+          onClick={() => (chosenFit.value = !isWhole.value)}
         >
           Fit
         </button>
@@ -141,7 +142,9 @@ function MachineChoice(): JSX.Element {
   );
 }
 
-const isWhole = signal(true);
+const chosenFit = signal<boolean | null>(null);
+/** A real trace leaves less room for the chart, so it opens at a legible size. */
+const isWhole = computed(() => chosenFit.value ?? report.value === null);
 const listsSources = signal(false);
 
 const labelOf = (now: MachineNow): string => {

@@ -206,7 +206,8 @@ export function KnownOthers(): JSX.Element | null {
   );
 }
 
-const termColours = 6;
+/** The other colours resemble those of a fault or an election. */
+const termColours = 3;
 
 /** The end of a log, with a cell for each entry. The colour shows its term, and committed entries are filled. */
 function Entries({ latest, commit }: { latest: unknown; commit: unknown }): JSX.Element {

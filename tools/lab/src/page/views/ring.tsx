@@ -14,7 +14,8 @@ import {
   textMs,
   timeMs,
 } from '../state.ts';
-import { brokenLinksAt, slowAt } from '../report.ts';
+import { brokenLinksAt, degradedLinksAt, slowAt } from '../report.ts';
+import { linkLabel } from '../run/incidents/degraded-links.ts';
 import { slowLabel } from '../run/incidents/slowness.ts';
 import { Canvas, colour, type Surface } from './canvas.tsx';
 import { messageColour, messageVariable } from './message-colours.ts';
@@ -113,6 +114,33 @@ function drawBrokenLinks({ pen }: Surface, ring: Ring, nowMs: number): void {
     pen.setLineDash([]);
     cross(pen, { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2 }, 5);
     if (isOneWay) for (const turn of [-0.45, 0.45]) line(pen, tip, back(tip, 10, turn));
+  }
+}
+
+/** More labels would cover each other. */
+const labelledLinksMax = 6;
+
+/** Draws a lossy link dotted and a slow link solid, each with its measurement. */
+function drawDegradedLinks({ pen }: Surface, ring: Ring, nowMs: number): void {
+  const links = degradedLinksAt(nowMs);
+  pen.font = font(11, 600);
+  pen.textAlign = 'center';
+  pen.textBaseline = 'middle';
+  pen.lineWidth = links.length > labelledLinksMax ? 1 : 3;
+  for (const link of links) {
+    const [a, b] = link.ends.map((node) => ring.places.get(node));
+    if (a === undefined || b === undefined) continue;
+    pen.strokeStyle = colour(link.fault === 'loss' ? '--bad' : '--warm');
+    pen.setLineDash(link.fault === 'loss' ? [3, 3] : []);
+    line(pen, a, b);
+    pen.setLineDash([]);
+    if (links.length > labelledLinksMax) continue;
+    const [label, x, y] = [linkLabel(link), (a.x + b.x) / 2, (a.y + b.y) / 2];
+    const width = pen.measureText(label).width + 6;
+    pen.fillStyle = colour('--panel');
+    pen.fillRect(x - width / 2, y - 8, width, 16);
+    pen.fillStyle = pen.strokeStyle;
+    pen.fillText(label, x, y);
   }
 }
 
@@ -250,6 +278,7 @@ function draw(surface: Surface): void {
   }
   drawCuts(surface, ring, now);
   drawBrokenLinks(surface, ring, nowMs);
+  drawDegradedLinks(surface, ring, nowMs);
   for (const sent of log.around(nowMs, nowMs)) {
     const at = positionOf(sent, nowMs, log, ring);
     if (at === null) continue;

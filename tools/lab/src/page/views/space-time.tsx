@@ -263,7 +263,7 @@ function drawLit(pen: CanvasRenderingContext2D, view: View): void {
   const { log } = view;
   const { past, future } = related.value;
   const isLit = (at: number): boolean => at === index.value || past.has(at) || future.has(at);
-  const [before, after, world] = [colour('--accent'), colour('--warm'), colour('--bad')];
+  const [before, after, world] = [colour('--accent'), colour('--good'), colour('--bad')];
   for (const at of lit.value) {
     if (at < view.first || at === -1) continue;
     const sent = log.messageOf(at);

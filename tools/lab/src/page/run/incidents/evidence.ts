@@ -3,13 +3,15 @@
  * silence: that something happened at about the same time is not enough.
  */
 import { type Notable, notableOf, type TraceStep } from '@cluster/core';
-import { brief } from '../brief.ts';
 import { groupOf } from '../groups.ts';
 import type { RunLog } from '../run-log.ts';
-import { duration, timeIn } from '../times.ts';
+import { timeIn } from '../times.ts';
+import { type DegradedLink, degradedLinksOf, linkCause } from './degraded-links.ts';
 import { type BrokenLink, type Cause, instant, overlap, unknownCause } from './incident.ts';
 import { type Outage, Outages } from './outages.ts';
+import { reasonInWords, reasonOf } from './reasons.ts';
 import { type Resource, slowCause, type SlowPeriod, slowPeriodsOf } from './slowness.ts';
+import { type Stall, stallCause } from './stalls.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -17,14 +19,6 @@ export interface Rare extends Notable {
   readonly index: number;
   readonly step: TraceStep;
   readonly atMs: number;
-}
-
-export interface Stall {
-  readonly node: string;
-  /** Of the step at which it begins. */
-  readonly index: number;
-  readonly fromMs: number;
-  readonly ms: number;
 }
 
 /** A node that one of its peers did not hear from. */
@@ -57,14 +51,12 @@ const endStates = new Set([
 
 const fatalFailures = new Set(['start failed', 'node failed', 'uncaught exception']);
 
-export const reasonOf = ({ code, reason }: Notable): string =>
-  brief(
-    // The reason of a redacted error ends with its code.
-    [code, reason?.endsWith(`: ${code}`) ? reason.slice(0, -`: ${code}`.length) : reason]
-      .filter((part) => part !== undefined)
-      .join(', '),
-    300,
-  );
+const recordedCause = (index: number, what: string, failure: Notable): Cause => ({
+  kind: 'recorded',
+  index,
+  text: `${what}: ${reasonOf(failure)}`,
+  summary: [what, reasonInWords(failure)].filter(Boolean).join(': '),
+});
 
 /** Whether an error code only says that a peer did not respond. */
 export const isNoResponse = (code = ''): boolean =>
@@ -101,6 +93,7 @@ export class Evidence {
   readonly rare: Rare[] = [];
   readonly stalls: Stall[] = [];
   readonly slow: readonly SlowPeriod[];
+  readonly degraded: readonly DegradedLink[];
   /** What the nodes have concluded themselves, by the rule of `cluster status`. */
   readonly #oneWay: { readonly index: number; readonly link: BrokenLink }[] = [];
   readonly #boundaries: Boundary[] = [];
@@ -117,7 +110,7 @@ export class Evidence {
       const atMs = log.timeAt(index);
       const notable = notableOf(step);
       if (input.type === 'PAUSED' && typeof ms === 'number')
-        this.stalls.push({ node, index, fromMs: atMs, ms });
+        this.stalls.push({ node, index, fromMs: atMs, toMs: atMs + ms, ms });
       if (core !== 'world' && originOf(step) - (origins.get(node) ?? -Infinity) >= clockJumpMsMin) {
         origins.set(node, originOf(step));
         this.#boundaries.push({ index, node, group: undefined });
@@ -128,6 +121,7 @@ export class Evidence {
         this.rare.push({ ...notable, subject: notable.subject ?? this.#dialled(index), index, step, atMs });
     }
     this.slow = slowPeriodsOf(log);
+this.degraded = degradedLinksOf(log, this.stalls, this.slow);
     for (const rare of this.rare) if (rare.what === 'one-way partition') this.#addOneWay(rare);
   }
 
@@ -177,7 +171,7 @@ export class Evidence {
       (outage && this.#rejection(absence, outage)) ??
       this.oneWayBetween(observer, node, index) ??
       (outage && this.#partition(absence, outage)) ??
-      (mayBeDead ? undefined : (this.#stall(absence, outage) ?? this.#slowness(absence))) ??
+      (mayBeDead ? undefined : (this.#stall(absence, outage) ?? this.#slowness(absence) ?? this.#degradedLink(absence))) ??
       unknown
     );
   }
@@ -198,16 +192,9 @@ export class Evidence {
       return unknownCause(index, textOf(peers.filter((peer) => !absent.includes(peer))));
     const links = absent.flatMap(({ cause }) => cause.links ?? []);
     const isCutOff = links.length === absent.length && !links.some(({ isOneWay }) => isOneWay);
-    return {
-      ...first.cause,
-      links,
-      text: isCutOff
-        ? partitionText(
-            observer,
-            absent.map(({ node }) => node),
-          )
-        : textOf(absent),
-    };
+    if (isCutOff) return { ...first.cause, links, text: partitionText(observer, absent.map(({ node }) => node)) };
+    const summary = [...new Set(absent.map(({ cause }) => cause.summary ?? cause.text))].join('; ');
+    return { ...first.cause, links, text: textOf(absent), summary };
   }
 
   /** The failure or shutdown after which a node was still down at a step. */
@@ -226,7 +213,7 @@ export class Evidence {
     if (notable?.kind === 'failure' && (ends || fatalFailures.has(notable.what)))
       this.#boundaries.push({
         ...place,
-        end: { kind: 'recorded', index, text: `${node} failed: ${reasonOf(notable)}` },
+        end: recordedCause(index, `${node} failed`, notable),
       });
     else if (ends)
       this.#boundaries.push({ ...place, end: { kind: 'shutdown', index, text: `${node} shut down` } });
@@ -270,11 +257,7 @@ export class Evidence {
       const step = this.log.steps[index] as TraceStep;
       const failure = step.core === 'transport' ? notableOf(step) : null;
       if (failure?.what === 'connection failed' && !isNoResponse(failure.code))
-        return {
-          kind: 'recorded',
-          index,
-          text: `${observer} and ${node} could not connect: ${reasonOf(failure)}`,
-        };
+return recordedCause(index, `${observer} and ${node} could not connect`, failure);
     }
     return undefined;
   }
@@ -319,6 +302,18 @@ export class Evidence {
     return { kind: 'partition', index: shown ?? first, text: partitionText(observer, [node]), links: [link] };
   }
 
+  /** A slow link accounts for a degraded path, but not for a silence of several round trips. */
+  #degradedLink({ node, observer, index, silentMs = silentMsDefault }: Absence): Cause | undefined {
+    const now = instant(this.log.timeAt(index));
+    const isDegrading = this.log.steps[index]?.machines.some(({ to }) => to === 'degraded') === true;
+    const link = this.degraded.find(
+      (one) =>
+        node !== observer && one.ends.includes(node) && one.ends.includes(observer) && overlap(one, now) &&
+        (one.fault === 'loss' || isDegrading || 2 * one.value > silentMs),
+    );
+    return link && linkCause(link);
+  }
+
   /** A slow event loop delays every message. A slow disk delays only those of Raft. */
   #slowness({ node, observer, core, index, silentMs = silentMsDefault }: Absence): Cause | undefined {
     const periods = this.slowAt(
@@ -344,8 +339,7 @@ export class Evidence {
     const toMs = Math.max(atMs, outage?.toMs ?? atMs);
     const stall = this.#longestStall([node, observer], fromMs, toMs);
     if (stall === undefined || stall.fromMs > atMs || 2 * stall.overlapMs <= toMs - fromMs) return undefined;
-    const text = `${stall.node} stalled for ${duration(stall.ms)}: its event loop did not run`;
-    return { kind: 'stall', index: stall.index, text };
+return stallCause(stall, this.stalls);
   }
 
   #longestStall(

@@ -4,12 +4,12 @@
  */
 import { brief } from '../brief.ts';
 import { mainGroup } from '../groups.ts';
-import { grouped } from '../labels.ts';
+import { grouped, spaced } from '../labels.ts';
 import { addressText } from '../member-names.ts';
 import { packetOf } from '../message-kind.ts';
 import { dayAndTime, duration } from '../times.ts';
-import { titleOf } from '../titles.ts';
-import { type Evidence, isNoResponse, type Rare, reasonOf } from './evidence.ts';
+import { probesInWords } from './degraded-links.ts';
+import { type Evidence, isNoResponse, type Rare } from './evidence.ts';
 import {
   type Cause,
   type Incident,
@@ -21,6 +21,7 @@ import {
   unknownCause,
 } from './incident.ts';
 import { isHearsay } from './outages.ts';
+import { reasonInWords, reasonOf } from './reasons.ts';
 import { slowCause } from './slowness.ts';
 
 /** After a longer pause, the same failure is another incident. */
@@ -29,6 +30,9 @@ const episodeMs = 60_000;
 const verdictEpisodeMs = 10_000;
 /** The two sides of a connection, and the log line, report a failure within this time. */
 const echoMs = 2000;
+
+/** A voter change that takes longer is an incident, even if it succeeds. */
+const voterChangeMs = 30_000;
 
 /** A step is compared with this many of an episode's latest. */
 const comparedMax = 20;
@@ -158,8 +162,8 @@ function reportOf(
   howLong = '',
 ): string {
   const { step, what } = rare;
-  // A record may also name what failed, such as a lock.
-  const names = episode.flatMap((one) => [one.subject, (one.step.input as Fields)['subject']]);
+  // A record may also name what failed, such as a lock. The ID of a node lease only repeats the node's name.
+  const names = episode.flatMap((one) => [one.subject, what.startsWith('node lease') ? undefined : (one.step.input as Fields)['subject']]);
   const subject =
     listed(names.filter((name) => typeof name === 'string').map((name) => brief(name))) || undefined;
   const logged = (step.input as Fields)['level'] === 'error' ? 'error' : 'warning';
@@ -167,7 +171,7 @@ function reportOf(
   const action = isLogged(rare)
     ? logged
     : subject === undefined && reason === ''
-      ? `${step.core}: ${what}`
+      ? `${spaced(step.core).replace(':', ' ')}: ${what}`
       : what;
   return `${step.node}: ${action}${subject === undefined ? '' : ` (${subject})`}${howLong}${reason === '' ? '' : `: ${reason}`}`;
 }
@@ -188,7 +192,8 @@ function failure(evidence: Evidence, episode: Episode): Incident {
   );
   const until = dayAndTime(evidence.log, (episode.at(-1) ?? first).atMs);
   const nodes = listed(episode.map((rare) => rare.step.node));
-  const reason = [first, ...episode.filter(isLogged)].map(reasonOf).find((text) => text !== '') ?? '';
+  const telling = [first, ...episode.filter(isLogged)].find((rare) => reasonOf(rare) !== '') ?? first;
+  const reason = reasonOf(telling);
   // The manager's machines retry what has failed without a reason.
   const isRoutine =
     what === 'call rejected' ||
@@ -201,12 +206,31 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     kind: step.core === 'balancer' ? 'routing' : 'failure',
     nodes: [...new Set(episode.map((rare) => rare.step.node))],
     ...period,
-    summary: reportOf(first, reason, isRecord(first) ? episode : [first], forPeriod(period)),
+    summary: reportOf(first, reasonInWords(telling), isRecord(first) ? episode : [first], forPeriod(period)),
     index,
     text: `${reportOf(first, reason, isRecord(first) ? episode : [first])}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined || reasonOf(other) === reason ? '' : `; ${reportOf(other)}`}${repeats}`,
-    severity: isRoutine ? severities.warning : severities.serious,
+    severity: isHarmlessVoterChange(evidence, episode) ? severities.minor : isRoutine ? severities.warning : severities.serious,
     cause: cause ?? (reason === '' ? unknownCause(index) : undefined),
   };
+}
+
+/**
+ * The autopilot asks nodes that decline to vote, such as one that was just removed. It also races with an operator's change, and retries.
+ * Neither is a fault, provided that the change is soon committed.
+ */
+function isHarmlessVoterChange({ rare }: Evidence, episode: Episode): boolean {
+  const [{ what, reason = '', step, subject = step.node, atMs }] = episode;
+  if (what !== 'voter change failed') return false;
+  if (reason.endsWith('it is not eligible')) return true;
+  const untilMs = atMs + voterChangeMs;
+  const committed = rare
+    .filter((one) => one.step.core === mainGroup && one.atMs <= untilMs)
+    .flatMap((one) => (one.step.effects as readonly Fields[]).filter(({ type }) => type === 'membersChanged'))
+    .toSorted((a, b) => Number(a['index']) - Number(b['index']))
+    .at(-1)?.['configuration'] as Fields | undefined;
+  if (committed === undefined || periodOf(episode).toMs > untilMs) return false;
+  const isAmong = (...roles: readonly string[]): boolean => roles.flatMap((role) => committed[role]).includes(subject);
+  return reason.startsWith('cannot remove') ? !isAmong('voters', 'outgoing', 'learners') : isAmong('voters', 'staging');
 }
 
 function oneWay(episode: Episode, cause: Cause | undefined): Incident {
@@ -220,7 +244,7 @@ function oneWay(episode: Episode, cause: Cause | undefined): Incident {
 /** A call needs its own node and a majority. The slowness of one other node does not account for its timeout. */
 function whyOutOfTime(evidence: Evidence, { index, step }: Rare): Cause | undefined {
   const { log } = evidence;
-  const periods = evidence.slowAt(index, ['disk', 'apply', 'queue', 'eventLoop'], timeoutMsMin);
+  const periods = evidence.slowAt(index, ['disk', 'apply', 'lock', 'queue', 'eventLoop'], timeoutMsMin);
   const leader = evidence.rare.findLast(
     (one) => one.what === 'leader elected' && one.step.core === mainGroup && one.index < index,
   )?.subject;
@@ -292,15 +316,13 @@ function whyJudged(evidence: Evidence, rare: Rare, node: string): Cause {
   const { index, step } = rare;
   const cause = evidence.explain({ node, observer: step.node, core: step.core, index });
   if (cause.kind !== 'unknown') return cause;
-  const reason = reasonOf(rare);
-  if (step.core !== 'balancer' && step.core !== 'health')
-    return { ...cause, text: [reason, cause.text].filter(Boolean).join('; ') };
+  const [reason, words] = [reasonOf(rare), reasonInWords(rare)];
+  const observed = (text: string): string => [text || probesInWords(step), cause.text].filter(Boolean).join('; ');
+  const unknown = { ...cause, text: observed(reason), summary: observed(words) };
+  if (step.core !== 'balancer' && step.core !== 'health') return unknown;
   const slow = whyFailing(evidence, index, node);
   if (slow !== undefined && rare.what !== 'path down' && rare.what !== 'path degraded') return slow;
-  // These two record the errors or measurements on which they act.
-  const { event } = step.machines.find(({ from, to }) => from !== to) ?? {};
-  const figures = Object.entries(event ?? {}).filter(([, value]) => typeof value === 'number');
-  if (reason === '' && figures.length === 0) return cause;
-  const text = reason || `${titleOf(evidence.log, index)} (${brief(Object.fromEntries(figures), 120)})`;
-  return { kind: 'recorded', index, text };
+  if (rare.what === 'peer failing') return { kind: 'recorded', index, text: `calls to ${brief(node)} failed` };
+  // These two record the errors on which they act.
+  return reason === '' ? unknown : { kind: 'recorded', index, text: reason, summary: `${step.node} reported: ${words}` };
 }

@@ -14,8 +14,9 @@ function covers(other: Incident, latest: Incident): boolean {
   const { kind, cause } = latest;
   if (!overlap(other, latest, kind === 'routing' ? routingSlackMs : slackMs)) return false;
   if (isResource(kind) || cause?.kind === 'slow') return isResource(other.kind);
+  if (cause?.kind === 'link') return other.kind === 'link';
   // An overloaded machine stalls, and so does a synchronous `apply`.
-  if (cause?.kind === 'stall' && isResource(other.kind) && other.kind !== 'disk') return true;
+  if (cause?.kind === 'stall' && ['apply', 'queue', 'eventLoop'].includes(other.kind)) return true;
   if (kind === 'routing' || isUnexplained(latest)) return !isUnexplained(other);
   // A node learns only after a partition that it has lost its lease.
   if (cause === undefined && other.cause?.kind === 'partition') return latest.toMs <= other.toMs + slackMs;
@@ -36,11 +37,12 @@ export function headlineOf(incidents: readonly Incident[]): Incident | undefined
 }
 
 export function sentenceOf({ text, summary = text, cause }: Incident): string {
+  const reason = cause?.summary ?? cause?.text ?? '';
   const why =
     cause === undefined
       ? ''
       : cause.kind === 'unknown'
-        ? ` (cause unknown${cause.text === '' ? '' : `: ${cause.text}`})`
-        : `, because ${cause.kind === 'partition' ? 'of a ' : ''}${cause.text}`;
+        ? `. The cause is unknown${reason === '' ? '' : `: ${reason}`}`
+        : `, because ${cause.kind === 'partition' ? 'of a ' : ''}${reason}`;
   return `${summary}${why}`.replace(/\.?$/, '.');
 }

@@ -21,6 +21,10 @@ export const spanOf = (periods: readonly Period[]): Period => ({
   toMs: Math.max(...periods.map(({ toMs }) => toMs)),
 });
 
+export interface NodePeriod extends Period {
+  readonly node: string;
+}
+
 /** Packets from one node did not reach another. */
 export interface BrokenLink extends Period {
   readonly from: string;
@@ -31,7 +35,11 @@ export interface BrokenLink extends Period {
 
 /** Why something happened. If that is `unknown`, the text only says what was observed, and may be empty. */
 export interface Cause extends Finding {
-  readonly kind: 'recorded' | 'shutdown' | 'stall' | 'slow' | 'partition' | 'unknown';
+  readonly kind: 'recorded' | 'shutdown' | 'stall' | 'slow' | 'link' | 'partition' | 'unknown';
+  /** For the headline, without error codes. Default: `text`. */
+  readonly summary?: string;
+  /** A stall and its repetitions. */
+  readonly stalls?: readonly NodePeriod[];
   /** Those of a partition. */
   readonly links?: readonly BrokenLink[];
 }
@@ -42,8 +50,10 @@ export const unknownCause = (index: number, text = ''): Cause => ({ kind: 'unkno
 export const incidentKinds = [
   'disk',
   'apply',
+  'lock',
   'queue',
   'eventLoop',
+  'link',
   'leaderless',
   'failure',
   'election',
@@ -59,6 +69,8 @@ export interface Incident extends Finding, Period {
   readonly nodes: readonly string[];
   /** What happened to whom and for how long. Default: `text`. */
   readonly summary?: string;
+  /** Those of a series of stalls. */
+  readonly stalls?: readonly NodePeriod[];
   /** Decides whether it is in the short list. */
   readonly severity: Severity;
   /** Absent if the text has the reason. */

@@ -1,11 +1,13 @@
 /** The periods in which a node has reported a slow resource, from its `SLOW` steps. */
 import type { RunLog } from '../run-log.ts';
-import { duration } from '../times.ts';
+import { brief } from '../brief.ts';
+import { duration, latencyText } from '../times.ts';
 import { type Cause, type Incident, listed, overlap, type Period, severities, spanOf } from './incident.ts';
 
 const words = {
   disk: { name: 'slow disk', what: 'had a slow disk', figure: 'an fsync of the Raft log took' },
   apply: { name: 'slow apply', what: 'applied the Raft log slowly', figure: 'a batch of entries took' },
+  lock: { name: 'write lock', what: 'had a contended write lock', figure: 'requests waited for' },
   queue: { name: 'overloaded', what: 'could not keep up with queries', figure: 'they waited in a queue for' },
   eventLoop: { name: 'slow event loop', what: 'had a slow event loop', figure: 'timers were delayed by' },
 } as const;
@@ -18,6 +20,10 @@ export const isResource = (name: unknown): name is Resource =>
 export interface SlowPeriod extends Period {
   readonly node: string;
   readonly resource: Resource;
+  /** The shard, if the node names one. */
+  readonly database: string | undefined;
+  /** Such as `last held by a transaction on n2`. */
+  readonly holder: string | undefined;
   /** Of its first sample. */
   readonly index: number;
   /** The highest of its samples. */
@@ -40,6 +46,8 @@ export function slowPeriodsOf(log: RunLog): readonly SlowPeriod[] {
     const [latencyMs = 0, durationMs = 0, agoMs = 0] = ['latencyMs', 'durationMs', 'agoMs'].map(
       (name) => Number(figures[name]) || 0,
     );
+    const database = typeof figures['database'] === 'string' ? brief(figures['database']) : undefined;
+    const holder = /(last )?held by .*/.exec(brief(figures['detail'], 300))?.[0];
     const lastSlowMs = log.timeAt(index) - agoMs;
     const fromMs = Math.max(0, lastSlowMs - durationMs);
     const endMs = Math.max(log.timeAt(index), log.timeAt(log.lastOf.get(node) ?? index));
@@ -47,16 +55,15 @@ export function slowPeriodsOf(log: RunLog): readonly SlowPeriod[] {
     // Without a further sample, it lasted at most until the next one was due.
     const toMs = isOpen && agoMs < 2000 ? Math.min(endMs, lastSlowMs + sampledEveryMs) : lastSlowMs;
     const at = periods.findLastIndex(
-      (one) => one.node === node && one.resource === resource && Math.abs(one.fromMs - fromMs) < sameStartMs,
+      (one) => one.node === node && one.resource === resource && one.database === database && Math.abs(one.fromMs - fromMs) < sameStartMs,
     );
-    const first = periods[at] ?? { node, resource, index, fromMs, latencyMs };
-    const period = { ...first, toMs, isOpen, latencyMs: Math.max(latencyMs, first.latencyMs) };
+    const first = periods[at] ?? { node, resource, database, holder, index, fromMs, latencyMs };
+    const period = { ...first, holder: holder ?? first.holder, toMs, isOpen, latencyMs: Math.max(latencyMs, first.latencyMs) };
     periods[at === -1 ? periods.length : at] = period;
   }
   return periods;
 }
 
-const latencyText = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : duration(ms));
 
 /** Such as `slow disk, 700 ms`. */
 export const slowLabel = ({ resource, latencyMs }: SlowPeriod): string =>
@@ -66,11 +73,14 @@ const worstOf = (periods: readonly SlowPeriod[]): SlowPeriod =>
   periods.reduce((a, b) => (b.latencyMs > a.latencyMs ? b : a));
 
 function describe(periods: readonly SlowPeriod[], howLong = ''): string {
-  const { resource, latencyMs } = worstOf(periods);
+  const { resource, latencyMs, holder } = worstOf(periods);
   const nodes = periods.map(({ node }) => node).toSorted();
   const { name, what, figure } = words[resource];
   const overload = resource === 'queue' ? ` (${name})` : '';
-  return `${listed(nodes)} ${what}${overload}${howLong}: ${figure} ${nodes.length > 1 ? 'up to ' : ''}${latencyText(latencyMs)}`;
+  const shards = [...new Set(periods.flatMap(({ database }) => database ?? []))];
+  const where = shards.length === 0 ? '' : ` in ${shards.length === 1 ? 'shard' : 'shards'} ${listed(shards)}`;
+  const held = holder === undefined ? '' : `, and it was ${holder}`;
+  return `${listed(nodes)} ${what}${overload}${where}${howLong}: ${figure} ${nodes.length > 1 ? 'up to ' : ''}${latencyText(latencyMs)}${held}`;
 }
 
 /** The resource with the highest latency among these periods. Undefined if there are none. */
