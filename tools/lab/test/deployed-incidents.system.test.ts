@@ -111,7 +111,12 @@ describe.skipIf(executablePath === undefined || lacksNamespaces)(
       await cluster.untilReady();
 
       const page = await investigate();
-      const election = entriesOf(page, new RegExp(`replacing ${leader}.*group: data`)).last();
+      const elections = entriesOf(page, new RegExp(`replacing ${leader}.*group: data`));
+      // The earlier entries are listed below the current ones.
+      const current = elections.and(
+        page.getByLabel('What went wrong', { exact: true }).getByRole('listitem'),
+      );
+      const election = ((await current.count()) > 0 ? current : elections).last();
       const cause = election.getByRole('button', { name: /cause/ });
       expect(await cause.innerText()).toMatch(new RegExp(`${leader} .*injected bug`));
       await cause.click();

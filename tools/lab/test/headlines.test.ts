@@ -9,25 +9,36 @@ import { incidentsOf } from '../src/page/run/incidents/incidents.ts';
 import { type Draft, type Fields, logOf, type Parts, stall } from './drafts.ts';
 
 const machines = (await exportedMachines(workspaceRoot())).map(({ machine }) => machine);
-const running = ['a', 'b'].flatMap((node) => [0, 200_000].map((ms): Draft => [ms, node, 'swim', { type: 'TIMER' }]));
+const running = ['a', 'b'].flatMap((node) =>
+  [0, 200_000].map((ms): Draft => [ms, node, 'swim', { type: 'TIMER' }]),
+);
 
 /** A click makes any entry the headline. */
-const sentences = (...drafts: readonly Draft[]): string[] => incidentsOf(logOf(...running, ...drafts)).map(sentenceOf);
+const sentences = (...drafts: readonly Draft[]): string[] =>
+  incidentsOf(logOf(...running, ...drafts)).map(sentenceOf);
 
 function headline(...drafts: readonly Draft[]): string | undefined {
-  const incident = headlineOf(incidentsOf(logOf(...running, ...drafts)).filter(({ severity }) => severity > severities.minor));
+  const incident = headlineOf(
+    incidentsOf(logOf(...running, ...drafts)).filter(({ severity }) => severity > severities.minor),
+  );
   return incident && sentenceOf(incident);
 }
 
 const move = (machine: string, from: string, to: string, event: Fields): Parts => ({
   machines: [{ machine, instance: 'b', event, from, to, taken: [], context: {}, actions: [] }],
 });
-const failure = (fields: object, ms = 5000): Draft => [ms, 'a', 'world', { type: 'FAILURE', nodeId: 'a', ...fields }];
+const failure = (fields: object, ms = 5000): Draft => [
+  ms,
+  'a',
+  'world',
+  { type: 'FAILURE', nodeId: 'a', ...fields },
+];
 
 describe('no headline prints raw fields', () => {
   const fields = { someRatio: 0.123, rise: 4321 };
   /** The fields above, a constant, a name in camel case other than a timeout setting, a transition, or a missing value. */
-  const raw = /0\.123|4321|[A-Z]_[A-Z]|\b(?!\w+TimeoutMs)[a-z]+[A-Z]|[→{}[\]]|undefined|NaN|characters\)|: [.:]/;
+  const raw =
+    /0\.123|4321|[A-Z]_[A-Z]|\b(?!\w+TimeoutMs)[a-z]+[A-Z]|[→{}[\]]|undefined|NaN|characters\)|: [.:]/;
   const statesOf = (state: StateDefinition): StateDefinition[] => [state, ...state.states.flatMap(statesOf)];
 
   test('for any failure that a machine declares', () => {
@@ -50,13 +61,29 @@ describe('no headline prints raw fields', () => {
         ...[...events].flatMap((type) => sentences([5000, 'a', core, { type, ...fields }])),
         ...states.flatMap(({ key }) => {
           const type = key.replace(/^./, (first) => first.toUpperCase());
-          const effects = [{ type: 'notify', notice: type, member: { name: 'b' }, event: { type, peer: 'b', nodeId: 'b' } }];
+          const effects = [
+            { type: 'notify', notice: type, member: { name: 'b' }, event: { type, peer: 'b', nodeId: 'b' } },
+          ];
           const event = { type: 'SOME_EVENT', ...fields };
-          return sentences([5000, 'a', core, event, { ...move(machine.id, 'someState.inner', key, event), effects }]);
+          return sentences([
+            5000,
+            'a',
+            core,
+            event,
+            { ...move(machine.id, 'someState.inner', key, event), effects },
+          ]);
         }),
       ]);
     });
-    for (const what of ['path degraded', 'path down', 'peer failing', 'endpoint ejected', 'member suspected', 'node fenced', 'sync failed'])
+    for (const what of [
+      'path degraded',
+      'path down',
+      'peer failing',
+      'endpoint ejected',
+      'member suspected',
+      'node fenced',
+      'sync failed',
+    ])
       expect(found).toContainEqual(expect.stringContaining(what));
     expect(found.filter((sentence) => raw.test(sentence))).toEqual([]);
   });
@@ -67,7 +94,9 @@ describe('no headline prints raw fields', () => {
     ['MANAGER_WIDGET_TOO_LARGE, caused by SQL_DISK_FULL', 'widget too large, caused by SQL disk full'],
     ['the variable WIDGET_SIZE is not set.', 'the variable WIDGET_SIZE is not set'],
   ])('for an unknown failure with the reason %s', (reason, words) => {
-    expect(headline(failure({ what: 'widget lost', code: 'MANAGER_WIDGET_TOO_LARGE', reason }))).toBe(`a: widget lost: ${words}.`);
+    expect(headline(failure({ what: 'widget lost', code: 'MANAGER_WIDGET_TOO_LARGE', reason }))).toBe(
+      `a: widget lost: ${words}.`,
+    );
   });
 });
 
@@ -80,15 +109,22 @@ describe('a degraded path', () => {
   }
 
   test('is a lossy or a slow link', () => {
-    expect(headline(probe('up', 'degraded', 8, 0.22))).toBe('The link between a and b loses 22% of its packets.');
-    expect(headline(probe('unknown', 'degraded', 320, 0))).toBe('The link between a and b is slow: a round trip takes 320 ms.');
+    expect(headline(probe('up', 'degraded', 8, 0.22))).toBe(
+      'The link between a and b loses 22% of its packets.',
+    );
+    expect(headline(probe('unknown', 'degraded', 320, 0))).toBe(
+      'The link between a and b is slow: a round trip takes 320 ms.',
+    );
   });
 
   test.each([
     ['the peer stops responding', [probe('up', 'degraded', null, 0.19)]],
     ['an outage has just ended', [probe('down', 'degraded', 1, 0.4)]],
     ['the peer stalls', [...stall(4100, 'b', 850), probe('up', 'degraded', 900, 0)]],
-    ['only the first probe is slow', [probe('unknown', 'degraded', 300, 0), probe('degraded', 'up', 1, 0, 9000)]],
+    [
+      'only the first probe is slow',
+      [probe('unknown', 'degraded', 300, 0), probe('degraded', 'up', 1, 0, 9000)],
+    ],
   ])('is not blamed on the link when %s', (_, drafts) => {
     expect(sentences(...drafts).join()).toContain('path degraded');
     expect(sentences(...drafts).join()).not.toContain('link');
@@ -97,7 +133,9 @@ describe('a degraded path', () => {
 
 test('repeated stalls are one incident, without the short or much earlier ones', () => {
   const series = [100_000, 105_000, 110_000].flatMap((ms) => stall(ms, 'a', 800));
-  expect(headline(...stall(1000, 'a', 900), ...stall(102_000, 'a', 120), ...series)).toBe('a stalled 3 times in 10.8 s, for up to 0.8 s.');
+  expect(headline(...stall(1000, 'a', 900), ...stall(102_000, 'a', 120), ...series)).toBe(
+    'a stalled 3 times in 10.8 s, for up to 0.8 s.',
+  );
 });
 
 test.each([
@@ -110,15 +148,37 @@ test.each([
   ['cannot promote b: it does not respond', ['a'], 6000, true],
 ])('"%s" with the voters %j at %i ms is a headline: %s', (reason, voters, ms, isHeadline) => {
   const effects = [{ type: 'membersChanged', index: 9, configuration: { voters } }];
-  expect(headline(failure({ what: 'voter change failed', nodeId: 'b', reason }), [ms, 'a', 'raft:0', { type: 'MESSAGE' }, { effects }])).toBe(
-    isHeadline ? `a: voter change failed (b): ${reason}.` : undefined);
+  expect(
+    headline(failure({ what: 'voter change failed', nodeId: 'b', reason }), [
+      ms,
+      'a',
+      'raft:0',
+      { type: 'MESSAGE' },
+      { effects },
+    ]),
+  ).toBe(isHeadline ? `a: voter change failed (b): ${reason}.` : undefined);
 });
 
 test.each([
-  ['apply', 'slow apply', 'a applied the Raft log slowly in shard orders for 9.0 s: a batch of entries took 4.0 s.'],
-  ['lock', 'write lock: requests wait for 4.0 s in shard orders, last held by a transaction on b',
-   'a had a contended write lock in shard orders for 9.0 s: requests waited for 4.0 s, and it was last held by a transaction on b.'],
+  [
+    'apply',
+    'slow apply',
+    'a applied the Raft log slowly in shard orders for 9.0 s: a batch of entries took 4.0 s.',
+  ],
+  [
+    'lock',
+    'write lock: requests wait for 4.0 s in shard orders, last held by a transaction on b',
+    'a had a contended write lock in shard orders for 9.0 s: requests waited for 4.0 s, and it was last held by a transaction on b.',
+  ],
 ])('a slow %s names its shard', (resource, detail, sentence) => {
-  const input = { type: 'SLOW', resource, detail, database: 'orders', latencyMs: 4000, durationMs: 9000, isOver: true };
+  const input = {
+    type: 'SLOW',
+    resource,
+    detail,
+    database: 'orders',
+    latencyMs: 4000,
+    durationMs: 9000,
+    isOver: true,
+  };
   expect(headline([20_000, 'a', 'world', input])).toBe(sentence);
 });

@@ -271,7 +271,9 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       await page.getByRole('button', { name: files[0]?.name ?? '' }).waitFor();
       const timeline = await page.getByRole('group', { name: /^Timeline of/ }).innerText();
       expect(await page.locator('.chart').count()).toBe(0);
-      expect(await page.getByLabel('What went wrong', { exact: true }).innerText()).not.toContain('network partition');
+      expect(await page.getByLabel('What went wrong', { exact: true }).innerText()).not.toContain(
+        'network partition',
+      );
       const screenshots = process.env['LAB_SCREENSHOTS'];
       if (screenshots !== undefined) await page.screenshot({ path: join(screenshots, `${name}.png`) });
       expect(await page.innerText('.incidents')).toContain('cause: network partition');
@@ -302,7 +304,9 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       await page.locator('.chart').waitFor();
       expect(await page.innerText('.details')).toContain('slow disk');
       await page.selectOption('[aria-label=Machine]', { label: 'raft.role' });
-      const scale = await page.getByLabel('Statechart raft.role').evaluate((chart: SVGSVGElement) => chart.getScreenCTM()?.a);
+      const scale = await page
+        .getByLabel('Statechart raft.role')
+        .evaluate((chart: SVGSVGElement) => chart.getScreenCTM()?.a);
       expect(scale).toBeGreaterThan(11 / chartMetrics.fontSize);
       expect((await page.locator('.ring').boundingBox())?.height).toBeGreaterThan(170);
       expect(await page.locator('.incidents li').first().isVisible()).toBe(false);
@@ -312,8 +316,13 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
 
     test.for([
       ['lossy', { lossRate: 0.25 }, 'loses [12]\\d% of its packets', '^[12]\\d% loss$'],
-      ['slow', { delayMinMs: 200, delayMeanMs: 201 }, 'is slow: a round trip takes 4\\d\\d ms', '^4\\d\\d ms$'],
-    ] as const)('a link is %s', async ([name, network, words, label]) => {
+      [
+        'slow',
+        { delayMinMs: 200, delayMeanMs: 201 },
+        'is slow: a round trip takes 4\\d\\d ms',
+        '^4\\d\\d ms$',
+      ],
+    ] as const)('a link is %s', { tags: 'night' }, async ([name, network, words, label]) => {
       const [a = '', b = ''] = names.filter((one) => one !== leader);
       cluster.world.setLink(a, b, network);
       cluster.world.setLink(b, a, network);
@@ -321,8 +330,13 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       const { sentence, timeline } = await firstScreen(`${name}-link`);
       expect(sentence).toMatch(new RegExp(`^The link between ${a} and ${b} ${words}\\.$`));
       expect(timeline).toContain(`link to ${b}`);
-      await page.waitForFunction((pattern) =>
-        [...(globalThis as unknown as { canvasTexts: Map<string, number> }).canvasTexts.keys()].some((text) => new RegExp(pattern).test(text)), label);
+      await page.waitForFunction(
+        (pattern) =>
+          [...(globalThis as unknown as { canvasTexts: Map<string, number> }).canvasTexts.keys()].some(
+            (text) => new RegExp(pattern).test(text),
+          ),
+        label,
+      );
     });
 
     test('heavy queries overload all nodes', { tags: 'night' }, async () => {
@@ -339,7 +353,7 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
         /^n1, n2, n3 could not keep up with queries \(overloaded\) for at least 2\d\.\d s: [^,]*$/,
       );
       const timeouts = await page.getByRole('listitem').filter({ hasText: 'QUERY_TIMEOUT' }).allInnerTexts();
-      expect(timeouts[0]).toMatch(/cause: n1, n2, n3 could not keep up/);
+      expect(timeouts.at(-1)).toMatch(/cause: n1, n2, n3 could not keep up/);
     });
 
     test('apply is slow', { tags: 'night' }, async () => {

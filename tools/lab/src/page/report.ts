@@ -22,8 +22,8 @@ export const report = computed(() => {
   if (open === null || !open.log.isReal || open.connections.value !== null) return null;
   const { log } = open;
   const evidence = new Evidence(log);
-const { slow, degraded } = evidence;
-const incidents = incidentsOf(log, evidence);
+  const { slow, degraded } = evidence;
+  const incidents = incidentsOf(log, evidence);
   return { log, incidents, routes: routesOf(log), slow, degraded, links: linksOf(incidents) };
 });
 

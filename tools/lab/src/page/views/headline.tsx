@@ -11,7 +11,10 @@ export function Headline(): JSX.Element | null {
   if (report.value === null || incident === undefined) return null;
   const sentence = sentenceOf(incident);
   return (
-    <section class={`headline${isStepping.value ? ' brief' : ''}${incident.severity === severities.serious ? ' serious' : ''}`} aria-label="What happened">
+    <section
+      class={`headline${isStepping.value ? ' brief' : ''}${incident.severity === severities.serious ? ' serious' : ''}`}
+      aria-label="What happened"
+    >
       <time>{dayAndTime(report.value.log, incident.fromMs)}</time>
       <p title={sentence}>{sentence}</p>
       <button onClick={() => (isStepping.value ? showIncident() : reveal(incident.index))}>

@@ -34,7 +34,11 @@ const ticksMax = 12;
 const labelledPercentMin = 4;
 
 function windowOf(log: RunLog, incident: Incident): Period {
-  const { fromMs, toMs } = spanOf([incident, ...(incident.cause?.links ?? []), ...(incident.cause?.stalls ?? [])]);
+  const { fromMs, toMs } = spanOf([
+    incident,
+    ...(incident.cause?.links ?? []),
+    ...(incident.cause?.stalls ?? []),
+  ]);
   const marginMs = Math.max(marginMsMin, (toMs - fromMs) / 6);
   return {
     fromMs: Math.max(0, fromMs - marginMs),
@@ -80,13 +84,17 @@ function troublesOf(node: string): readonly Bar[] {
     ...slow
       .filter((one) => one.node === node)
       .map((one) => ({ ...one, text: slowLabel(one), paint: '--warm' })),
-    ...stalls.filter((one) => one.node === node).map((one) => ({ ...one, text: duration(one.toMs - one.fromMs), paint: '--frozen' })),
+    ...stalls
+      .filter((one) => one.node === node)
+      .map((one) => ({ ...one, text: duration(one.toMs - one.fromMs), paint: '--frozen' })),
     ...linkBarsOf(node, links),
-    ...degraded.filter(({ ends }) => ends.includes(node)).map((link) => ({
-      ...link,
-      text: `link to ${link.ends.find((end) => end !== node)}: ${linkLabel(link)}`,
-      paint: link.fault === 'loss' ? '--bad' : '--warm',
-    })),
+    ...degraded
+      .filter(({ ends }) => ends.includes(node))
+      .map((link) => ({
+        ...link,
+        text: `link to ${link.ends.find((end) => end !== node)}: ${linkLabel(link)}`,
+        paint: link.fault === 'loss' ? '--bad' : '--warm',
+      })),
     ...[...incidents]
       .filter((one) => !isResource(one.kind) && (one.kind !== 'routing' || one === shownIncident.value))
       .filter(({ kind, nodes }) => kind !== 'link' && kind !== 'stall' && nodes.includes(node))

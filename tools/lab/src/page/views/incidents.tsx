@@ -30,9 +30,11 @@ export function Incidents(): JSX.Element | null {
   const current = isStepping.value ? undefined : shownIncident.value;
   // Beside an incident, one that was over before it began would look like its cause, so it is listed apart.
   const major = shortList.value.filter(({ toMs }) => current === undefined || toMs >= current.fromMs);
-  const others = incidents.filter((one) => !major.includes(one)).toReversed();
+  const others = incidents.filter((one) => !major.includes(one));
   const more = expanded.value === run.value?.id ? 0 : Math.max(0, others.length - othersMax);
-  const entry = (incident: Incident): JSX.Element => <Entry key={`${incident.index} ${incident.text}`} log={log} incident={incident} />;
+  const entry = (incident: Incident): JSX.Element => (
+    <Entry key={`${incident.index} ${incident.text}`} log={log} incident={incident} />
+  );
   return (
     <>
       <section class="panel incidents" key={run.value?.id} ref={panel}>
@@ -44,11 +46,20 @@ export function Incidents(): JSX.Element | null {
                 : 'What went wrong'}
             </h2>
           </summary>
-          <ol aria-label="What went wrong">
-{major.map(entry)}</ol>
-{others.length === 0 ? null : (<><h3>Earlier or less severe, latest first</h3>
-<ol aria-label="What went wrong earlier, or was less severe">{others.slice(0, others.length - more).map(entry)}</ol></>)}
-{more === 0 ? null : (<button class="link" onClick={() => (expanded.value = run.value?.id)}>Show {more} more</button>)}
+          <ol aria-label="What went wrong">{major.map(entry)}</ol>
+          {others.length === 0 ? null : (
+            <>
+              <h3>Earlier or less severe</h3>
+              <ol aria-label="What went wrong earlier, or was less severe">
+                {others.slice(more).map(entry)}
+              </ol>
+            </>
+          )}
+          {more === 0 ? null : (
+            <button class="link" onClick={() => (expanded.value = run.value?.id)}>
+              Show {more} more
+            </button>
+          )}
         </details>
         {routes.length === 0 ? null : (
           <details>

@@ -121,7 +121,7 @@ export class Evidence {
         this.rare.push({ ...notable, subject: notable.subject ?? this.#dialled(index), index, step, atMs });
     }
     this.slow = slowPeriodsOf(log);
-this.degraded = degradedLinksOf(log, this.stalls, this.slow);
+    this.degraded = degradedLinksOf(log, this.stalls, this.slow);
     for (const rare of this.rare) if (rare.what === 'one-way partition') this.#addOneWay(rare);
   }
 
@@ -171,7 +171,9 @@ this.degraded = degradedLinksOf(log, this.stalls, this.slow);
       (outage && this.#rejection(absence, outage)) ??
       this.oneWayBetween(observer, node, index) ??
       (outage && this.#partition(absence, outage)) ??
-      (mayBeDead ? undefined : (this.#stall(absence, outage) ?? this.#slowness(absence) ?? this.#degradedLink(absence))) ??
+      (mayBeDead
+        ? undefined
+        : (this.#stall(absence, outage) ?? this.#slowness(absence) ?? this.#degradedLink(absence))) ??
       unknown
     );
   }
@@ -192,7 +194,15 @@ this.degraded = degradedLinksOf(log, this.stalls, this.slow);
       return unknownCause(index, textOf(peers.filter((peer) => !absent.includes(peer))));
     const links = absent.flatMap(({ cause }) => cause.links ?? []);
     const isCutOff = links.length === absent.length && !links.some(({ isOneWay }) => isOneWay);
-    if (isCutOff) return { ...first.cause, links, text: partitionText(observer, absent.map(({ node }) => node)) };
+    if (isCutOff)
+      return {
+        ...first.cause,
+        links,
+        text: partitionText(
+          observer,
+          absent.map(({ node }) => node),
+        ),
+      };
     const summary = [...new Set(absent.map(({ cause }) => cause.summary ?? cause.text))].join('; ');
     return { ...first.cause, links, text: textOf(absent), summary };
   }
@@ -257,7 +267,7 @@ this.degraded = degradedLinksOf(log, this.stalls, this.slow);
       const step = this.log.steps[index] as TraceStep;
       const failure = step.core === 'transport' ? notableOf(step) : null;
       if (failure?.what === 'connection failed' && !isNoResponse(failure.code))
-return recordedCause(index, `${observer} and ${node} could not connect`, failure);
+        return recordedCause(index, `${observer} and ${node} could not connect`, failure);
     }
     return undefined;
   }
@@ -308,7 +318,10 @@ return recordedCause(index, `${observer} and ${node} could not connect`, failure
     const isDegrading = this.log.steps[index]?.machines.some(({ to }) => to === 'degraded') === true;
     const link = this.degraded.find(
       (one) =>
-        node !== observer && one.ends.includes(node) && one.ends.includes(observer) && overlap(one, now) &&
+        node !== observer &&
+        one.ends.includes(node) &&
+        one.ends.includes(observer) &&
+        overlap(one, now) &&
         (one.fault === 'loss' || isDegrading || 2 * one.value > silentMs),
     );
     return link && linkCause(link);
@@ -339,7 +352,7 @@ return recordedCause(index, `${observer} and ${node} could not connect`, failure
     const toMs = Math.max(atMs, outage?.toMs ?? atMs);
     const stall = this.#longestStall([node, observer], fromMs, toMs);
     if (stall === undefined || stall.fromMs > atMs || 2 * stall.overlapMs <= toMs - fromMs) return undefined;
-return stallCause(stall, this.stalls);
+    return stallCause(stall, this.stalls);
   }
 
   #longestStall(

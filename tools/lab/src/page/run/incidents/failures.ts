@@ -163,7 +163,10 @@ function reportOf(
 ): string {
   const { step, what } = rare;
   // A record may also name what failed, such as a lock. The ID of a node lease only repeats the node's name.
-  const names = episode.flatMap((one) => [one.subject, what.startsWith('node lease') ? undefined : (one.step.input as Fields)['subject']]);
+  const names = episode.flatMap((one) => [
+    one.subject,
+    what.startsWith('node lease') ? undefined : (one.step.input as Fields)['subject'],
+  ]);
   const subject =
     listed(names.filter((name) => typeof name === 'string').map((name) => brief(name))) || undefined;
   const logged = (step.input as Fields)['level'] === 'error' ? 'error' : 'warning';
@@ -209,7 +212,11 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     summary: reportOf(first, reasonInWords(telling), isRecord(first) ? episode : [first], forPeriod(period)),
     index,
     text: `${reportOf(first, reason, isRecord(first) ? episode : [first])}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined || reasonOf(other) === reason ? '' : `; ${reportOf(other)}`}${repeats}`,
-    severity: isHarmlessVoterChange(evidence, episode) ? severities.minor : isRoutine ? severities.warning : severities.serious,
+    severity: isHarmlessVoterChange(evidence, episode)
+      ? severities.minor
+      : isRoutine
+        ? severities.warning
+        : severities.serious,
     cause: cause ?? (reason === '' ? unknownCause(index) : undefined),
   };
 }
@@ -229,8 +236,11 @@ function isHarmlessVoterChange({ rare }: Evidence, episode: Episode): boolean {
     .toSorted((a, b) => Number(a['index']) - Number(b['index']))
     .at(-1)?.['configuration'] as Fields | undefined;
   if (committed === undefined || periodOf(episode).toMs > untilMs) return false;
-  const isAmong = (...roles: readonly string[]): boolean => roles.flatMap((role) => committed[role]).includes(subject);
-  return reason.startsWith('cannot remove') ? !isAmong('voters', 'outgoing', 'learners') : isAmong('voters', 'staging');
+  const isAmong = (...roles: readonly string[]): boolean =>
+    roles.flatMap((role) => committed[role]).includes(subject);
+  return reason.startsWith('cannot remove')
+    ? !isAmong('voters', 'outgoing', 'learners')
+    : isAmong('voters', 'staging');
 }
 
 function oneWay(episode: Episode, cause: Cause | undefined): Incident {
@@ -317,12 +327,16 @@ function whyJudged(evidence: Evidence, rare: Rare, node: string): Cause {
   const cause = evidence.explain({ node, observer: step.node, core: step.core, index });
   if (cause.kind !== 'unknown') return cause;
   const [reason, words] = [reasonOf(rare), reasonInWords(rare)];
-  const observed = (text: string): string => [text || probesInWords(step), cause.text].filter(Boolean).join('; ');
+  const observed = (text: string): string =>
+    [text || probesInWords(step), cause.text].filter(Boolean).join('; ');
   const unknown = { ...cause, text: observed(reason), summary: observed(words) };
   if (step.core !== 'balancer' && step.core !== 'health') return unknown;
   const slow = whyFailing(evidence, index, node);
   if (slow !== undefined && rare.what !== 'path down' && rare.what !== 'path degraded') return slow;
-  if (rare.what === 'peer failing') return { kind: 'recorded', index, text: `calls to ${brief(node)} failed` };
+  if (rare.what === 'peer failing')
+    return { kind: 'recorded', index, text: `calls to ${brief(node)} failed` };
   // These two record the errors on which they act.
-  return reason === '' ? unknown : { kind: 'recorded', index, text: reason, summary: `${step.node} reported: ${words}` };
+  return reason === ''
+    ? unknown
+    : { kind: 'recorded', index, text: reason, summary: `${step.node} reported: ${words}` };
 }

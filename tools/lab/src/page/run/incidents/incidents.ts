@@ -20,6 +20,6 @@ export function incidentsOf(log: RunLog, evidence = new Evidence(log)): readonly
     ...sessionMoves(evidence),
     ...slowIncidents(evidence.slow),
     ...linkIncidents(evidence.degraded),
-...stallIncidents(evidence.stalls),
+    ...stallIncidents(evidence.stalls),
   ].toSorted((a, b) => listedMs(a) - listedMs(b) || a.index - b.index);
 }

@@ -26,7 +26,8 @@ const redactedParts = /(^|: )\(\d+ characters\)/g;
 /** Empty if the failure has neither a reason nor a code. */
 export function reasonInWords({ code = '', reason = '' }: Notable): string {
   const [, from, to] = /^(\S+) → (\S+)$/.exec(reason.replaceAll('.', '_')) ?? [];
-  if (from !== undefined && to !== undefined) return `its state changed from ${spaced(from)} to ${spaced(to)}`;
+  if (from !== undefined && to !== undefined)
+    return `its state changed from ${spaced(from)} to ${spaced(to)}`;
   const text = reason.replaceAll(redactedParts, '').replaceAll(codes, codeInWords).replace(/\.$/, '');
   return brief(text || codeInWords(code), 300);
 }

@@ -55,15 +55,24 @@ export function slowPeriodsOf(log: RunLog): readonly SlowPeriod[] {
     // Without a further sample, it lasted at most until the next one was due.
     const toMs = isOpen && agoMs < 2000 ? Math.min(endMs, lastSlowMs + sampledEveryMs) : lastSlowMs;
     const at = periods.findLastIndex(
-      (one) => one.node === node && one.resource === resource && one.database === database && Math.abs(one.fromMs - fromMs) < sameStartMs,
+      (one) =>
+        one.node === node &&
+        one.resource === resource &&
+        one.database === database &&
+        Math.abs(one.fromMs - fromMs) < sameStartMs,
     );
     const first = periods[at] ?? { node, resource, database, holder, index, fromMs, latencyMs };
-    const period = { ...first, holder: holder ?? first.holder, toMs, isOpen, latencyMs: Math.max(latencyMs, first.latencyMs) };
+    const period = {
+      ...first,
+      holder: holder ?? first.holder,
+      toMs,
+      isOpen,
+      latencyMs: Math.max(latencyMs, first.latencyMs),
+    };
     periods[at === -1 ? periods.length : at] = period;
   }
   return periods;
 }
-
 
 /** Such as `slow disk, 700 ms`. */
 export const slowLabel = ({ resource, latencyMs }: SlowPeriod): string =>
@@ -78,7 +87,8 @@ function describe(periods: readonly SlowPeriod[], howLong = ''): string {
   const { name, what, figure } = words[resource];
   const overload = resource === 'queue' ? ` (${name})` : '';
   const shards = [...new Set(periods.flatMap(({ database }) => database ?? []))];
-  const where = shards.length === 0 ? '' : ` in ${shards.length === 1 ? 'shard' : 'shards'} ${listed(shards)}`;
+  const where =
+    shards.length === 0 ? '' : ` in ${shards.length === 1 ? 'shard' : 'shards'} ${listed(shards)}`;
   const held = holder === undefined ? '' : `, and it was ${holder}`;
   return `${listed(nodes)} ${what}${overload}${where}${howLong}: ${figure} ${nodes.length > 1 ? 'up to ' : ''}${latencyText(latencyMs)}${held}`;
 }
