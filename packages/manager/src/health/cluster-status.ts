@@ -11,6 +11,8 @@ import { tryControl } from '../messaging/peer-support.ts';
 import type { NodeInfo, NodeState } from '../types.ts';
 import type { HealthCheck } from './checks/check.ts';
 import type { HealthReport } from './health-check.ts';
+import { lossyLinks } from './link-figures.ts';
+import type { PathView } from './ports.ts';
 import type { ShardStatus } from './shard-status.ts';
 import { type Pace, surveyTimeoutMs } from './survey-pace.ts';
 
@@ -26,7 +28,7 @@ export interface NodeStatus {
   readonly isSpare?: boolean;
   /** Null if it did not respond in time, or runs a release without this report. */
   readonly health: NodeHealth | null;
-  /** Its failing health checks that are not in `health.reasons`, as `name: detail`. Absent if there are none, or it runs a release before 0.8. */
+  /** Its failing health checks that are not in `health.reasons`, and its lossy links, as `name: detail`. Absent if there are none, or it runs a release before 0.8. */
   readonly warnings?: readonly string[];
   /** Snapshots that it sends, and long entries that it applies. Absent if there are none, or it does not report them. */
   readonly activities?: readonly NodeActivity[];
@@ -56,10 +58,12 @@ const reasonsAmong = (checks: readonly HealthCheck[]): readonly HealthCheck[] =>
     .filter(({ name, ok, isRequired }) => !ok && (isRequired || name === 'disk' || name === 'participants'))
     .slice(0, 64);
 
-/** The failing checks that `nodeHealth` omits. */
-export function warningsOf({ checks }: HealthReport): readonly string[] {
+/** The failing checks that `nodeHealth` omits, and lossy links. */
+export function warningsOf({ checks }: HealthReport, paths: readonly PathView[]): readonly string[] {
   const reasons = reasonsAmong(checks);
-  return checks.filter((check) => !check.ok && !reasons.includes(check)).map(checkText);
+  const failing = checks.filter((check) => !check.ok && !reasons.includes(check)).map(checkText);
+  const lossy = lossyLinks(paths).join(', ');
+  return lossy === '' ? failing : [...failing, `paths: ${lossy}`];
 }
 
 /** The form that 0.7 knows, in which a wait for a write lock is one in a queue. */

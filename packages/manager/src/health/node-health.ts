@@ -154,7 +154,7 @@ export class HealthReporter {
     return {
       activities: activitiesOf(node.replicas, logger),
       slow: latency?.slow() ?? [],
-      warnings: warningsOf(this.check(node)),
+      warnings: warningsOf(this.check(node), node.components.paths.paths()),
     };
   }
 

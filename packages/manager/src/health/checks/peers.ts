@@ -1,17 +1,9 @@
+import { linkFigures } from '../link-figures.ts';
 import type { PathView } from '../ports.ts';
 import type { ClusterInput, HealthCheck } from './check.ts';
 
 export interface PeersInput extends Pick<ClusterInput, 'members'> {
   readonly paths: readonly PathView[];
-}
-
-function figuresOf({ averageMs, smoothedMs = averageMs, lossRatio }: PathView): string {
-  const lossPercent = Math.round(100 * (lossRatio ?? 0));
-  const figures = [
-    smoothedMs === null ? [] : `round trip ${Math.round(smoothedMs)} ms`,
-    lossPercent === 0 ? [] : `${lossPercent}% of probes lost`,
-  ].flat();
-  return figures.length === 0 ? '' : ` (${figures.join(', ')})`;
 }
 
 /** Problems of other nodes, which do not make this node unready. */
@@ -20,7 +12,7 @@ export function peerChecks({ members, paths }: PeersInput): HealthCheck[] {
   const poor = paths.flatMap((path) => {
     const { peer, state, work } = path;
     if (state === 'down') return [`the link to ${peer} is down`];
-    if (state === 'degraded') return [`the link to ${peer} is degraded${figuresOf(path)}`];
+    if (state === 'degraded') return [`the link to ${peer} is degraded${linkFigures(path)}`];
     return work === 'failing' ? [`${peer} responds, but its requests fail`] : [];
   });
   const ofMembers =
