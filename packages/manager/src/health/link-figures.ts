@@ -17,5 +17,8 @@ export function linkFigures({ averageMs, smoothedMs = averageMs, packetLoss, los
 /** The links that lose packets, but pass the `paths` check. */
 export const lossyLinks = (paths: readonly PathView[]): readonly string[] =>
   paths
-    .filter(({ state, samples, packetLoss }) => state === 'up' && samples >= lossy.samplesMin && (packetLoss ?? 0) >= lossy.ratioMin)
+    .filter(
+      ({ state, samples, packetLoss }) =>
+        state === 'up' && samples >= lossy.samplesMin && (packetLoss ?? 0) >= lossy.ratioMin,
+    )
     .map((path) => `the link to ${path.peer} is lossy${linkFigures(path)}`);

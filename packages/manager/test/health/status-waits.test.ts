@@ -8,7 +8,7 @@ import { SimulatedCluster } from '../simulated-cluster.ts';
 const names = ['a', 'b', 'c'];
 
 async function start(cluster = new SimulatedCluster(...names)): Promise<SimulatedCluster> {
-  await cluster.startAll(names, { voters: names, health: { intervalMs: 1000 } });
+  await cluster.startAll(names, { voters: names });
   await cluster.untilReady(...names);
   await cluster.world.pass(5000);
   return cluster;
@@ -27,7 +27,7 @@ test('a slow link is named with its round trip', async () => {
   const cluster = await start();
   expect(await problems(cluster)).toEqual([]);
   cluster.setLinks(320);
-  await cluster.world.pass(15_000);
+  await cluster.world.pass(80_000);
   for (let round = 0; round < 12; round++) await cluster.query('b', 'SET k 1');
   expect(await problems(cluster)).toEqual(
     names.map((id) =>
@@ -39,7 +39,7 @@ test('a slow link is named with its round trip', async () => {
 test('a lossy link is named with its loss', async () => {
   const cluster = await start();
   cluster.world.setLink('b', 'c', { lossRate: 0.25 });
-  await cluster.world.pass(30_000);
+  await cluster.world.pass(60_000);
   expect(await problems(cluster)).toEqual([
     expect.stringMatching(/^b: paths: the link to c .*\d+% /),
     expect.stringMatching(/^c: paths: the link to b .*\d+% /),
