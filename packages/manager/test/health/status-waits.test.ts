@@ -51,7 +51,7 @@ test('a slow shard with few writes is named beside a busy database', async () =>
   let held: (() => void)[] | null = null;
   cluster.createShard = (name) => {
     const database = new KvDatabase();
-    const { apply } = database.stateMachine;
+    const apply = database.stateMachine.apply.bind(database.stateMachine);
     if (name === 'b')
       database.stateMachine.apply = (...call) =>
         held === null ? apply(...call) : void held.push(() => apply(...call));
