@@ -68,7 +68,7 @@ import { openRevocations } from './coordination/revocations.ts';
 import { Relays } from './health/relays.ts';
 import { packageLogger } from './base/package-logger.ts';
 import { scopedMetrics } from './base/scoped-metrics.ts';
-import { mainGroup, shardsIn } from './replication/durable-state.ts';
+import { mainGroup, raftGroups, shardsIn } from './replication/durable-state.ts';
 import { CatalogueFile } from './replication/catalogue/catalogue-file.ts';
 import { NodeCatalogue } from './replication/catalogue/node-catalogue.ts';
 
@@ -291,7 +291,7 @@ async function openNode(
     const { disk } = folder;
     parts.diskProblems.watch(databases);
     closers.push(() => parts.diskProblems.stop());
-    const { logs, opened, localLogs, isolation, onApply } = await openLocalLogs(disk, catalogue, {
+    const { logs, opened, localLogs, isolation } = await openLocalLogs(disk, catalogue, {
       ...parts,
       logger: packageLogger(logger),
       machines,
@@ -393,8 +393,8 @@ async function openNode(
         logger,
         messenger,
         maxStalenessMs: config.maxStalenessMs,
-        logs: opened,
-        onApply,
+        logs: () => [...opened, [raftGroups.controlStore.groupId, coordination?.log() ?? null]],
+        onTick: (listener) => parts.eventLoop.onSample(listener),
       },
     });
     return {

@@ -39,7 +39,7 @@ import { Backups } from './backup/backup.ts';
 import { CommandVersions } from './replication/command-version.ts';
 import { dataRoster } from './replication/data-roster.ts';
 import { Divergence } from './divergence/divergence.ts';
-import { mainGroup, shardsIn } from './replication/durable-state.ts';
+import { mainGroup, raftGroups, shardsIn } from './replication/durable-state.ts';
 import { openLeaderBalancer } from './leadership/leader-balance/open-leader-balancer.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './leadership/leadership.ts';
 import { LeadershipTransfers } from './replication/leadership-transfers.ts';
@@ -545,7 +545,8 @@ export class Runtime {
         tracer: context.tracer,
         messenger,
         databases: replicas.databases,
-        logOf: (group) => replicas.logOf(group),
+        logOf: (group) =>
+          group === raftGroups.controlStore.groupId ? (coordination?.log() ?? null) : replicas.logOf(group),
         onBug,
       }),
     );

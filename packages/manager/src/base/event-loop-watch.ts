@@ -31,6 +31,7 @@ export class EventLoopWatch {
   #sample = { delayMs: 0, sinceMs: -Infinity };
   /** Null unless the watch is running. */
   #onTick: OnTick | null = null;
+  readonly #listeners: (() => void)[] = [];
 
   constructor(clock: Clock, toleranceMs = 0) {
     this.#clock = clock;
@@ -44,6 +45,11 @@ export class EventLoopWatch {
     if (this.#onTick === null) this.meter.begin();
     this.#onTick = onTick;
     this.#tick(0, this.#clock.nowMs());
+  }
+
+  /** Adds a listener that is called after `onTick`, for polling that should not wake an idle process by itself. */
+  onSample(listener: () => void): void {
+    this.#listeners.push(listener);
   }
 
   /**
@@ -86,6 +92,7 @@ export class EventLoopWatch {
     if (nowMs < this.#preciseUntilMs && nowMs - sample.sinceMs < tickMs) return;
     this.#sample = { delayMs: 0, sinceMs: nowMs };
     this.#onTick?.(sample.delayMs, nowMs);
+    for (const listener of this.#listeners) listener();
   }
 
   #note(delayMs: number, atMs: number): void {

@@ -64,7 +64,6 @@ export class LocalLogs {
   /** The last index when the node stood aside although it knew a leader. Only a longer log shows that a leader has added it again. */
   #removedAtIndex: number | null = null;
   #refresh = (): void => undefined;
-  #onApply = (): void => undefined;
 
   constructor(options: LocalLogsOptions) {
     this.#options = options;
@@ -86,11 +85,6 @@ export class LocalLogs {
     this.#isolationListeners.push(listener);
   }
 
-  /** Sets the listener that is called before a state machine gets a batch. */
-  onApply(listener: () => void): void {
-    this.#onApply = listener;
-  }
-
   /** Puts an open log under the control of bootstrap. */
   wrap(group: number, log: CompleteLog): CompleteLog {
     const replaceable = new ReplaceableLog(log, group === mainGroup ? this.#gate : this.#shardGate);
@@ -110,7 +104,6 @@ export class LocalLogs {
           done(outcome);
         }),
       apply: (batch, done, next) => {
-        this.#onApply();
         this.#hasContent ||= batch.entries.length > 0 || batch.sessions.length > 0;
         if (this.#hasContent || !mayBeDiscarded) return timedApply(stopwatch, batch, done, next);
         done({ ok: true, value: [] });

@@ -26,7 +26,6 @@ export interface OpenedLogs {
   readonly opened: ReadonlyMap<number, CompleteLog>;
   readonly localLogs: LocalLogsComponent;
   readonly isolation: Pick<LocalLogs, 'isIsolated' | 'isProvisional' | 'onIsolationChanged'>;
-  readonly onApply: LocalLogs['onApply'];
 }
 
 interface Directory {
@@ -117,5 +116,5 @@ export async function openLocalLogs(
     admit: (admission) => local.admit(admission),
     onFirstWrite: (refresh) => local.onFirstWrite(refresh),
   };
-  return { logs, opened, localLogs, isolation: local, onApply: (listener) => local.onApply(listener) };
+  return { logs, opened, localLogs, isolation: local };
 }

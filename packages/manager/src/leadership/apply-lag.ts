@@ -1,9 +1,9 @@
 /**
- * Detects a leader whose state machine hangs. It still commits, but returns no results, so all writes wait.
+ * Detects a leader whose state machine or disk hangs. It still commits, but returns no results, so all writes wait.
  *
  * Elapsed time alone cannot tell a hang from a long write. So the time counts only once a majority has applied what the leader has not.
  */
-import type { Clock, Logger, TimerHandle } from '@cluster/core';
+import type { Clock, Logger } from '@cluster/core';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -20,9 +20,9 @@ export interface ApplyLagOptions {
   readonly messenger: MessengerComponent;
   readonly maxStalenessMs: number;
   /** By Raft group. */
-  readonly logs: ReadonlyMap<number, CompleteLog>;
-  /** Sets a listener for the start of each batch. An idle node does not poll. */
-  readonly onApply: (listener: () => void) => void;
+  readonly logs: () => Iterable<readonly [number, CompleteLog | null]>;
+  /** Adds a listener to a periodic timer. No batch could trigger the poll: with a hung disk, none starts. */
+  readonly onTick: (listener: () => void) => void;
 }
 
 /** A majority has applied this index, and this node has not. It outlasts the leadership, because the node may be elected again. */
@@ -36,22 +36,20 @@ interface Lag {
 export class ApplyLag {
   readonly #options: ApplyLagOptions;
   readonly #onChange: () => void;
-  readonly #lags = new Map<CompleteLog, Lag>();
+  readonly #lags = new WeakMap<CompleteLog, Lag>();
   /** The commit indexes at the last poll. A leader that has applied them sends no requests. */
-  readonly #committed = new Map<CompleteLog, number>();
-  #timer: TimerHandle | null = null;
+  readonly #committed = new WeakMap<CompleteLog, number>();
+  #polledMs = -Infinity;
   #isStopped = false;
 
   constructor(options: ApplyLagOptions, onChange: () => void) {
     this.#options = options;
     this.#onChange = onChange;
-    options.onApply(() => this.#schedule());
-    this.#schedule();
+    options.onTick(() => this.#poll());
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#timer?.cancel();
   }
 
   /** The voters that have been ahead of this replica for too long; usually none. */
@@ -60,16 +58,13 @@ export class ApplyLag {
     return lag?.isOverdue === true && log.position().appliedIndex < lag.index ? lag.voters : [];
   }
 
-  #schedule(): void {
-    if (!this.#isStopped) this.#timer ??= this.#options.clock.setTimer(pollMs, () => this.#poll());
-  }
-
   #poll(): void {
     const { clock, logger, logs, maxStalenessMs } = this.#options;
-    this.#timer = null;
-    for (const [group, log] of logs) {
+    if (this.#isStopped || clock.nowMs() - this.#polledMs < pollMs) return;
+    this.#polledMs = clock.nowMs();
+    for (const [group, log] of logs()) {
+      if (log === null) continue;
       const { appliedIndex, commitIndex } = log.position();
-      if (appliedIndex < commitIndex) this.#schedule();
       const isBehind = appliedIndex < Math.min(commitIndex, this.#committed.get(log) ?? 0);
       this.#committed.set(log, commitIndex);
       const lag = this.#lags.get(log);

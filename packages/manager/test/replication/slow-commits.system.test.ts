@@ -106,3 +106,16 @@ it('a write passes a frozen leader after attemptTimeoutMs, and is applied once',
   await cluster.world.pass(3000);
   expect(Number(await cluster.query(leader, 'GET a'))).toBe(2);
 });
+
+// One of them leads the main group, and one the control store.
+it.each(voters)('locks and writes resume while the disk of %s hangs', async (hung) => {
+  const cluster = await start();
+  const other = cluster.at(voters.find((id) => id !== hung) as string);
+  await cluster.outcome(other.leases.acquire('first', patient));
+  await cluster.world.pass(5000);
+  cluster.flushMs = (node) => (node === hung ? 3_600_000 : 0);
+  const limit = { timeoutMs: 25_000 };
+  const calls = Promise.all([other.leases.acquire('second', limit), other.query('ADD a 1', limit)]);
+  expect(await cluster.outcome(calls)).toMatchObject({ code: 'ok' });
+  expect(Number(await cluster.query(cluster.leader, 'GET a'))).toBe(1);
+});
