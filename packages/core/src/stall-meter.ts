@@ -10,11 +10,11 @@ import type { Clock, TimerHandle } from './ports.ts';
 const lateMsMax = 20;
 /** Even a short timeout may be extended to this length, so that it outlasts an ordinary stall. */
 const extendedMsMin = 2000;
+/** So a process that stalls all the time still detects failures. */
+const extensionsMax = 4;
 
 /** Measures durations without event loop stalls. */
 export class StallMeter {
-  /** How often `setTimer` extends a timeout. So a process that stalls all the time still detects failures. */
-  static readonly extensionsMax: number = 4;
   readonly #clock: Clock;
   readonly #nextTickMs: () => number;
   readonly #onTick: ((lateMs: number, nowMs: number) => void) | undefined;
@@ -36,6 +36,11 @@ export class StallMeter {
     this.#nextTickMs = tickMs;
     this.#onTick = onTick;
     this.#clock = clock;
+  }
+
+  /** The greatest length to which `setTimer` extends this timeout. */
+  static extendedMsMax(delayMs: number): number {
+    return Math.max(extendedMsMin, (1 + extensionsMax) * delayMs);
   }
 
   /** The total stall time so far. */
@@ -87,7 +92,7 @@ export class StallMeter {
    * four times. Later timeouts are not affected. Never use it for a lease or for a caller's deadline.
    */
   setTimer(delayMs: number, fire: () => void): TimerHandle {
-    const latestMs = this.#clock.nowMs() + Math.max(extendedMsMin, (1 + StallMeter.extensionsMax) * delayMs);
+    const latestMs = this.#clock.nowMs() + StallMeter.extendedMsMax(delayMs);
     let timer: TimerHandle | null = null;
     const cancel = (): void => {
       if (timer === null) return;
@@ -108,7 +113,7 @@ export class StallMeter {
       });
     };
     this.begin();
-    wait(delayMs, StallMeter.extensionsMax);
+    wait(delayMs, extensionsMax);
     return { cancel };
   }
 

@@ -64,9 +64,9 @@ export class NodeMembership {
     return this.#options.isOpen();
   }
 
-  /** The number of members that are alive, this node included. */
+  /** The number of members that are alive or suspected, this node included. */
   get count(): number {
-    return this.#partitions.aliveCount;
+    return this.#partitions.liveCount;
   }
 
   /** All known members, this node included. */

@@ -9,6 +9,7 @@ export class PartitionWatch {
   /** The members that have not left, and those of them that are not alive. */
   readonly #expected = new Set<string>();
   readonly #missing = new Set<string>();
+  readonly #live = new Set<string>();
   #isCutOff = false;
 
   constructor(members: () => readonly MemberView[]) {
@@ -16,9 +17,9 @@ export class PartitionWatch {
     this.#recount();
   }
 
-  /** The number of members that are alive. */
-  get aliveCount(): number {
-    return this.#expected.size - this.#missing.size;
+  /** The number of members that are alive or suspected. */
+  get liveCount(): number {
+    return this.#live.size;
   }
 
   /** @returns whether a partition has begun with this change. */
@@ -33,6 +34,7 @@ export class PartitionWatch {
   #recount(): void {
     this.#expected.clear();
     this.#missing.clear();
+    this.#live.clear();
     for (const { id, state } of this.#members()) this.#count(id, state);
   }
 
@@ -41,5 +43,7 @@ export class PartitionWatch {
     else this.#expected.add(id);
     if (state === 'Left' || state === 'Alive') this.#missing.delete(id);
     else this.#missing.add(id);
+    if (state === 'Left' || state === 'Dead') this.#live.delete(id);
+    else this.#live.add(id);
   }
 }

@@ -78,7 +78,7 @@ export class Silence {
       const timeout = (waits.timer = this.#stalls.setTimer(this.#halfMs, () => waits.silent.abort()));
       try {
         // The ping stays in flight while stalls extend the timeout.
-        const timeoutMs = Math.ceil((1 + StallMeter.extensionsMax) * this.#halfMs);
+        const timeoutMs = Math.ceil(StallMeter.extendedMsMax(this.#halfMs));
         await this.#messenger.ping(nodeId, { timeoutMs, signal: waits.silent });
         if (waits.count > 0) this.#pingLater(nodeId, waits);
       } catch (error) {

@@ -99,6 +99,8 @@ test.each([
     'the deaths are known',
     () => cluster.at(leader).getAliveMembers().length === 13 - dead,
   );
+  // Suspected members still count.
+  if (dead > 0) await cluster.world.pass(30_000);
   for (const name of voters) if (name !== leader) cluster.world.pause(name);
   await cluster.world.pass(350);
   expect((await cluster.failing(leader))['leader']).toContain('lost contact');

@@ -52,7 +52,7 @@ export const secureServer = (settings: SecureContextOptions, handshakeTimeoutMs:
     requestCert: true,
     rejectUnauthorized: false,
     // Only a backstop: `TlsStreams` times the handshake itself.
-    handshakeTimeout: (2 + StallMeter.extensionsMax) * handshakeTimeoutMs,
+    handshakeTimeout: StallMeter.extendedMsMax(handshakeTimeoutMs) + handshakeTimeoutMs,
     noDelay: true,
   });
 
