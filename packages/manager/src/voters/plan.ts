@@ -2,6 +2,7 @@
  * Chooses the next change of the voters. A replacement is promoted before the voter that it replaces is removed, so the number of live
  * voters never falls. Voters are spread by minimising the number of pairs that share a datacenter, and then of those that share a rack.
  */
+import { crowding } from '../replication/targets/spread.ts';
 
 /** A member of the Raft configuration, or a spare node that could become one. */
 export interface Server {
@@ -35,15 +36,6 @@ export interface Change {
 const isUp = ({ health }: Server): boolean => health === 'up' || health === 'stable';
 const without = (servers: readonly Server[], one: Server): readonly Server[] =>
   servers.filter((other) => other !== one);
-
-/** Lower is better. A pair in one datacenter outweighs all pairs in one rack. */
-function crowding(voters: readonly Server[]): number {
-  let score = 0;
-  for (const [i, a] of voters.entries())
-    for (const b of voters.slice(0, i))
-      if (a.datacenter === b.datacenter) score += a.rack === b.rack ? 1001 : 1000;
-  return score;
-}
 
 /** The first of those with the lowest cost. */
 function cheapest(servers: readonly Server[], cost: (server: Server) => number): Server | undefined {
