@@ -23,7 +23,7 @@ const held = 'HELD';
 
 export class KvDatabase implements Database {
   values = new Map<string, number>();
-  #holder: Holder | null = null;
+  protected lockHolder: Holder | null = null;
   /** Commands applied, in order. */
   readonly applied: string[] = [];
 
@@ -65,7 +65,7 @@ export class KvDatabase implements Database {
     restore: (done: Done<{ readonly appliedIndex: number; readonly sessions: readonly SessionRecord[] }>) =>
       done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
     apply: ({ entries }, done) =>
-      done({ ok: true, value: entries.map(({ command }) => this.#apply(text.decode(command))) }),
+      done({ ok: true, value: entries.map(({ command }) => this.applyCommand(text.decode(command))) }),
   };
 
   readonly transactions: DatabaseTransactions = {
@@ -76,20 +76,20 @@ export class KvDatabase implements Database {
       done({ ok: true, value: results });
     },
     encode: (entry) => packPlain(entry),
-    holder: () => this.#holder,
+    holder: () => this.lockHolder,
   };
 
-  #apply(command: string): Uint8Array {
+  protected applyCommand(command: string): Uint8Array {
     if (command.startsWith('{')) {
       const store = {
-        holder: () => this.#holder,
-        setHolder: (holder: Holder | null) => void (this.#holder = holder),
+        holder: () => this.lockHolder,
+        setHolder: (holder: Holder | null) => void (this.lockHolder = holder),
         execute: ({ sql }: { readonly sql: string }) => void this.#execute(sql),
       };
       applyTransactionEntry(store, unpackPlain(text.encode(command)) as TransactionEntry);
       return text.encode('0');
     }
-    if (this.#holder !== null) return text.encode(held);
+    if (this.lockHolder !== null) return text.encode(held);
     this.applied.push(command);
     return this.#execute(command);
   }
