@@ -170,6 +170,7 @@ export function completeContext(given: NodeContext): CompleteContext {
     ...required,
     ...ofHost,
     uniqueId: given.uniqueId,
+    placement: given.placement,
     hasStateMachine: given.hasStateMachine ?? false,
     participants: given.participants ?? {},
     diskProblems: given.diskProblems ?? { current: [], onChange: ignore },

@@ -16,6 +16,12 @@ import type { DiskProblem } from './base/disk-problem.ts';
 import type { EventLoopWatch } from './base/event-loop-watch.ts';
 import type { LatencyWatch } from './base/latency-watch.ts';
 
+/** This node's `shards` setting, if it has a number of replicas. The catalogue says whether that is in effect. */
+export interface PlacementSettings {
+  readonly replicas: number;
+  readonly replaceAfterMs: number;
+}
+
 export interface NodeContext {
   readonly nodeId: string;
   readonly config: ManagerConfig;
@@ -25,6 +31,7 @@ export interface NodeContext {
   readonly hasStateMachine?: boolean;
   /** Databases that other software replicates, by name. */
   readonly participants?: Readonly<Record<string, Participant>> | undefined;
+  readonly placement?: PlacementSettings | undefined;
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly logger: Logger;

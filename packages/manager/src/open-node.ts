@@ -82,7 +82,7 @@ const senderBounds = [
 ];
 
 /** What a node is made of, apart from its ports. */
-export interface NodeParts extends Pick<Environment, 'participants' | 'tracing'> {
+export interface NodeParts extends Pick<Environment, 'participants' | 'placement' | 'tracing'> {
   readonly nodeId: string;
   readonly config: ManagerConfig;
   readonly database: Database | undefined;
@@ -129,6 +129,7 @@ export function composeNode(parts: NodeParts, ports: NodePorts) {
     database,
     shards,
     participants,
+    placement: parts.placement,
     clock,
     wallClock,
     logger,
@@ -199,6 +200,7 @@ async function openNode(
 
     const declared = {
       count: parts.shardCount ?? null,
+      ...(parts.placement && { replicas: parts.placement.replicas }),
       shards: databases.flatMap(({ group, name }) => (group === mainGroup ? [] : { group, name })),
     };
     const catalogueFile = await CatalogueFile.open(folder, declared, logger);
@@ -245,7 +247,15 @@ async function openNode(
         ? plain
         : withFairScheduling(plain, new FairScheduler(clock, ports.nextTurn));
     const messenger = tracing === undefined ? fair : tracedMessenger(fair, tracing);
-    const foundings = new GroupFoundings({ nodeId, clock, logger, tracer, messenger, onBug: onError });
+    const foundings = new GroupFoundings({
+      nodeId,
+      clock,
+      logger,
+      tracer,
+      messenger,
+      mayBePlaced: parts.placement !== undefined,
+      onBug: onError,
+    });
     closers.push(() => foundings.stop());
     let isProvisional = (): boolean => true;
     const catalogue = new NodeCatalogue({
@@ -413,7 +423,7 @@ async function openNode(
       datacenterOf,
       raftChannel: applicationChannels({ transport, messenger: plain, isFar, clock, logger }),
       catalogue,
-      foundingProblem: () => catalogue.problem ?? foundings.problem,
+      foundingProblem: () => catalogue.problem ?? catalogue.placementProblem ?? foundings.problem,
       serveBackups: (take) => void (takeBackup = take),
       markStarted: () => void (engineOf(transport).isStarting = false),
       release: async () => {

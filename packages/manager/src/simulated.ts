@@ -28,6 +28,7 @@ import {
   type DatabasesInput,
   isCounted,
   openCountedShardsSync,
+  placementOf,
   type ShardInput,
   type ShardsSetting,
 } from './replication/databases.ts';
@@ -108,6 +109,7 @@ export function simulatedManager(
   });
   const config = checkSections(given, logger);
   const { shards: setting } = options;
+  const placement = placementOf(setting, config);
   const [shardCount, listed] = isCounted(setting)
     ? [setting.count, openCountedShardsSync(setting)]
     : [undefined, setting];
@@ -115,7 +117,7 @@ export function simulatedManager(
   const metrics = new MetricsRegistry();
   const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
   return new PortableManager({
-    ...composeNode({ ...parts, shardCount, logger, metrics, tracer }, nodePorts(ports, inMemory)),
+    ...composeNode({ ...parts, shardCount, placement, logger, metrics, tracer }, nodePorts(ports, inMemory)),
     utilization: () => 0,
     ...(writeBackup && { writeBackup }),
   });

@@ -34,6 +34,7 @@ import {
   type DatabasesInput,
   isCounted,
   openCountedShards,
+  placementOf,
   type ShardInput,
   type ShardsSetting,
   shardPlaces,
@@ -198,6 +199,7 @@ export class ClusterNetworkManager extends PortableManager {
     const places =
       counted &&
       problems.check(() => shardPlaces(counted, logDir === undefined ? null : (name) => join(logDir, name)));
+    const placement = problems.check(() => placementOf(counted, given));
     const checked = checkSections(
       logDir === undefined ? given : { ...given, dataDir: logDir },
       logger,
@@ -265,7 +267,7 @@ export class ClusterNetworkManager extends PortableManager {
     });
     const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
     const node = composeNode(
-      { ...parts, shardCount: counted?.count, logger: recordedLogger, metrics, tracer },
+      { ...parts, shardCount: counted?.count, placement, logger: recordedLogger, metrics, tracer },
       ports,
     );
     const manager: ClusterNetworkManager = new ClusterNetworkManager({

@@ -3,6 +3,7 @@ import { type Clock, ClusterError, describeError, type Logger } from '@cluster/c
 import type { Database, Participant } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import type { ManagerConfig } from '../config.ts';
+import type { PlacementSettings } from '../context.ts';
 import { managerError } from '../errors.ts';
 import { mainGroup } from './durable-state.ts';
 import { Shard } from './shard.ts';
@@ -29,8 +30,13 @@ export interface CountedShards {
   readonly count: number;
   /** Creates the database of one shard, such as `({ dir }) => sqlite({ dir })`. */
   readonly open: (shard: ShardPlace) => Database | PromiseLike<Database>;
-  /** Every voter has a replica of every shard. */
-  readonly replicas?: 'all' | undefined;
+  /**
+   * How many nodes store each shard. With `'all'`, the default, every voter does. A number needs `voters: { expect }`. A cluster can
+   * change from `'all'` to a number, which then never changes.
+   */
+  readonly replicas?: 3 | 5 | 'all' | undefined;
+  /** With a number of `replicas`: how long a host may be down before its replicas are rebuilt on other hosts. Default 300000. */
+  readonly replaceAfterMs?: number | undefined;
 }
 
 /** Either form of the `shards` option. */
@@ -46,24 +52,47 @@ export interface DatabasesInput<Shards extends ShardsSetting = readonly ShardInp
 
 /** The tested numbers. Releases before 0.7 accepted any number, so a larger one is not rejected. */
 const shardsMax = { supported: 256, withDefaultTimeouts: 64 };
+const countedSettings: ReadonlySet<string> = new Set(['count', 'open', 'replicas', 'replaceAfterMs']);
+const replaceAfter = { minMs: 100, maxMs: 604_800_000, defaultMs: 300_000 };
 const namePattern = /^[A-Za-z0-9_-]{1,32}$/;
 const calls = ['work', 'prepare', 'finish', 'inDoubt'] as const;
 
 export const isCounted = (shards: ShardsSetting | undefined): shards is CountedShards =>
   typeof shards === 'object' && shards !== null && !Array.isArray(shards);
 
+/** @returns undefined unless `replicas` is a number. @throws ClusterError `MANAGER_CONFIG_INVALID` */
+export function placementOf(
+  shards: ShardsSetting | undefined,
+  { autopilot }: Pick<ManagerConfig, 'autopilot'>,
+): PlacementSettings | undefined {
+  if (!isCounted(shards)) return undefined;
+  const { minMs, maxMs, defaultMs } = replaceAfter;
+  const { replicas = 'all', replaceAfterMs = defaultMs } = shards;
+  if (![3, 5, 'all'].includes(replicas))
+    refuse(`shards.replicas must be 3, 5 or 'all', not ${describeValue(replicas)}`);
+  if (!Number.isInteger(replaceAfterMs) || replaceAfterMs < minMs || replaceAfterMs > maxMs)
+    refuse(
+      `shards.replaceAfterMs must be an integer from ${minMs} to ${maxMs}, not ${describeValue(replaceAfterMs)}`,
+    );
+  if (replicas === 'all') return undefined;
+  if (autopilot === undefined)
+    refuse(`shards.replicas: ${replicas} needs \`voters: { expect }\`, which adds and removes the hosts`);
+  return { replicas, replaceAfterMs };
+}
+
+const describeValue = (value: unknown): string => (typeof value === 'number' ? String(value) : typeof value);
+
 /** @param directoryOf null on a node without a data directory. @throws ClusterError `MANAGER_CONFIG_INVALID` */
 export function shardPlaces(
-  { count, open, replicas = 'all', ...others }: CountedShards,
+  counted: CountedShards,
   directoryOf: ((name: string) => string) | null,
 ): readonly ShardPlace[] {
+  const { count, open } = counted;
   if (!Number.isInteger(count) || count < 1 || count > shardsMax.supported)
-    refuse(
-      `shards.count must be an integer from 1 to ${shardsMax.supported}, not ${typeof count === 'number' ? count : typeof count}`,
-    );
+    refuse(`shards.count must be an integer from 1 to ${shardsMax.supported}, not ${describeValue(count)}`);
   if (typeof open !== 'function') refuse('shards.open must be a function that returns a database');
-  if (replicas !== 'all') refuse("shards.replicas must be 'all': every voter has a replica of every shard");
-  for (const name of Object.keys(others)) refuse(`shards.${name} is not a setting`);
+  for (const name of Object.keys(counted))
+    if (!countedSettings.has(name)) refuse(`shards.${name} is not a setting`);
   if (directoryOf === null) refuse('shards.count needs `dataDir`, which holds the directories of the shards');
   return countedShards(count).map((shard) => ({ ...shard, dir: directoryOf(shard.name) }));
 }

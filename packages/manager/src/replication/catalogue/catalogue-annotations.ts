@@ -1,21 +1,26 @@
 /**
  * The catalogue as annotations of the main log, beside the foundings.
  *
- * A leader before 0.8 keeps only the foundings when it writes annotations. The count must survive that, so it has the form of a closed
- * founding, of a group that cannot exist. A list of shards may get lost: the next leader derives it again from the foundings and the voters.
+ * A leader before 0.8 keeps only the foundings when it writes annotations. The count and `replicas` must survive that, so they have the form
+ * of a closed founding, of a group that cannot exist. A list of shards may get lost: the next leader derives it again from the foundings
+ * and the voters. Only a placed cluster has draining nodes, and it has no such leader.
  */
-import { decodeFoundings } from '../founding/founding-record.ts';
+import { decodeFoundings, withFoundings } from '../founding/founding-record.ts';
 import {
   type CatalogueRecord,
   countedRecord,
-  firstShardGroup,
+  isShardGroup,
   lastShardGroup,
   type ShardInfo,
 } from './catalogue.ts';
 
-type Annotations = ReadonlyMap<string, number>;
+export type Annotations = ReadonlyMap<string, number>;
 
 const countKey = `group/${lastShardGroup + 1}`;
+const replicasKey = `${countKey}/log`;
+/** The value of `replicasKey` for `'all'`. */
+const allReplicas = 1;
+const drainingPrefix = 'draining ';
 const lists = ['shards', 'retired'] as const;
 const keyLengthMax = 254;
 
@@ -24,7 +29,12 @@ export function withCatalogue(annotations: Annotations | undefined, record: Cata
   const next = new Map(
     [...(annotations ?? [])].filter(([key]) => !lists.some((list) => key.startsWith(`${list} `))),
   );
-  if (record.count !== null) return next.set(countKey, record.count).set(`${countKey}/log`, 1);
+  if (record.count !== null) {
+    next.set(countKey, record.count).set(replicasKey, record.replicas ?? allReplicas);
+    return record.foundings === undefined || countIn(annotations) !== null
+      ? next
+      : withExistingShards(next, record);
+  }
   for (const list of lists) {
     let key: string = list;
     for (const { group, name } of record[list]) {
@@ -40,10 +50,69 @@ export function withCatalogue(annotations: Annotations | undefined, record: Cata
   return next;
 }
 
+/** Records that every shard exists. One whose log ID is unknown gets a founding without founders, so that it can only be adopted. */
+function withExistingShards(annotations: Annotations, record: CatalogueRecord): Annotations {
+  const foundings = new Map(decodeFoundings(annotations));
+  for (const { group, ...founding } of record.foundings ?? [])
+    if (!foundings.has(group)) foundings.set(group, founding);
+  for (const { group, ...origin } of [
+    ...(record.origins ?? []),
+    ...record.shards.map((shard) => ({ group: shard.group })),
+  ])
+    if (!foundings.has(group)) foundings.set(group, { generation: 1, founders: [], log: null, ...origin });
+  return withFoundings(annotations, foundings);
+}
+
+export const countIn = (annotations: Annotations | undefined): number | null =>
+  annotations?.get(countKey) ?? null;
+
+/** @returns null unless the shards are placed. */
+export function replicasIn(annotations: Annotations | undefined): number | null {
+  const replicas = annotations?.get(replicasKey) ?? allReplicas;
+  return replicas === allReplicas ? null : replicas;
+}
+
+export const drainingIn = (annotations: Annotations | undefined): readonly string[] =>
+  [...(annotations?.keys() ?? [])].flatMap((key) =>
+    key.startsWith(drainingPrefix) ? key.slice(drainingPrefix.length) : [],
+  );
+
+export function withDraining(
+  annotations: Annotations | undefined,
+  nodeId: string,
+  isDraining: boolean,
+): Annotations {
+  const next = new Map(annotations);
+  if (isDraining) next.set(drainingPrefix + nodeId, 0);
+  else next.delete(drainingPrefix + nodeId);
+  return next;
+}
+
+/** The shards that have a log ID. */
+export const closedFoundings = (
+  annotations: Annotations | undefined,
+): NonNullable<CatalogueRecord['foundings']> =>
+  [...decodeFoundings(annotations)].flatMap(([group, { generation, log }]) =>
+    log !== null && isShardGroup(group) ? { group, generation, log } : [],
+  );
+
+const originsIn = (annotations: Annotations): NonNullable<CatalogueRecord['origins']> =>
+  [...decodeFoundings(annotations)].flatMap(([group, founding]) =>
+    founding.log === null && founding.origin !== undefined ? { group, origin: founding.origin } : [],
+  );
+
 /** @returns null if none is recorded, as in a cluster without shards. */
 export function catalogueIn(annotations: Annotations = new Map()): CatalogueRecord | null {
-  const count = annotations.get(countKey);
-  if (count !== undefined) return countedRecord(count);
+  const [count, replicas] = [countIn(annotations), replicasIn(annotations)];
+  if (count !== null)
+    return {
+      ...countedRecord(count),
+      ...(replicas !== null && {
+        replicas,
+        foundings: closedFoundings(annotations),
+        origins: originsIn(annotations),
+      }),
+    };
   const read = (list: string): readonly ShardInfo[] =>
     [...annotations.keys()]
       .filter((key) => key.startsWith(`${list} `))
@@ -55,6 +124,4 @@ export function catalogueIn(annotations: Annotations = new Map()): CatalogueReco
 
 /** The Raft groups of the shards that have a founding. */
 export const foundedShards = (annotations: Annotations | undefined): readonly number[] =>
-  [...decodeFoundings(annotations).keys()].filter(
-    (group) => group >= firstShardGroup && group <= lastShardGroup,
-  );
+  [...decodeFoundings(annotations).keys()].filter(isShardGroup);

@@ -1,7 +1,7 @@
 /** Runs `catalogue.machine.ts` at one node. */
 import { type Clock, Driver, MachineCore, type MachineEffect, plainEqual, type Tracer } from '@cluster/core';
 import type { FoundingLog, MainLogView } from '../founding/ports.ts';
-import { catalogueIn, foundedShards, withCatalogue } from './catalogue-annotations.ts';
+import { catalogueIn, closedFoundings, foundedShards, withCatalogue } from './catalogue-annotations.ts';
 import {
   describeSetting,
   nextCatalogue,
@@ -19,7 +19,7 @@ export interface CatalogueEngineOptions {
   readonly tracer: Tracer | undefined;
   /** This node's `shards` setting. */
   readonly declared: Catalogue;
-  readonly log: FoundingLog;
+  readonly log: Pick<FoundingLog, 'annotate' | 'barrier' | 'view'>;
   /** The catalogue that this node has last adopted as a member, also before a restart. */
   readonly stored: () => CatalogueRecord | null;
   /** Requests a voter's settings; null without a response. @param isOutdated makes the leader poll too. */
@@ -44,8 +44,8 @@ type Effect = MachineEffect<typeof catalogueMachine>;
 const barrierMs = 5000;
 
 /** What the result of a survey depends on. */
-const premisesOf = ({ log, voters, annotations }: MainLogView): string =>
-  JSON.stringify([log, voters, catalogueIn(annotations), foundedShards(annotations)]);
+const premisesOf = ({ log, voters, learners, annotations }: MainLogView): string =>
+  JSON.stringify([log, voters, learners, catalogueIn(annotations), foundedShards(annotations)]);
 
 /** Learns the catalogue and, on the leader, records it. */
 export class CatalogueEngine {
@@ -92,6 +92,13 @@ export class CatalogueEngine {
     ).join(', ');
   }
 
+  /** On the leader: the members that have not reported this node's number of replicas. */
+  get rolloutAwaits(): readonly string[] {
+    return [...(this.#proposal?.survey.rollout?.members ?? [])].flatMap(([id, report]) =>
+      report?.replicas === this.#options.declared.replicas ? [] : id,
+    );
+  }
+
   /** Call it at the start, and when the view of the main log has changed. */
   refresh(): void {
     if (this.#trySettle()) return;
@@ -114,27 +121,33 @@ export class CatalogueEngine {
 
   /** Requests the settings of all voters of this view. @param isEnough ends the survey before all have responded. */
   survey(
-    { annotations, voters }: MainLogView,
+    { annotations, learners, voters }: MainLogView,
     done: (survey: SettingsSurvey) => void,
     isEnough?: (survey: SettingsSurvey) => boolean,
   ): void {
-    const { ask, stored } = this.#options;
+    const { ask, declared, stored } = this.#options;
     const recorded = catalogueIn(annotations) ?? stored();
     const founded = foundedShards(annotations);
     const responses = new Map<string, SettingsReport | null>();
     let isDone = false;
-    for (const voter of voters)
-      ask(voter, this.#isOutdated, (response) => {
+    const isRollout = declared.replicas !== undefined && recorded?.replicas === undefined;
+    const rollout = isRollout && {
+      rollout: { members: responses, closed: closedFoundings(annotations).length },
+    };
+    const members = isRollout ? [...voters, ...learners] : voters;
+    for (const member of members)
+      ask(member, this.#isOutdated, (response) => {
         if (isDone) return;
-        responses.set(voter, response);
+        responses.set(member, response);
         // In the same order at every member, so that all break a tie in the same way.
         const reports = voters.flatMap((id) => {
           const report = responses.get(id);
           return report ? [[id, report] as const] : [];
         });
         const survey = { recorded, founded, voters, reports: new Map(reports) };
-        isDone = responses.size === voters.length || isEnough?.(survey) === true;
-        if (isDone) done(survey);
+        const isComplete = responses.size === members.length;
+        isDone = isComplete || isEnough?.(survey) === true;
+        if (isDone) done({ ...survey, ...(isComplete && rollout) });
       });
   }
 
@@ -148,7 +161,9 @@ export class CatalogueEngine {
     const { adopt, declared, log, stored } = this.#options;
     const view = log.view();
     if (view === null) {
-      const isKnown = declared.shards.length === 0 || this.#fetched?.count === declared.count;
+      const isKnown =
+        declared.shards.length === 0 ||
+        (this.#fetched?.count === declared.count && !this.#awaitsReplicas(this.#fetched));
       return isKnown && !this.#isRequested && this.#settle();
     }
     const recorded = catalogueIn(view.annotations);
@@ -164,11 +179,16 @@ export class CatalogueEngine {
       else if (!plainEqual(recorded, stored())) return false;
     }
     if (isCounted) this.#isRequested = false;
+    if (isCounted && view.isLeader && this.#awaitsReplicas(recorded)) return false;
     return (
       !this.#isRequested &&
       (isCounted || isAsDeclared || this.#verified === premisesOf(view)) &&
       this.#settle()
     );
+  }
+
+  #awaitsReplicas({ replicas }: Catalogue): boolean {
+    return this.#options.declared.replicas !== undefined && replicas === undefined;
   }
 
   #settle(): true {

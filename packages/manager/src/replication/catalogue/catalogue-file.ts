@@ -19,7 +19,7 @@ import { catalogueRecordSchema } from '../../messaging/catalogue-schemas.ts';
 import { catalogueSeedPlace, type GroupSeed, raftGroups } from '../durable-state.ts';
 import { deleteLogsIn, holdsLogIn } from '../log-directories.ts';
 import type { NodeFolder } from '../raft-groups.ts';
-import { countConflict, describeSetting, nameConflict } from './catalogue-plan.ts';
+import { countConflict, describeSetting, nameConflict, replicasConflict } from './catalogue-plan.ts';
 import { allShardsOf, type Catalogue, type CatalogueRecord, shardIn } from './catalogue.ts';
 
 const fileName = 'shards.json';
@@ -109,7 +109,9 @@ export class CatalogueFile {
       conflict =
         record.count !== null && declared.shards.length === 0
           ? `has no shards, but the cluster has ${describeSetting(record)}`
-          : (countConflict(declared, record) ?? nameConflict(declared, record));
+          : (countConflict(declared, record) ??
+            replicasConflict(declared, record) ??
+            nameConflict(declared, record));
     } else if (bytes === null && (await holdsLogIn(disk, raftGroups.shards.folder))) {
       // The file is written before the logs of the shards, so these are from a release before 0.8.
       if (declared.count !== null)

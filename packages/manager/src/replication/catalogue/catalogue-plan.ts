@@ -25,6 +25,13 @@ export interface SettingsSurvey {
   readonly voters: readonly string[];
   /** By voter. One that did not respond is missing. */
   readonly reports: ReadonlyMap<string, SettingsReport>;
+  /** Present if this node's setting has a number of replicas that is not in effect yet. */
+  readonly rollout?: {
+    /** By member, including the learners; null without a response. */
+    readonly members: ReadonlyMap<string, SettingsReport | null>;
+    /** How many shards have a log ID in the main log. */
+    readonly closed: number;
+  };
 }
 
 export const isMajority = ({ voters }: SettingsSurvey, count: number): boolean => 2 * count > voters.length;
@@ -36,8 +43,33 @@ const majorityValue = <T>(survey: SettingsSurvey, values: readonly T[]): T | und
   values.find((value) => isMajority(survey, values.filter((other) => other === value).length));
 
 /** A restored or recovered log has no annotations, but its voters have stored the catalogue. */
-const previousOf = ({ recorded, reports }: SettingsSurvey): CatalogueRecord =>
-  recorded ?? [...reports.values()].find(({ stored }) => stored !== null)?.stored ?? noShards;
+function previousOf({ recorded, reports }: SettingsSurvey): CatalogueRecord {
+  const records = [recorded, ...Array.from(reports.values(), ({ stored }) => stored)].filter(
+    (record) => record !== null,
+  );
+  const placed = records.find(({ replicas }) => replicas !== undefined);
+  // With `foundings`, every shard counts as founded.
+  return placed ? { ...placed, foundings: placed.foundings ?? [] } : (records[0] ?? noShards);
+}
+
+/**
+ * Puts a number of replicas into effect once every member has it. A node reports one only after it has raised its data format. A shard
+ * that has been started under `'all'` may have taken writes, so it must have its log ID first.
+ */
+function withAgreedReplicas(record: CatalogueRecord, survey: SettingsSurvey): CatalogueRecord {
+  const { founded, rollout } = survey;
+  if (rollout === undefined || record.replicas !== undefined) return record;
+  const members = [...rollout.members.values()];
+  const replicas = members[0]?.replicas;
+  const isAgreed = members.every((member) => member?.count === record.count && member.replicas === replicas);
+  const isNew =
+    previousOf(survey).count === null &&
+    founded.length === 0 &&
+    members.every((member) => member?.started.length === 0);
+  return replicas !== undefined && isAgreed && (isNew || rollout.closed >= record.shards.length)
+    ? { ...record, replicas }
+    : record;
+}
 
 const namesOf = ({ reports }: SettingsSurvey, group: number): readonly string[] =>
   [...reports.values()].flatMap(({ count, isOlder, shards }) =>
@@ -88,9 +120,10 @@ export function nextCatalogue(survey: SettingsSurvey): CatalogueRecord | null {
       Array.from(survey.reports.values(), ({ count }) => count),
     );
     if (agreed === undefined) return null;
-    if (agreed !== null) return countedRecord(agreed);
+    if (agreed !== null) return withAgreedReplicas(countedRecord(agreed), survey);
   }
   const next = shardsInUse(survey);
+  if (next.count !== null) return withAgreedReplicas(next, survey);
   const isDisputed = ({ group }: ShardInfo): boolean => {
     const names = namesOf(survey, group);
     return (
@@ -110,6 +143,16 @@ export function countConflict(declared: Catalogue, record: CatalogueRecord): str
   const shards = allShardsOf(record);
   if (declared.shards.length === 0 || shards.length === 0 || declared.count === record.count) return null;
   return `has ${describeSetting(declared)}, but the cluster has ${describeSetting({ ...record, shards })}`;
+}
+
+/** As `countConflict`, for a member of the main group. A number may be rolled out over `'all'`, but never changes again. */
+export function replicasConflict(declared: Catalogue, { replicas }: Catalogue): string | null {
+  if (replicas === undefined || declared.replicas === replicas) return null;
+  const own =
+    declared.count === null
+      ? describeSetting(declared)
+      : `\`shards.replicas: ${declared.replicas ?? "'all'"}\``;
+  return `has ${own}, but the cluster keeps ${replicas} replicas of each shard, which cannot change`;
 }
 
 /** As `countConflict`. A shard may be renamed, but a name that moves to another existing shard would reach that shard's data. */

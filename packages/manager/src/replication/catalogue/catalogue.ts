@@ -14,12 +14,20 @@ export interface Catalogue {
   readonly count: number | null;
   /** Sorted by group, without the main database and the retired shards. */
   readonly shards: readonly ShardInfo[];
+  /** The number of replicas of each shard, which is then called placed. Absent: `'all'`. A number never changes. */
+  readonly replicas?: number | undefined;
 }
 
 /** The catalogue as the members store it. */
 export interface CatalogueRecord extends Catalogue {
   /** The shards that every voter's list omits. Their files stay. */
   readonly retired: readonly ShardInfo[];
+  /** The log IDs of the placed shards. A backup has none, because a restored shard gets a new one. */
+  readonly foundings?:
+    | readonly { readonly group: number; readonly generation: number; readonly log: string }[]
+    | undefined;
+  /** The restored placed shards that have no log ID yet. The origin identifies the restore, and determines the start of that ID. */
+  readonly origins?: readonly { readonly group: number; readonly origin: string }[] | undefined;
 }
 
 /** The cluster's catalogue at a node in any role. */
@@ -33,6 +41,7 @@ export interface CatalogueSource {
 /** The manager uses the smaller IDs for its own Raft groups. */
 export const firstShardGroup = 3;
 export const lastShardGroup = 65_535;
+export const isShardGroup = (group: number): boolean => group >= firstShardGroup && group <= lastShardGroup;
 export const noShards: CatalogueRecord = { count: null, shards: [], retired: [] };
 
 /** A counted shard, or one whose name is not known. */

@@ -7,8 +7,9 @@ import { controlMessages } from '../../messaging/control-messages.ts';
 import { tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { GroupFoundings } from '../founding/group-foundings.ts';
+import { whyUnfounded } from '../founding/placed-plan.ts';
 import type { MainLogView } from '../founding/ports.ts';
-import { foundedShards } from './catalogue-annotations.ts';
+import { type Annotations, foundedShards } from './catalogue-annotations.ts';
 import { CatalogueEngine } from './catalogue-engine.ts';
 import { type CatalogueFile, shardsMismatch } from './catalogue-file.ts';
 import {
@@ -17,6 +18,7 @@ import {
   isMajority,
   nameConflict,
   nextCatalogue,
+  replicasConflict,
   type SettingsReport,
   type SettingsSurvey,
   shardsInUse,
@@ -26,11 +28,13 @@ import {
   type Catalogue,
   type CatalogueRecord,
   describeShards,
+  noShards,
   numberedShard,
   shardIn,
   shardsWithout,
 } from './catalogue.ts';
-import type { CatalogueComponent, CataloguePeers } from './ports.ts';
+import { factsIn, PlacementRecord } from './placement-record.ts';
+import type { CatalogueComponent, CataloguePeers, PlacementFacts } from './ports.ts';
 
 export interface NodeCatalogueOptions {
   readonly nodeId: string;
@@ -56,6 +60,11 @@ export class NodeCatalogue implements CatalogueComponent {
   readonly #options: NodeCatalogueOptions;
   readonly #engine: CatalogueEngine;
   readonly #waiting = new Set<() => void>();
+  readonly #listeners = new Set<() => void>();
+  readonly #placement = new PlacementRecord(() => this.#options.foundings.mainLog);
+  /** Caches the decoded annotations, which every write to a placed shard reads. */
+  #committed: { readonly annotations: Annotations | undefined; readonly facts: PlacementFacts } | null = null;
+  #announced = '';
   /** Null unless the node is running. */
   #peers: CataloguePeers | null = null;
   #record: CatalogueRecord | null = null;
@@ -92,6 +101,7 @@ export class NodeCatalogue implements CatalogueComponent {
       if (this.#peers === null) return;
       this.#engine.refresh();
       this.#warnOfRemovals();
+      this.#announce();
     });
     handleControl(messenger, controlMessages.shardSettings, (isOutdated) => {
       if (isOutdated && this.#peers !== null && this.#view?.isLeader === true) this.#engine.request();
@@ -157,11 +167,92 @@ export class NodeCatalogue implements CatalogueComponent {
         );
       }
       if (this.#peers !== null && attempt % (responseMs / pollMs) === 0) this.#engine.request();
-      await deadline.sleep(pollMs, (wake) => {
-        this.#waiting.add(wake);
-        return () => void this.#waiting.delete(wake);
-      });
+      await this.#sleep(deadline);
     }
+  }
+
+  get replicas(): number | null {
+    return this.#record?.replicas ?? null;
+  }
+
+  get hostsEveryShard(): boolean {
+    return (this.#record?.count == null ? this.#options.declared : this.#record).replicas === undefined;
+  }
+
+  get draining(): readonly string[] {
+    return this.#facts.draining;
+  }
+
+  /** The stored copy lets a restarted node serve its shards while the main group has no quorum. */
+  foundingOf(group: number): ReturnType<PlacementFacts['foundingOf']> {
+    return (
+      this.#facts.foundingOf(group) ??
+      this.#options.file.confirmed?.foundings?.find((founding) => founding.group === group)
+    );
+  }
+
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  confirmed(deadline: Deadline): Promise<PlacementFacts> {
+    return this.#placement.confirmed(deadline);
+  }
+
+  setDraining(nodeId: string, isDraining: boolean, deadline: Deadline): Promise<void> {
+    return this.#placement.setDraining(nodeId, isDraining, deadline);
+  }
+
+  recordGeneration(
+    group: number,
+    expectedGeneration: number,
+    log: string,
+    deadline: Deadline,
+  ): Promise<void> {
+    return this.#placement.recordGeneration(group, expectedGeneration, log, deadline);
+  }
+
+  isFounded(group: number, log: string | null | undefined): boolean {
+    return this.hostsEveryShard || (log != null && this.foundingOf(group)?.log === log);
+  }
+
+  async whenFounded(
+    group: number,
+    logOf: () => string | null | undefined,
+    deadline: Deadline,
+  ): Promise<void> {
+    await this.get(deadline);
+    while (!this.isFounded(group, logOf())) {
+      if (this.#failure !== null) throw this.#failure;
+      if (deadline.signal?.aborted === true) throw deadline.ofRead().error('MANAGER_NO_LEADER');
+      if (deadline.leftMs <= 0) {
+        const reason =
+          this.whyUnfounded(group) ??
+          `this node's replica of ${numberedShard(group).name} does not have the log ID in the catalogue`;
+        throw managerError('MANAGER_NO_LEADER', `The call timed out: ${reason}.`, { retry: 'safe' });
+      }
+      await this.#sleep(deadline);
+    }
+  }
+
+  whyUnfounded(group: number): string | null {
+    if (this.replicas === null || this.foundingOf(group)?.log != null) return null;
+    const view = this.#view;
+    return view && whyUnfounded(group, this.replicas, view);
+  }
+
+  /** Why `shards.replicas` is not in effect, or a shard is not founded, for the health report. */
+  get placementProblem(): string | null {
+    const { declared } = this.#options;
+    if (declared.count === null || this.#record?.count == null) return null;
+    const conflict = replicasConflict(declared, this.#record);
+    if (conflict !== null) return `this node hosts no shards: it ${conflict}`;
+    const awaited = this.#engine.rolloutAwaits;
+    if (this.replicas === null && awaited.length > 0)
+      return `\`shards.replicas: ${declared.replicas}\` takes effect once every member runs with it: waiting for ${awaited.join(', ')}`;
+    const unfounded = declared.shards.find(({ group }) => this.foundingOf(group)?.log == null);
+    return unfounded === undefined ? null : this.whyUnfounded(unfounded.group);
   }
 
   /** Whether writes to a shard have to wait: under a wrong count, they could go to a shard that the cluster will not have. */
@@ -216,7 +307,9 @@ export class NodeCatalogue implements CatalogueComponent {
       throw managerError('MANAGER_NO_ENDPOINT', `${nodeId} has not reported its shards.`, { retry: 'safe' });
     const record = this.#record ?? { ...declared, retired: [] };
     let conflict =
-      countConflict(candidate, record) ?? (candidate.isOlder ? null : nameConflict(candidate, record));
+      countConflict(candidate, record) ??
+      replicasConflict(candidate, this.#record ?? noShards) ??
+      (candidate.isOlder ? null : nameConflict(candidate, record));
     if (conflict === null && shardsWithout(expected, candidate.shards).length > 0) {
       const survey = await this.#survey(view);
       const listed = [...survey.reports.values()].flatMap(({ shards }) => shards);
@@ -267,7 +360,39 @@ export class NodeCatalogue implements CatalogueComponent {
         `${silentVoters(survey).join(', ')} did not confirm the retirement of ${describeShards(retired)}`,
         'Retry, or take the backup on the leader.',
       );
-    return { ...declared, retired };
+    const { replicas } = this;
+    return {
+      count: declared.count,
+      shards: declared.shards,
+      retired,
+      ...(replicas !== null && { replicas }),
+    };
+  }
+
+  get #facts(): PlacementFacts {
+    const annotations = this.#options.foundings.mainLog?.committedAnnotations();
+    if (this.#committed === null || this.#committed.annotations !== annotations)
+      this.#committed = { annotations, facts: factsIn(annotations) };
+    return this.#committed.facts;
+  }
+
+  #sleep(deadline: Deadline): Promise<unknown> {
+    return deadline.sleep(pollMs, (wake) => {
+      this.#waiting.add(wake);
+      return () => void this.#waiting.delete(wake);
+    });
+  }
+
+  #announce(): void {
+    const { clock, declared } = this.#options;
+    if (declared.shards.length === 0 && this.replicas === null) return;
+    const foundings = declared.shards.map(({ group }) => this.foundingOf(group));
+    const state = JSON.stringify([this.replicas, this.hostsEveryShard, this.draining, foundings]);
+    if (state === this.#announced) return;
+    this.#announced = state;
+    clock.setTimer(0, () => {
+      if (this.#failure === null) for (const listener of [...this.#listeners, ...this.#waiting]) listener();
+    });
   }
 
   get #view(): MainLogView | null {
@@ -314,17 +439,25 @@ export class NodeCatalogue implements CatalogueComponent {
 
   #setRecord(record: CatalogueRecord | null): void {
     this.#record = record;
-    this.#known = record && { count: record.count, shards: record.shards };
+    this.#known = record && {
+      count: record.count,
+      shards: record.shards,
+      ...(record.replicas !== undefined && { replicas: record.replicas }),
+    };
   }
 
   #reset(): void {
     this.#setRecord(this.#options.file.confirmed);
     if (this.#peers !== null) this.#engine.reset();
+    this.#announce();
   }
 
   #adopt(record: CatalogueRecord, isMember: boolean): void {
     const { clock, declared, file, logger, onError } = this.#options;
     if (this.#failure !== null) return;
+    // A member that replays the main log passes the time before the rollout.
+    if (record.count === this.#record?.count && record.replicas === undefined && this.replicas !== null)
+      return;
     const retired = shardsWithout(record.retired, this.#record?.retired ?? []);
     if (retired.length > 0)
       logger.log(
@@ -334,10 +467,13 @@ export class NodeCatalogue implements CatalogueComponent {
     if (isMember) file.store(record);
     // A rename that is being rolled out must not stop the nodes that it has yet to reach.
     const conflict =
-      countConflict(declared, record) ?? (this.#areNamesChecked ? null : nameConflict(declared, record));
+      countConflict(declared, record) ??
+      (isMember ? replicasConflict(declared, record) : null) ??
+      (this.#areNamesChecked ? null : nameConflict(declared, record));
     this.#areNamesChecked = true;
     this.#adoptions++;
     this.#setRecord(record);
+    this.#announce();
     for (const wake of this.#waiting) wake();
     if (conflict === null) return;
     const failure = (this.#failure = shardsMismatch('This node', conflict));

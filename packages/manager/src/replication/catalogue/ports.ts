@@ -1,4 +1,6 @@
 /** What the features of a node need of its catalogue. */
+import type { Deadline } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
 import type { KnownVoters } from '../../membership/known-voters.ts';
 import type { VoterReports } from '../voter-reports.ts';
 import { type CatalogueRecord, type CatalogueSource, noShards } from './catalogue.ts';
@@ -9,7 +11,37 @@ export interface CataloguePeers {
   readonly reports: Pick<VoterReports, 'all'>;
 }
 
-export interface CatalogueComponent extends CatalogueSource {
+/** What the main log has committed about placement. */
+export interface PlacementFacts {
+  /** The number of replicas in effect; null for `'all'`. */
+  readonly replicas: number | null;
+  /** The nodes that are to leave every shard. */
+  readonly draining: readonly string[];
+  /** `log` is null while the shard is being founded. A node outside the main group may know no founding. */
+  foundingOf(group: number): { readonly generation: number; readonly log: string | null } | undefined;
+}
+
+/** Its facts are those that this node has seen last. A decision that needs the current ones uses `confirmed`. */
+export interface CatalogueComponent extends CatalogueSource, PlacementFacts {
+  /** Whether a member has a replica of every shard. Until the catalogue is known, this node's setting decides. */
+  readonly hostsEveryShard: boolean;
+  /** Reports changes of the facts and of `hostsEveryShard`, outside any step of Raft. @returns a function that unsubscribes. */
+  onChange(listener: () => void): () => void;
+  /** The facts after a read barrier of the main group. @throws ClusterError `MANAGER_NO_LEADER`, `MANAGER_NOT_VOTER` */
+  confirmed(deadline: Deadline): Promise<PlacementFacts>;
+  /** Call it on the main leader. Resolves once the change is committed. @throws ClusterError as `confirmed`. */
+  setDraining(nodeId: string, isDraining: boolean, deadline: Deadline): Promise<void>;
+  /**
+   * Gives a shard its next generation, unless it has this log ID already. Otherwise as `setDraining`.
+   * @throws ClusterError `MANAGER_ROSTER_CHANGED` if the shard has another generation than the expected one.
+   */
+  recordGeneration(group: number, expectedGeneration: number, log: string, deadline: Deadline): Promise<void>;
+  /** Whether a replica with this log ID may take writes and change its members. Always true with `'all'`. */
+  isFounded(group: number, log: string | null | undefined): boolean;
+  /** Waits for `isFounded`. @throws ClusterError as `get`. */
+  whenFounded(group: number, logOf: () => string | null | undefined, deadline: Deadline): Promise<void>;
+  /** Why a placed shard has no log ID yet; null if it has one, or if this node is not a member of the main group. */
+  whyUnfounded(group: number): string | null;
   /** How this node's settings differ from the catalogue, for its health report. */
   readonly problem: string | null;
   /** Why these settings keep the node from becoming ready; null if they do not. */
@@ -28,9 +60,23 @@ export interface CatalogueComponent extends CatalogueSource {
   checkBackup(isStale: boolean): Promise<CatalogueRecord>;
 }
 
+const refuseChange = (): Promise<never> =>
+  Promise.reject(managerError('MANAGER_SHARDS_MISMATCH', 'This node has no shard catalogue.'));
+
 /** For components that bring no catalogue. */
 export const emptyCatalogue: CatalogueComponent = {
   known: noShards,
+  replicas: null,
+  draining: [],
+  hostsEveryShard: true,
+  foundingOf: () => undefined,
+  onChange: () => () => undefined,
+  confirmed: async () => emptyCatalogue,
+  setDraining: refuseChange,
+  recordGeneration: refuseChange,
+  isFounded: () => true,
+  whenFounded: async () => undefined,
+  whyUnfounded: () => null,
   problem: null,
   readinessHold: null,
   noteReady: () => undefined,

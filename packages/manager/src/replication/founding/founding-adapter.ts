@@ -23,7 +23,10 @@ export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): v
       annotations: core.storages?.annotations,
     };
   };
-  let seenIndex = core.storagesIndex;
+  let committed: MainLogView['annotations'];
+  const committedAnnotations = (): MainLogView['annotations'] =>
+    core.storagesIndex <= core.commitIndex ? (committed = core.storages?.annotations) : committed;
+  let seenIndex = core.storagesIndex <= core.commitIndex ? core.storagesIndex : 0;
   // An entry with annotations or the log ID has no event of its own.
   replica.onProgress(() => {
     if (core.storagesIndex === seenIndex || core.storagesIndex > core.commitIndex) return;
@@ -36,6 +39,7 @@ export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): v
   });
   foundings.setMainLog({
     view,
+    committedAnnotations,
     barrier: (timeoutMs, done) => void replica.read(done, { timeoutMs }),
     annotate: (annotations) => {
       if (annotations.size <= annotationsMax) replica.annotate(annotations);

@@ -21,12 +21,14 @@ export interface GroupSurvey {
 export type FoundingStep =
   /** The leader of the main group appends this founding. */
   | { readonly type: 'record'; readonly founding: Founding }
+  /** This node is a founder of a placed shard, and has no replica of it yet. */
+  | { readonly type: 'open' }
   /** This node is a founder. */
   | { readonly type: 'bootstrap'; readonly founders: readonly string[] }
   /** The local replica is left over from an earlier generation. */
   | { readonly type: 'discard' };
 
-const isMajority = (voters: readonly string[], isCounted: (id: string) => boolean): boolean =>
+export const isMajority = (voters: readonly string[], isCounted: (id: string) => boolean): boolean =>
   2 * voters.filter(isCounted).length > voters.length;
 
 /** Whether nothing is left to do at this node, judging by its own replica. Only the leader records foundings. */

@@ -2,8 +2,14 @@
 
 /** How a Raft group beside the main group came to exist. */
 export type Founding =
-  /** These voters are to bootstrap the group. */
-  | { readonly generation: number; readonly founders: readonly string[]; readonly log: null }
+  /** These nodes are to bootstrap the group. None: it is a restored placed shard, whose log ID is not known yet. */
+  | {
+      readonly generation: number;
+      readonly founders: readonly string[];
+      readonly log: null;
+      /** Of a restored shard: the log ID must start with the same eight digits. */
+      readonly origin?: string;
+    }
   /** The group has elected its first leader, and has this log ID. From now on no node bootstraps this generation. */
   | { readonly generation: number; readonly log: string };
 
@@ -17,6 +23,8 @@ export function encodeFoundings(foundings: Foundings): ReadonlyMap<string, numbe
     annotations.set(`group/${group}`, founding.generation);
     if (founding.log !== null) annotations.set(`group/${group}/log`, Number.parseInt(founding.log, 16));
     else for (const founder of founding.founders) annotations.set(`group/${group}/founder/${founder}`, 0);
+    if (founding.log === null && founding.origin !== undefined)
+      annotations.set(`group/${group}/origin`, Number.parseInt(founding.origin, 16));
   }
   return annotations;
 }
@@ -36,11 +44,19 @@ export function decodeFoundings(annotations: ReadonlyMap<string, number> = new M
   for (const [name, generation] of annotations) {
     if (!/^group\/\d+$/.test(name)) continue;
     const [log, prefix] = [annotations.get(`${name}/log`), `${name}/founder/`];
+    const origin = annotations.get(`${name}/origin`);
     const founders = (): readonly string[] =>
       [...annotations.keys()].filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
     foundings.set(
       Number(name.slice('group/'.length)),
-      log === undefined ? { generation, founders: founders(), log: null } : { generation, log: logIdOf(log) },
+      log === undefined
+        ? {
+            generation,
+            founders: founders(),
+            log: null,
+            ...(origin !== undefined && { origin: logIdOf(origin) }),
+          }
+        : { generation, log: logIdOf(log) },
     );
   }
   return foundings;

@@ -10,6 +10,8 @@
  *
  * A group that exists without a record, from a release before 0.5 or from a backup, is adopted by step 3 alone. So is one that was
  * bootstrapped together with the main log, by the same voters.
+ *
+ * A placed shard takes the same steps on a subset of the members, and only once: see `placed-plan.ts`.
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';

@@ -1,6 +1,7 @@
 /** Runs `founding.machine.ts` for all Raft groups of a node, and responds to the surveys of other members. */
 import {
   type Clock,
+  describeError,
   Driver,
   type Logger,
   MachineCore,
@@ -13,12 +14,16 @@ import { controlMessages } from '../../messaging/control-messages.ts';
 import type { FoundingReport } from '../../messaging/control-schemas.ts';
 import { type Reply, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
+import { countIn, replicasIn } from '../catalogue/catalogue-annotations.ts';
+import { countedShards, isShardGroup } from '../catalogue/catalogue.ts';
 import { coalescingMs } from '../coalescing.ts';
 import { raftGroups } from '../durable-state.ts';
 import { type FoundingStep, type GroupSurvey, isAbsent, isSettled, nextStep } from './founding-plan.ts';
 import { decodeFoundings, type Foundings, withFoundings } from './founding-record.ts';
 import { type FoundingEvent, foundingMachine } from './founding.machine.ts';
-import type { MainLogView, FoundedReplica, FoundingLog, OnDemandGroup } from './ports.ts';
+import { Founders } from './founders.ts';
+import { isPlacedSettled, nextPlacedStep } from './placed-plan.ts';
+import type { MainLogView, FoundedReplica, FoundingHost, FoundingLog, OnDemandGroup } from './ports.ts';
 
 export interface GroupFoundingsOptions {
   readonly nodeId: string;
@@ -26,6 +31,8 @@ export interface GroupFoundingsOptions {
   readonly logger: Logger;
   readonly tracer: Tracer | undefined;
   readonly messenger: Pick<MessengerComponent, 'handle' | 'request'>;
+  /** This node's setting has a number of replicas, so only the catalogue tells how its shards are founded. */
+  readonly mayBePlaced?: boolean;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -33,11 +40,17 @@ export interface GroupFoundingsOptions {
 interface Survey {
   readonly view: MainLogView;
   readonly groups: ReadonlyMap<number, GroupSurvey>;
+  readonly responders: readonly string[];
+  /** The founders that the leader would choose for each placed shard. */
+  readonly targets: ReadonlyMap<number, readonly string[]>;
 }
 
 type Effect = MachineEffect<typeof foundingMachine>;
 
 const timeoutMs = 1000;
+
+const isPlaced = ({ annotations }: MainLogView, group: number): boolean =>
+  isShardGroup(group) && replicasIn(annotations) !== null;
 
 /** What the steps of a survey depend on. */
 const premisesOf = ({
@@ -56,6 +69,9 @@ export class GroupFoundings {
   readonly #onDemand = new Map<number, OnDemandGroup>();
   /** By group: when this node may bootstrap a later generation. */
   readonly #waits = new Map<number, { readonly generation: number; readonly untilMs: number }>();
+  readonly #founders: Founders;
+  readonly #opening = new Set<number>();
+  #host: FoundingHost | null = null;
   #data: FoundingLog | null = null;
   #onMainLogChanged = (): unknown => undefined;
   #survey: Survey | null = null;
@@ -68,6 +84,7 @@ export class GroupFoundings {
   constructor(options: GroupFoundingsOptions) {
     this.#options = options;
     const { nodeId, clock, messenger, tracer, onBug } = options;
+    this.#founders = new Founders(clock, () => this.#host?.members() ?? []);
     const core = new MachineCore(foundingMachine);
     this.#driver = new Driver({
       node: nodeId,
@@ -91,6 +108,11 @@ export class GroupFoundings {
   setMainLog(data: FoundingLog | null): void {
     this.#data = data;
     this.mainLogChanged();
+  }
+
+  /** Lets this node found placed shards. */
+  setHost(host: FoundingHost): void {
+    this.#host = host;
   }
 
   get mainLog(): FoundingLog | null {
@@ -150,7 +172,14 @@ export class GroupFoundings {
     const { view, groups = [] } = this.#survey ?? {};
     for (const [group, { founding, reports }] of groups) {
       const silent = view?.voters.filter((id) => !reports.has(id)) ?? [];
-      if (!view || silent.length === 0 || founding?.log === null || !isAbsent(view, reports)) continue;
+      if (
+        !view ||
+        isPlaced(view, group) ||
+        silent.length === 0 ||
+        founding?.log === null ||
+        !isAbsent(view, reports)
+      )
+        continue;
       const name = group === raftGroups.controlStore.groupId ? 'the control store' : `Raft group ${group}`;
       return `${name} is not founded until ${silent.join(', ')} can report that it has no replica: start it with the same settings, if necessary on an empty data directory`;
     }
@@ -183,10 +212,18 @@ export class GroupFoundings {
     if (!view) return [];
     const foundings = decodeFoundings(view.annotations);
     for (const group of foundings.keys()) this.#onDemand.get(group)?.open();
-    return [...new Set([...this.#replicas.keys(), ...foundings.keys()])].filter(
-      (group) =>
-        !isSettled(this.#replicas.get(group)?.report() ?? undefined, foundings.get(group), view.isLeader),
-    );
+    const { mayBePlaced = false, nodeId } = this.#options;
+    const count = countIn(view.annotations);
+    const placed = countedShards(count ?? 0).flatMap(({ group }) => (isPlaced(view, group) ? group : []));
+    return [...new Set([...this.#replicas.keys(), ...foundings.keys(), ...placed])].filter((group) => {
+      if (mayBePlaced && count === null && isShardGroup(group)) return false;
+      const [own, founding] = [this.#replicas.get(group)?.report() ?? undefined, foundings.get(group)];
+      // Only an operator gives a counted shard another log ID.
+      if (count !== null && isShardGroup(group) && founding?.log != null) return false;
+      return isPlaced(view, group)
+        ? !isPlacedSettled({ nodeId, isLeader: view.isLeader }, founding, own)
+        : !isSettled(own, founding, view.isLeader);
+    });
   }
 
   #execute({ type }: Effect): void {
@@ -227,7 +264,9 @@ export class GroupFoundings {
       for (const report of response.type === 'response' ? response.value : [])
         surveys.get(report.group)?.reports.set(members[at] as string, report);
     });
-    this.#survey = { view, groups: surveys };
+    const responders = members.filter((_, at) => responses[at]?.type === 'response');
+    const targets = view.isLeader ? this.#founders.choose(view, responders) : new Map();
+    this.#survey = { view, groups: surveys, responders, targets };
     this.#driver.dispatch({
       type: 'SURVEYED',
       hasOlderMember: responses.some(({ type }) => type === 'unsupported'),
@@ -235,10 +274,13 @@ export class GroupFoundings {
     });
   }
 
-  #stepsOf({ view, groups }: Survey): ReadonlyMap<number, FoundingStep> {
+  #stepsOf({ view, groups, responders, targets }: Survey): ReadonlyMap<number, FoundingStep> {
     const steps = new Map<number, FoundingStep>();
     for (const [group, survey] of view.log === null ? [] : groups) {
-      const step = nextStep({ ...view, nodeId: this.#options.nodeId }, survey);
+      const electorate = { ...view, nodeId: this.#options.nodeId };
+      const step = isPlaced(view, group)
+        ? nextPlacedStep(electorate, { ...survey, responders, target: targets.get(group) })
+        : nextStep(electorate, survey);
       // A shard's replica may be the last one with its data, so only an operator deletes it.
       if (step !== null && (step.type !== 'discard' || this.#onDemand.has(group))) steps.set(group, step);
     }
@@ -261,6 +303,7 @@ export class GroupFoundings {
     const changed = new Map(recorded);
     for (const [group, step] of this.#stepsOf(survey)) {
       if (step.type === 'record') changed.set(group, step.founding);
+      else if (step.type === 'open') void this.#open(group);
       else if (step.type === 'bootstrap') {
         const generation = recorded.get(group)?.generation ?? 1;
         if (!this.#mustWait(group, generation)) this.#replicas.get(group)?.bootstrap(step.founders);
@@ -270,6 +313,23 @@ export class GroupFoundings {
       }
     }
     this.#record(survey.view, recorded, changed);
+  }
+
+  /** After a failure, the next survey calls it again. */
+  async #open(group: number): Promise<void> {
+    if (this.#opening.has(group)) return;
+    this.#opening.add(group);
+    try {
+      await this.#host?.open(group);
+    } catch (error) {
+      if (this.#data !== null)
+        this.#options.logger.log('warn', 'cannot open a replica to found its shard', {
+          group,
+          error: describeError(error),
+        });
+    } finally {
+      this.#opening.delete(group);
+    }
   }
 
   /**
@@ -305,6 +365,7 @@ export class GroupFoundings {
 
   #bootstrapAsOlderRelease({ view, groups }: Survey): void {
     for (const [group, { founding, reports }] of groups) {
+      if (isPlaced(view, group)) continue;
       const replica = this.#replicas.get(group);
       const founders = founding?.log === null ? founding.founders : (replica?.olderFounders ?? []);
       if (founding?.log == null && founders.length > 0 && isAbsent(view, reports))

@@ -1,5 +1,6 @@
 /** What the founding of Raft groups needs of the local replicas. */
 import type { Done } from '@cluster/core';
+import type { MemberView } from '../../membership/ports.ts';
 import type { FoundingReport } from '../../messaging/control-schemas.ts';
 import type { Electorate } from './founding-plan.ts';
 
@@ -18,6 +19,8 @@ export interface MainLogView extends Omit<Electorate, 'nodeId'> {
 export interface FoundingLog {
   /** Null if this node is no member, or its log has stopped. */
   view(): MainLogView | null;
+  /** The last annotations that this process has seen committed. */
+  committedAnnotations(): MainLogView['annotations'];
   barrier(timeoutMs: number, done: Done<unknown>): void;
   /** @returns false if they do not fit into the log. */
   annotate(annotations: ReadonlyMap<string, number>): boolean;
@@ -39,4 +42,11 @@ export interface OnDemandGroup {
   open(): void;
   /** Deletes the local replica, and opens an empty one. */
   discard(): void;
+}
+
+/** What the founding of placed shards needs of the node. */
+export interface FoundingHost {
+  members(): readonly MemberView[];
+  /** Opens an empty replica without voters. */
+  open(group: number): Promise<unknown>;
 }

@@ -1,0 +1,98 @@
+/** Reads and changes what the main log records about placement: the shards' generations and the draining nodes. */
+import { toPromise } from '@cluster/core';
+import type { Deadline } from '../../deadline.ts';
+import { managerError } from '../../errors.ts';
+import { decodeFoundings, withFoundings } from '../founding/founding-record.ts';
+import type { FoundingLog, MainLogView } from '../founding/ports.ts';
+import { type Annotations, drainingIn, replicasIn, withDraining } from './catalogue-annotations.ts';
+import { numberedShard } from './catalogue.ts';
+import type { PlacementFacts } from './ports.ts';
+
+const retryMs = 20;
+const barrierMs = 2000;
+
+export function factsIn(annotations: Annotations | undefined): PlacementFacts {
+  const foundings = decodeFoundings(annotations);
+  return {
+    replicas: replicasIn(annotations),
+    draining: drainingIn(annotations),
+    foundingOf: (group) => foundings.get(group),
+  };
+}
+
+export class PlacementRecord {
+  readonly #mainLog: () => FoundingLog | null;
+
+  constructor(mainLog: () => FoundingLog | null) {
+    this.#mainLog = mainLog;
+  }
+
+  confirmed(deadline: Deadline): Promise<PlacementFacts> {
+    return this.#afterBarrier(deadline.ofRead(), ({ annotations }) => factsIn(annotations));
+  }
+
+  setDraining(nodeId: string, isDraining: boolean, deadline: Deadline): Promise<void> {
+    return this.#change(deadline, (annotations) =>
+      drainingIn(annotations).includes(nodeId) === isDraining
+        ? null
+        : withDraining(annotations, nodeId, isDraining),
+    );
+  }
+
+  recordGeneration(group: number, expected: number, log: string, deadline: Deadline): Promise<void> {
+    return this.#change(deadline, (annotations) => {
+      const foundings = decodeFoundings(annotations);
+      const { generation = 0, log: recorded } = foundings.get(group) ?? {};
+      if (recorded === log) return null;
+      if (generation !== expected)
+        throw managerError(
+          'MANAGER_ROSTER_CHANGED',
+          `${numberedShard(group).name} is at generation ${generation}, not at the expected ${expected}.`,
+        );
+      return withFoundings(annotations, new Map(foundings).set(group, { generation: expected + 1, log }));
+    });
+  }
+
+  /** @param next null once the committed annotations have the change. */
+  async #change(
+    deadline: Deadline,
+    next: (annotations: Annotations | undefined) => Annotations | null,
+  ): Promise<void> {
+    let stateChanged = false;
+    await this.#afterBarrier(deadline, ({ annotations, isLeader }, log) => {
+      const changed = next(annotations);
+      if (changed === null) return true;
+      if (!isLeader)
+        throw managerError('MANAGER_NO_LEADER', 'This node does not lead the main group.', {
+          retry: 'safe',
+          stateChanged,
+        });
+      if (log.annotate(changed)) stateChanged = true;
+      return null;
+    });
+  }
+
+  /** Calls `use` with a current, committed view until it returns a value. It runs synchronously, because an entry replaces all annotations. */
+  async #afterBarrier<T>(
+    deadline: Deadline,
+    use: (view: MainLogView, log: FoundingLog) => T | null,
+  ): Promise<T> {
+    for (;;) {
+      deadline.check('MANAGER_NO_LEADER');
+      const log = this.#mainLog();
+      if (!log?.view())
+        throw managerError('MANAGER_NOT_VOTER', 'This node is not a member of the main group.', {
+          retry: 'safe',
+        });
+      const timeoutMs = Math.max(1, Math.ceil(Math.min(barrierMs, deadline.leftMs)));
+      const hasPassed = await toPromise<unknown>((done) => log.barrier(timeoutMs, done)).then(
+        () => true,
+        () => false,
+      );
+      const view = hasPassed && log === this.#mainLog() ? log.view() : null;
+      const result = view?.isCommitted === true ? use(view, log) : null;
+      if (result !== null) return result;
+      await deadline.sleep(retryMs);
+    }
+  }
+}
