@@ -14,6 +14,7 @@ export type {
 } from './api.ts';
 export type { Backup } from './backup/backup.ts';
 export type { BackupLabel } from './backup/format.ts';
+export { type BackedUpLog, LogCopy, type NewSoleVoter, type ReplicaStorage } from './backup/log-copy.ts';
 export { backupOfSeed, type LogSeed } from './backup/seed.ts';
 export { groupChannels, type GroupChannelsOptions } from './channels.ts';
 export { type RaftConfig, raftConfigSchema, type WalConfig, walConfigSchema } from './config.ts';

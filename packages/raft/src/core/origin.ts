@@ -8,6 +8,8 @@
  *     16 bits  derived from the ID of the source log
  *     16 bits  the last index that was copied, modulo 65,536
  *     20 bits  drawn by the first leader; 0 until then
+ *
+ * A log with a single voter may have its whole ID as its origin, so that its owner can record the ID before the log starts.
  */
 import type { Prng } from '@cluster/core';
 
@@ -38,7 +40,8 @@ export const originOfSeed = (checksum: number): number =>
 export const originOf = (log: number): number => log - (log % randomRange);
 
 /** Draws the ID of a log with this origin. */
-export const drawLogFrom = (origin: number, prng: Prng): number => origin + 1 + prng.below(randomRange - 1);
+export const drawLogFrom = (origin: number, prng: Prng): number =>
+  origin === originOf(origin) ? origin + 1 + prng.below(randomRange - 1) : origin;
 
 /**
  * Whether a Raft log was restored from a backup of another one. For unrelated logs it is true once in 65,535 pairs.

@@ -1,17 +1,7 @@
 /** Reads a backup from a file or a stream, once and from start to end. */
 import { createReadStream } from 'node:fs';
-import { ClusterError } from '@cluster/core';
 import { calls } from '../arguments.ts';
-import { backupDamaged } from '../backup/errors.ts';
-import {
-  type BackupHead,
-  decodeBackupHead,
-  headLength,
-  pieceBytesMax,
-  preambleBytes,
-} from '../backup/format.ts';
-import { ByteReader } from '../bytes.ts';
-import { crc32c } from '../crc32c.ts';
+import { BackupDecoder } from '../backup/decoder.ts';
 import { endsHead } from '../snapshots/format.ts';
 
 /** The path of a backup file, or its bytes. */
@@ -22,9 +12,6 @@ export interface BackupReadOptions {
   /** Called if the backup has several Raft logs that were not captured at one consistent cut, or omits a retired shard. */
   readonly onWarning?: ((message: string) => void) | undefined;
 }
-
-const notOneCut =
-  'The shards in this backup were captured at different moments, because it is stale or from a release before 0.4. A transaction may be in only some of its shards, or in doubt.';
 
 /** One Raft log in a backup. */
 export interface BackupLog {
@@ -80,100 +67,13 @@ export async function* snapshotInBackup(file: BackupInput, groupId = 0): AsyncGe
   }
 }
 
-export class BackupReader {
-  readonly #name: string;
-  readonly #chunks: AsyncGenerator<Uint8Array>;
-  #unread: Uint8Array = new Uint8Array(0);
-  #offset = 0;
-  #crc = 0;
-  #pieceBytesMax = pieceBytesMax;
+async function* bytesOf(path: string): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(path, { highWaterMark: 1024 * 1024 });
+}
 
-  readonly #onWarning: BackupReadOptions['onWarning'];
-
+export class BackupReader extends BackupDecoder {
   constructor(input: BackupInput, onWarning?: BackupReadOptions['onWarning']) {
-    this.#onWarning = onWarning;
-    this.#name = typeof input === 'string' ? input : 'The input';
-    this.#chunks = this.#chunksOf(input);
-  }
-
-  damaged(problem: string): ClusterError {
-    return backupDamaged(this.#name, problem);
-  }
-
-  /** The header of each log. Read all its {@link BackupReader.pieces} before the next. */
-  async *logs(): AsyncGenerator<BackupHead> {
-    try {
-      let [count, seeds, expected, isOneCut] = [0, 0, 0, true];
-      for (; await this.#hasMore(); count++) {
-        const head = await this.#head();
-        expected = Math.max(expected, head.logs ?? 0);
-        isOneCut &&= head.isOneCut === true;
-        if (head.isSeed === true) seeds++;
-        if (typeof head.warning === 'string') this.#onWarning?.(head.warning);
-        yield head;
-      }
-      if (count === 0) throw this.damaged('it is empty');
-      if (count < expected)
-        throw this.damaged(`it is truncated after ${count - seeds} of ${expected - seeds} Raft logs`);
-      if (count - seeds > 1 && !isOneCut) this.#onWarning?.(notOneCut);
-    } finally {
-      await this.#chunks.return(undefined);
-    }
-  }
-
-  /** The chunks of the current log. Its checksum is verified after the last one. */
-  async *pieces(): AsyncGenerator<Uint8Array> {
-    for (;;) {
-      const length = new ByteReader(await this.#take(4)).u32();
-      if (length > this.#pieceBytesMax)
-        throw this.damaged(`the length before offset ${this.#offset} is invalid`);
-      if (length === 0) break;
-      yield await this.#take(length);
-    }
-    const crc = this.#crc;
-    if (new ByteReader(await this.#take(4)).u32() !== crc) throw this.damaged('its checksum is wrong');
-  }
-
-  async *#chunksOf(input: BackupInput): AsyncGenerator<Uint8Array> {
-    try {
-      yield* typeof input === 'string' ? createReadStream(input, { highWaterMark: 1024 * 1024 }) : input;
-    } catch (error) {
-      throw ClusterError.is(error) ? error : this.damaged((error as Error).message);
-    }
-  }
-
-  async #head(): Promise<BackupHead> {
-    this.#crc = 0;
-    const length = headLength(await this.#take(preambleBytes));
-    if (length === null)
-      throw this.damaged(`no supported backup header was found before offset ${this.#offset}`);
-    const head = decodeBackupHead(await this.#take(length));
-    if (head === null) throw this.damaged('its header is invalid');
-    this.#pieceBytesMax = Math.max(pieceBytesMax, head.snapshot?.bytes ?? 0);
-    return head;
-  }
-
-  async #hasMore(): Promise<boolean> {
-    while (this.#unread.length === 0) {
-      const { done, value } = await this.#chunks.next();
-      if (done === true) return false;
-      if (!(value instanceof Uint8Array)) throw this.damaged('the stream does not consist of bytes');
-      this.#unread = value;
-    }
-    return true;
-  }
-
-  async #take(length: number): Promise<Uint8Array> {
-    const bytes = new Uint8Array(length);
-    for (let filled = 0; filled < length;) {
-      if (!(await this.#hasMore())) throw this.damaged('it is truncated');
-      const part = this.#unread.subarray(0, length - filled);
-      bytes.set(part, filled);
-      filled += part.length;
-      this.#unread = this.#unread.subarray(part.length);
-    }
-    this.#offset += length;
-    this.#crc = crc32c(bytes, this.#crc);
-    return bytes;
+    const isPath = typeof input === 'string';
+    super(isPath ? bytesOf(input) : input, isPath ? input : 'The input', onWarning);
   }
 }

@@ -1,0 +1,73 @@
+/** Reads the snapshot and the entries of one Raft log in a backup. */
+import { complete } from '@cluster/core/support';
+import type { Entry } from '../core/types.ts';
+import { crc32c } from '../crc32c.ts';
+import type { ByteSource } from '../ports.ts';
+import { decodeTrailer, HeadDecoder } from '../snapshots/format.ts';
+import type { BackupDecoder } from './decoder.ts';
+import { type BackupHead, decodeEntries } from './format.ts';
+import type { NewLogWriter } from './new-log-writer.ts';
+
+type Target = Pick<NewLogWriter, 'append' | 'beginWith'>;
+
+export async function restoreContents(source: BackupDecoder, head: BackupHead, log: Target): Promise<void> {
+  if (head.snapshot !== null) await copySnapshot(source, head, log);
+  else for await (const entries of entriesIn(source, head)) await log.append(entries);
+  await log.append(closingEntries(head));
+}
+
+const closingEntries = ({ closing = [], index, term }: BackupHead): readonly Entry[] =>
+  closing.map((hex, at) => ({
+    index: index + 1 + at,
+    term,
+    kind: 'command',
+    session: null,
+    command: Uint8Array.from(hex.match(/../g) ?? [], (byte) => Number.parseInt(byte, 16)),
+  }));
+
+export async function* entriesIn(
+  source: BackupDecoder,
+  { index }: BackupHead,
+): AsyncGenerator<readonly Entry[]> {
+  let last = 0;
+  for await (const piece of source.pieces()) {
+    const entries = decodeEntries(piece, last);
+    if (entries === null) throw source.damaged(`the data after entry ${last} is invalid`);
+    yield entries;
+    last += entries.length;
+  }
+  if (last !== index) throw source.damaged(`it ends with entry ${last} instead of ${index}`);
+}
+
+/** Writes the snapshot with the new log's metadata, in one pass. Its first chunks are the header, and its last one is the trailer. */
+async function copySnapshot(
+  source: BackupDecoder,
+  { groupId, snapshot: id }: BackupHead,
+  log: Target,
+): Promise<void> {
+  if (id === null) return;
+  const pieces = source.pieces();
+  const take = async (): Promise<Uint8Array | null> => (await pieces.next()).value ?? null;
+  const head = new HeadDecoder(groupId);
+  let meta: ReturnType<HeadDecoder['add']> = 'more';
+  while (meta === 'more') meta = head.add((await take()) ?? new Uint8Array(0));
+  if (meta?.index !== id.index || meta.term !== id.term)
+    throw source.damaged('its snapshot header is invalid');
+  let { crc, bytes } = head;
+  let ahead = await take();
+  const next = async (): Promise<Uint8Array | null> => {
+    const piece = ahead ?? new Uint8Array(0);
+    ahead = await take();
+    bytes += piece.length;
+    if (ahead !== null) {
+      crc = crc32c(piece, crc);
+      return piece;
+    }
+    if (bytes !== id.bytes) throw source.damaged(`its snapshot has ${bytes} bytes instead of ${id.bytes}`);
+    if (crc !== id.crc || decodeTrailer(piece) !== crc)
+      throw source.damaged('its snapshot checksum is wrong');
+    return null;
+  };
+  const image: ByteSource = { next: (done) => void complete(next, done), close: () => undefined };
+  await log.beginWith({ meta }, image);
+}
