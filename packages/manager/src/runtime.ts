@@ -310,6 +310,7 @@ export class Runtime {
     const reports = this.#own(
       new VoterReports({
         context,
+        catalogue,
         membership,
         messenger,
         logs,
@@ -554,11 +555,13 @@ export class Runtime {
       watchIntegrity(name, log, this.metrics, (change) => events.publish(change));
     // A restart would lose a Raft log in memory.
     if (config.dataDir !== undefined)
-      for (const log of components.logs.values())
+      for (const [group, log] of components.logs)
         log.onEvent((change) => {
           if (change.type !== 'Failed') return;
           void traceSaver?.save('failure');
-          if (needsRestart(change.error)) admin?.failLiveness?.(change.error);
+          // One bad command would restart all hosts of a placed shard together, and cost other shards their quorum.
+          const isIsolated = group !== mainGroup && components.catalogue.replicas !== null;
+          if (!isIsolated && needsRestart(change.error)) admin?.failLiveness?.(change.error);
         });
     const { prefer } = config.leadership ?? {};
     const logs = (): (CompleteLog | null)[] => [
@@ -575,13 +578,17 @@ export class Runtime {
         logs: components.logs,
         replicas,
         transfers,
+        reports: node.reports,
         isReady: () => this.health.check(node).ready,
         isInMaintenance: () => node.backups.isInProgress || node.restarts?.agent.isInProgress === true,
         onBug,
       }),
     );
 
-    const peers = this.#own(new PeerWatch({ context, membership, messenger, balancer, paths, knownVoters }));
+    const peers = this.#own(
+      new PeerWatch({ context, membership, messenger, balancer, paths, knownVoters: node.reports }),
+    );
+    node.reports.onHosts(() => peers.refresh());
     replicas.onChange(() => peers.refresh());
     knownVoters.onAdvertised(() => peers.refresh());
     membership.onEvent((change) => {

@@ -46,6 +46,7 @@ const table: readonly ((input: HealthInput) => HealthCheck[])[] = Object.values(
   logIdChecks: raft.logIdChecks,
   followerChecks: raft.followerChecks,
   voteChecks: raft.voteChecks,
+  placedShardChecks: raft.placedShardChecks,
   diskChecks: storage.diskChecks,
   snapshotChecks: storage.snapshotChecks,
   splitBrainChecks: bootstrap.splitBrainChecks,

@@ -8,7 +8,7 @@ import type { CompleteContext } from '../context.ts';
 import type { CoordinationPort } from '../coordination/ports.ts';
 import { corruptParts } from '../events/integrity-watch.ts';
 import type { Departure } from '../leave/departure.ts';
-import { mainGroupName } from '../replication/fault-tolerance.ts';
+import { groupName, mainGroupName } from '../replication/fault-tolerance.ts';
 import type { Lifecycle } from '../lifecycle/lifecycle.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames, unreadyAmong } from '../membership/node-info.ts';
@@ -43,6 +43,7 @@ import { shardReportOf, type ShardStatus, surveyShards } from './shard-status.ts
 import { surveyPace, surveyTimeoutMs } from './survey-pace.ts';
 import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
+import { affectsReadiness, shardReadiness } from './shard-readiness.ts';
 
 /** What health reporting reads of a running node. */
 export interface MonitoredNode {
@@ -83,6 +84,8 @@ const lastDatagramsMs = 1000;
 export class HealthReporter {
   readonly #options: HealthReporterOptions;
   #announcer: ReadinessAnnouncer | null = null;
+  /** Whether this process has been ready while it knew of placed shards. */
+  #wasReady = false;
 
   constructor(options: HealthReporterOptions) {
     this.#options = options;
@@ -196,6 +199,7 @@ export class HealthReporter {
       started !== null && lifecycle.isOpen ? this.#input(started, members) : null,
     );
     if (report.ready) started?.components.catalogue.noteReady();
+    this.#wasReady ||= report.ready && Boolean(started?.reports.placement?.hosts.length);
     return report;
   }
 
@@ -211,7 +215,14 @@ export class HealthReporter {
     const isInMemory = config.dataDir === undefined;
     const sets = node.reports.voterSets();
     const recovery = recoveryAdvice(votersOf(sets[0], reports), isInMemory);
-    const lostGroup = recovery === null ? lostGroupAdvice(sets, reports, isInMemory) : null;
+    const { placement } = node.reports;
+    const lostGroup = recovery === null ? lostGroupAdvice(sets, reports, isInMemory, placement) : null;
+    const shards = placement && shardReadiness({ nodeId, placement, reports, wasReady: this.#wasReady });
+    const isRequired = (name: string): boolean =>
+      affectsReadiness(
+        shards,
+        groupName(replicas.databases.find((one) => one.name === name)?.group ?? mainGroup),
+      );
     return {
       nodeId,
       diskProblems: context.diskProblems.current,
@@ -236,7 +247,13 @@ export class HealthReporter {
       corruption:
         data === null && node.reports.hasHeardVoter
           ? []
-          : groups.flatMap((one) => corruptParts(one.name, one.status)),
+          : groups.flatMap((one) =>
+              corruptParts(one.name, one.status).map(({ error }) => ({
+                error,
+                isRequired: isRequired(one.name),
+              })),
+            ),
+      shards,
       groups,
       failedGroups: node.reports.failures,
       logFailure: replicas.failure,
@@ -325,7 +342,10 @@ export class HealthReporter {
     const sets = node.reports.voterSets();
     const reports = node.reports.all;
     const { failure } = node.replicas;
-    return survivalOf(votersOf(sets[0], reports, node.members.nodes()), sets, {
+    const nodes = node.members.nodes();
+    return survivalOf(votersOf(sets[0], reports, nodes), sets, {
+      nodes,
+      placement: node.reports.placement,
       nodeId,
       reports,
       contacts: this.#contacts(node, paths),

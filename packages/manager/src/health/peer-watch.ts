@@ -18,7 +18,7 @@ export interface PeerWatchOptions {
   readonly messenger: MessengerComponent;
   readonly balancer: BalancerPort;
   readonly paths: PathsPort;
-  readonly knownVoters: KnownVoters;
+  readonly knownVoters: Pick<KnownVoters, 'hosts'>;
 }
 
 export class PeerWatch {

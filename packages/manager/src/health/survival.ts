@@ -8,6 +8,8 @@ import {
   marginOf,
   type PeerReport,
   replicaIn,
+  type ReportedPlacement,
+  shardGroupOf,
   type VoterSet,
   weakestOf,
 } from '../replication/fault-tolerance.ts';
@@ -77,12 +79,34 @@ export interface Observations {
   readonly isInMemory: boolean;
   /** Why the replicas at this node have stopped, by group. */
   readonly failures?: ReadonlyMap<string, ClusterError>;
+  readonly placement?: ReportedPlacement | null;
+  /** For the datacenters of the hosts. */
+  readonly nodes?: readonly NodeInfo[];
 }
 
 type VoterSets = readonly [VoterSet, ...VoterSet[]];
 
-/** @param voters those of the main group. */
-export function survivalOf(voters: readonly Voter[], sets: VoterSets, seen: Observations): Survival {
+/** Adds the nodes that vote only in placed shards. Any host that is down may be a voter of a shard without a report. */
+function withShardVoters(
+  main: readonly Voter[],
+  sets: VoterSets,
+  { nodes = [], placement, reports }: Observations,
+): readonly Voter[] {
+  if (!placement) return main;
+  const down = placement.hosts.filter((id) => !reports.has(id));
+  const ids = new Set(sets.flatMap(({ size, voters }) => (size === undefined ? voters : down)));
+  for (const { id } of main) ids.delete(id);
+  const others = [...ids].toSorted().map((id): Voter => ({
+    id,
+    datacenter: nodes.find((node) => node.id === id)?.datacenter ?? '',
+    state: reports.has(id) ? 'up' : 'down',
+  }));
+  return [...main, ...others];
+}
+
+/** @param main the voters of the main group. */
+export function survivalOf(main: readonly Voter[], sets: VoterSets, seen: Observations): Survival {
+  const voters = withShardVoters(main, sets, seen);
   // A node with an expired certificate keeps its connections, but cannot replace one. It serves writes now, and adds no tolerance.
   const { expired } = seen;
   const names = [...new Set(voters.map(({ datacenter }) => datacenter))].filter((name) => name !== '');
@@ -93,7 +117,10 @@ export function survivalOf(voters: readonly Voter[], sets: VoterSets, seen: Obse
   const nodes = Math.min(
     ...sets.map((set) => (canCommit(set) ? Math.max(0, marginOf(set, expired)) : marginOf(set))),
   );
-  const advice = repairAdvice(voters, sets, seen) ?? growthAdvice(voters, weakestOf(sets), datacenters);
+  const advice =
+    repairAdvice(main, voters, sets, seen) ??
+    spreadAdvice(sets, datacenters, seen) ??
+    growthAdvice(main, weakestOf(sets), datacenters);
   return { nodes, datacenters, advice };
 }
 
@@ -122,18 +149,31 @@ export function lostGroupAdvice(
   sets: VoterSets,
   reports: ReadonlyMap<string, PeerReport>,
   isInMemory: boolean,
+  placement: ReportedPlacement | null = null,
 ): string | null {
   for (const { group, voters } of sets) {
+    const isPlaced = placement?.shards.has(group) === true;
     // While a group is being founded, most of its voters have no replica either.
     const hasLostLeader = voters.some((id) => {
       const report = reports.get(id);
       return typeof report === 'object' && report.leaderless?.includes(group) === true;
     });
-    const wiped = voters.filter((id) => replicaIn(reports.get(id), group)?.state === 'wiped');
+    // A wiped host opens no replica of a placed shard until that shard's leader asks for one.
+    const isHosting = (id: string): boolean => {
+      const report = reports.get(id);
+      return isPlaced && typeof report === 'object' && report.placement !== undefined;
+    };
+    const wiped = voters.filter((id) => {
+      const state = replicaIn(reports.get(id), group)?.state;
+      return state === 'wiped' || (state === undefined && isHosting(id));
+    });
+    const recover = isPlaced
+      ? `run \`cluster recover --shard ${shardGroupOf(group)}\`.`
+      : 'stop all nodes and run `cluster recover`.';
     if (!hasLostLeader || voters.length - wiped.length >= majorityOf({ voters })) continue;
     const remedy = isInMemory
       ? `To continue, ${restartAll}`
-      : `Restart them on their latest data directories, or ${resets[group] ?? 'stop all nodes and run `cluster recover`.'}`;
+      : `Restart them on their latest data directories, or ${resets[group] ?? recover}`;
     return `The replicas of ${groupLabel(group)} on ${wiped.join(', ')} are empty or outdated, so its quorum is lost and waiting does not help. ${remedy}`;
   }
   return null;
@@ -178,6 +218,9 @@ function connectivityAdvice(
     ...unreachable.filter((id) => !down.includes(id)).map((id) => [seen.nodeId, id] as const),
     ...sets.flatMap(({ brokenLinks = [] }) => brokenLinks),
   ].filter((link) => !link.some((id) => expired.includes(id)));
+  const lost = [...new Set(sets.filter((set) => !canCommit(set)).map(({ group }) => group))];
+  const [shard] = lost.every((group) => seen.placement?.shards.has(group)) ? lost : [];
+  const others = lost.length > 1 ? ` and ${lost.length - 1} more` : '';
   return [
     expired.length === 0
       ? []
@@ -185,13 +228,20 @@ function connectivityAdvice(
     [...new Set(links.map(([a, b]) => linkAdvice(a, b, seen.contacts)))].slice(0, linksNamedMax),
     down.length === 0
       ? []
-      : downAdvice(down.join(', '), sets.every(canCommit) || down.length < unreachable.length, seen),
+      : shard !== undefined && down.length === unreachable.length
+        ? `This node cannot reach ${down.join(', ')}, so there is no quorum for ${shard}${others}. Check the network, and restart them if they are down. If they are lost for good, run \`cluster recover --shard ${shardGroupOf(shard)}\`.`
+        : downAdvice(down.join(', '), sets.every(canCommit) || down.length < unreachable.length, seen),
   ].flat();
 }
 
 /** A report says that a replica has stopped, but only its own node knows why. */
-function failureAdvice(sets: VoterSets, { failures, nodeId, reports }: Observations): readonly string[] {
-  for (const { group, voters } of sets) {
+function failureAdvice(
+  sets: VoterSets,
+  { failures, nodeId, placement, reports }: Observations,
+): readonly string[] {
+  for (const { group, size, voters: known } of sets) {
+    const placed = placement?.shards.get(group);
+    const voters = size === undefined ? known : (placed ?? []).map((replica) => replica.nodeId);
     const failed = voters.filter((id) => replicaIn(reports.get(id), group)?.state === 'failed');
     if (failed.length === 0) continue;
     const own = failures?.get(group);
@@ -202,25 +252,53 @@ function failureAdvice(sets: VoterSets, { failures, nodeId, reports }: Observati
     const isQuorumLost = voters.length - failed.length < majorityOf({ voters });
     return [
       `${groupLabel(group).replace(/^t/, 'T')} has stopped on ${failed.join(', ')} after an error, and waiting does not help. ${cause}`,
-      ...(isQuorumLost ? ['Restart these nodes together, because none becomes ready without a quorum.'] : []),
+      ...(isQuorumLost && !placed
+        ? ['Restart these nodes together, because none becomes ready without a quorum.']
+        : []),
     ];
   }
   return [];
 }
 
-function repairAdvice(voters: readonly Voter[], sets: VoterSets, seen: Observations): string | null {
+function repairAdvice(
+  main: readonly Voter[],
+  voters: readonly Voter[],
+  sets: VoterSets,
+  seen: Observations,
+): string | null {
   if (voters.length === 0) return 'This node does not know the voters yet.';
   const recovery =
-    recoveryAdvice(voters, seen.isInMemory) ?? lostGroupAdvice(sets, seen.reports, seen.isInMemory);
+    recoveryAdvice(main, seen.isInMemory) ??
+    lostGroupAdvice(sets, seen.reports, seen.isInMemory, seen.placement);
   if (recovery !== null) return recovery;
   const problems = [...failureAdvice(sets, seen), ...connectivityAdvice(voters, sets, seen)];
   if (problems.length > 0) return problems.join(' ');
   const weakest = weakestOf(sets);
-  const unable = [...new Set([...voters.map(({ id }) => id), ...weakest.voters])].filter(
+  if (weakest.size !== undefined)
+    return `No host reports a replica of ${weakest.group}. Wait if the cluster is starting. If its replicas are lost, run \`cluster recover --shard ${shardGroupOf(weakest.group)}\` with a backup.`;
+  const expected = seen.placement?.shards.has(weakest.group) === true ? [] : main;
+  const unable = [...new Set([...expected.map(({ id }) => id), ...weakest.voters])].filter(
     (id) => !weakest.available.includes(id),
   );
   if (unable.length === 0) return null;
   return `${unable.join(', ')} cannot vote in ${groupLabel(weakest.group)} yet. Wait until all voters are ready.`;
+}
+
+/** The voters of placed shards are chosen automatically, so an operator can only add nodes. */
+function spreadAdvice(
+  sets: VoterSets,
+  datacenters: readonly DatacenterSurvival[],
+  { placement }: Observations,
+): string | null {
+  if (!placement) return null;
+  const weakest = weakestOf(sets);
+  if (marginOf(weakest) < 1)
+    return placement.shards.has(weakest.group)
+      ? `${groupLabel(weakest.group)} has only ${weakest.voters.length} of ${placement.replicas} voters. \`cluster shards\` shows what its repair waits for.`
+      : null;
+  const needed = datacenters.find(({ isSpare }) => !isSpare);
+  if (datacenters.length < 2 || needed === undefined) return null;
+  return `Writes to ${groupLabel(weakestOf(sets, needed.voters).group)} stop if ${needed.name} fails. Run nodes in at least three datacenters, and wait until the replicas have moved.`;
 }
 
 function growthAdvice(

@@ -6,7 +6,7 @@ import { tagNames } from '../membership/node-info.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import { marginOf, weakestOf } from '../replication/fault-tolerance.ts';
+import { marginOf, upcomingSetsOf, weakestOf } from '../replication/fault-tolerance.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import { GracefulLeave } from './graceful-leave.ts';
 import { LeavePermits } from './leave-permits.ts';
@@ -36,11 +36,12 @@ export class Departure {
       ...shared,
       boots: () => this.#boots(),
       // The leader knows by itself which voters respond.
-      voterSets: () => reports.voterSets(() => true),
+      voterSets: () => [...reports.voterSets(() => true), ...upcomingSetsOf(reports.placement)],
     });
     this.#leave = new GracefulLeave({
       ...shared,
       leaveQuorumWaitMs: withStandardNames(config).leaveQuorumWaitMs ?? 0,
+      isHost: () => reports.placement?.hosts.includes(nodeId) === true,
       requestPermit: (leaderId, timeoutMs, done) =>
         void complete(() => this.#request(leaderId, timeoutMs), done),
     });

@@ -33,6 +33,8 @@ export interface GracefulLeaveOptions {
   readonly leaveQuorumWaitMs: number;
   /** The main Raft group. Null if this node is not a member. */
   readonly status: () => Pick<LogStatus, 'voters' | 'leaderId' | 'isCutOff'> | null;
+  /** Whether this node may have replicas of placed shards, for which it needs a permit even as a learner of the main group. */
+  readonly isHost?: () => boolean;
   /** Yields the reason for a denial, or null for a permit. */
   readonly requestPermit: (leaderId: string, timeoutMs: number, done: Done<string | null>) => void;
   readonly onBug: (error: unknown) => void;
@@ -161,7 +163,7 @@ export class GracefulLeave {
     const { nodeId, clock, timings, status, requestPermit } = this.#options;
     const { voters = [], leaderId = null, isCutOff = false } = status() ?? {};
     // With fewer than three voters, the quorum never survives a stop.
-    if (voters.length < 3 || !voters.includes(nodeId)) return this.waive();
+    if (voters.includes(nodeId) ? voters.length < 3 : this.#options.isHost?.() !== true) return this.waive();
     if (leaderId === null || isCutOff) return this.#driver.dispatch({ type: 'LEADER_MISSING' });
     const sentMs = clock.nowMs();
     requestPermit(leaderId, timings.retryMs, (outcome) => {

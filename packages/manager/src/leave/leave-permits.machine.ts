@@ -44,7 +44,7 @@ function obstacleOf(context: PermitsContext, request: PermitRequest): string | n
   const set = weakestOf(request.voterSets, leaving);
   const [margin, quorum] = [marginOf(set, leaving), majorityOf(set)];
   if (margin >= 0) return null;
-  return `only ${quorum + margin} of ${set.voters.length} voters would remain, and the quorum is ${quorum} (Raft group ${set.group})`;
+  return `only ${quorum + margin} of ${set.size ?? set.voters.length} voters would remain, and the quorum is ${quorum} (Raft group ${set.group})`;
 }
 
 /** The leader's decision whether a voter may stop. */

@@ -89,7 +89,7 @@ export class LeavePermits {
     const caughtUp = voters.filter((id) => id === nodeId || current.includes(id));
     const others = (this.#options.voterSets?.() ?? []).map((set) => ({
       ...set,
-      available: set.available.filter((id) => caughtUp.includes(id)),
+      available: set.available.filter((id) => id === nodeId || current.includes(id)),
     }));
     const voterSets = [{ group: mainGroupName, voters, available: caughtUp }, ...others] as const;
     const boots = this.#options.boots();

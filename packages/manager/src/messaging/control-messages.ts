@@ -45,6 +45,7 @@ const perGroupBytesMax = 4 * kibi * kibi;
 const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
 const heartbeat = json('heartbeat', schemas.heartbeatSchema, 128 * kibi);
 const voterReport = json('voter report', schemas.voterReportSchema, perGroupBytesMax);
+const placedVoterReport = json('voter report', schemas.placedVoterReportSchema, perGroupBytesMax);
 const extendedVoterReport = json('voter report', schemas.extendedVoterReportSchema, perGroupBytesMax);
 const progress = json('replica progress report', schemas.progressReportSchema, 4 * kibi);
 /** Far more than the matrix of the largest cluster needs. */
@@ -315,6 +316,13 @@ export const controlMessages = {
     from: nodes,
     request: json('write gate request', z.object({ lockId: z.string().max(256), isClosed: z.boolean() })),
     response: empty,
+  }),
+  /** Replaces `extendedVoterReport` between nodes of 0.8 or later. */
+  placedVoterReport: since('0.8', {
+    id: extended(65),
+    from: nodes,
+    request: placedVoterReport,
+    response: placedVoterReport,
   }),
   /** Replaces `voterReport` between nodes of 0.6 or later. */
   extendedVoterReport: since('0.6', {

@@ -162,7 +162,25 @@ export const extendedVoterReportSchema = voterReportSchema.extend({
   /** The groups other than the main group in which this node has log entries, and knows no leader. */
   leaderless: z.array(name).optional(),
 });
-export type VoterReport = z.output<typeof extendedVoterReportSchema>;
+
+/** The voter report since 0.8. */
+export const placedVoterReportSchema = extendedVoterReportSchema.extend({
+  /** Present if `replicas` is a number. The report then omits the shards of which the node has no replica. */
+  placement: z
+    .object({
+      count: index.max(256),
+      replicas: index,
+      /** The members of the main group, and the index of that configuration. Empty on a node outside it. */
+      hosts: z.array(name),
+      index,
+      /** The shards that are past their first generation, according to this node's catalogue. */
+      generations: z.array(z.tuple([name, index])),
+      /** How many shards it leads. */
+      leads: index,
+    })
+    .optional(),
+});
+export type VoterReport = z.output<typeof placedVoterReportSchema>;
 
 /** A voter's part in balancing the leaders of the shards. */
 export const leaderReportSchema = z.object({

@@ -43,7 +43,8 @@ export const dataRoster =
       forward: forwardRosterChange(messenger, 'data'),
       checkPromotion: (id) => catalogue.checkPromotion(id),
       followers: () => {
-        const shards = shardsIn(logs).map(([, shard]) => shard.status());
+        // Placed shards have voters of their own.
+        const shards = catalogue.replicas === null ? shardsIn(logs).map(([, shard]) => shard.status()) : [];
         const controlStore = coordination?.logStatus();
         if (controlStore !== undefined) return [controlStore, ...shards];
         return reports.isControlStoreStranded ? [null, ...shards] : shards;

@@ -11,12 +11,36 @@ export interface VoterSet {
   readonly available: readonly string[];
   /** The pairs of available voters that have no connection to each other. */
   readonly brokenLinks?: readonly Link[];
+  /** The number of voters of a placed shard that no reachable host reports. `voters` is then empty. */
+  readonly size?: number;
 }
 
 export type Link = readonly [string, string];
 
 /** A peer's latest report. `unknown`: it runs a release that sends none, and is assumed to be healthy. */
 export type PeerReport = VoterReport | 'unknown';
+
+export type ReportedReplica = VoterReport['replicas'][number] & { readonly nodeId: string };
+
+/** A Raft configuration in a replica's log, committed or not, and the index of its entry. */
+export type ReportedConfiguration = Pick<ReportedReplica, 'voters' | 'outgoing' | 'staging' | 'index'>;
+
+/** A cluster in which `replicas` is a number. */
+export interface ReportedPlacement {
+  readonly replicas: number;
+  /** The voters and learners of the main group. */
+  readonly hosts: readonly string[];
+  /** Every shard, by its name in reports, with the reachable replicas of its current generation. Some may have been removed. */
+  readonly shards: ReadonlyMap<string, readonly ReportedReplica[]>;
+}
+
+/** Whether a replica can vote once it has caught up, without being repaired or readmitted. */
+export const hasData = ({ state }: Pick<ReportedReplica, 'state'>): boolean =>
+  ['voting', 'catchingUp', 'unverified'].includes(state);
+
+/** The replica of a group that has the configuration with the highest index. */
+export const newestOf = (replicas: readonly ReportedReplica[]): ReportedReplica | undefined =>
+  replicas.filter(({ voters }) => voters.length > 0).toSorted((a, b) => b.index - a.index)[0];
 
 export const mainGroupName = 'data';
 
@@ -31,7 +55,8 @@ export const shardGroupOf = (name: string): number | null =>
 export const groupLabel = (name: string): string =>
   name === 'records' ? 'the control store' : `Raft group ${name}`;
 
-export const majorityOf = ({ voters }: Pick<VoterSet, 'voters'>): number => Math.floor(voters.length / 2) + 1;
+export const majorityOf = ({ voters, size = voters.length }: Pick<VoterSet, 'voters' | 'size'>): number =>
+  Math.floor(size / 2) + 1;
 
 const cutOffFrom = (id: string, ids: readonly string[], broken: readonly Link[]): readonly string[] =>
   ids.filter((other) => other !== id && broken.some((link) => link.includes(id) && link.includes(other)));
@@ -86,10 +111,12 @@ export const replicaIn = (
  *
  * @param known the voters of the main group as far as this node knows. Only their reports are trusted to name configurations.
  * @param reports of the reachable nodes, this one included.
+ * @param placement its shards have voters of their own, and one without a report has none available.
  */
 export function voterSetsOf(
   known: readonly string[],
   reports: ReadonlyMap<string, PeerReport>,
+  placement: ReportedPlacement | null = null,
 ): readonly [VoterSet, ...VoterSet[]] {
   const replicas = known.flatMap((nodeId) => {
     const report = reports.get(nodeId);
@@ -100,7 +127,9 @@ export function voterSetsOf(
     return typeof report === 'object' && report.disconnected?.includes(peer) === true;
   };
   const setOf = (group: string, voters: readonly string[]): VoterSet => {
-    const available = voters.filter(
+    const placed = placement?.shards.get(group);
+    const hosting = voters.filter((id) => placed?.some(({ nodeId }) => nodeId === id) ?? true);
+    const available = hosting.filter(
       (id) => reports.get(id) === 'unknown' || replicaIn(reports.get(id), group)?.state === 'voting',
     );
     const brokenLinks = available.flatMap((a) =>
@@ -109,10 +138,11 @@ export function voterSetsOf(
     return { group, voters, available, ...(brokenLinks.length > 0 && { brokenLinks }) };
   };
   const setsOf = (group: string): readonly VoterSet[] => {
-    const members = replicas.filter(
-      (one) => one.group === group && ['voting', 'catchingUp', 'unverified'].includes(one.state),
-    );
-    const [newest] = members.toSorted((a, b) => b.index - a.index);
+    const placed = placement?.shards.get(group);
+    const members = placed ?? replicas.filter((one) => one.group === group && hasData(one));
+    const newest = newestOf(members);
+    if (placement && placed && !newest)
+      return [{ group, voters: [], available: [], size: placement.replicas }];
     const inEffect = members.filter(
       (one) => one === newest || (one.state === 'voting' && newest?.voters.includes(one.nodeId) === true),
     );
@@ -122,6 +152,21 @@ export function voterSetsOf(
     const distinct = new Map(lists.map((voters) => [voters.toSorted().join(), voters]));
     return (distinct.size === 0 ? [known] : [...distinct.values()]).map((voters) => setOf(group, voters));
   };
-  const groups = new Set([mainGroupName, ...replicas.map(({ group }) => group)]);
+  const groups = new Set([
+    mainGroupName,
+    ...(placement?.shards.keys() ?? []),
+    ...replicas.map(({ group }) => group),
+  ]);
   return [...groups].flatMap(setsOf) as [VoterSet, ...VoterSet[]];
 }
+
+/** The voter sets that the moves in flight lead to. Raft promotes a staged replica by itself, even if its node is about to stop. */
+export const upcomingSetsOf = (placement: ReportedPlacement | null): readonly VoterSet[] =>
+  [...(placement?.shards ?? [])].flatMap(([group, replicas]) => {
+    const { voters = [], staging = [] } = newestOf(replicas) ?? {};
+    const arriving = staging.filter((id) => replicas.some(({ nodeId }) => nodeId === id));
+    const voting = voters.filter((id) => replicas.some((one) => one.nodeId === id && one.state === 'voting'));
+    return arriving.length === 0
+      ? []
+      : { group, voters: [...voters, ...arriving], available: [...voting, ...arriving] };
+  });

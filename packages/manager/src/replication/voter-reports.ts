@@ -23,17 +23,30 @@ import {
   mainGroupName,
   groupName,
   majorityOf,
+  newestOf,
   type PeerReport,
+  replicaIn,
+  type ReportedConfiguration,
+  type ReportedPlacement,
+  shardGroupOf,
   type VoterSet,
   voterSetsOf,
 } from './fault-tolerance.ts';
 import type { CompleteLog, CompleteStatus } from './ports.ts';
 import type { Replicas } from './replicas.ts';
+import { placementOf } from './reported-placement.ts';
 
 type Replica = VoterReport['replicas'][number];
 
 export interface VoterReportsOptions {
   readonly context: CompleteContext;
+  readonly catalogue: {
+    readonly replicas: number | null;
+    foundingOf(
+      group: number,
+    ): { readonly generation: number; readonly log: string | null } | null | undefined;
+    onChange(listener: () => void): unknown;
+  };
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
@@ -74,17 +87,32 @@ const basicReport = ({ boot, sequence, hasLeader, replicas }: VoterReport): Vote
   replicas,
 });
 
+/** The form that 0.6 and 0.7 know. */
+const extendedReport = ({ placement: _placement, ...report }: VoterReport): VoterReport => report;
+
+/** The messages, newest first, each with the form of its report. */
+const forms = [
+  [controlMessages.placedVoterReport, (report: VoterReport): VoterReport => report],
+  [controlMessages.extendedVoterReport, extendedReport],
+  [controlMessages.voterReport, basicReport],
+] as const;
+
 export class VoterReports {
   readonly #options: VoterReportsOptions;
   readonly #received = new Map<string, PeerReport>();
   readonly #heard = new Set<string>();
-  /** The connected peers before 0.6, which do not know the extended report. */
-  readonly #older = new Set<string>();
+  /** The connected peers before 0.8, each with the first of `forms` that it may know. */
+  readonly #older = new Map<string, 1 | 2>();
+  #placement: ReportedPlacement | null = null;
+  #isPlacementCurrent = false;
+  readonly #configurations = new Map<number, ReportedConfiguration | null>();
+  readonly #hostListeners: (() => void)[] = [];
+  #announcedHosts = '';
   readonly #lostAtMs = new Map<string, number>();
   /** The sequence of the last report that each peer has acknowledged. */
   readonly #sent = new Map<string, number>();
   readonly #inFlight = new Map<string, Promise<void>>();
-  readonly #listeners: (() => void)[] = [];
+  readonly #listeners: ((report: VoterReport) => void)[] = [];
   #own: VoterReport;
   /** Any peer may lack the current report. */
   #isDue = true;
@@ -110,28 +138,29 @@ export class VoterReports {
       disconnected: [],
       leaderless: [],
     };
-    handleControl(messenger, controlMessages.voterReport, (report, { from }) => {
-      this.#receive(from, report);
-      return basicReport(this.own);
-    });
-    handleControl(messenger, controlMessages.extendedVoterReport, (report, { from }) => {
-      this.#receive(from, report);
-      return this.own;
-    });
+    for (const [message, formOf] of forms)
+      handleControl(messenger, message, (report, { from }) => {
+        this.#receive(from, report);
+        return formOf(this.own);
+      });
     messenger.onPeer(({ up, peer }) => {
       if (!up && messenger.isConnected(peer)) return;
       if (!up && this.#received.delete(peer)) this.#lostAtMs.set(peer, options.context.clock.nowMs());
+      this.#invalidate();
       this.#older.delete(peer);
       this.#sent.delete(peer);
       this.#dueAfter(0, peer);
     });
     membership.onEvent(({ type, member }) => {
+      this.#invalidate();
       if (type === 'Reaped') this.#forgetDeparted();
       if (member === null) this.#soon();
       else if (messenger.isConnected(member.id)) this.#dueAfter(0, member.id);
     });
     options.knownVoters.onAdvertised(() => this.#soon());
     options.context.diskProblems.onChange(() => this.#soon());
+    options.catalogue.onChange(() => options.catalogue.replicas !== null && this.#soon());
+    options.replicas.onChange((group) => group !== mainGroup && this.#soon());
     this.#watchLogs();
     this.#soon();
     this.#keepConnectionsOpen();
@@ -143,10 +172,11 @@ export class VoterReports {
     this.#pingTimer?.cancel();
   }
 
-  #otherVoters(replicas: readonly Replica[]): readonly string[] {
-    const all = new Set(
-      replicas.flatMap(({ voters, outgoing, staging }) => [...voters, ...outgoing, ...staging]),
-    );
+  #otherVoters(replicas: readonly Replica[], hosts: readonly string[] = []): readonly string[] {
+    const all = new Set([
+      ...replicas.flatMap(({ voters, outgoing, staging }) => [...voters, ...outgoing, ...staging]),
+      ...hosts,
+    ]);
     return [...all].filter((id) => id !== this.#options.context.nodeId);
   }
 
@@ -155,7 +185,7 @@ export class VoterReports {
     const { context, messenger } = this.#options;
     const idleCloseMs = Number(context.config.messaging['idleCloseMs']) || Infinity;
     this.#pingTimer = context.clock.setTimer(Math.min(pingEveryMsMax, idleCloseMs / 3), () => {
-      for (const peer of this.#otherVoters(this.#own.replicas))
+      for (const peer of this.#otherVoters(this.#own.replicas, this.placement?.hosts))
         if (messenger.isConnected(peer)) messenger.ping(peer, {}).catch(() => undefined);
       this.#keepConnectionsOpen();
     });
@@ -173,10 +203,14 @@ export class VoterReports {
   get own(): VoterReport {
     const hasLeader = this.#hasLeader();
     const { replicas, leaderless } = this.#replicas();
-    const disconnected = this.#otherVoters(replicas).filter((id) => !this.#options.messenger.isConnected(id));
-    const next = { ...this.#own, hasLeader, replicas, disconnected, leaderless };
+    const placement = this.#ownPlacement();
+    const disconnected = this.#otherVoters(replicas, placement?.hosts).filter(
+      (id) => !this.#options.messenger.isConnected(id),
+    );
+    const next = { ...this.#own, hasLeader, replicas, disconnected, leaderless, placement };
     if (JSON.stringify(next) === JSON.stringify(this.#own)) return this.#own;
-    this.#hasBeenMember ||= next.replicas.some(({ state }) => state !== 'none');
+    this.#hasBeenMember ||=
+      next.replicas.some(({ state }) => state !== 'none') || Boolean(placement?.hosts.length);
     this.#own = { ...next, sequence: next.sequence + 1 };
     this.#soon();
     return this.#own;
@@ -184,9 +218,59 @@ export class VoterReports {
 
   /** The reports of this node and of the reachable ones. */
   get all(): ReadonlyMap<string, PeerReport> {
+    return this.#reachable(this.own);
+  }
+
+  #reachable(own: VoterReport): ReadonlyMap<string, PeerReport> {
     const { context, members, messenger } = this.#options;
     const others = [...this.#received].filter(([id]) => messenger.isConnected(id) && !members.isGone(id));
-    return new Map([...others, [context.nodeId, this.own]]);
+    return new Map([...others, [context.nodeId, own]]);
+  }
+
+  /** Null unless `replicas` is a number. It is cached, and has this node's replicas as of the last poll or read of `own`. */
+  get placement(): ReportedPlacement | null {
+    if (this.#isPlacementCurrent) return this.#placement;
+    const { context, knownVoters } = this.#options;
+    // The shards outlive the voters of the main group.
+    const trusted = new Set([...knownVoters.all(), context.nodeId, ...(this.#placement?.hosts ?? [])]);
+    const isPlaced = [...trusted].some((id) => {
+      const report = id === context.nodeId ? this.#own : this.#received.get(id);
+      return typeof report === 'object' && report.placement !== undefined;
+    });
+    this.#isPlacementCurrent = true;
+    return (this.#placement = isPlaced ? placementOf([...trusted], this.#reachable(this.#own)) : null);
+  }
+
+  /** The nodes that can serve data: those of `KnownVoters.hosts()`, and with placed shards the learners of the main group. */
+  hosts(): readonly string[] {
+    return [...new Set([...this.#options.knownVoters.hosts(), ...(this.placement?.hosts ?? [])])];
+  }
+
+  /** Calls the listener when the hosts of placed shards have changed. */
+  onHosts(listener: () => void): void {
+    this.#hostListeners.push(listener);
+  }
+
+  /** The reported configuration with the highest index, as a hint; null if no reachable node reports one. It is cached. */
+  configurationOf(group: number): ReportedConfiguration | null {
+    const cached = this.#configurations.get(group);
+    if (cached !== undefined) return cached;
+    const { context, knownVoters } = this.#options;
+    const name = groupName(group);
+    const replicas =
+      this.placement?.shards.get(name) ??
+      knownVoters.all().flatMap((nodeId) => {
+        const replica = replicaIn(nodeId === context.nodeId ? this.#own : this.#received.get(nodeId), name);
+        return replica === undefined ? [] : { nodeId, ...replica };
+      });
+    const newest = newestOf(replicas) ?? null;
+    this.#configurations.set(group, newest);
+    return newest;
+  }
+
+  #invalidate(): void {
+    this.#isPlacementCurrent = false;
+    if (this.#configurations.size > 0) this.#configurations.clear();
   }
 
   /** Whether this process has ever had the report of a voter, although it may have lost the connection since. */
@@ -203,7 +287,7 @@ export class VoterReports {
   voterSets(isAssumed: (nodeId: string) => boolean = () => false): readonly [VoterSet, ...VoterSet[]] {
     const voters = this.#options.knownVoters.all();
     const assumed = voters.filter(isAssumed).map((id) => [id, 'unknown'] as const);
-    return voterSetsOf(voters, new Map<string, PeerReport>([...assumed, ...this.all]));
+    return voterSetsOf(voters, new Map<string, PeerReport>([...assumed, ...this.all]), this.placement);
   }
 
   /** The Raft groups other than the main group whose log has stopped at this node, with the cause. */
@@ -227,7 +311,7 @@ export class VoterReports {
   }
 
   /** Calls the listener when a peer's report has arrived. */
-  onReport(listener: () => void): void {
+  onReport(listener: (report: VoterReport) => void): void {
     this.#listeners.push(listener);
   }
 
@@ -255,6 +339,33 @@ export class VoterReports {
       : !isCutOff || this.toleratesCutOff;
   }
 
+  #ownPlacement(): VoterReport['placement'] {
+    const { catalogue, logs, replicas } = this.#options;
+    if (catalogue.replicas === null) return undefined;
+    const shards = shardsIn(logs);
+    if (shards.length === 0) return undefined;
+    const { voters = [], outgoing = [], learners = [], membersIndex = 0 } = replicas.mainLog?.status() ?? {};
+    return {
+      count: shards.length,
+      replicas: catalogue.replicas,
+      hosts: [...new Set([...voters, ...outgoing, ...learners])].toSorted(),
+      index: membersIndex,
+      generations: shards.flatMap(([group]): [string, number][] => {
+        const generation = catalogue.foundingOf(group)?.generation ?? 0;
+        return generation > 1 ? [[groupName(group), generation]] : [];
+      }),
+      leads: shards.filter(([group]) => replicas.logOf(group)?.status().role === 'leader').length,
+    };
+  }
+
+  /** A report omits a placed shard unless this node is a member of its current generation. */
+  #isReported(group: number, status: CompleteStatus): boolean {
+    const { catalogue, context } = this.#options;
+    if (group === mainGroup || catalogue.replicas === null) return true;
+    if (stateOf(context.nodeId, status, true) === 'none') return false;
+    return !status.log || status.log === (catalogue.foundingOf(group)?.log ?? status.log);
+  }
+
   #replicas(): Pick<VoterReport, 'replicas' | 'leaderless'> {
     const { context, coordination, logs, quorumLog, replicas } = this.#options;
     const data = logs.get(mainGroup)?.status();
@@ -272,9 +383,11 @@ export class VoterReports {
         leaderless.push(group);
       return { group, state, ...(state === 'none' ? noMembers : members) };
     };
-    const all = Array.from(logs, ([group, one]): Replica => {
+    const all = [...logs].flatMap(([group, one]): Replica | [] => {
+      const status = one.status();
+      if (!this.#isReported(group, status)) return [];
       const local = replicas.of(group);
-      const replica = of(groupName(group), one.status(), local?.freshness.isCaughtUp === true);
+      const replica = of(groupName(group), status, local?.freshness.isCaughtUp === true);
       if (replica.state === 'none' || replica.state === 'wiped') return replica;
       const checksums = local?.shard?.database.checksums;
       return askUser(context.logger, 'checksums.isUnverified()', () => checksums?.isUnverified?.()) === true
@@ -314,13 +427,17 @@ export class VoterReports {
     if (typeof known === 'object' && known.boot === report.boot && known.sequence > report.sequence) return;
     this.#received.set(from, report);
     this.#heard.add(from);
+    this.#invalidate();
+    if (report.placement?.index !== (typeof known === 'object' ? known.placement?.index : undefined))
+      this.#pollAfter(0);
     // The peer has opened the control store, which makes this node open it too.
-    if (this.#hasBeenMember && report.replicas.length > this.#own.replicas.length)
+    if (this.#hasBeenMember && replicaIn(report, 'records') && !replicaIn(this.#own, 'records'))
       this.#pollAfter(pollMs.unsettled);
-    for (const listener of this.#listeners) listener();
+    for (const listener of this.#listeners) listener(report);
   }
 
   #soon(): void {
+    this.#invalidate();
     this.#isDue = true;
     this.#pollAfter(0);
   }
@@ -349,20 +466,35 @@ export class VoterReports {
     if (this.#isStopped) return;
     const { own } = this;
     this.#watchLogs();
+    this.#announceHosts();
     const outdated = [...this.#takeDuePeers()].filter(
       (peer) =>
         messenger.isConnected(peer) && this.#sent.get(peer) !== own.sequence && !this.#inFlight.has(peer),
     );
     for (const peer of this.#paced(outdated)) this.#inFlight.set(peer, this.#exchange(peer, own));
     const [data] = own.replicas;
-    const isChanging = own.replicas.some(
-      ({ outgoing, state, voters }) =>
+    const isPlaced = (group: string): boolean => own.placement !== undefined && shardGroupOf(group) !== null;
+    const unsettled = own.replicas.filter(
+      ({ group, outgoing, staging, state, voters }) =>
         state !== 'failed' &&
-        (state === 'catchingUp' || outgoing.length > 0 || voters.join() !== data?.voters.join()),
+        (state === 'catchingUp' ||
+          outgoing.length > 0 ||
+          (isPlaced(group) ? staging.length > 0 : voters.join() !== data?.voters.join())),
+    );
+    // A move, or the loss of a shard's quorum, may last for hours.
+    const isChanging = unsettled.some(
+      ({ group, staging }) => !isPlaced(group) || (staging.length === 0 && !own.leaderless?.includes(group)),
     );
     const isLeaderless = own.hasLeader && replicas.data?.log.status().leaderId === null;
-    if (isChanging || isLeaderless || this.#peerLacksControlLeader())
+    if (unsettled.length > 0 || isLeaderless || this.#peerLacksControlLeader())
       this.#pollAfter(isChanging && own.hasLeader ? pollMs.changing : pollMs.unsettled);
+  }
+
+  #announceHosts(): void {
+    const hosts = this.placement?.hosts.join() ?? '';
+    if (hosts === this.#announcedHosts) return;
+    this.#announcedHosts = hosts;
+    for (const listener of this.#hostListeners) listener();
   }
 
   /** A member reports to every node, and any other node only to the voters. */
@@ -403,6 +535,8 @@ export class VoterReports {
       this.#watched.add(one);
       one.onEvent((change) => {
         if (change.type === 'Failed') this.#failures.set(one, change.error);
+        // The failed replica has been closed or replaced.
+        else if (!one.hasFailed()) this.#failures.delete(one);
         this.#soon();
       });
     }
@@ -410,12 +544,12 @@ export class VoterReports {
 
   async #request(peer: string, own: VoterReport): Promise<Reply<VoterReport>> {
     const { messenger } = this.#options;
-    if (!this.#older.has(peer)) {
-      const reply = await tryControl(messenger, peer, controlMessages.extendedVoterReport, own, call);
-      if (reply.type !== 'unsupported') return reply;
-      this.#older.add(peer);
-    }
-    return tryControl(messenger, peer, controlMessages.voterReport, basicReport(own), call);
+    const form = this.#older.get(peer) ?? 0;
+    const [message, formOf] = forms[form];
+    const reply = await tryControl(messenger, peer, message, formOf(own), call);
+    if (reply.type !== 'unsupported' || form === 2) return reply;
+    this.#older.set(peer, form === 0 ? 1 : 2);
+    return this.#request(peer, own);
   }
 
   async #exchange(peer: string, own: VoterReport): Promise<void> {

@@ -35,7 +35,7 @@ export interface OpenRestartsOptions {
   readonly members: NodeMembership;
   readonly replicas: Replicas;
   readonly transfers: LeadershipTransfers;
-  readonly reports: Pick<VoterReports, 'own'>;
+  readonly reports: Pick<VoterReports, 'configurationOf' | 'own' | 'placement'>;
   readonly balancer: BalancerPort;
   readonly transactions: NodeTransactions | null;
   readonly events: EventHub<ClusterEvent>;
@@ -84,6 +84,7 @@ export function openRestarts(options: OpenRestartsOptions): NodeRestarts {
           .filter(({ state }) => state !== 'Left')
           .map(({ id, state }) => [id, state === 'Alive']),
       ),
+    placedShards: () => [...(options.reports.placement?.shards.keys() ?? [])],
     isForgotten: (node) => membership.members().every(({ id }) => id !== node),
     readiness: (to, done) => void complete(() => readinessProblem(messenger, to, reportCall), done),
     report: (to, done) => {
@@ -152,15 +153,22 @@ function openAgent(options: OpenRestartsOptions): RestartAgent {
 function groupsOf(options: OpenRestartsOptions): readonly RestartGroup[] {
   const { context, controlStore, replicas, transfers } = options;
   const isDurable = context.config.dataDir !== undefined;
+  const { own, placement } = options.reports;
+  // A removed replica of a placed shard never catches up, and a staged one may take hours.
+  const isCountedOn = (group: number): boolean => {
+    if (placement === null) return true;
+    const { voters = [], outgoing = [] } = options.reports.configurationOf(group) ?? {};
+    const isCurrent = placement.shards.get(groupName(group))?.some(({ nodeId }) => nodeId === context.nodeId);
+    return isCurrent === true && [...voters, ...outgoing].includes(context.nodeId);
+  };
   const shards = replicas.databases
-    .filter(({ group }) => group !== mainGroup)
+    .filter(({ group }) => group !== mainGroup && isCountedOn(group))
     .map(({ group }) => [groupName(group), groupName(group), replicas.logOf(group)] as const);
   const logs = [
     ['data', 'data', replicas.mainLog] as const,
     ['records', 'records', controlStore.log()] as const,
     ...shards,
   ];
-  const { own } = options.reports;
   return logs.flatMap(([name, group, log]) => {
     const isSound = ['voting', 'none'].includes(replicaIn(own, group)?.state ?? 'none');
     if (log === null) return [];

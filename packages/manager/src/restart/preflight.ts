@@ -15,6 +15,8 @@ export interface Situation {
   /** The highest commit index of each group at the last check. A replica that has applied this entry is up to date. */
   readonly committed: ReadonlyMap<string, number>;
   readonly records: Pick<RecordsView, 'get' | 'all' | 'stands'>;
+  /** The names of the placed shards, each of which only some nodes report. */
+  readonly placedShards?: readonly string[] | undefined;
 }
 
 const transactionMsMax = 10_000;
@@ -57,21 +59,32 @@ export function stopObstacle(node: string, situation: Situation): string | null 
 }
 
 /** An obstacle that only a configuration change removes, so that waiting is pointless. */
-export function lastingObstacle({ reports }: Pick<Situation, 'reports'>): string | null {
+export function lastingObstacle({
+  placedShards,
+  reports,
+}: Pick<Situation, 'placedShards' | 'reports'>): string | null {
   for (const [node, report] of reports)
     for (const { name, voters, isDurable } of report?.groups ?? []) {
       if (!voters.includes(node)) continue;
       if (!isDurable) return `${node} keeps the log of Raft group ${name} only in memory: give it a dataDir`;
-      if (voters.length < 3)
+      // A placed shard gets its missing voters by itself.
+      if (voters.length < 3 && !placedShards?.includes(name))
         return `Raft group ${name} has ${voters.length} voters, and would lose its quorum if one stops`;
     }
   return null;
 }
 
-/** Without the node, each of its groups must still have a majority of voters that are up to date. */
-function groupObstacle(node: string, { reports, committed }: Situation): string | null {
-  for (const { name, voters } of reports.get(node)?.groups ?? []) {
-    if (!voters.includes(node)) continue;
+/** Without the node, each of its groups must still have a majority of voters that are up to date, and so must every placed shard. */
+function groupObstacle(node: string, { reports, committed, placedShards = [] }: Situation): string | null {
+  const names = new Set(placedShards);
+  const placed = [...reports.values()].flatMap(
+    (report) => report?.groups.filter(({ name }) => names.has(name)) ?? [],
+  );
+  for (const { name } of placed) names.delete(name);
+  const [unreported] = names;
+  if (unreported !== undefined) return `no node reports a replica of Raft group ${unreported}`;
+  const own = reports.get(node)?.groups.filter(({ voters }) => voters.includes(node)) ?? [];
+  for (const { name, voters } of [...own, ...placed]) {
     const available = voters.filter((id) => {
       const group = reports.get(id)?.groups.find((one) => one.name === name);
       return id !== node && group !== undefined && group.appliedIndex >= (committed.get(name) ?? Infinity);

@@ -63,6 +63,8 @@ export interface RollingRestartParts {
   readonly members: () => ReadonlyMap<string, boolean>;
   /** Whether the member list has no trace of a node, as after `removeNode`. */
   readonly isForgotten?: (node: string) => boolean;
+  /** The names of the shards, if `replicas` is a number. */
+  readonly placedShards?: () => readonly string[];
   readonly report: (node: string, done: Done<NodeReport>) => void;
   /** Completes with the reason why a node is not ready, or with null. Absent: every node counts as ready. */
   readonly readiness?: (node: string, done: Done<string | null>) => void;
@@ -423,7 +425,7 @@ export class RollingRestart {
         const committed = this.#committed;
         this.#committed = highestCommits(reports);
         this.#voters = votersIn(reports);
-        then({ members: known, reports, committed, records });
+        then({ members: known, reports, committed, records, placedShards: this.#parts.placedShards?.() });
       });
   }
 

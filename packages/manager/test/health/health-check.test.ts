@@ -42,6 +42,7 @@ function assess(overrides: Overrides = {}): HealthReport {
     writeObstacle: null,
     failedGroups: new Map(),
     groups: [],
+    shards: null,
     corruption: [],
     unconfirmed: [],
     reports: new Map([['n3', { boot: 'b', sequence: 1, hasLeader: true, replicas: [] }]]),

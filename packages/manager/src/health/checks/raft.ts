@@ -1,12 +1,15 @@
 import type { ClusterError } from '@cluster/core';
 import type { VoterReport } from '../../messaging/control-schemas.ts';
-import { groupLabel, mainGroupName, replicaIn } from '../../replication/fault-tolerance.ts';
+import { groupLabel, mainGroupName, replicaIn, shardGroupOf } from '../../replication/fault-tolerance.ts';
 import { leaderlessMsMax } from '../../replication/voter-reports.ts';
 import { type ClusterInput, failure, type HealthCheck } from './check.ts';
+import { affectsReadiness, type ShardReadiness } from '../shard-readiness.ts';
 
 export interface RaftInput extends ClusterInput {
   /** The other Raft groups whose log has stopped at this node. */
   readonly failedGroups: ReadonlyMap<string, ClusterError>;
+  /** Null unless `replicas` is a number. */
+  readonly shards: ShardReadiness | null;
 }
 
 /** A healthy follower answers every heartbeat, and has committed entries within moments. */
@@ -52,7 +55,7 @@ const replicaProblems: Readonly<Record<VoterReport['replicas'][number]['state'],
 };
 
 /** A rollout stops the next voter as soon as this one is ready. So a voter, present or future, must be able to vote in every group. */
-export function voteChecks({ log, logFailure, nodeId, reports, voters }: RaftInput): HealthCheck[] {
+export function voteChecks({ log, logFailure, nodeId, reports, shards, voters }: RaftInput): HealthCheck[] {
   const own = reports.get(nodeId);
   if (typeof own !== 'object' || logFailure !== null) return [];
   // A wiped voter learns that it is one only from the others.
@@ -67,10 +70,44 @@ export function voteChecks({ log, logFailure, nodeId, reports, voters }: RaftInp
   if (!isListed && (!isMember || isRemoved)) return [];
   // The other checks describe the main group of a voter in more detail.
   const isDescribed = log?.status.standing === 'voter' && !log.status.isLogIncomplete;
-  const problems = own.replicas.flatMap(({ group, state }) =>
-    replicaProblems[state] === null || (group === mainGroupName && isDescribed && state !== 'unverified')
-      ? []
-      : `${groupLabel(group)} ${replicaProblems[state]}`,
+  return cannotVote(
+    own.replicas.filter(({ group, state }) =>
+      group === mainGroupName
+        ? !isDescribed || state === 'unverified'
+        : shards === null || shardGroupOf(group) === null,
+    ),
+  );
+}
+
+export function placedShardChecks({ shards }: RaftInput): HealthCheck[] {
+  if (shards === null) return [];
+  const { awaited, lost, needed } = shards;
+  const named = (all: readonly string[]): string =>
+    all.slice(0, groupsNamedMax).join(', ') +
+    (all.length > groupsNamedMax ? ` and ${all.length - groupsNamedMax} more` : '');
+  if (awaited.length > 0)
+    return failure(
+      'replica',
+      `this node does not know its shards yet: no report from ${named(awaited)}`,
+      true,
+    );
+  return [
+    ...cannotVote(Array.from(needed, ([group, state]) => ({ group, state }))),
+    ...failure(
+      'copies',
+      lost.length === 0
+        ? null
+        : `no quorum of replicas is reachable for ${named(lost)}: see \`cluster shards\``,
+      false,
+    ),
+  ];
+}
+
+function cannotVote(
+  replicas: readonly Pick<VoterReport['replicas'][number], 'group' | 'state'>[],
+): HealthCheck[] {
+  const problems = replicas.flatMap(({ group, state }) =>
+    replicaProblems[state] === null ? [] : `${groupLabel(group)} ${replicaProblems[state]}`,
   );
   if (problems.length === 0) return [];
   const more =
@@ -120,7 +157,11 @@ export function followerChecks({ isInMemory, log }: RaftInput): HealthCheck[] {
   return failure('followers', [...late, ...back].join('; ') || null, false);
 }
 
-export const failedGroupChecks = ({ failedGroups }: RaftInput): HealthCheck[] =>
+export const failedGroupChecks = ({ failedGroups, shards }: RaftInput): HealthCheck[] =>
   [...failedGroups].flatMap(([group, error]) =>
-    failure('log', `the log of ${groupLabel(group)} has failed: ${error.line}`, true),
+    failure(
+      'log',
+      `the log of ${groupLabel(group)} has failed: ${error.line}`,
+      affectsReadiness(shards, group),
+    ),
   );

@@ -9,8 +9,8 @@ export interface StorageInput {
   readonly writeObstacle: ClusterError | null | undefined;
   /** The Raft groups of data at this node, by database name. */
   readonly groups: readonly { readonly name: string; readonly status: CompleteStatus }[];
-  /** The corrupt parts of this node's replicas. */
-  readonly corruption: readonly { readonly error: ClusterError }[];
+  /** The corrupt parts of this node's replicas. Each makes the node unready, unless `isRequired` is false. */
+  readonly corruption: readonly { readonly error: ClusterError; readonly isRequired?: boolean }[];
   /** The databases whose replica has diverged, while no majority agrees on their contents. */
   readonly unconfirmed: readonly string[];
 }
@@ -41,11 +41,15 @@ export function snapshotChecks({ groups }: StorageInput): HealthCheck[] {
   });
 }
 
-export const integrityChecks = ({ corruption, unconfirmed }: StorageInput): HealthCheck[] =>
-  [
-    ...corruption.map(({ error }) => `${error.message} ${error.advice}`),
-    ...unconfirmed.map(
-      (name) =>
-        `the replicas of ${name} have diverged, and no majority agrees: compare them, and restart the wrong ones with empty data directories, one at a time`,
+export const integrityChecks = ({ corruption, unconfirmed }: StorageInput): HealthCheck[] => [
+  ...corruption.flatMap(({ error, isRequired = true }) =>
+    failure('integrity', `${error.message} ${error.advice}`, isRequired),
+  ),
+  ...unconfirmed.flatMap((name) =>
+    failure(
+      'integrity',
+      `the replicas of ${name} have diverged, and no majority agrees: compare them, and restart the wrong ones with empty data directories, one at a time`,
+      true,
     ),
-  ].flatMap((detail) => failure('integrity', detail, true));
+  ),
+];

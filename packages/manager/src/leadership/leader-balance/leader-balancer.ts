@@ -18,8 +18,10 @@ export interface LeaderBalancerOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly tracer: Tracer | undefined;
-  /** The voters of the main group. */
+  /** The voters of the shards that this node leads. */
   readonly voters: () => readonly string[];
+  /** How many placed shards each host reports to lead. Null if every voter has every shard, so that `leaders` shows that. */
+  readonly reportedLeads?: () => ReadonlyMap<string, number> | null;
   /** The leader of each shard, according to the local replica. */
   readonly leaders: () => ReadonlyMap<number, string | null>;
   /** The voters that may take over a shard, best first. Default: all voters. */
@@ -116,7 +118,8 @@ export class LeaderBalancer {
     this.#stability.checkTransfers(leaders, clock.nowMs());
     const others = voters().filter((id) => id !== nodeId);
     const leads = this.#ledBy(nodeId, leaders).length;
-    if (!others.some((id) => isWorthMoving(leads, this.#ledBy(id, leaders).length))) {
+    const reported = this.#options.reportedLeads?.();
+    if (!others.some((id) => isWorthMoving(leads, reported?.get(id) ?? this.#ledBy(id, leaders).length))) {
       this.#stability.reset();
       return this.#driver.dispatch({ type: 'NO_SURPLUS' });
     }
@@ -133,12 +136,21 @@ export class LeaderBalancer {
     const { clock, nodeId, voters, successors = voters } = this.#options;
     const stable = this.#stability.observe(reports, clock.nowMs());
     const led = this.#ledBy(nodeId).toSorted((a, b) => a - b);
-    const group = led.find((one) => one > this.#lastOffered) ?? led[0];
-    const to = group === undefined ? null : chooseRecipient(nodeId, stable, successors(group));
+    const isPlaced = Boolean(this.#options.reportedLeads?.());
+    const next = Math.max(
+      0,
+      led.findIndex((one) => one > this.#lastOffered),
+    );
+    let move: LeaderMove | null = null;
+    for (const group of [...led.slice(next), ...led.slice(0, next)]) {
+      const to = chooseRecipient(nodeId, stable, successors(group), isPlaced);
+      if (to !== null) move = { group, to };
+      if (to !== null || !isPlaced) break;
+    }
     this.#driver.dispatch({
       type: 'SURVEYED',
       isSuspended: [...reports.values()].some(({ isSuspended }) => isSuspended),
-      move: to === null || group === undefined ? null : { group, to },
+      move,
     });
   }
 

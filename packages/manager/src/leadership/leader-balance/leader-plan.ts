@@ -8,11 +8,13 @@ export const isWorthMoving = (fromLeads: number, toLeads: number): boolean => fr
  * The voter that leads the fewest shards, if this node leads more than the average; otherwise null.
  * @param stable the reports of the voters that have been fit for long enough, which may include this node.
  * @param successors the voters that may take the shard, best first. Their order breaks a tie.
+ * @param isPlaced whether each shard has other voters. The average is then ignored, because a busier voter may share no shard that it leads.
  */
 export function chooseRecipient(
   nodeId: string,
   stable: ReadonlyMap<string, LeaderReport>,
   successors: readonly string[],
+  isPlaced = false,
 ): string | null {
   const all = [...stable]
     .filter(([id]) => id === nodeId || successors.includes(id))
@@ -23,5 +25,7 @@ export function chooseRecipient(
   const [least] = pool.toSorted(([, a], [, b]) => a.leads - b.leads);
   if (own === undefined || least === undefined) return null;
   const total = pool.reduce((sum, [, { leads }]) => sum + leads, 0);
-  return own.leads * pool.length > total && isWorthMoving(own.leads, least[1].leads) ? least[0] : null;
+  return (isPlaced || own.leads * pool.length > total) && isWorthMoving(own.leads, least[1].leads)
+    ? least[0]
+    : null;
 }

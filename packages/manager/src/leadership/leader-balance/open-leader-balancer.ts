@@ -13,6 +13,7 @@ import type { Replicas } from '../../replication/replicas.ts';
 import { LeaderBalancer, leaderBalanceTimeoutsMs as timeoutsMs } from './leader-balancer.ts';
 import type { LeadershipTransfers } from '../../replication/leadership-transfers.ts';
 import { isFit } from '../../replication/successors.ts';
+import type { VoterReports } from '../../replication/voter-reports.ts';
 
 export interface OpenLeaderBalancerOptions {
   readonly context: CompleteContext;
@@ -21,6 +22,7 @@ export interface OpenLeaderBalancerOptions {
   /** By group, whether or not this node is a member now. */
   readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly replicas: Replicas;
+  readonly reports: Pick<VoterReports, 'all' | 'onReport' | 'placement'>;
   readonly transfers: LeadershipTransfers;
   /** The result of the health check. A node that leaves, or lags in any Raft group, is not ready. */
   readonly isReady: () => boolean;
@@ -29,10 +31,11 @@ export interface OpenLeaderBalancerOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The shards follow a change of the main group one by one, so it lasts until all have the same voters. */
+const isChanging = (status: CompleteStatus): boolean =>
+  status.isReconfiguring || status.membersIndex > status.commitIndex || status.staging.length > 0;
+
+/** Unless they are placed, the shards follow a change of the main group one by one, so it lasts until all have the same voters. */
 function isReconfiguring(groups: readonly CompleteStatus[]): boolean {
-  const isChanging = (status: CompleteStatus): boolean =>
-    status.isReconfiguring || status.membersIndex > status.commitIndex || status.staging.length > 0;
   return groups.some(isChanging) || new Set(groups.map(({ voters }) => voters.toSorted().join())).size > 1;
 }
 
@@ -44,12 +47,28 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
   const { balance = true, prefer } = config.leadership ?? {};
   if (!balance || shardsIn(logs).length < 2) return null;
   const call = { timeoutMs: timeoutsMs.request, failFast: true };
+  const { reports } = options;
+  const ledShards = (): readonly CompleteStatus[] =>
+    replicas.all
+      .flatMap(({ group, log }) => (group === mainGroup ? [] : log.status()))
+      .filter(({ role }) => role === 'leader');
+  /** A move chooses the leader itself, and suspends the balancing of no other shard. */
+  const isMoving = (status: CompleteStatus): boolean =>
+    reports.placement !== null && (isChanging(status) || status.voters.length > reports.placement.replicas);
   const balancer = new LeaderBalancer({
     nodeId,
     clock,
     tracer,
     onBug,
-    voters: () => replicas.mainLog?.position().voters ?? [],
+    voters: () => [...new Set(ledShards().flatMap(({ voters }) => voters))],
+    reportedLeads: () =>
+      reports.placement &&
+      new Map(
+        Array.from(reports.all, ([id, report]) => [
+          id,
+          report === 'unknown' ? 0 : (report.placement?.leads ?? 0),
+        ]),
+      ),
     leaders: () =>
       new Map(
         replicas.all
@@ -58,11 +77,11 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
       ),
     successors: (group) => {
       const log = logs.get(group);
-      return log === undefined ? [] : transfers.successors(log, isFit);
+      return log === undefined || isMoving(log.status()) ? [] : transfers.successors(log, isFit);
     },
     condition: () => {
       const canLead =
-        replicas.mainLog?.position().standing === 'voter' &&
+        (reports.placement?.hosts.includes(nodeId) ?? replicas.mainLog?.position().standing === 'voter') &&
         diskProblems.current.length === 0 &&
         !transfers.conditions()(nodeId).isDraining &&
         isReady();
@@ -72,7 +91,10 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
         isPreferred: prefer === undefined || prefer === config.datacenter,
         // A node that lags may have outdated configurations for a long time.
         isSuspended:
-          isInMaintenance() || (canLead && isReconfiguring(replicas.all.map(({ log }) => log.status()))),
+          isInMaintenance() ||
+          (canLead &&
+            reports.placement === null &&
+            isReconfiguring(replicas.all.map(({ log }) => log.status()))),
       };
     },
     survey: (to, done) =>
@@ -111,6 +133,8 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
       if (type === 'LeaderChanged' || type === 'MembersChanged' || type === 'Overflow')
         balancer.groupsChanged();
     });
+  // A host's surplus also depends on shards of which it has no replica.
+  reports.onReport((report) => report.placement !== undefined && balancer.groupsChanged());
   balancer.groupsChanged();
   return balancer;
 }

@@ -1,0 +1,74 @@
+/**
+ * What placed shards mean for the readiness of a host. A rollout stops the next node as soon as this one is ready, so it must be able to
+ * vote wherever a shard counts on it. But a shard that has lost its quorum, a move and a removed replica must not take the node's other
+ * shards out of service.
+ */
+import {
+  hasData,
+  majorityOf,
+  newestOf,
+  type PeerReport,
+  type ReportedPlacement,
+  type ReportedReplica,
+  shardGroupOf,
+} from '../replication/fault-tolerance.ts';
+
+export interface ShardReadiness {
+  /** The shards that count on this node's vote, with the state of its replica. */
+  readonly needed: ReadonlyMap<string, ReportedReplica['state']>;
+  /** The shards that lack a quorum, even once all running replicas have caught up. */
+  readonly lost: readonly string[];
+  /** The hosts whose reports a starting node needs in order to know its shards. A wiped host learns them only from the others. */
+  readonly awaited: readonly string[];
+}
+
+export interface ShardReadinessInput {
+  readonly nodeId: string;
+  readonly placement: ReportedPlacement;
+  readonly reports: ReadonlyMap<string, PeerReport>;
+  /** Whether this process has been ready before. */
+  readonly wasReady: boolean;
+}
+
+export function shardReadiness({
+  nodeId,
+  placement,
+  reports,
+  wasReady,
+}: ShardReadinessInput): ShardReadiness {
+  const reportOf = (id: string) => {
+    const report = reports.get(id);
+    return typeof report === 'object' ? report : undefined;
+  };
+  const reaches = (host: string, peer: string): boolean =>
+    reportOf(host)?.placement?.hosts.includes(peer) === true &&
+    reportOf(host)?.disconnected?.includes(peer) === false;
+  // A node that has just started must not take the hosts that it has yet to connect to for lost.
+  const pending = wasReady
+    ? []
+    : placement.hosts.filter((id) => !reports.has(id) && placement.hosts.some((host) => reaches(host, id)));
+  const needed = new Map<string, ReportedReplica['state']>();
+  const lost: string[] = [];
+  let isUncertain = false;
+  for (const [group, replicas] of placement.shards) {
+    const { voters = [], outgoing = [] } = newestOf(replicas) ?? {};
+    isUncertain ||= !replicas.some(
+      (one) => one.state === 'voting' && reportOf(one.nodeId)?.leaderless?.includes(group) !== true,
+    );
+    const mayVote = (id: string): boolean =>
+      pending.includes(id) || replicas.some((one) => one.nodeId === id && hasData(one));
+    const lacksQuorum = (ids: readonly string[]): boolean =>
+      ids.filter(mayVote).length < majorityOf({ voters: ids });
+    const state = replicas.find((one) => one.nodeId === nodeId)?.state ?? 'none';
+    const isArriving = wasReady && state === 'catchingUp' && voters.length > placement.replicas;
+    if (lacksQuorum(voters) || (outgoing.length > 0 && lacksQuorum(outgoing))) lost.push(group);
+    // A running node that is being removed learns that before the others report it.
+    else if (voters.includes(nodeId) && !isArriving && !(wasReady && state === 'none'))
+      needed.set(group, state);
+  }
+  return { needed, lost, awaited: isUncertain && placement.hosts.includes(nodeId) ? pending : [] };
+}
+
+/** Whether a fault of this node's replica of the group makes the node unready. */
+export const affectsReadiness = (shards: ShardReadiness | null, group: string): boolean =>
+  shards === null || shardGroupOf(group) === null || shards.needed.has(group);
