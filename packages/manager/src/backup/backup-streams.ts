@@ -11,6 +11,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import { Silence } from '../messaging/silence.ts';
 
 import type { Failover } from '../replication/failover.ts';
+import { concatBytes } from '../replication/snapshot-chunks.ts';
 
 interface StreamOptions {
   readonly signal?: AbortSignal | undefined;
@@ -21,7 +22,7 @@ const chunkBytesMax = 1024 * 1024;
 /** How long a reader may take from one chunk to the next. */
 const idleMs = 60_000;
 /** The first chunk follows the snapshots, whose time depends on their size. Pings tell whether the member is alive. */
-const chunkTimeoutMs = 24 * 3_600_000;
+export const chunkTimeoutMs = 24 * 3_600_000;
 
 interface Stream {
   readonly reader: string;
@@ -47,14 +48,15 @@ export class BackupStreams {
   readonly #waiting = new Map<number, Stream>();
   #last = 0;
 
-  /** @param take starts a backup of the local replicas. */
+  /** @param take starts a backup at this node. */
   constructor(options: BackupStreamsOptions, take: (options: StreamOptions) => AsyncGenerator<Uint8Array>) {
     this.#options = options;
     const { context, messenger } = options;
     this.#silence = new Silence(context.clock, messenger, context.config.attemptTimeoutMs);
     handleControl(messenger, controlMessages.backupChunk, (request, { from, signal }) =>
       settled(context.nodeId, async () => {
-        if (request.step === 'open') return this.#next(from, sliced(take({ stale: request.stale })), signal);
+        if (request.step === 'open')
+          return this.#next(from, inMessages(take({ stale: request.stale })), signal);
         const chunks = this.#take(from, request.stream);
         if (request.step === 'close') await chunks.return(undefined);
         return this.#next(from, chunks, signal);
@@ -142,8 +144,18 @@ export class BackupStreams {
   }
 }
 
-/** A chunk of a backup may be as large as the largest command, which exceeds a message. */
-async function* sliced(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+/** Splits the chunks that exceed a message, and joins small ones, because each message costs a round trip. None is empty. */
+export async function* inMessages(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let [parts, bytes]: [Uint8Array[], number] = [[], 0];
   for await (const chunk of chunks)
-    for (let at = 0; at < chunk.length; at += chunkBytesMax) yield chunk.subarray(at, at + chunkBytesMax);
+    for (let at = 0; at < chunk.length; at += chunkBytesMax) {
+      const part = chunk.subarray(at, at + chunkBytesMax);
+      if (bytes + part.length > chunkBytesMax) {
+        yield concatBytes(parts);
+        [parts, bytes] = [[], 0];
+      }
+      parts.push(part);
+      bytes += part.length;
+    }
+  if (bytes > 0) yield concatBytes(parts);
 }

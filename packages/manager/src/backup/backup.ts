@@ -1,18 +1,21 @@
-/** Online backups at any node: from its own replicas, or streamed from another member. */
-import { ClusterError } from '@cluster/core';
+/** Online backups at any node. A member gathers the replicas that it lacks from other hosts; any other node streams the file from a member. */
+import { describeError } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
 import type { Entry } from '@cluster/leases';
 import type { CompleteContext } from '../context.ts';
+import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { type BackupTransactions, type Cut, discard, tryCut } from './backup-cut.ts';
+import { type BackupTransactions, type CutPart, tryCut } from './backup-cut.ts';
+import { BackupSources, type WantedGroup } from './backup-sources.ts';
+import { LocalPart } from './local-part.ts';
+import { RemoteParts } from './remote-parts.ts';
 import { BackupStreams } from './backup-streams.ts';
-import { controlStoreSeed } from '../replication/durable-state.ts';
+import { controlStoreSeed, mainGroup } from '../replication/durable-state.ts';
 import { backupOfSeed } from '../replication/raft-groups.ts';
-import type { Replica } from '../replication/replica.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { WriteGates } from './write-gates.ts';
-import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
+import type { CatalogueComponent, PlacementFacts } from '../replication/catalogue/ports.ts';
 import { catalogueSeed } from '../replication/catalogue/catalogue-file.ts';
 import { describeShards } from '../replication/catalogue/catalogue.ts';
 
@@ -44,18 +47,18 @@ export class Backups {
   readonly #options: BackupsOptions;
   readonly #streams: BackupStreams;
   readonly #gates: WriteGates;
+  readonly #parts: RemoteParts;
   #running = 0;
 
   constructor(options: BackupsOptions) {
     this.#options = options;
     const { replicas } = options;
     this.#gates = new WriteGates(options);
-    this.#streams = new BackupStreams(options, (call) =>
-      this.#local(
-        replicas.ids.map((group) => replicas.requireServing(group)),
-        call,
-      ),
-    );
+    this.#parts = new RemoteParts(options);
+    this.#streams = new BackupStreams(options, (call) => {
+      for (const group of this.#localGroups) replicas.requireServing(group);
+      return this.#gather(call);
+    });
   }
 
   /**
@@ -64,33 +67,44 @@ export class Backups {
    */
   take(options: BackupOptions): AsyncGenerator<Uint8Array> {
     const { replicas } = this.#options;
-    const own = replicas.ids.map((group) =>
-      options.stale === true ? replicas.of(group) : replicas.serving(group),
+    const missing = this.#localGroups.find(
+      (group) => (options.stale === true ? replicas.of(group) : replicas.serving(group)) === null,
     );
-    if (own.every((replica) => replica !== null)) return this.#local(own, options);
-    const missing = replicas.ids[own.indexOf(null)] ?? 0;
+    if (missing === undefined) return this.#gather(options);
     return this.#streams.fromMember(replicas.requireRemote(missing, 'backup').failover, options);
   }
 
-  /** Whether this node is taking a backup, or holds back writes for that of another node. */
+  /** Whether this node is taking a backup, or takes part in that of another node. */
   get isInProgress(): boolean {
-    return this.#running > 0 || this.#options.replicas.databases.some(({ gate }) => gate.isClosed);
+    return (
+      this.#running > 0 ||
+      this.#parts.isServing ||
+      this.#options.replicas.databases.some(({ gate }) => gate.isClosed)
+    );
   }
 
   stop(): void {
     this.#streams.stop();
+    this.#parts.stop();
     this.#gates.stop();
   }
 
-  async *#local(replicas: readonly Replica[], options: BackupOptions): AsyncGenerator<Uint8Array> {
-    const unread: AsyncIterable<Uint8Array>[] = [];
+  /** The groups that a node must have itself. Unless the shards are placed, its peers may run a release before 0.8, which serves no parts. */
+  get #localGroups(): readonly number[] {
+    const { catalogue, replicas } = this.#options;
+    return catalogue.replicas === null ? replicas.ids : [mainGroup];
+  }
+
+  async *#gather(options: BackupOptions): AsyncGenerator<Uint8Array> {
+    let sources: CutPart | undefined;
+    const notice = this.#notifyPlanner();
     this.#running++;
     try {
-      const { catalogue, context, keptRecords } = this.#options;
+      const { catalogue, context, keptRecords, replicas } = this.#options;
       const isStale = options.stale === true;
       // This only saves the snapshots. The check after the cut decides, because a shard may be added meanwhile.
       if (catalogue.problem !== null) await catalogue.checkBackup(isStale);
-      unread.push(...(await this.#cut(replicas, options)));
+      sources = await this.#cut(options);
       const { retired, ...contents } = await catalogue.checkBackup(isStale);
       if (retired.length > 0)
         context.logger.log('warn', `the backup omits the retired ${describeShards(retired)}`);
@@ -100,33 +114,73 @@ export class Backups {
       const hasShards = contents.shards.length + retired.length > 0;
       const warning =
         retired.length > 0 ? `The backup omits the retired ${describeShards(retired)}.` : undefined;
-      const logs = unread.length + Number(hasShards && records !== null);
+      const logs = replicas.ids.length + Number(hasShards && records !== null);
       if (hasShards)
         yield* backupOfSeed(catalogueSeed({ ...contents, retired: [] }), { nodeId, logs, warning });
       if (records !== null) yield* backupOfSeed(records, { nodeId, logs });
-      for (let backup = unread.shift(); backup !== undefined; backup = unread.shift())
-        for await (const chunk of backup) {
+      for (const group of replicas.ids)
+        for await (const chunk of sources.read(group)) {
           throwIfAborted(options.signal);
           yield chunk;
         }
     } finally {
       this.#running--;
-      await Promise.allSettled(unread.map(discard));
+      void notice?.close();
+      await sources?.close();
     }
   }
 
-  async #cut(replicas: readonly Replica[], { signal, stale: isStale = false }: BackupOptions): Promise<Cut> {
-    const { context, transactions } = this.#options;
-    const { clock, config, wallClock } = context;
+  /** An empty part on the main leader makes it suspend balancing. */
+  #notifyPlanner(): CutPart | null {
+    const { catalogue, context, replicas } = this.#options;
+    const leaderId = replicas.mainLog?.status().leaderId ?? context.nodeId;
+    if (catalogue.replicas === null || leaderId === context.nodeId) return null;
+    const part = this.#parts.open(leaderId, undefined);
+    part.perform({ type: 'include', wanted: [], isStale: true }).catch(() => undefined);
+    return part;
+  }
+
+  async #cut({ signal, stale: isStale = false }: BackupOptions): Promise<CutPart> {
+    const { context, replicas, transactions } = this.#options;
+    const { clock, nodeId, wallClock } = context;
+    const open = (at: string): CutPart =>
+      at === nodeId ? new LocalPart(this.#options, signal) : this.#parts.open(at, signal);
+    const setGates = (lockId: string, isClosed: boolean): Promise<void> =>
+      this.#gates.set(lockId, isClosed, replicas.all);
+    const { databases, ids } = replicas;
+    const cut = { clock, databases, isStale, logs: ids.length, setGates, signal, transactions };
+    const avoided = new Set<string>();
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      if (!isStale)
-        await Promise.all(replicas.map((replica) => catchUp(replica, config.queryTimeoutMs, signal)));
-      const cut = await tryCut(
-        { clock, gates: this.#gates, isStale, replicas, signal, timeMs: wallClock.nowMs(), transactions },
-        attempt,
-      );
-      if (cut !== null) return cut;
+      const sources = new BackupSources(open, signal);
+      try {
+        const facts = await this.#facts(isStale, signal);
+        const wanted = ids.map((group) => this.#wanted(group, facts, isStale, avoided));
+        const problem = await sources.choose(wanted, isStale);
+        if (problem !== null)
+          throw managerError('MANAGER_BACKUP_FAILED', problem, {
+            advice: `Take the backup on a node that is ready, while every shard has a leader.${isStale ? '' : ` ${staleAdvice}`}`,
+          });
+        if (await tryCut({ ...cut, sources, timeMs: wallClock.nowMs() }, attempt)) {
+          // A shard may have been recovered meanwhile.
+          const now = await this.#facts(isStale, signal);
+          if (wanted.every(({ group, log }) => log === null || now.foundingOf(group)?.log === log))
+            return sources;
+        }
+      } catch (cause) {
+        await sources.close();
+        throwIfAborted(signal);
+        const failed = [...sources.failed];
+        if (failed.length === 0 || this.#options.catalogue.replicas === null || replicas.isStopped)
+          throw cause;
+        // An avoided node is chosen only if no other has the replica.
+        if (failed.every((id) => avoided.has(id))) {
+          const problem = `Cannot take the snapshots on ${failed.join(', ')}: ${describeError(cause)}`;
+          throw managerError('MANAGER_BACKUP_FAILED', problem, { cause });
+        }
+      }
+      await sources.close();
       throwIfAborted(signal);
+      for (const id of sources.failed) avoided.add(id);
     }
     throw managerError(
       'MANAGER_BACKUP_FAILED',
@@ -134,22 +188,40 @@ export class Backups {
       { advice: `Check that every shard accepts writes, then retry. ${staleAdvice}` },
     );
   }
-}
 
-/** Resolves when this replica has applied every acknowledged write. */
-async function catchUp(replica: Replica, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-  const { log } = replica;
-  try {
-    await Promise.all([log.barrier({ timeoutMs, signal }), replica.verified({ timeoutMs, signal })]);
-  } catch (cause) {
-    throwIfAborted(signal);
-    if (!ClusterError.is(cause)) throw cause;
-    const { leaderId, appliedIndex } = log.status();
-    const leader = leaderId === null ? 'it knows no leader' : `its leader is ${leaderId}`;
-    throw managerError(
-      'MANAGER_BACKUP_FAILED',
-      `This node cannot confirm that its replica is current (${leader}, applied index ${appliedIndex}): ${cause.message}`,
-      { cause, advice: `Take the backup on a node that is ready. ${staleAdvice}` },
-    );
+  async #facts(isStale: boolean, signal: AbortSignal | undefined): Promise<PlacementFacts> {
+    const { catalogue, context } = this.#options;
+    if (isStale || catalogue.replicas === null) return catalogue;
+    try {
+      return await catalogue.confirmed(new Deadline(context.clock, context.config.queryTimeoutMs, signal));
+    } catch (cause) {
+      const problem = `Cannot confirm the shard catalogue: ${describeError(cause)}`;
+      throw managerError('MANAGER_BACKUP_FAILED', problem, { cause, advice: staleAdvice });
+    }
+  }
+
+  #wanted(group: number, facts: PlacementFacts, isStale: boolean, avoided: ReadonlySet<string>): WantedGroup {
+    const { context, messenger, replicas } = this.#options;
+    const { nodeId } = context;
+    const shard = replicas.databases.find((one) => one.group === group);
+    const name = group === mainGroup || shard === undefined ? 'the main group' : describeShards([shard]);
+    if (this.#localGroups.includes(group)) return { group, name, log: null, candidates: [nodeId] };
+    const log = facts.foundingOf(group)?.log ?? null;
+    if (log === null)
+      throw managerError('MANAGER_BACKUP_FAILED', `Cannot back up ${name}: it has not had a leader yet.`);
+    const { leaderId, voters: hosts } = replicas.locate(group).view();
+    // The hosts are only a hint, but every host is a member of the main group.
+    const { learners = [], voters = [] } = replicas.mainLog?.status() ?? {};
+    const others = [...voters, ...learners].filter((id) => id === nodeId || messenger.isConnected(id));
+    const rank = (id: string): number => {
+      if (avoided.has(id)) return 5;
+      if (!others.includes(id)) return 4;
+      if (!hosts.includes(id)) return 3;
+      // A leader has the most recent data, but it would apply no writes while it takes a snapshot.
+      if (id === leaderId) return isStale ? -1 : 2;
+      return id === nodeId ? 0 : 1;
+    };
+    const candidates = [...new Set([...hosts, ...others])].toSorted((a, b) => rank(a) - rank(b));
+    return { group, name, log, candidates };
   }
 }

@@ -8,6 +8,7 @@
  */
 import * as z from 'zod';
 import type { PathMatrix } from '../types.ts';
+import * as backup from './backup-schemas.ts';
 import { catalogueSchema, shardSettingsSchema } from './catalogue-schemas.ts';
 import {
   type Body,
@@ -252,6 +253,27 @@ export const controlMessages = {
       ]),
     ),
     response: result(withPayload(json('backup chunk', z.object({ stream: index.nullable() })))),
+  }),
+  /** One step of a backup's cut, for the replicas of the receiver: `backup/remote-parts.ts`. */
+  backupStep: since('0.8', {
+    id: extended(70),
+    from: nodes,
+    request: json('backup step', backup.backupStepSchema, perGroupBytesMax),
+    response: result(json('response to a backup step', backup.findingsSchema, perGroupBytesMax)),
+  }),
+  /** The next bytes of a snapshot of that cut; none after the last. */
+  backupRead: since('0.8', {
+    id: extended(71),
+    from: nodes,
+    request: json('backup read', backup.backupReadSchema),
+    response: result(raw),
+  }),
+  /** Keeps or releases the locks and snapshots of that cut. */
+  backupLease: since('0.8', {
+    id: extended(72),
+    from: nodes,
+    request: json('backup lease', backup.backupLeaseSchema),
+    response: result(empty),
   }),
   /** A request of `cluster sql` for `Database.serveConnection`. An empty response: the node has none for this client. */
   connection: since('0.4', { id: extended(7), from: clients, ...binary }),

@@ -23,6 +23,10 @@ export function* readImage(image: ByteSource): Task<Uint8Array> {
     if (piece === null) break;
     pieces.push(new Uint8Array(piece));
   }
+  return concatBytes(pieces);
+}
+
+export function concatBytes(pieces: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const piece of pieces) {
