@@ -31,6 +31,8 @@ export interface NodeContext {
   readonly hasStateMachine?: boolean;
   /** Databases that other software replicates, by name. */
   readonly participants?: Readonly<Record<string, Participant>> | undefined;
+  /** Undefined unless the shards are counted. */
+  readonly shardCount?: number | undefined;
   readonly placement?: PlacementSettings | undefined;
   readonly clock: Clock;
   readonly wallClock: WallClock;

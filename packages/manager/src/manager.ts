@@ -129,6 +129,7 @@ export class PortableManager implements AsyncDisposable {
       queryTimeoutMs: environment.config.queryTimeoutMs,
       catalogue: (call) => this.#readable(call).components.catalogue,
       configured: environment.shards ?? [],
+      whyUnfounded: (group) => runtime.node?.components.catalogue.whyUnfounded(group),
     });
     this.#spans = environment.tracing && new CallSpans(environment.tracing);
     this.#lifecycle = runtime.lifecycle;
@@ -504,7 +505,7 @@ export class PortableManager implements AsyncDisposable {
         this.#siblingOptions.check('propose', options);
       }
       const { writes } = this.#runtime.running('propose').queries;
-      if (this.#environment.tracing === undefined && !('shardKey' in options))
+      if (this.#environment.tracing === undefined && !('shardKey' in options) && !options.group)
         return writes.propose(command, options, this.#proposeRejected);
       return this.#traced(
         () => callSpan('propose'),
@@ -519,7 +520,8 @@ export class PortableManager implements AsyncDisposable {
   /**
    * Waits until this node has applied every write that was acknowledged before the call, so that reading your `stateMachine` next is
    * linearizable. It appends nothing to the Raft log, and resolves to the applied read index. `group` is as for `propose`. Default
-   * timeout: `queryTimeoutMs`.
+   * timeout: `queryTimeoutMs`. For a shard that is placed on other nodes, one of them waits, and this manager's next `query()` sees
+   * those writes.
    * @throws ClusterError `MANAGER_NOT_VOTER` on a node without a replica, `MANAGER_LOG_FAILED`; without a quorum, `RAFT_TIMEOUT`,
    * `RAFT_NO_LEADER` or `MANAGER_QUERY_TIMEOUT`.
    */

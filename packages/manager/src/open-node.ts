@@ -128,6 +128,7 @@ export function composeNode(parts: NodeParts, ports: NodePorts) {
     config,
     database,
     shards,
+    shardCount: parts.shardCount,
     participants,
     placement: parts.placement,
     clock,

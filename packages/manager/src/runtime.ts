@@ -305,7 +305,22 @@ export class Runtime {
     });
     const knownVoters = new KnownVoters(context, logs.get(mainGroup));
     const databases = this.#environment.shards ?? [];
-    const replicas = this.#own(new Replicas({ context, databases, logs, messenger, knownVoters, onBug }));
+    const replicas: Replicas = this.#own(
+      new Replicas({
+        context,
+        databases,
+        logs,
+        messenger,
+        knownVoters,
+        onBug,
+        // The catalogue of a gateway may be outdated.
+        arePlaced: () =>
+          !catalogue.hostsEveryShard ||
+          (knownVoters.role !== 'replica' && this.node?.reports.placement != null),
+        reportedHosts: (group) =>
+          this.node?.reports.configurationOf(group)?.voters ?? this.node?.reports.hosts() ?? [],
+      }),
+    );
     coordination?.locateWith((parts) => replicas.addLocator(parts));
     const reports = this.#own(
       new VoterReports({

@@ -309,6 +309,11 @@ export class RaftReplica {
     if (this.core.role !== 'leader') this.#throttle?.awaited();
   }
 
+  /** Hands the queued proposals to the core, without waiting for the disk. On the leader, they then have their indexes. */
+  flushProposals(): void {
+    if (this.#phase === 'running') this.#calls.pump(true);
+  }
+
   /** Completes the proposals and reads that are waiting with this error. A proposal may still be committed. */
   failCalls(error: ClusterError): void {
     if (this.#phase === 'running') this.#calls.failAll(error);

@@ -449,7 +449,9 @@ async function resultOf<T>(
   if (await endsWithin(work, deadline)) return work;
   throwIfAborted(deadline.signal);
   if (!transaction.isOpen) return work;
-  const message = `Transaction ${transaction.id} was aborted: its callback timed out.`;
+  const last = [...transaction.databases].at(-1) ?? mainParticipant;
+  const used = last === mainParticipant ? '' : ` It used ${[...transaction.databases].join(', ')}.`;
+  const message = `Transaction ${transaction.id} was aborted: its callback timed out.${used}`;
   throw transactionsError('MANAGER_TRANSACTION_REFUSED', message);
 }
 

@@ -1,10 +1,10 @@
 /** Change data capture at a running node: serves its applied commands to readers, and reads them for `manager.changes()`. */
 import type { Clock } from '@cluster/core';
+import { LazySignal } from '@cluster/core/support';
 import type { AppliedEntry } from '@cluster/transactions';
-import { codeOf } from '../errors.ts';
+import { codeOf, managerError } from '../errors.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
-import type { MessageOf } from '../messaging/messages.ts';
-import { mainGroup } from '../replication/durable-state.ts';
+import type { ClusterMessage, MessageOf } from '../messaging/messages.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { type ChangeFeedOptions, type ChangeOptions, followChanges } from './change-feed.ts';
 import { ChangeSource, indexGone, patienceMs } from './change-source.ts';
@@ -22,6 +22,8 @@ const goneTimeoutMs = 500;
 
 export class NodeChanges {
   readonly #options: NodeChangesOptions;
+  /** Cancels the long polls that this node has forwarded. */
+  readonly #forwarded = new Set<LazySignal>();
   #isStopped = false;
 
   constructor(options: NodeChangesOptions) {
@@ -31,9 +33,42 @@ export class NodeChanges {
       this.#isStopped ? null : (replicas.serving(group)?.log ?? null),
     );
     dispatcher.setBuiltIn('ReplicationLog', async (request, _from, { role, signal }) => {
+      if (role === 'client' && replicas.isPlaced(request.group) && replicas.serving(request.group) === null)
+        return this.#forward(request, signal);
       if (role === 'client' && replicas.of(request.group) === null) await this.#refuseIfGone(request, signal);
       return source.answer(request, signal);
     });
+  }
+
+  /** A replica that has just moved has little history, so the index is gone only if every host that responds says so. */
+  async #forward(
+    request: MessageOf<'ReplicationLog'>,
+    signal: AbortSignal,
+  ): Promise<ClusterMessage | undefined> {
+    const { dispatcher, replicas } = this.#options;
+    const hosts = replicas.locate(request.group).candidates();
+    let compacted = 0;
+    for (const host of hosts) {
+      if (this.#isStopped) break;
+      const ended = new LazySignal();
+      const unfollow = ended.follow(signal);
+      this.#forwarded.add(ended);
+      try {
+        return await dispatcher.send(host, request, {
+          timeoutMs: 1.5 * patienceMs,
+          failFast: true,
+          signal: ended,
+        });
+      } catch (error) {
+        if (codeOf(error) === 'RAFT_CHANGES_GONE') compacted++;
+      } finally {
+        unfollow();
+        this.#forwarded.delete(ended);
+      }
+    }
+    throw compacted > hosts.length / 2 && !this.#isStopped
+      ? indexGone(`No host of Raft group ${request.group} has index ${request.fromIndex}.`)
+      : managerError('MANAGER_NO_ENDPOINT', `No host of Raft group ${request.group} has responded.`);
   }
 
   /** A client ends its feed only when all its nodes report that the index is gone. So a node without a replica asks one that has. */
@@ -65,7 +100,7 @@ export class NodeChanges {
         shards,
         // The local replica comes first: reading it needs no network.
         sources: (group) => {
-          const others = replicas.locate(replicas.databaseOf(group) === null ? mainGroup : group).peers();
+          const others = replicas.peersOf(group);
           return replicas.serving(group) === null ? others : [nodeId, ...others];
         },
         ask: (to, { group, fromIndex, entries = [] }, signal) =>
@@ -82,5 +117,6 @@ export class NodeChanges {
   /** Redirects readers to other nodes, since the transport waits for all responses before it closes. */
   stop(): void {
     this.#isStopped = true;
+    for (const poll of this.#forwarded) poll.abort();
   }
 }

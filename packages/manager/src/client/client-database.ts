@@ -11,6 +11,7 @@ import { Failover } from '../replication/failover.ts';
 import { remoteRelease } from '../replication/proposals/result-release.ts';
 import type { ClientReads, ReadPath } from './client-reads.ts';
 import { ClientTargets } from './client-targets.ts';
+import { ShardRoute } from './shard-route.ts';
 
 export interface ClientDatabaseOptions {
   readonly clock: Clock;
@@ -28,6 +29,8 @@ export class ClientDatabase {
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly remote: RemoteQueries;
   readonly readPath: ReadPath;
+  /** Undefined for the main database and the default one. */
+  readonly route: ShardRoute | undefined;
   readonly #options: ClientDatabaseOptions;
   /** Whether the group is the default database under another name; null until a node has responded. */
   #isDefault: boolean | null;
@@ -47,12 +50,13 @@ export class ClientDatabase {
       openWriter: (to, _owner, call) =>
         requestControl(messenger, to, controlMessages.openSession, null, { ...call, failFast: true }),
     };
-    const targets = new ClientTargets(clock, messenger, nodes);
+    this.route = group ? new ShardRoute({ ...options, view: reads.view, group }) : undefined;
+    const targets = new ClientTargets(clock, messenger, nodes, this.route);
     const failover = new Failover({ clock, attemptTimeoutMs, targets });
     this.messenger = messenger;
     const release = remoteRelease(options.messenger, failover, group ?? null);
     this.remote = new RemoteQueries({ clock, port, failover, release, staysAtNode: true });
-    this.readPath = reads.pathFor((...query) => port.query(...query), group !== undefined);
+    this.readPath = reads.pathFor((...query) => port.query(...query), group !== undefined, this.route);
   }
 
   /** Asks the nodes whether the group is the default database. False if none responds. */

@@ -13,6 +13,7 @@ import { ReplicaChoice, type RouteRequest } from '../queries/reads/replica-choic
 import { RetryBudget } from '../queries/reads/retry-budget.ts';
 import { type Classifier, classifyStatement } from '../queries/statement.ts';
 import { ClusterView, type ClusterViewOptions } from './cluster-view.ts';
+import type { ShardRoute } from './shard-route.ts';
 
 /** The share of one client in the default `maxPendingQueries`. */
 const readsMax = 2048;
@@ -39,6 +40,7 @@ export interface ClientReadsOptions extends Omit<ClusterViewOptions, 'balancer'>
 export interface ReadPath {
   readonly choice: ReplicaChoice;
   readonly router: ReadRouter;
+  readonly shard: ShardRoute | undefined;
 }
 
 export class ClientReads {
@@ -68,7 +70,7 @@ export class ClientReads {
    * @param send sends a query to one database.
    * @param triesAll some nodes may never serve it, so a read also tries replicas that are not yet known to be reachable.
    */
-  pathFor(send: RemotePort['query'], triesAll = false): ReadPath {
+  pathFor(send: RemotePort['query'], triesAll = false, shard?: ShardRoute): ReadPath {
     const { attemptTimeoutMs, clock, messenger } = this.#options;
     const { balancer } = this;
     const choice = new ReplicaChoice({
@@ -77,7 +79,7 @@ export class ClientReads {
       balancer,
       hasDatabase: true,
       log: null,
-      replicas: () => this.view.candidates(),
+      replicas: () => shard?.hosts() ?? this.view.candidates(),
       isFresh: () => false,
     });
     const router = new ReadRouter({
@@ -100,7 +102,7 @@ export class ClientReads {
       ping: (to, call) => messenger.ping(to, call),
       onUnreachable: (nodeId) => this.view.unreachable(nodeId),
     });
-    return { choice, router };
+    return { choice, router, shard };
   }
 
   /**
@@ -108,7 +110,7 @@ export class ClientReads {
    * @returns null if a node has rejected the statement as a write.
    */
   async read(
-    { router }: ReadPath,
+    { router, shard }: ReadPath,
     request: Omit<ReadRequest, 'caller' | 'isFinalHop' | 'only'>,
     isLocal: boolean,
     deadline: Deadline,
@@ -120,7 +122,8 @@ export class ClientReads {
     if (permits?.takeNow() === null) await permits.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
     // Only the nodes have the map from keys to replicas.
     const isFinalHop = (nodeId: string): boolean =>
-      isLocal || (key === undefined && this.view.isReplica(nodeId));
+      isLocal ||
+      (key === undefined && (this.view.isReplica(nodeId) || shard?.hosts()?.includes(nodeId) === true));
     try {
       const only = isLocal ? this.view.inOrder() : undefined;
       const read = {

@@ -7,6 +7,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { Targets } from '../replication/failover.ts';
+import type { ShardRoute } from './shard-route.ts';
 
 /** How long a response is cached while there are writes. */
 const freshMs = 1000;
@@ -16,10 +17,17 @@ export class ClientTargets implements Targets {
   readonly all: () => readonly string[];
   readonly #clock: Clock;
   readonly #messenger: Pick<MessengerComponent, 'request'>;
+  readonly #route: ShardRoute | undefined;
   #leader: string | null = null;
   #askedMs = -Infinity;
 
-  constructor(clock: Clock, messenger: Pick<MessengerComponent, 'request'>, all: () => readonly string[]) {
+  constructor(
+    clock: Clock,
+    messenger: Pick<MessengerComponent, 'request'>,
+    all: () => readonly string[],
+    route?: ShardRoute,
+  ) {
+    this.#route = route;
     this.all = all;
     this.#clock = clock;
     this.#messenger = messenger;
@@ -27,6 +35,8 @@ export class ClientTargets implements Targets {
 
   /** The leader, if it is one of these nodes. If the cache is stale, refreshes it from `next` in the background. */
   first(nodes: readonly string[], next: string | undefined): string | null {
+    const hosts = this.#route?.hosts();
+    if (hosts) return hosts.find((id) => id === this.#route?.leaderId) ?? null;
     const nowMs = this.#clock.nowMs();
     if (next !== undefined && nowMs - this.#askedMs >= freshMs) {
       this.#askedMs = nowMs;
@@ -39,6 +49,7 @@ export class ClientTargets implements Targets {
   }
 
   failed(): void {
+    if (this.#route) this.#route.leaderId = null;
     this.#leader = null;
   }
 }

@@ -278,9 +278,9 @@ export class PortableClient implements AsyncDisposable {
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
     this.assertOpen();
     const { nodes } = this.#parts;
-    const { messenger } = this.#database((await this.#shards.withGroup('rows', options)).group);
+    const { messenger, route: shard } = this.#database((await this.#shards.withGroup('rows', options)).group);
     this.#reads.view.refresh();
-    const route = this.#reads.balancer.pick({ candidates: this.#reads.view.candidates() });
+    const route = this.#reads.balancer.pick({ candidates: shard?.hosts() ?? this.#reads.view.candidates() });
     route?.done({ ok: null });
     yield* rowsOfNodes(messenger, [...new Set([...(route ? [route.nodeId] : []), ...nodes])], {
       sql,
@@ -374,9 +374,10 @@ export class PortableClient implements AsyncDisposable {
         shards: this.#shards,
         isOpen: () => !this.#closed,
         own: { of: (group) => this.#databases.get(group)?.own ?? this.#own.of(group) },
-        sources: () => {
+        sources: (group) => {
           view.refresh();
-          return [...new Set([...view.candidates(), ...view.inOrder()])];
+          const hosts = group === 0 ? null : this.#database(group).route?.hosts();
+          return [...new Set([...(hosts ?? []), ...view.candidates(), ...view.inOrder()])];
         },
         isReplica: (nodeId) => !view.knowsReplicas || view.isReplica(nodeId),
         ask: async (to, question, signal) => {

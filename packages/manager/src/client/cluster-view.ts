@@ -28,6 +28,8 @@ export class ClusterView {
   readonly #failed = new Set<string>();
   readonly #probing = new Set<string>();
   #replicas = new Map<string, Endpoint>();
+  /** The hosts of the placed shards that the client has used. */
+  readonly #hosts = new Map<string, Endpoint>();
   #nodes: readonly string[] = [];
   #probedMs = -Infinity;
   #topologyMs = -Infinity;
@@ -44,6 +46,18 @@ export class ClusterView {
 
   isReplica(nodeId: string): boolean {
     return this.#replicas.has(nodeId);
+  }
+
+  isReachable(nodeId: string): boolean {
+    return this.#reachable.has(nodeId);
+  }
+
+  addHosts(hosts: readonly Endpoint[]): void {
+    const added = hosts.filter(({ nodeId }) => !this.#hosts.has(nodeId));
+    for (const host of hosts) this.#hosts.set(host.nodeId, host);
+    if (added.length > 0) this.#updateEndpoints();
+    for (const { nodeId } of added)
+      if (this.#nodes.includes(nodeId) && !this.#reachable.has(nodeId)) void this.#probe(nodeId);
   }
 
   /** The nodes to balance reads over: the reachable replicas, or else the reachable gateways, or else all nodes. */
@@ -84,12 +98,13 @@ export class ClusterView {
     if (nowMs - this.#probedMs < probeEveryMs) return;
     this.#probedMs = nowMs;
     this.#updateEndpoints();
-    for (const known of [this.#reachable, this.#failed])
-      for (const id of known) if (!this.#nodes.includes(id)) known.delete(id);
+    for (const known of [this.#reachable, this.#failed, this.#hosts])
+      for (const id of known.keys()) if (!this.#nodes.includes(id)) known.delete(id);
     // A large cluster has many gateways, which matter only while no replica is reachable.
     const hasReplica = [...this.#reachable].some((id) => this.#replicas.has(id));
     for (const id of this.#nodes)
-      if (!this.#reachable.has(id) && (!hasReplica || this.#replicas.has(id))) void this.#probe(id);
+      if (!this.#reachable.has(id) && (!hasReplica || this.#replicas.has(id) || this.#hosts.has(id)))
+        void this.#probe(id);
     const source = [...this.#reachable][this.#topologyRequests % this.#reachable.size];
     if (source !== undefined && nowMs - this.#topologyMs >= topologyEveryMs) void this.#loadTopology(source);
   }
@@ -137,7 +152,9 @@ export class ClusterView {
     this.#nodes = this.#options.nodes();
     this.#options.balancer.setEndpoints(
       this.#nodes.map(
-        (nodeId) => this.#replicas.get(nodeId) ?? { nodeId, weight: 1, datacenter: '', rack: '' },
+        (nodeId) =>
+          this.#replicas.get(nodeId) ??
+          this.#hosts.get(nodeId) ?? { nodeId, weight: 1, datacenter: '', rack: '' },
       ),
     );
   }

@@ -219,6 +219,24 @@ export const controlMessages = {
       withPayload(json('proposal result', z.object({ index, term: index, isHeld: z.boolean() }))),
     ),
   }),
+  /** Runs `barrier()` for a node that does not host a placed shard. */
+  groupBarrier: since('0.8', {
+    id: extended(60),
+    from: nodes,
+    request: json('read barrier request', timedInGroup),
+    response: result(json('read index', index)),
+  }),
+  /** The hosts and the leader of a shard, as routing hints. Null: every voter stores it. */
+  shardRoute: since('0.8', {
+    id: extended(61),
+    from: clients,
+    request: json('shard route request', ofGroup),
+    response: json(
+      'shard route',
+      schemas.topologySchema.extend({ leaderId: identity.nullable() }).nullable(),
+      kibi * kibi,
+    ),
+  }),
   /** Runs `read()` for such a node. The payload is a `Query`, and the result a `QueryResult`. */
   groupRead: since('0.4', {
     id: extended(3),

@@ -10,6 +10,7 @@ import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../messaging/messages.ts';
 import { markFields } from '../messaging/session-owner.ts';
 import { mainGroup } from '../replication/durable-state.ts';
+import type { Replica } from '../replication/replica.ts';
 import type { QueryOptions, RouteOptions } from './options.ts';
 import type { Route } from './ports.ts';
 import { QueryPaths } from './query-paths.ts';
@@ -99,14 +100,24 @@ export class NodeQueries {
     return (proposer ?? replicas.requireRemote(group, 'openSession')).openWriter(self, deadline);
   }
 
-  /** Resolves to a log index that the local replica has applied, and that covers every acknowledged write. */
+  /** Resolves to a log index that covers every acknowledged write. The local replica has applied it, unless the shard is on other nodes. */
   async barrier(group: number, deadline: Deadline): Promise<number> {
     const { bootstrap, replicas } = this.#options;
     if (!bootstrap.isDecided) await this.#decided(deadline, 'barrier');
-    const replica = replicas.of(group);
-    if (replica === null) throw logMissing('barrier', replicas.failure);
-    const index = await replica.barrier({ timeoutMs: deadline.leftMs, signal: deadline.signal });
-    await replica.shard?.decided(deadline);
+    const here = async (replica: Replica | null): Promise<number> => {
+      if (replica === null) throw logMissing('barrier', replicas.failure);
+      const index = await replica.barrier({ timeoutMs: deadline.leftMs, signal: deadline.signal });
+      await replica.decided(deadline);
+      return index;
+    };
+    if (!replicas.isPlaced(group)) return here(replicas.of(group));
+    const replica = replicas.serving(group);
+    const index = await here(replica).catch((error: unknown) => {
+      if (replica?.isBypassed === false) throw error;
+      return replicas.requireRemote(group, 'barrier').barrier(deadline);
+    });
+    // The next read may run on any host.
+    this.#options.own.of(group).observed(index);
     return index;
   }
 

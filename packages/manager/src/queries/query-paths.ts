@@ -83,14 +83,16 @@ export class QueryPaths {
       },
     });
     options.replicas.onChange((group) => {
-      if (group === mainGroup) this.#discard();
+      if (group === mainGroup) return this.#discard();
+      this.#paths.get(group)?.queries.stop();
+      this.#paths.delete(group);
     });
   }
 
   /** @throws ClusterError `MANAGER_NOT_VOTER` for a group that is not in `shards`. */
   of(group: number): QueryPath {
     const known = this.#paths.get(group);
-    if (known?.queries.options.replica === this.#options.replicas.of(group)) return known;
+    if (known?.queries.options.replica === this.#options.replicas.usable(group)) return known;
     known?.queries.stop();
     const created = this.#create(group);
     this.#paths.set(group, created);
@@ -134,7 +136,7 @@ export class QueryPaths {
     const isMain = group === mainGroup;
     const [locator, replica, database] = [
       replicas.locate(group),
-      replicas.of(group),
+      replicas.usable(group),
       replicas.databaseOf(group),
     ];
     const requester = isMain ? messenger : inGroup(messenger, group);
@@ -144,7 +146,7 @@ export class QueryPaths {
     const hosts = (): readonly string[] => {
       if (isMain) return knownVoters.hosts();
       const { learners, voters } = locator.view();
-      return [...voters, ...learners];
+      return replicas.isPlaced(group) ? voters : [...voters, ...learners];
     };
     const remote = new RemoteQueries({
       clock,

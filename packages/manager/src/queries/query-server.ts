@@ -2,6 +2,7 @@
  * Serves the queries that clients and other nodes send: picks the Raft group, classifies the statement, and checks the client session.
  *
  * Any node accepts a query and routes it. A query that another node has already routed here is never forwarded again, so it cannot loop.
+ * The exception is a sender that takes every voter for a host of a placed shard: its query gets one more hop, which names the group.
  * Every response carries the load of the serving node, since load reports by gossip would be a second old.
  */
 import type { ClusterError } from '@cluster/core';
@@ -28,6 +29,7 @@ import type { ClientGuard } from './client-permissions.ts';
 import { databaseError, rowsToSend } from './database-error.ts';
 import { GroupCallServer } from './group-call-server.ts';
 import type { GroupQueries } from './group-queries.ts';
+import type { Endpoint } from './ports.ts';
 import type { QueryPaths, QueryPathsOptions } from './query-paths.ts';
 import type { ReplicaReads } from './reads/replica-reads.ts';
 import { RowStreams } from './reads/row-streams.ts';
@@ -191,22 +193,19 @@ export class QueryServer {
       release: (...request) => replicas.releaseResults(...request),
     });
     server.handle(controlMessages.leader, (_request, { role, from }, group) => {
-      return replicas.locate(group ?? this.groupOf(identityOf(role, from)) ?? mainGroup).report().leaderId;
+      return this.#leaderOf(group ?? this.groupOf(identityOf(role, from)) ?? mainGroup);
     });
+    handleControl(messenger, controlMessages.shardRoute, async ({ group }) =>
+      replicas.isPlaced(group)
+        ? {
+            leaderId: await this.#leaderOf(group),
+            replicas: this.#endpoints(replicas.locate(group).view().voters),
+          }
+        : null,
+    );
     handleControl(messenger, controlMessages.topology, () => {
       const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? knownVoters.hosts() : [];
-      const nodes = this.#options.membership
-        .members()
-        .filter(({ id }) => hosts.includes(id))
-        .map((member) => toNodeInfo(member, member.state, 0));
-      return {
-        replicas: nodes.map(({ id, capacity, datacenter, rack }) => ({
-          nodeId: id,
-          weight: capacity,
-          datacenter,
-          rack,
-        })),
-      };
+      return { replicas: this.#endpoints(hosts) };
     });
     server.handle(controlMessages.connection, (bytes, { role, from }, group) => {
       assertOpen('connection');
@@ -223,6 +222,25 @@ export class QueryServer {
       const refusal = guard.refusalOfRead(peer, group === undefined ? undefined : this.#nameOf(group));
       return this.#rowStreams.answer(request, identityOf(peer.role, peer.from), refusal, group);
     });
+  }
+
+  #endpoints(hosts: readonly string[]): Endpoint[] {
+    return this.#options.membership
+      .members()
+      .filter(({ id }) => hosts.includes(id))
+      .map((member) => toNodeInfo(member, member.state, 0))
+      .map(({ id, capacity, datacenter, rack }) => ({ nodeId: id, weight: capacity, datacenter, rack }));
+  }
+
+  #leaderOf(group: number): string | null | Promise<string | null> {
+    const locator = this.#options.replicas.locate(group);
+    return this.#isElsewhere(group) ? locator.findLeader() : locator.report().leaderId;
+  }
+
+  /** Whether the group is a placed shard that only other nodes can serve. */
+  #isElsewhere(group: number): boolean {
+    const { replicas } = this.#options;
+    return replicas.isPlaced(group) && replicas.serving(group) === null;
   }
 
   /** Null: the sender may read the group's database through this node. */
@@ -268,7 +286,9 @@ export class QueryServer {
     const refusal = this.isLeaving
       ? askAnother(context.nodeId)
       : guard.refusalOfStatement(peer, message, this.#nameOf(group));
-    return refusal === null ? serveQuery(paths.of(group).queries, message, peer) : this.#failed(refusal);
+    if (refusal !== null) return this.#failed(refusal);
+    const isMisrouted = peer.role === 'client' && this.#isElsewhere(group);
+    return serveQuery(paths.of(group).queries, isMisrouted ? { ...message, routed: false } : message, peer);
   }
 
   /** Serves a query for the default database of its actor. */
@@ -277,6 +297,8 @@ export class QueryServer {
     if (this.isLeaving) return this.#failed(askAnother(context.nodeId));
     const group = this.groupOf(actorOf(message, peer));
     if (group === mainGroup) return serveQuery(paths.of(group).queries, message, peer);
+    if (group !== undefined && this.#isElsewhere(group))
+      return serveQuery(paths.of(group).queries, { ...message, routed: false }, peer);
     if (group === undefined || replicas.serving(group) === null)
       return this.#forward(message, peer, group ?? mainGroup);
     return serveQuery(paths.of(group).queries, { ...message, routed: true }, peer);
@@ -309,10 +331,10 @@ export class QueryServer {
   }
 
   async #openWriter(named: string | null, peer: PeerContext, group?: number): Promise<number> {
-    const { deadline, owner, replica } = await this.#admitOpen(named, peer, group);
+    const { deadline, owner, replica, via } = await this.#admitOpen(named, peer, group);
     return (
       replica?.proposer.openWriter(owner, deadline) ??
-      this.#options.paths.sessionOpener(group).openWriter(owner, deadline)
+      this.#options.paths.sessionOpener(via).openWriter(owner, deadline)
     );
   }
 
@@ -320,18 +342,23 @@ export class QueryServer {
     const { uniqueId } = this.#options.context;
     const members = this.#options.membership.members().map(({ id }) => id);
     if (uniqueId === undefined || !(await this.#options.paths.boundSessions.among(members))) return null;
-    const { deadline, owner: identity, replica } = await this.#admitOpen(named, peer, group);
-    if (replica === null) return this.#options.paths.sessionOpener(group).openBound(identity, deadline);
+    const { deadline, owner: identity, replica, via } = await this.#admitOpen(named, peer, group);
+    if (replica === null) return this.#options.paths.sessionOpener(via).openBound(identity, deadline);
     const owner = boundOwner(identity, uniqueId());
     return { clientId: await replica.proposer.openWriter(owner, deadline), owner };
   }
 
-  /** Checks a request to open a client session. Without a replica, this node has to forward it. */
+  /** Checks a request to open a client session. Without a replica, this node has to forward it, on the path of group `via`. */
   async #admitOpen(
     named: string | null,
     { role, from, signal }: PeerContext,
     requested: number | undefined,
-  ): Promise<{ readonly owner: string; readonly replica: Replica | null; readonly deadline: Deadline }> {
+  ): Promise<{
+    readonly owner: string;
+    readonly replica: Replica | null;
+    readonly deadline: Deadline;
+    readonly via: number | undefined;
+  }> {
     const {
       context: { clock, config },
       metrics,
@@ -349,7 +376,8 @@ export class QueryServer {
     const { replicas } = this.#options;
     const group = requested ?? this.groupOf(owner);
     const replica = group === undefined ? null : replicas.serving(group);
-    if (replica === null && role === 'node')
+    const via = group !== undefined && replicas.isPlaced(group) ? group : requested;
+    if (replica === null && role === 'node' && via === requested)
       throw managerError(
         'MANAGER_NO_ENDPOINT',
         `This node has no usable replica of the database of ${owner}.`,
@@ -357,6 +385,6 @@ export class QueryServer {
     await replica?.longWrites?.writable(new Deadline(clock, config.attemptTimeoutMs, signal), 0.5);
     // The request carries no timeout. Its sender cancels it through the signal.
     const timeoutMs = Math.max(config.queryTimeoutMs, openTimeoutMs);
-    return { owner, replica, deadline: new Deadline(clock, timeoutMs, signal) };
+    return { owner, replica, via, deadline: new Deadline(clock, timeoutMs, signal) };
   }
 }

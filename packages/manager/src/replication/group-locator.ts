@@ -2,7 +2,8 @@
  * Finds the members and the leader of one Raft group, for queries, proposals, transactions, backups and the control store.
  *
  * A member reads both from its replica. Any other node takes the voters of the main group, whose configuration all groups
- * follow, and asks one of them for the leader. These are routing hints: a node without a replica rejects the call.
+ * follow, or the reported hosts of a placed shard, and asks one of them for the leader.
+ * These are routing hints: a node without a replica rejects the call.
  *
  * A member that has lost its leader asks too. If another member still has one, only the link to the leader is broken. The
  * replica is then *detached*, and the node sends its calls through that member, as a gateway does.
@@ -27,7 +28,7 @@ export interface GroupLocatorOptions {
   readonly messenger: Pick<MessengerComponent, 'isConnected' | 'request'>;
   /** The local replica; null while this node is not a member. */
   readonly log: () => LogComponent | null;
-  /** The voters of the main group, as far as this node knows. */
+  /** The voters according to other sources than the local replica. */
   readonly dataVoters: () => readonly string[];
   /** Called when the local replica becomes detached. */
   readonly onDetached?: () => void;

@@ -134,6 +134,8 @@ export interface LogComponent {
     readonly owner: string;
     /** A hint: append this many empty entries first, so that the session gets a higher ID. */
     readonly skip?: number;
+    /** Computes `skip` from the next index of the log, which is exact on the leader. */
+    readonly align?: (nextIndex: number) => number;
     readonly signal?: AbortSignal | undefined;
     readonly timeoutMs?: number;
   }): Promise<number>;

@@ -22,9 +22,13 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Com
     isComplete: true,
     propose: (command, options) => raft.propose(command, options),
     submit: (command, options, done) => void raft.replica.propose(command, options, done),
-    openSession: ({ skip = 0, ...options }) => {
-      for (let count = 0; count < skip; count++) raft.barrier(options).catch(() => undefined);
-      return raft.openSession(options);
+    openSession: ({ align, skip = 0, ...options }) => {
+      if (align) raft.replica.flushProposals();
+      for (let left = align?.(raft.status().lastIndex + 1) ?? skip; left > 0; left--)
+        raft.barrier(options).catch(() => undefined);
+      const opened = raft.openSession(options);
+      if (align) raft.replica.flushProposals();
+      return opened;
     },
     releaseResults: async (upTo, { owner, timeoutMs }) => {
       // A follower may not have applied the commands yet. A request with nothing to release must not grow the log.

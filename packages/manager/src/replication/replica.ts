@@ -22,7 +22,7 @@ export interface CallerMark {
 
 export interface ReplicaOptions extends Pick<
   ProposerOptions,
-  'afterTurn' | 'attemptTimeoutMs' | 'detour' | 'release' | 'self' | 'sessionIds'
+  'afterTurn' | 'attemptTimeoutMs' | 'detour' | 'release' | 'self' | 'sessionDetour' | 'sessionIds'
 > {
   readonly clock: Clock;
   readonly group: number;
@@ -40,7 +40,10 @@ export class Replica {
   readonly proposer: Proposer;
   readonly freshness: Freshness;
   readonly #options: ReplicaOptions;
+  /** Ends the waits for the write lock. */
+  readonly #lockWaits = new Set<() => void>();
   #isStopped = false;
+  #isRetired = false;
 
   constructor(options: ReplicaOptions) {
     const { group, log, shard } = options;
@@ -54,7 +57,7 @@ export class Replica {
       ...options,
       longWrites,
       sharing: shard?.database.sharing,
-      released: async (deadline) => (await shard?.released(deadline)) === true,
+      released: (deadline) => this.#released(deadline),
     });
     this.freshness = new Freshness({ ...options, longWrites });
   }
@@ -90,7 +93,7 @@ export class Replica {
       return this.#verdict(deadline).then(() => this.proposeFor(source, deadline, mark, decode));
     if (mark !== undefined) return this.#proposeAs(source, deadline, mark).then(decode);
     const propose = (): Promise<T> => proposer.proposeFor(source, deadline, decode);
-    return shard?.decided(deadline)?.then(propose) ?? propose();
+    return this.#decided(deadline)?.then(propose) ?? propose();
   }
 
   /** The error in the result of a command that the write lock has rejected. Null for every other result, which the caller decodes. */
@@ -115,6 +118,28 @@ export class Replica {
     const applied = this.longWrites?.readBarrier(call, mayRedirect) ?? this.log.barrier(call);
     const verified = this.verified(call);
     return verified === undefined ? applied : Promise.all([applied, verified]).then(([index]) => index);
+  }
+
+  /** For a read: waits until the outcome of a prepared transaction is visible here. @throws ClusterError as `assertCurrent`. */
+  decided(deadline: Deadline): Promise<void> | undefined {
+    this.assertCurrent();
+    return this.#decided(deadline)?.then(() => this.assertCurrent());
+  }
+
+  /** Whether the shard has moved away. Its database may be closed, and `log` and `shard` may already belong to a new replica. */
+  get isRetired(): boolean {
+    return this.#isRetired;
+  }
+
+  /** @throws ClusterError `MANAGER_REPLICA_BEHIND` if the replica is retired, which makes the caller try another one. */
+  assertCurrent(): void {
+    if (this.#isRetired)
+      throw managerError('MANAGER_REPLICA_BEHIND', `This node no longer hosts ${this.shard?.name}.`);
+  }
+
+  retire(): void {
+    this.#isRetired = true;
+    for (const end of this.#lockWaits) end();
   }
 
   /** Names the real cause when a replica is stale because its node is fenced. @throws ClusterError `MANAGER_SPLIT_BRAIN` */
@@ -160,11 +185,30 @@ export class Replica {
     const propose = (): Promise<Committed> => shard.gate.pass(deadline, proposeNow);
     const { leftMs } = deadline;
     const waitMs = isRetried ? leftMs : Math.max(leftMs / 2, leftMs - commitReserveMs);
-    return shard.released({ leftMs: waitMs }).then(propose, async (cause: unknown) => {
+    return this.#released({ leftMs: waitMs }).then(propose, async (cause: unknown) => {
       if (isRetried) throw deadline.error('MANAGER_QUERY_TIMEOUT', cause);
       const committed = await propose();
       if (this.heldError(committed.result) !== null) throw cause;
       return committed;
+    });
+  }
+
+  #decided(deadline: Deadline): Promise<void> | undefined {
+    const decided = this.#isRetired ? undefined : this.shard?.decided(deadline);
+    return decided && this.#untilRetired(decided);
+  }
+
+  async #released(deadline: Pick<Deadline, 'leftMs'>): Promise<boolean> {
+    if (this.#isRetired || this.shard === undefined || this.shard.watch.holderId === null) return false;
+    await this.#untilRetired(this.shard.released(deadline));
+    return true;
+  }
+
+  /** A retired replica never sees the release of a lock. */
+  #untilRetired(wait: Promise<unknown>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#lockWaits.add(resolve);
+      void wait.then(() => resolve(), reject).then(() => this.#lockWaits.delete(resolve));
     });
   }
 

@@ -21,10 +21,10 @@ import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
 import type { CompleteLog, LogChange } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
 import { RemoteLog, serveRemoteLogs } from './proposals/remote-log.ts';
-import { Replica } from './replica.ts';
+import { Replica, type ReplicaOptions } from './replica.ts';
 import { ResultRelease } from './proposals/result-release.ts';
 import type { Shard } from './shard.ts';
-import { internalOwner, SessionIds } from './proposals/session-ids.ts';
+import { internalOwner, ResidueClass, SessionIds } from './proposals/session-ids.ts';
 
 /** An open Raft group of data. Its database is null if another kind of state machine applies it. */
 export interface DatabaseGroup {
@@ -34,6 +34,10 @@ export interface DatabaseGroup {
 }
 
 export interface ReplicasOptions {
+  /** The voters of a shard's reported configuration, or else all nodes that may host it. */
+  readonly reportedHosts: (group: number) => readonly string[];
+  /** Whether each shard is stored on a subset of the nodes. */
+  readonly arePlaced: () => boolean;
   readonly context: CompleteContext;
   /** All replicated databases, the main one first. */
   readonly databases: readonly Shard[];
@@ -86,7 +90,7 @@ export class Replicas {
       const shard = databases.find(({ group }) => group === id);
       const locator = this.addLocator({
         group: id,
-        log: () => this.logOf(id),
+        log: () => this.usable(id)?.log ?? null,
         onDetached: () => this.of(id)?.interrupt(),
       });
       this.#groups.set(id, {
@@ -178,10 +182,26 @@ export class Replicas {
     return this.#groups.get(group)?.database ?? null;
   }
 
-  /** As `of`, and null too while the replica is detached from its leader. */
+  /** Whether the group is a counted shard, whose replica may be closed while the node runs. */
+  isCounted(group: number): boolean {
+    return group !== mainGroup && this.#options.context.shardCount !== undefined && this.#groups.has(group);
+  }
+
+  /** Whether the group is a shard that only some nodes store. */
+  isPlaced(group: number): boolean {
+    return this.isCounted(group) && this.#options.arePlaced();
+  }
+
+  /** As `of`, and null too for a placed shard that is still moving to this node. */
+  usable(group: number): Replica | null {
+    const replica = this.of(group);
+    return this.isPlaced(group) && replica?.log.position().standing !== 'voter' ? null : replica;
+  }
+
+  /** As `usable`, and null too while the replica is detached from its leader. */
   serving(group: number): Replica | null {
     const found = this.#groups.get(group);
-    return found === undefined || found.locator.isDetached ? null : found.replica;
+    return found === undefined || found.locator.isDetached ? null : this.usable(group);
   }
 
   /** The replica for a call that another node has sent here. @throws ClusterError that makes the sender try another member. */
@@ -203,7 +223,15 @@ export class Replicas {
     return this.#group(group).locator;
   }
 
-  /** Creates the locator of a Raft group whose configuration follows that of the main group. */
+  /** The other voters of any group, even one that is not in `shards`. */
+  peersOf(group: number): readonly string[] {
+    const { arePlaced, context, reportedHosts } = this.#options;
+    if (this.#groups.has(group) || !arePlaced())
+      return (this.#groups.get(group) ?? this.#data).locator.peers();
+    return reportedHosts(group).filter((id) => id !== context.nodeId);
+  }
+
+  /** Creates the locator of a Raft group. */
   addLocator(parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>): GroupLocator {
     const { context, knownVoters, messenger } = this.#options;
     const { clock, nodeId } = context;
@@ -212,7 +240,8 @@ export class Replicas {
       nodeId,
       clock,
       messenger,
-      dataVoters: () => knownVoters.all(),
+      dataVoters: () =>
+        this.isPlaced(parts.group) ? this.#options.reportedHosts(parts.group) : knownVoters.all(),
     });
     this.#locators.set(parts.group, locator);
     return locator;
@@ -227,7 +256,8 @@ export class Replicas {
   /** As `remote`, for a call of the application. @throws ClusterError `MANAGER_NOT_VOTER` if no voter is known, `MANAGER_LOG_FAILED` */
   requireRemote(group: number, what: string): RemoteLog {
     const { failure, locator } = this.#group(group);
-    if (failure !== null || locator.peers().length === 0) throw logMissing(what, failure);
+    if ((failure !== null && !this.isPlaced(group)) || locator.peers().length === 0)
+      throw logMissing(what, failure);
     return this.remote(group);
   }
 
@@ -288,6 +318,7 @@ export class Replicas {
     group.remote = null;
     locator.check();
     before?.stop();
+    if (this.isCounted(id)) before?.retire();
     before?.interrupt();
     for (const listener of this.#listeners) listener(id);
   }
@@ -312,10 +343,23 @@ export class Replicas {
       log,
       maxStalenessMs,
       release: (upTo, deadline) => this.#results.release(log, upTo, internalOwner(this.self), deadline),
-      sessionIds: this.#sessionIds,
+      ...this.#sessionsOf(group),
       self: this.self,
       shard,
     });
+  }
+
+  #sessionsOf({ id, locator }: Group): Pick<ReplicaOptions, 'sessionDetour' | 'sessionIds'> {
+    const { clock, config, nodeId, shardCount } = this.#options.context;
+    if (shardCount === undefined) return { sessionIds: this.#sessionIds };
+    return {
+      sessionIds: new SessionIds(
+        () => (this.mainLog === null ? [] : [this.mainLog]),
+        config.attemptTimeoutMs / 4,
+        new ResidueClass(clock, id, shardCount),
+      ),
+      sessionDetour: () => ((locator.report().leaderId ?? nodeId) === nodeId ? null : this.remote(id)),
+    };
   }
 
   #remoteLog({ id, locator }: Group): RemoteLog {

@@ -3,7 +3,7 @@
  *
  * A shard key becomes a Raft group in the calling process, and no message carries it. So a node of an older release cannot ignore it.
  */
-import type { CallOptions, Clock, ClusterError } from '@cluster/core';
+import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
 import type { SessionMark, ShardKey, ShardOptions, ShardSelector, SqlParams } from '@cluster/transactions';
 import { hasShardKey, mainParticipant, withCapturedParams } from '@cluster/transactions/database';
@@ -47,6 +47,17 @@ export const unknownShard = (shard: number | string): ClusterError =>
     `There is no shard ${typeof shard === 'number' ? `with Raft group ${shard}` : `named ${JSON.stringify(shard)}`}.`,
   );
 
+const unavailableCodes =
+  /^(?:RAFT_(?:TIMEOUT|NO_LEADER)|MANAGER_(?:QUERY_TIMEOUT|NO_LEADER|NO_ENDPOINT|REPLICA_BEHIND))$/;
+
+/** Shards fail independently, and the caller of a shard key does not know which one it has used. */
+export function namingShard<Failure>(error: Failure, shard: string): Failure | ClusterError {
+  if (!ClusterError.is(error) || !unavailableCodes.test(error.code)) return error;
+  const { advice, cause, code, fault, retry, stateChanged } = error;
+  const message = `${error.message} The call was for ${shard}.`;
+  return new ClusterError({ advice, cause, code, fault, message, retry, stateChanged });
+}
+
 const find = (shards: readonly ShardInfo[], wanted: number | string): ShardInfo | undefined =>
   wanted === main.group || wanted === main.name
     ? main
@@ -76,6 +87,7 @@ export interface ShardResolverOptions {
   readonly catalogue: (call: string) => CatalogueSource;
   /** The shards in this node's settings. Their groups and names resolve without a quorum. */
   readonly configured: readonly ShardInfo[];
+  readonly whyUnfounded?: (group: number) => string | null | undefined;
 }
 
 export class ShardResolver {
@@ -105,9 +117,20 @@ export class ShardResolver {
   inGroup<Given extends Options, T>(
     call: string,
     options: Given,
-    work: (options: Given) => Promise<T>,
+    run: (options: Given) => Promise<T>,
   ): Promise<T> {
-    if (!hasShardKey(call, options)) return work(options);
+    const isByKey = hasShardKey(call, options);
+    if (!isByKey && (options.group ?? mainGroup) === mainGroup) return run(options);
+    const work = (resolved: Given): Promise<T> => {
+      const { group = mainGroup } = resolved;
+      return run(resolved).catch((error: unknown) => {
+        const name = find(this.#options.configured, group)?.name;
+        const shard = name ?? (isByKey ? `shard-${group}` : `the shard with Raft group ${group}`);
+        const reason = this.#options.whyUnfounded?.(group);
+        throw namingShard(error, reason ? `${shard}: ${reason}` : shard);
+      });
+    };
+    if (!isByKey) return work(options);
     const selector = { group: options.group, name: options.participant, shardKey: options.shardKey };
     const known = this.#sufficient(selector, this.#options.catalogue(call));
     if (known !== null) return work({ ...options, group: resolveShard(selector, known).group });

@@ -47,7 +47,8 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import { parsePartName } from '../messaging/query-wire.ts';
 import type { BackupTransactions } from '../backup/backup-cut.ts';
 import { backupLeaseOf, backupTransactions } from './backup-transactions.ts';
-import { TransportParticipants } from './remote-participants.ts';
+import { isMisrouted, notHosted, TransportParticipants } from './remote-participants.ts';
+import { ShardParticipant } from './shard-participant.ts';
 import type { Shard, ShardLog } from '../replication/shard.ts';
 
 export interface NodeTransactionsOptions {
@@ -71,6 +72,8 @@ export interface NodeTransactionsOptions {
   /** The log of a replicated database. Null: this node has no usable replica now. */
   readonly logOf: (shard: Shard) => ShardLog | null;
   readonly locate: (group: number) => Pick<GroupLocator, 'candidates' | 'failed'>;
+  /** Whether transactions in a placed shard have to begin at another node. */
+  readonly isElsewhere?: (group: number) => boolean;
   /** The default timeout of a transaction. */
   readonly timeoutMs: number;
   readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
@@ -96,6 +99,7 @@ export class NodeTransactions {
   readonly #engine: TransactionEngine;
   readonly #participations: ParticipationEngine;
   readonly #remote: TransportParticipants;
+  readonly #shards = new Map<string, ShardParticipant>();
   #need: Cancellable | null = null;
   #declared: { readonly names: string; readonly need: Cancellable | null } = { names: '', need: null };
   /** When another node was last connected, in ms. */
@@ -130,6 +134,11 @@ export class NodeTransactions {
       name,
       new CheckedParticipant({ name, participant, clock, callTimeoutMs: timeoutMs, onAbandoned }),
     ];
+    const timeouts = { callTimeoutMs: Math.min(timeoutMs, shardCallMs), decisionTimeoutMs };
+    for (const shard of shards) {
+      const participant = shard.participant(() => this.#logOf(shard), timeouts);
+      this.#shards.set(shard.name, new ShardParticipant(shard.name, participant));
+    }
     this.#participations = new ParticipationEngine({
       nodeId,
       clock,
@@ -142,15 +151,7 @@ export class NodeTransactions {
         ...Object.entries(options.participants).map(([name, participant]) =>
           check(name, participant, (id) => this.#participations.rollBack({ id, participant: name })),
         ),
-        ...shards.map((shard) =>
-          check(
-            shard.name,
-            shard.participant(() => this.#logOf(shard), {
-              callTimeoutMs: Math.min(timeoutMs, shardCallMs),
-              decisionTimeoutMs,
-            }),
-          ),
-        ),
+        ...Array.from(this.#shards, ([name, participant]) => check(name, participant)),
       ]),
       // Replicated databases are not asked, because `HolderSettling` watches them.
       lookFor: Object.keys(options.participants),
@@ -174,6 +175,7 @@ export class NodeTransactions {
       remote: this.#remote,
       isHere: (name) => this.#isHere(name),
       hosts: (name) => this.#hosts(name),
+      isMisrouted,
     });
     this.#engine = new TransactionEngine({
       nodeId,
@@ -249,6 +251,12 @@ export class NodeTransactions {
     if (change.type === 'RoleChanged' && change.role === 'leader') this.#settling.get(group)?.look();
   }
 
+  /** To be called when a placed shard has left this node, before its database closes. */
+  replicaLost({ name }: Shard): void {
+    this.#participations.replicaLost(name);
+    this.#shards.get(name)?.replicaLost();
+  }
+
   metrics(): Readonly<Record<string, number>> {
     const prepared = this.#prepared();
     return {
@@ -285,6 +293,15 @@ export class NodeTransactions {
   #isHere(name: string): boolean {
     const shard = this.#options.shards.find((one) => one.name === name);
     return shard === undefined ? this.#participations.has(name) : this.#options.logOf(shard) !== null;
+  }
+
+  #isMisrouted({ id, participant }: PartKey): boolean {
+    const group = this.#groupOf(participant);
+    return (
+      group !== undefined &&
+      this.#options.isElsewhere?.(group) === true &&
+      !this.#participations.openAt(participant).includes(id)
+    );
   }
 
   /** Undefined: it is not a replicated database that this node knows. */
@@ -348,7 +365,8 @@ export class NodeTransactions {
     });
     handleControl(messenger, controlMessages.transactionWork, async ({ statement, timeoutMs, ...key }) => {
       const outcome = await new Promise<Outcome<StatementResult>>((resolve) => {
-        this.#participations.work(key, statement, timeoutMs, resolve);
+        if (this.#isMisrouted(key)) resolve({ ok: false, error: notHosted(nodeId, key.participant) });
+        else this.#participations.work(key, statement, timeoutMs, resolve);
       });
       return { ...outcome, nodeId };
     });

@@ -34,10 +34,20 @@ export function openTransactions({
     shards: replicas.databases,
     logOf: ({ group }) => replicas.serving(group),
     locate: (group) => replicas.locate(group),
+    isElsewhere: (group) => replicas.isPlaced(group) && replicas.serving(group) === null,
     timeoutMs: config.queryTimeoutMs,
   });
-  for (const [group, log] of logs) log.onEvent((change) => transactions.logChanged(group, change));
-  replicas.onChange(() => transactions.declare());
+  for (const [group, log] of logs)
+    log.onEvent((change) => {
+      transactions.logChanged(group, change);
+      // A placed replica serves only once it is promoted.
+      if (change.type === 'MembersChanged' && replicas.isPlaced(group)) transactions.declare();
+    });
+  replicas.onChange((group) => {
+    const shard = replicas.databases.find((one) => one.group === group);
+    if (shard && replicas.isCounted(group) && replicas.of(group) === null) transactions.replicaLost(shard);
+    transactions.declare();
+  });
   transactions.start();
   return transactions;
 }

@@ -11,7 +11,7 @@ import type {
 } from '@cluster/transactions';
 import { partName } from '@cluster/transactions/database';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import { managerError } from '../errors.ts';
+import { codeOf, managerError } from '../errors.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { ClusterMessageInput } from '../messaging/messages.ts';
@@ -34,6 +34,12 @@ const isHostFailure = (error: unknown): error is ClusterError =>
   ClusterError.is(error) &&
   (hostFailureCodes.test(error.code) ||
     (error.code.startsWith('TRANSPORT_') && error.fault === 'environment'));
+
+/** The response of a node that does not host a placed shard. It has run nothing. */
+export const notHosted = (nodeId: string, shard: string): ClusterError =>
+  managerError('MANAGER_NOT_VOTER', `${nodeId} does not host ${shard}.`);
+
+export const isMisrouted = ({ cause }: ClusterError): boolean => codeOf(cause) === 'MANAGER_NOT_VOTER';
 
 /** The statements of a transaction at one participant of another node. */
 interface Branch {
@@ -62,7 +68,8 @@ export class TransportParticipants implements RemoteParticipants {
 
   work(to: string, key: PartKey, statement: Statement, timeoutMs: number, done: Done<StatementResult>): void {
     const { messenger, onHostFailed } = this.#options;
-    const branch = this.#branches.get(partName(key)) ?? { host: to, doubt: null };
+    const known = this.#branches.get(partName(key));
+    const branch = known ?? { host: to, doubt: null };
     this.#branches.set(partName(key), branch);
     void complete(async () => {
       this.#assertIntact(key);
@@ -78,6 +85,8 @@ export class TransportParticipants implements RemoteParticipants {
       } catch (cause) {
         // The statement may have run, for example if its result was too large to send.
         if (!hasResponse) branch.doubt ??= `the result of a statement did not arrive from ${to}`;
+        else if (known === undefined && codeOf(cause) === 'MANAGER_NOT_VOTER')
+          this.#branches.delete(partName(key));
         if (!isHostFailure(cause) || !onHostFailed(key.participant, to)) throw cause;
         // The host had not voted, so nothing can be committed there.
         const problem = `${to} can no longer run transaction ${key.id} in ${key.participant}: ${cause.message}`;

@@ -28,6 +28,8 @@ export interface ParticipantRouterOptions {
   readonly isHere: (participant: string) => boolean;
   /** Other nodes that host the participant, the preferred ones first. */
   readonly hosts: (participant: string) => readonly string[];
+  /** Whether an error of `remote.work` proves that the node has not begun the transaction, so that another host can. */
+  readonly isMisrouted?: (error: ClusterError) => boolean;
 }
 
 /** Routes each call to a node that hosts the participant. */
@@ -53,14 +55,27 @@ export class ParticipantRouter implements ParticipantCalls {
     timeoutMs: number,
     done: Done<StatementResult>,
   ): void {
-    const { nodeId, local, remote } = this.#options;
+    const { isMisrouted, nodeId, local, remote } = this.#options;
     const key = { id, participant };
     const name = partName(key);
-    const host = this.#chosen.get(name) ?? this.#hostsOf(participant)[0];
-    if (host === undefined) return done({ ok: false, error: nowhere(participant) });
-    this.#chosen.set(name, host);
-    if (host === nodeId) return local.work(key, statement, timeoutMs, done);
-    remote.work(host, key, statement, timeoutMs, done);
+    const chosen = this.#chosen.get(name);
+    const runAt = (host: string, tried: readonly string[]): void => {
+      this.#chosen.set(name, host);
+      if (host === nodeId) return local.work(key, statement, timeoutMs, done);
+      remote.work(host, key, statement, timeoutMs, (outcome) => {
+        const mayMove =
+          !outcome.ok &&
+          chosen === undefined &&
+          this.#chosen.has(name) &&
+          isMisrouted?.(outcome.error) === true;
+        const next = mayMove ? this.#hostsOf(participant).find((other) => !tried.includes(other)) : undefined;
+        if (next === undefined) done(outcome);
+        else runAt(next, [...tried, next]);
+      });
+    };
+    const first = chosen ?? this.#hostsOf(participant)[0];
+    if (first === undefined) done({ ok: false, error: nowhere(participant) });
+    else runAt(first, [first]);
   }
 
   prepare(participant: string, id: string, timeoutMs: number, done: Done<Vote>): void {

@@ -112,6 +112,11 @@ export class ParticipationCore implements ProtocolCore<ParticipationInput, Parti
     });
   }
 
+  /** All transactions at a participant. */
+  at(participant: string): readonly PartKey[] {
+    return [...this.#rows.values()].filter((row) => row.participant === participant);
+  }
+
   /** Transactions that were found prepared at a participant. */
   found(participant: string): readonly PartKey[] {
     return [...this.#rows.values()].filter((row) => row.isFound && row.participant === participant);

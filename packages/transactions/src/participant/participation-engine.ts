@@ -234,6 +234,29 @@ export class ParticipationEngine {
     this.#driver.dispatch({ type: 'GONE', ...key });
   }
 
+  /**
+   * To be called when this node has lost its replica of a participant. Unprepared transactions are rolled back, and prepared ones are
+   * left to the other replicas. No outcome is acknowledged, because the coordinator would then forget its decision.
+   */
+  replicaLost(participant: string): void {
+    for (const { id } of this.#core.at(participant)) {
+      const key = { id, participant };
+      const name = partName(key);
+      const waiting = this.#waiting.get(name) ?? [];
+      this.#waiting.delete(name);
+      if (this.#core.state(key) === 'working')
+        this.#driver.dispatch({ type: 'OUTCOME', ...key, outcome: 'aborted' });
+      this.#rememberRollback(name);
+      this.gone(key);
+      for (const done of waiting) done({ ok: false, error: unfinished(name) });
+    }
+  }
+
+  /** The IDs of the transactions that have not ended at a participant. */
+  openAt(participant: string): readonly string[] {
+    return this.#core.at(participant).map(({ id }) => id);
+  }
+
   peerLost(node: string): void {
     this.#driver.dispatch({ type: 'PEER_LOST', node });
   }

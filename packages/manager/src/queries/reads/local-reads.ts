@@ -89,7 +89,8 @@ export class LocalReads {
 
   /** Whether this replica may serve stale reads. */
   get isFresh(): boolean {
-    return this.#options.replica?.freshness.isFresh ?? false;
+    const { replica } = this.#options;
+    return replica !== null && !replica.isRetired && replica.freshness.isFresh;
   }
 
   /** Null without a replica. */
@@ -114,6 +115,7 @@ export class LocalReads {
       const database = requireDatabase(this.#options.database, 'query');
       // Without its log, the data here would become outdated unnoticed.
       if (replica === null) throw managerError('MANAGER_REPLICA_BEHIND', 'This node has no running replica.');
+      replica.assertCurrent();
       if (consistency === 'stale' && !this.isFresh) {
         metrics.add('reads_behind');
         await rejectAsBehind(replica);
@@ -126,11 +128,15 @@ export class LocalReads {
       )
         index = await this.#barrier(replica, request, deadline);
       else if (minIndex > 0) index = await this.#applied(request, deadline);
+      replica.assertCurrent();
       try {
         return this.#served(await executeRead(database, request, deadline), index);
       } catch (error) {
         throw databaseError(error, database.retriesReads);
       }
+    } catch (error) {
+      replica?.assertCurrent();
+      throw error;
     } finally {
       load.inFlight--;
     }
@@ -174,7 +180,7 @@ export class LocalReads {
     const call = { timeoutMs: Math.min(deadline.leftMs, barrierMs), signal: deadline.signal };
     const index = await replica.barrier(call, isPinned !== true);
     // A transaction may be acknowledged while its changes are not applied here before its outcome is known.
-    await replica.shard?.decided(deadline);
+    await replica.decided(deadline);
     // Includes the changes of that transaction.
     return Math.max(index, this.appliedIndex ?? 0);
   }
@@ -187,6 +193,7 @@ export class LocalReads {
     const giveUpMs = startMs + attemptTimeoutMs / 2;
     let hasWaited = false;
     for (;;) {
+      replica?.assertCurrent();
       const duringLongWrite = longWrites?.visibleIndex ?? null;
       const applied = duringLongWrite ?? this.appliedIndex ?? 0;
       if (applied >= minIndex) {

@@ -73,10 +73,14 @@ export class ReplicaReads {
     }
     // A read barrier covers the index of every acknowledged write.
     const lacksIndex =
-      level === 'stale' && minIndex > 0 && minIndex > (replicas.logOf(group)?.position().appliedIndex ?? 0);
+      level === 'stale' &&
+      minIndex > 0 &&
+      minIndex > (replicas.usable(group)?.log.position().appliedIndex ?? 0);
     const read = { sql, params, consistency: lacksIndex ? 'linearizable' : level, priority };
     // Programs use a read as a barrier for their local state, so a member never reads elsewhere, even if it is detached.
-    const replica = options.local === true ? replicas.serving(group) : replicas.of(group);
+    // They cannot rely on having the replica of a placed shard.
+    const staysHere = options.local !== true && !replicas.isPlaced(group);
+    const replica = staysHere ? replicas.of(group) : replicas.serving(group);
     const readElsewhere = (): Promise<QueryRows> =>
       options.local === true
         ? Promise.reject(logMissing('read', null))
@@ -85,7 +89,8 @@ export class ReplicaReads {
     try {
       return await this.#readHere(replica, read, deadline);
     } catch (error) {
-      if (!replica.isBypassed || (options.local !== true && replicas.of(group) === replica)) throw error;
+      if (!replica.isBypassed || (staysHere && replicas.of(group) === replica)) throw error;
+      if (minIndex > 0 && level === 'stale') read.consistency = 'linearizable';
       return readElsewhere();
     }
   }
@@ -106,8 +111,13 @@ export class ReplicaReads {
     }
     if (database.rows === undefined) return yield* (await this.read(sql, params, { ...options, group })).rows;
     const deadline = queryDeadline(context, options).ofRead();
-    await replica.barrier({ timeoutMs: deadline.leftMs, signal });
-    await replica.shard?.decided(deadline);
+    try {
+      await replica.barrier({ timeoutMs: deadline.leftMs, signal });
+      await replica.decided(deadline);
+    } catch (error) {
+      if (!replicas.isPlaced(group) || !replica.isBypassed) throw error;
+      return yield* this.rows(sql, params, options, reader);
+    }
     for await (const row of database.rows(sql, params, reader ?? replicas.self)) {
       throwIfAborted(signal);
       yield row;
@@ -126,7 +136,7 @@ export class ReplicaReads {
     const database = this.#database(replica.group);
     if (consistency !== 'stale') {
       await replica.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
-      await replica.shard?.decided(deadline);
+      await replica.decided(deadline);
     } else if (!replica.freshness.isFresh) await rejectAsBehind(replica);
     return executeRead(database, { sql, params }, deadline);
   }

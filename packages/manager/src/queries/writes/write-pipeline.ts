@@ -75,6 +75,7 @@ export class WritePipeline {
     try {
       const admitted = this.#admit(replica, write, deadline);
       if (admitted !== undefined) deadline = await admitted;
+      replica.assertCurrent();
       const encode = (): Uint8Array | Promise<Uint8Array> =>
         idempotencyKey === undefined
           ? database.encodeWrite(sql, params)
@@ -86,7 +87,7 @@ export class WritePipeline {
       if (session !== undefined) await replica.proposer.authorize(session, actors, deadline);
     } catch (error) {
       const isInterrupted = ClusterError.is(error) && error.code === 'MANAGER_REPLICA_BEHIND';
-      if (isInterrupted && replica.isBypassed) return this.#forward(write, deadline);
+      if (replica.isRetired || (isInterrupted && replica.isBypassed)) return this.#forward(write, deadline);
       throw error;
     }
     metrics.add('writes_proposed');
@@ -130,14 +131,14 @@ export class WritePipeline {
   }
 
   /** Resolves to the deadline for the rest of the write. Undefined: it is admitted immediately, as most are. */
-  #admit({ longWrites }: Replica, write: Write, deadline: Deadline): Promise<Deadline> | undefined {
+  #admit(replica: Replica, write: Write, deadline: Deadline): Promise<Deadline> | undefined {
     const { actor, database, params, session, source, sql } = write;
     const obstacle = database.obstacle?.();
     if (obstacle) throw obstacle;
     const retriedAs = source === 'application' ? undefined : session;
     // A sender that retries has to get the response before it tries another node.
     const writable = (until: Deadline): Promise<void> | undefined =>
-      longWrites?.writable(
+      replica.longWrites?.writable(
         until,
         retriedAs === undefined ? 1 : Math.min(1, this.#options.attemptTimeoutMs / until.leftMs) / 2,
       );
@@ -149,6 +150,7 @@ export class WritePipeline {
     const blocked = writable(deadline);
     if (blocked === undefined) return check(deadline);
     return blocked.then(() => {
+      replica.assertCurrent();
       const rest = renewed(this.#options.clock, deadline) ?? deadline;
       return check(rest) ?? rest;
     });

@@ -53,6 +53,8 @@ export interface ProposerOptions {
   readonly release?: Release | undefined;
   /** The path through another member, once the local replica is removed or detached. Calls in flight continue there with the same mark. */
   readonly detour?: (() => Detour | null) | undefined;
+  /** The path to the leader, if the session of a caller has to be opened there. */
+  readonly sessionDetour?: (() => Detour | null) | undefined;
 }
 
 export interface Detour {
@@ -257,12 +259,14 @@ export class Proposer {
     }
   }
 
-  async openWriter(owner: string, deadline: Deadline): Promise<number> {
+  /** @param isForwarded whether another node has chosen this one. */
+  async openWriter(owner: string, deadline: Deadline, isForwarded = false): Promise<number> {
     let last: ClusterError | undefined;
     for (;;) {
       deadline.check('MANAGER_NO_LEADER', last);
       try {
-        const detour = this.#options.detour?.();
+        const staysHere = isForwarded || owner !== identityIn(owner);
+        const detour = this.#options.detour?.() ?? (staysHere ? null : this.#options.sessionDetour?.());
         return await (detour?.openWriter(owner, deadline) ?? this.#openInLog(owner, deadline));
       } catch (error) {
         // If the session was opened and its id was lost, it only costs an entry, and is evicted once enough newer ones exist.

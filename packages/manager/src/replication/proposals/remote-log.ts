@@ -74,6 +74,12 @@ export class RemoteLog {
     return this.request(controlMessages.groupSession, deadline, (timeoutMs) => ({ group, owner, timeoutMs }));
   }
 
+  /** Resolves to a log index that covers every acknowledged write. */
+  barrier(deadline: Deadline): Promise<number> {
+    const { group } = this.#options;
+    return this.request(controlMessages.groupBarrier, deadline, (timeoutMs) => ({ group, timeoutMs }));
+  }
+
   /** Sends a request to one member after another, until one has served it. @param isBound whether it is in a bound session. */
   request<Request, Value>(
     message: ControlMessage<Request, Settled<Value>>,
@@ -135,8 +141,16 @@ export function serveRemoteLogs(
 ): void {
   handleControl(messenger, controlMessages.groupSession, ({ group, owner, timeoutMs }, { signal }) =>
     settled(nodeId, () =>
-      replicaOf(group).proposer.openWriter(owner, new Deadline(clock, timeoutMs, signal)),
+      replicaOf(group).proposer.openWriter(owner, new Deadline(clock, timeoutMs, signal), true),
     ),
+  );
+  handleControl(messenger, controlMessages.groupBarrier, ({ group, timeoutMs }, { signal }) =>
+    settled(nodeId, async () => {
+      const [replica, deadline] = [replicaOf(group), new Deadline(clock, timeoutMs, signal).ofRead()];
+      const index = await replica.barrier({ timeoutMs, signal });
+      await replica.decided(deadline);
+      return Math.max(index, replica.log.position().appliedIndex);
+    }),
   );
   handleControl(messenger, controlMessages.groupProposal, (request, { signal }) =>
     settled(nodeId, async () => {

@@ -8,9 +8,16 @@
  * So a node skips the indexes that the owner has in other groups, and checks again once the session is committed. Of two concurrent opens
  * at one index, at least one sees the other. It discards its session, whose ID no caller gets, and opens another. All of this takes only
  * log entries that every release applies.
+ *
+ * Counted shards may be on other nodes, or have no quorum. So each of their groups uses only the indexes of its own residue class, which
+ * needs no coordination. Only the main group can have older sessions outside its class, and every host has a replica of it.
  */
+import type { Clock } from '@cluster/core';
+import { Semaphore } from '../../base/semaphore.ts';
 import type { Deadline } from '../../deadline.ts';
 import { boundOwner } from '../../messaging/session-owner.ts';
+import { firstShardGroup } from '../catalogue/catalogue.ts';
+import { mainGroup } from '../durable-state.ts';
 import type { LogPort } from '../ports.ts';
 
 type Log = Pick<LogPort, 'barrier' | 'openSession' | 'position' | 'sessionOwner' | 'status'>;
@@ -27,7 +34,38 @@ export const internalOwner = (identity: string): string => boundOwner(identity, 
 const tombstoneOwner = (identity: string, clientId: number): string =>
   boundOwner(identity, `discarded.${clientId}`);
 
+/** The session IDs of one Raft group, in a cluster with counted shards. */
+export class ResidueClass {
+  readonly #modulus: number;
+  readonly #residue: number;
+  /** An open appends up to one empty entry per shard, so a burst of them would crowd out the writes. */
+  readonly #opens: Semaphore;
+
+  constructor(clock: Clock, group: number, shardCount: number) {
+    this.#modulus = shardCount + 1;
+    this.#residue = group === mainGroup ? 0 : group - firstShardGroup + 1;
+    this.#opens = new Semaphore(clock, 1);
+  }
+
+  has(index: number): boolean {
+    return index % this.#modulus === this.#residue;
+  }
+
+  /** On a follower, the session may miss the class. */
+  async open(log: Log, owner: string, deadline: Deadline): Promise<number> {
+    if (this.#opens.takeNow() === null) await this.#opens.wait(deadline, 'MANAGER_NO_LEADER');
+    const align = (next: number): number =>
+      (this.#modulus + this.#residue - (next % this.#modulus)) % this.#modulus;
+    try {
+      return await log.openSession({ owner, align, timeoutMs: deadline.leftMs, signal: deadline.signal });
+    } finally {
+      this.#opens.release();
+    }
+  }
+}
+
 export class SessionIds {
+  readonly #residues: ResidueClass | undefined;
   readonly #logs: () => readonly Log[];
   readonly #barrierMs: number;
   /** The owners of the opens in flight, by the index that each expects. */
@@ -36,8 +74,10 @@ export class SessionIds {
   /**
    * @param logs those of the local replicas, in the same order on every node.
    * @param barrierMs how long an open waits for another group. After that it relies on the local replica, so that groups fail independently.
+   * @param residues makes this the instance of one group.
    */
-  constructor(logs: () => readonly Log[], barrierMs: number) {
+  constructor(logs: () => readonly Log[], barrierMs: number, residues?: ResidueClass) {
+    this.#residues = residues;
     this.#logs = logs;
     this.#barrierMs = barrierMs;
   }
@@ -47,7 +87,8 @@ export class SessionIds {
     const { signal } = deadline;
     // Each group retries with another offset, so that nodes do not collide in lockstep.
     for (let offset = 0; ; offset = this.#logs().indexOf(log) + 1) {
-      const clientId = await this.#openAtFreeIndex(log, owner, offset, deadline);
+      const clientId = await (this.#residues?.open(log, owner, deadline) ??
+        this.#openAtFreeIndex(log, owner, offset, deadline));
       const timeoutMs = Math.max(1, Math.min(deadline.leftMs / 2, this.#barrierMs));
       const behind = this.#others(log).filter((other) => other.position().appliedIndex < clientId);
       await Promise.allSettled(behind.map((other) => other.barrier({ timeoutMs, signal })));
@@ -88,6 +129,7 @@ export class SessionIds {
   }
 
   #isTaken(log: Log, owner: string, clientId: number): boolean {
+    if (this.#residues?.has(clientId) === false) return true;
     return this.#logs().some((other) => other !== log && other.sessionOwner(clientId) === owner);
   }
 

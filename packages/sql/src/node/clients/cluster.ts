@@ -67,10 +67,9 @@ export class ClusterAccess {
   /** Those of the manager's database, if that is ours. */
   readonly ports: SqlPorts;
   readonly clock: Clock;
-  readonly transactions: InteractiveTransactions;
   readonly spans: DatabaseSpans | undefined;
   readonly pragmas: PragmaRecords;
-  readonly #local: LocalReplica | undefined;
+  #bound: { readonly local: LocalReplica | undefined; readonly transactions: InteractiveTransactions };
   readonly #scripts: ScriptSupport;
   #replicaSeenMs = -Infinity;
 
@@ -83,13 +82,29 @@ export class ClusterAccess {
   private constructor(cluster: SqlCluster) {
     const local = localReplicas.get(cluster.database as object);
     this.cluster = cluster;
-    this.#local = local;
     this.ports = local?.ports ?? systemPorts(null);
     const clock = (this.clock = this.ports.clock);
-    this.#scripts = new ScriptSupport(cluster, local, clock);
+    this.#scripts = new ScriptSupport(cluster, () => this.#local, clock);
     this.spans = local?.host?.spans;
     this.pragmas = new PragmaRecords(() => this.controlStore(), this.ports, cluster.shard?.group);
-    this.transactions = new InteractiveTransactions({
+    this.#bound = { local, transactions: this.#transactionsOn(local) };
+  }
+
+  /** A shard gets a new database whenever it leaves this node, and connections outlive that. */
+  get #local(): LocalReplica | undefined {
+    return localReplicas.get(this.cluster.database as object);
+  }
+
+  /** Those of the current database. */
+  get transactions(): InteractiveTransactions {
+    const local = this.#local;
+    if (local !== this.#bound.local) this.#bound = { local, transactions: this.#transactionsOn(local) };
+    return this.#bound.transactions;
+  }
+
+  #transactionsOn(local: LocalReplica | undefined): InteractiveTransactions {
+    const { clock, cluster } = this;
+    const transactions = new InteractiveTransactions({
       nodeId: cluster.nodeId ?? '',
       clock,
       tracer: local?.host?.tracer,
@@ -100,9 +115,10 @@ export class ClusterAccess {
       barrier: (done) => void complete(() => this.barrier().catch(replicaLost), done),
       mayKeepLock: () => supports(local?.rules ?? 0, 'keptLocks'),
     });
-    local?.writeQueues.push(this.transactions);
-    local?.onApplied((outcomes) => this.transactions.applied(outcomes));
-    local?.onClosed(() => this.transactions.close());
+    local?.writeQueues.push(transactions);
+    local?.onApplied((outcomes) => transactions.applied(outcomes));
+    local?.onClosed(() => transactions.close());
+    return transactions;
   }
 
   controlStore(): Store | null {
@@ -123,7 +139,7 @@ export class ClusterAccess {
       // A node that was removed from the Raft group keeps its data.
       const isRecent = this.clock.nowMs() <= this.#replicaSeenMs + replicaCheckedMs;
       if (!isRecent || local.host?.hasReplica?.() === false) await this.barrier();
-      return local;
+      return local === this.#local ? local : null;
     } catch (error) {
       if (isNotVoter(error)) return null;
       throw error;
@@ -146,12 +162,19 @@ export class ClusterAccess {
   async describe(sql: string): Promise<readonly SqlColumn[]> {
     const replica = await this.localReplica();
     if (replica === null) return (await this.gateway())?.describe(sql) ?? this.columnsOf(sql);
-    await this.barrier();
+    try {
+      await this.barrier();
+    } catch (error) {
+      if (!isNotVoter(error)) throw error;
+      return (await this.gateway())?.describe(sql) ?? [];
+    }
     return replica.describe(sql);
   }
 
   /** The result columns of a statement, as far as this node's database knows them. */
   async columnsOf(sql: string): Promise<readonly SqlColumn[]> {
+    // It would create the files of a shard that is on other nodes.
+    if (this.cluster.shard !== undefined && this.#local?.host?.hasReplica?.() === false) return [];
     const database = this.cluster.database as
       | { columnsOf?(sql: string): Promise<readonly SqlColumn[]> }
       | null

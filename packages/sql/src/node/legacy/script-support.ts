@@ -17,14 +17,14 @@ type Query = (
 
 export class ScriptSupport {
   readonly #cluster: { query: Query };
-  readonly #local: LocalReplica | undefined;
+  readonly #local: () => LocalReplica | undefined;
   readonly #clock: Clock;
   #hasScripts = false;
   #probe: Promise<void> | null = null;
   #probedMs: number | null = null;
 
   /** @param local undefined: the cluster is not a manager with a `sqlite()` database, and never gets scripts. */
-  constructor(cluster: { query: Query }, local: LocalReplica | undefined, clock: Clock) {
+  constructor(cluster: { query: Query }, local: () => LocalReplica | undefined, clock: Clock) {
     this.#cluster = cluster;
     this.#local = local;
     this.#clock = clock;
@@ -32,12 +32,12 @@ export class ScriptSupport {
 
   /** Once it is true, it stays true. */
   check(): true | Promise<boolean> {
-    this.#hasScripts ||= this.#local?.supportsScripts === true;
+    this.#hasScripts ||= this.#local()?.supportsScripts === true;
     return this.#hasScripts || this.#probeIfDue();
   }
 
   async #probeIfDue(): Promise<boolean> {
-    if (this.#local === undefined) return false;
+    if (this.#local() === undefined) return false;
     if (this.#probedMs === null || this.#clock.nowMs() >= this.#probedMs + probeMs.again)
       await (this.#probe ??= this.#runProbe());
     return this.#hasScripts;
@@ -54,7 +54,7 @@ export class ScriptSupport {
           () => null,
           (error: unknown) => error,
         );
-      this.#hasScripts = failure === null || this.#local?.supportsScripts === true;
+      this.#hasScripts = failure === null || this.#local()?.supportsScripts === true;
       const isStopped = ClusterError.is(failure) && /^MANAGER_(?:STOPPED|NOT_RUNNING)$/.test(failure.code);
       if (this.#hasScripts || isStopped || clock.nowMs() >= dueMs) break;
       await sleep(clock, probeMs.pause);
