@@ -83,7 +83,7 @@ describe('the nightly run', () => {
       ({ command, outcome }) => command.includes('--seeds 7000..') && outcome === 'passed',
     );
     expect(swept.map(({ name }) => name.slice('sim '.length)).toSorted()).toEqual(
-      ['cluster', 'sql-concurrent', ...worldKinds.map(({ name }) => name)].toSorted(),
+      ['cluster', 'placement', 'sql-concurrent', ...worldKinds.map(({ name }) => name)].toSorted(),
     );
   });
 

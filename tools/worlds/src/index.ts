@@ -18,6 +18,7 @@ export {
   staleBeyondItsBound,
 } from './groups/mutants.ts';
 export { clusterWorld } from './cluster/cluster-world.ts';
+export { placementWorld } from './placement/placement-world.ts';
 export { showDatacenters } from './datacenters/show-datacenters.ts';
 export { groupsWorld, groupsWorldWith } from './groups/groups-world.ts';
 export { raftWorld, raftWorldWith } from './raft/raft-world.ts';

@@ -38,6 +38,7 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
         clusterWorld,
         isWorldFile,
         loadWorld,
+        placementWorld,
         runOwnWorld,
         runSim,
         runSimInProcesses,
@@ -46,7 +47,7 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
       const [file = ''] = worlds;
       if (isWorldFile(file))
         return done(await runOwnWorld(await loadWorld(asTyped(file)), { ...options, out, err }));
-      const kinds = [...worldKinds, clusterWorld];
+      const kinds = [...worldKinds, clusterWorld, placementWorld];
       const isOneSeed = !options.seeds.includes('..');
       if (options.workers === 1 || isOneSeed)
         return done(await runSim(kinds, worlds, { ...options, out, err }));

@@ -168,7 +168,7 @@ async function mutation({ seed }: NightOptions): Promise<Stage[]> {
 }
 
 async function sim({ seed, seeds, out }: NightOptions): Promise<Stage[]> {
-  const { clusterWorld, worldKinds } = await import('@cluster/worlds');
+  const { clusterWorld, placementWorld, worldKinds } = await import('@cluster/worlds');
   const { fuzzTargets } = await import('@cluster/fuzz');
   const sweep = (name: string, count: number, world = name): Task => ({
     name,
@@ -182,6 +182,7 @@ async function sim({ seed, seeds, out }: NightOptions): Promise<Stage[]> {
   const sweeps = [
     // A seed of whole nodes takes seconds, not milliseconds.
     { ...sweep(clusterWorld.name, seeds / 50), weight: 5 },
+    { ...sweep(placementWorld.name, seeds / 25), weight: 3 },
     sweep('sql-concurrent', seeds / 100, './tools/fuzz/src/concurrent/world.ts'),
     ...shuffled(worldKinds, seed).map(({ name }) => sweep(name, seeds)),
   ];

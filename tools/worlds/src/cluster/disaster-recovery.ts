@@ -2,9 +2,10 @@
  * Backups, restores and recovery from quorum loss, as in `backups.md`. The commands write real directories, which are copied to simulated
  * disks.
  */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Deployment } from './deployment.ts';
+import { loadDisk, saveDisk } from './disk-files.ts';
 import { type History, type Lists, readSteps } from './history.ts';
 import { invariants } from './invariants.ts';
 import { type Machine, namesOf } from './machine.ts';
@@ -24,9 +25,7 @@ async function writeDisk(
   const dataDir = deployment.newDirectory();
   await command(dataDir);
   machine.wipe();
-  const files = readdirSync(dataDir, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
-  for (const path of files.map(({ name, parentPath }) => join(parentPath, name)).toSorted())
-    deployment.world.diskOf(machine.name).writeFile(relative(dataDir, path), readFileSync(path));
+  loadDisk(deployment.world.diskOf(machine.name), dataDir);
 }
 
 export function restoreTo(
@@ -177,10 +176,7 @@ async function restoreFrom(operator: Operator, chosen: Backup, other?: Backup): 
 function recoverFrom(deployment: Deployment, survivor: Machine): Promise<void> {
   const { databases, world } = deployment;
   const source = deployment.newDirectory();
-  for (const [path, bytes] of world.diskOf(survivor.name).readFiles()) {
-    mkdirSync(dirname(join(source, path)), { recursive: true });
-    writeFileSync(join(source, path), bytes);
-  }
+  saveDisk(world.diskOf(survivor.name), source);
   for (const { name } of databases)
     copyDatabases(join(survivor.databaseDirectory ?? '', name), join(source, name));
   // On a real disk, the node writes this file at its start.

@@ -13,7 +13,7 @@ export interface ClusterMutant {
 }
 
 /** Makes the function or method whose declaration starts with `head` begin with this statement. */
-const prepend = (file: string, head: string, statement: string): Patch => ({
+export const prepend = (file: string, head: string, statement: string): Patch => ({
   file,
   find: new RegExp(String.raw`^\s*(?:export )?(?:async )?${head}\([\s\S]*?\)(?::.*)? \{$`, 'm'),
   replace: `$& ${statement};`,

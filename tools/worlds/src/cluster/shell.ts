@@ -12,7 +12,7 @@ import type { Result } from './result.ts';
 interface Deployment {
   readonly world: World;
   readonly loop: EventLoop;
-  readonly machines: ReadonlyMap<string, Machine>;
+  readonly machines: ReadonlyMap<string, Pick<Machine, 'call'>>;
   readonly backupFiles: ReadonlyMap<string, readonly Uint8Array[]>;
   note(line: string): void;
   fail(invariant: string, detail: string): Promise<never>;
@@ -62,8 +62,8 @@ export class Shell implements Host, ShellFacility {
     if (!result.ok) await this.#deployment.fail(invariant, result.error);
   }
 
-  nodeOn(dataDir: string): Machine {
-    return this.#deployment.machines.get(basename(dataDir)) as Machine;
+  nodeOn(dataDir: string): Pick<Machine, 'call'> {
+    return this.#deployment.machines.get(basename(dataDir)) as Pick<Machine, 'call'>;
   }
 
   async backupOf(dataDir: string): Promise<readonly Uint8Array[]> {

@@ -1,0 +1,133 @@
+/** Backups, restores and recoveries, by the real `cluster` command. */
+import { readFileSync } from 'node:fs';
+import { snapshotInBackup } from '@cluster/raft/node';
+import { loadDisk } from '../cluster/disk-files.ts';
+import type { Pending } from '../cluster/history.ts';
+import { pick } from '../cluster/mix.ts';
+import { controlStoreGroup } from './convergence.ts';
+import type { Fleet } from './fleet.ts';
+import { invariants } from './invariants.ts';
+import { type Contents, decodeContents } from './list-database.ts';
+import { namesOf } from './operations.ts';
+import { type Action, readList, type Workload } from './workload.ts';
+
+interface Backup {
+  readonly file: string;
+  /** The backup as a read in the history. */
+  readonly read: Pending;
+  readonly shards: readonly SavedShard[];
+}
+
+interface SavedShard {
+  readonly group: number;
+  readonly key: number;
+  readonly list: readonly string[];
+  /** The elements of its prepared transaction, which a restore commits or aborts. */
+  readonly prepared: readonly string[];
+}
+
+async function contentsIn(file: string, group: number): Promise<Contents | null> {
+  async function* bytes(): AsyncGenerator<Uint8Array> {
+    yield readFileSync(file);
+  }
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of snapshotInBackup(bytes(), group)) chunks.push(chunk);
+  return chunks.length === 0 ? null : decodeContents(Buffer.concat(chunks));
+}
+
+/** Takes a backup under load, and checks its contents. Only a fault excuses its failure. */
+async function takeBackup(fleet: Fleet, workload: Workload): Promise<Backup | null> {
+  const { groups, prng, shell, world } = fleet;
+  await world.wait(prng.between(1000, 2000));
+  for (let left = 10; left > 0; left--) world.after(prng.exponential(25), () => workload.begin());
+  await world.wait(prng.exponential(10));
+  const [file, beganMs] = [fleet.newPath(), world.nowMs];
+  const expected = groups.map((group) => workload.acknowledgedIn(group));
+  const read = workload.history.begin(`backup-${world.steps}`);
+  const result = await shell.run('backup', fleet.anyHost().name, file);
+  if (!result.ok)
+    return fleet.calmSinceMs <= beganMs ? fleet.fail(invariants.backupWorks, result.error) : null;
+  const shards: SavedShard[] = [];
+  await workload.check();
+  for (const [at, group] of groups.entries()) {
+    const contents = await contentsIn(file, group);
+    if (contents?.group !== group) return fleet.fail(invariants.backupComplete, `it lacks group ${group}`);
+    const key = workload.keyOf(group);
+    const list = contents.lists[key] ?? [];
+    const prepared = (contents.holder?.statements ?? []).flatMap(({ sql }) => sql.split(' ').slice(2));
+    const lost = expected[at]?.find((one) => !list.includes(one) && !prepared.includes(one));
+    if (lost !== undefined)
+      return fleet.fail(invariants.backupComplete, `it lacks ${lost} in group ${group}`);
+    if (prepared.length === 0) read.steps.push(['read', key, [...list]]);
+    shards.push({ group, key, list, prepared });
+  }
+  workload.history.end(read, 'ok');
+  await workload.check(invariants.backupComplete);
+  return { file, read, shards };
+}
+
+/** Reads a list from before a restore or recovery, which must begin with what was saved. */
+async function readSaved(
+  fleet: Fleet,
+  invariant: string,
+  { group, key, list }: Omit<SavedShard, 'prepared'>,
+): Promise<readonly string[]> {
+  let found: readonly string[] = [];
+  await fleet.expect(invariants.serves, async () => {
+    const result = await fleet.anyHost().call((manager) => readList(manager, group, key));
+    if (result.ok) found = result.value;
+    return result.ok ? null : `group ${group} cannot be read: ${result.error}`;
+  });
+  if (list.some((element, at) => found[at] !== element))
+    await fleet.fail(invariant, `group ${group} had [${list.join()}], and has [${found.join()}]`);
+  return found;
+}
+
+const backup: Action = async (fleet, workload) => void (await takeBackup(fleet, workload));
+
+/** Restores a backup, often onto another number of hosts. */
+const restore: Action = async (fleet, workload) => {
+  const { groups, mix, observer, prng, shell, world } = fleet;
+  const saved = await takeBackup(fleet, workload);
+  if (saved === null) return;
+  await world.wait(prng.exponential(1000));
+  const { hosts: former, nodes } = fleet;
+  const count = mix.voters + (fleet.replicas === 'all' ? 0 : pick(prng, [0, 1, 2]));
+  const hosts = Array.from({ length: count }, (_, at) => former[at] ?? fleet.add());
+  fleet.disturb('restore', namesOf(hosts));
+  workload.abandon(...groups);
+  observer.expectNewLog(0, controlStoreGroup, ...groups);
+  for (const host of nodes) host.wipe();
+  const flags = [
+    '--voters',
+    namesOf(hosts.slice(0, mix.voters)),
+    ...(fleet.replicas === 'all' ? [] : ['--hosts', namesOf(hosts)]),
+  ];
+  for (const host of hosts) {
+    const dataDir = fleet.newPath();
+    await shell.runOffline(
+      invariants.backupWorks,
+      'restore',
+      saved.file,
+      dataDir,
+      '--id',
+      host.name,
+      ...flags,
+    );
+    loadDisk(host.disk, dataDir);
+  }
+  workload.resume(...groups);
+  for (const host of prng.shuffle([...hosts, ...nodes.filter(({ isGateway }) => isGateway)])) {
+    await world.wait(prng.exponential(500));
+    host.start();
+  }
+  for (const shard of saved.shards) {
+    const { key, list, prepared } = shard;
+    const found = await readSaved(fleet, invariants.backupComplete, shard);
+    if (prepared.length > 0)
+      saved.read.steps.push(['read', key, [...list, ...prepared.filter((one) => found.includes(one))]]);
+  }
+  await workload.check(invariants.backupComplete);
+};
+
+export const disasters = { backup, restore };

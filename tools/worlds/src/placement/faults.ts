@@ -1,0 +1,88 @@
+/** The temporary faults that accompany an action. */
+import { type Fault, nemesis } from '@cluster/sim';
+import { pick, sample } from '../cluster/mix.ts';
+import type { Fleet } from './fleet.ts';
+import type { Step } from './observer.ts';
+
+/** Faults at random times, of the kinds that the seed has drawn. */
+export async function runNemesis(fleet: Fleet): Promise<void> {
+  const { mix, prng, world } = fleet;
+  const durationMs = prng.between(3000, 9000);
+  const nodes = fleet.nodes.map(({ name }) => name);
+  const script = nemesis(prng, {
+    nodes,
+    durationMs,
+    everyMs: 1500,
+    lastsMaxMs: 6000,
+    weights: mix.faultWeights,
+  });
+  fleet.disturb('nemesis');
+  world.schedule(script, (fault) => {
+    fleet.disturb('fault', JSON.stringify(fault));
+    return true;
+  });
+  await world.wait(durationMs + 1);
+}
+
+/** Faults at the steps of foundings, moves and deletions, which are too short for a random time to hit. */
+export class StepFaults {
+  readonly #fleet: Fleet;
+  #armed: Step[] = [];
+  /** When the last fault ends. */
+  endsAtMs = 0;
+
+  constructor(fleet: Fleet) {
+    this.#fleet = fleet;
+  }
+
+  /** Each of up to three of these steps gets one fault. */
+  arm(steps: readonly Step[]): void {
+    this.#armed = sample(this.#fleet.prng, steps, 3);
+  }
+
+  onStep(step: Step, host: string, group: number): void {
+    const { observer, prng, world } = this.#fleet;
+    if (!this.#armed.includes(step) || prng.chance(0.3)) return;
+    this.#armed = this.#armed.filter((one) => one !== step);
+    const [delayMs, lastsMs] = [prng.exponential(pick(prng, [0.05, 1, 10])), prng.between(200, 7000)];
+    this.endsAtMs = Math.max(this.endsAtMs, world.nowMs + delayMs + lastsMs);
+    world.after(delayMs, () => {
+      // A paused or isolated main leader is a second planner, until it learns of its successor.
+      const node =
+        pick(prng, [
+          host,
+          host,
+          observer.leaderOf(group),
+          observer.leaderOf(0),
+          prng.pick(observer.votersOf(group)),
+        ]) ?? host;
+      const [begin, end] = pick(prng, this.#faultsOf(node));
+      this.#fleet.disturb(`faultAt.${step}`, `${JSON.stringify(begin)} for ${lastsMs} ms`);
+      world.perform(begin);
+      world.after(lastsMs, () => world.perform(end));
+    });
+  }
+
+  #faultsOf(node: string): readonly (readonly [Fault, Fault])[] {
+    const others = this.#fleet.world.nodes.filter((name) => name !== node);
+    return [
+      [
+        { type: 'crash', node },
+        { type: 'restart', node },
+      ],
+      [
+        { type: 'crash', node, keepsMemory: true },
+        { type: 'restart', node },
+      ],
+      [
+        { type: 'pause', node },
+        { type: 'resume', node },
+      ],
+      [{ type: 'partition', sides: [[node], others] }, { type: 'heal' }],
+      [
+        { type: 'diskFull', node, full: true },
+        { type: 'diskFull', node, full: false },
+      ],
+    ];
+  }
+}

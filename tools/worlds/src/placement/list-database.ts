@@ -1,0 +1,204 @@
+/** A database of lists, with transactions and snapshots, in one file of a simulated disk. It knows `APPEND key element` and `READ key`. */
+import { type ByteSource, type Done, packPlain, type Prng, unpackPlain } from '@cluster/core';
+import type { World } from '@cluster/sim';
+import {
+  applyTransactionEntry,
+  type Database,
+  type DatabaseTransactions,
+  type Holder,
+  type QueryRows,
+  type SessionRecord,
+  type StateMachine,
+  type StatementResult,
+  type TransactionEntry,
+  transactionsError,
+} from '@cluster/transactions';
+import { invariants } from './invariants.ts';
+
+export type Lists = Record<string, readonly string[]>;
+
+/** The contents of a snapshot. */
+export interface Contents {
+  readonly group: number;
+  lists: Lists;
+  holder: Holder | null;
+}
+
+/** Each result is one byte, stored after its sequence number. */
+type StoredSession = Omit<SessionRecord, 'results'> & { readonly results: (readonly [number, number])[] };
+
+interface State extends Contents {
+  appliedIndex: number;
+  readonly sessions: Record<number, StoredSession>;
+}
+
+export interface ListDatabaseOptions {
+  readonly world: World;
+  readonly node: string;
+  readonly group: number;
+  readonly dir: string;
+  readonly prng: Prng;
+  /** Whether its file is the base of the Raft log, as SQLite's is. */
+  readonly flushes: boolean;
+}
+
+const [applied, held] = [1, 2];
+const encode = (value: Contents): Uint8Array => Buffer.from(JSON.stringify(value));
+const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+export const decodeContents = (bytes: Uint8Array): Contents => JSON.parse(textOf(bytes)) as Contents;
+
+function execute(lists: Lists, sql: string): StatementResult {
+  const [verb, key = '', element = ''] = sql.split(' ');
+  const list = lists[key] ?? [];
+  if (verb === 'APPEND') lists[key] = [...list, element];
+  const rows = verb === 'READ' ? list.map((one) => [one]) : [];
+  return { columns: ['element'], rows, rowsAffected: Number(verb === 'APPEND'), lastInsertRowid: null };
+}
+
+export class ListDatabase implements Database {
+  readonly stateMachine: StateMachine;
+  readonly transactions: DatabaseTransactions = {
+    rehearse: (statements, done) => {
+      const lists = { ...this.lists };
+      done({ ok: true, value: statements.map(({ sql }) => execute(lists, sql)) });
+    },
+    encode: (entry) => packPlain(entry),
+    holder: () => this.#state.holder,
+  };
+  readonly #options: ListDatabaseOptions;
+  #phase: 'new' | 'open' | 'released' = 'new';
+  #state: State;
+
+  constructor(options: ListDatabaseOptions) {
+    this.#options = options;
+    this.#state = { group: options.group, lists: {}, holder: null, appliedIndex: 0, sessions: {} };
+    const flush = (done: Done<void>): void => done({ ok: true, value: this.#store() });
+    this.stateMachine = {
+      plainCommands: true,
+      restore: this.#restore,
+      apply: this.#apply,
+      images: { take: this.#take, install: this.#install, ...(options.flushes && { flush }) },
+    };
+  }
+
+  get lists(): Readonly<Lists> {
+    return this.#state.lists;
+  }
+
+  classify(sql: string): { readonly readOnly: boolean } {
+    return { readOnly: sql.startsWith('READ') };
+  }
+
+  /** An unopened database returns empty lists, so the history shows a read that has reached one. */
+  async read(sql: string): Promise<QueryRows> {
+    return execute(this.lists, sql);
+  }
+
+  encodeWrite(sql: string): Uint8Array {
+    return new Uint8Array(Buffer.from(sql));
+  }
+
+  decodeResult([result]: Uint8Array): StatementResult {
+    if (result === held) throw transactionsError('MANAGER_DATA_HELD', 'A transaction holds the data.');
+    return { columns: [], rows: [], rowsAffected: 1, lastInsertRowid: null };
+  }
+
+  async released(): Promise<void> {
+    this.#store();
+    this.#phase = 'released';
+  }
+
+  readonly #restore: StateMachine['restore'] = (done) => {
+    const { dir, node, world } = this.#options;
+    if (this.#phase !== 'new') this.#fail('is opened twice');
+    this.#phase = 'open';
+    const file = world.diskOf(node).names.get(`${dir}/lists`);
+    if (typeof file === 'object')
+      this.#load(decodeContents(file.current.read(0, file.current.length)) as State);
+    else this.#store();
+    const sessions = Object.values(this.#state.sessions).map((session) => ({
+      ...session,
+      results: session.results.map(([sequence, result]) => ({ sequence, result: Uint8Array.of(result) })),
+    }));
+    done({ ok: true, value: { appliedIndex: this.#state.appliedIndex, sessions } });
+  };
+
+  readonly #apply: StateMachine['apply'] = (batch, done) => {
+    const { sessions } = this.#state;
+    if (this.#phase !== 'open') this.#fail(`gets entries while it is ${this.#phase}`);
+    for (const { type, index, ...session } of batch.sessions)
+      if (type === 'open') sessions[session.clientId] = { ...session, lastIndex: index, results: [] };
+    const value = batch.entries.map(({ command, index, session }) => {
+      const result = this.#run(command);
+      const stored = session && sessions[session.clientId];
+      if (session && stored) {
+        stored.results.push([session.sequence, result]);
+        sessions[session.clientId] = { ...stored, lastIndex: index };
+      }
+      return Uint8Array.of(result);
+    });
+    for (const { type, clientId } of batch.sessions) if (type === 'close') delete sessions[clientId];
+    this.#state.appliedIndex = batch.lastIndex;
+    // A crash loses the latest batches, which the Raft log then replays.
+    if (this.#options.prng.chance(0.1)) this.#store();
+    done({ ok: true, value });
+  };
+
+  readonly #take = (done: Done<ByteSource>): void => {
+    const { group, holder, lists } = this.#state;
+    const chunks = [encode({ group, holder, lists })];
+    const next: ByteSource['next'] = (read) => read({ ok: true, value: chunks.shift() ?? null });
+    done({ ok: true, value: { next, close: () => undefined } });
+  };
+
+  readonly #install: NonNullable<StateMachine['images']>['install'] = (meta, source, done) => {
+    const sessions: State['sessions'] = {};
+    for (const { results, ...session } of meta.sessions)
+      sessions[session.clientId] = {
+        ...session,
+        results: results.map((one) => [one.sequence, one.result[0] ?? 0]),
+      };
+    const chunks: Uint8Array[] = [];
+    const onChunk: Done<Uint8Array | null> = (outcome) => {
+      if (!outcome.ok) return done(outcome);
+      if (outcome.value !== null) {
+        chunks.push(new Uint8Array(outcome.value));
+        return source.next(onChunk);
+      }
+      this.#load({ ...decodeContents(Buffer.concat(chunks)), appliedIndex: meta.index, sessions });
+      done({ ok: true, value: this.#store() });
+    };
+    source.next(onChunk);
+  };
+
+  #run(command: Uint8Array): number {
+    const [state, text] = [this.#state, textOf(command)];
+    if (text.startsWith('{'))
+      applyTransactionEntry(
+        {
+          holder: () => state.holder,
+          setHolder: (holder) => void (state.holder = holder),
+          execute: ({ sql }) => void execute(state.lists, sql),
+        },
+        unpackPlain(command) as TransactionEntry,
+      );
+    else if (state.holder === null) execute(state.lists, text);
+    else return held;
+    return applied;
+  }
+
+  #load(state: State): void {
+    if (state.group !== this.#options.group) this.#fail(`has the data of group ${state.group}`);
+    this.#state = state;
+  }
+
+  #store(): void {
+    const { dir, node, world } = this.#options;
+    if (this.#phase === 'open') world.diskOf(node).writeFile(`${dir}/lists`, encode(this.#state));
+  }
+
+  #fail(problem: string): void {
+    const { dir, node, world } = this.#options;
+    world.fail(invariants.ownDirectory, `the database ${dir} of ${node} ${problem}`);
+  }
+}

@@ -1,0 +1,252 @@
+/** Watches every Raft replica and deletion from outside the managers, and checks the safety rules at the moment of each step. */
+import { type Configuration, Raft, type RaftStatus, WriteAheadLog } from '@cluster/raft';
+import type { World } from '@cluster/sim';
+import type { Host } from './host.ts';
+import { invariants } from './invariants.ts';
+import type { Mix } from './mix.ts';
+
+export const steps = [
+  'opened',
+  'founded',
+  'staged',
+  'snapshotInstalled',
+  'promoted',
+  'removed',
+  'closed',
+  'tombstone',
+  'filesRemoved',
+] as const;
+
+/** A step in the life of a shard's replica. */
+export type Step = (typeof steps)[number];
+
+interface Observed {
+  readonly world: World;
+  readonly replicas: Mix['replicas'];
+  readonly machines: ReadonlyMap<string, Host>;
+  readonly groups: readonly number[];
+  note(line: string): void;
+}
+
+/** One generation of a Raft group. */
+interface Generation {
+  readonly log: string;
+  /** The latest committed configuration, and its index. */
+  configuration: Configuration;
+  index: number;
+  /** The highest index that each node has applied since it last deleted its replica. A wipe is no fault of the product, and keeps it. */
+  readonly applied: Map<string, number>;
+}
+
+interface Replica {
+  readonly raft: Raft;
+  readonly process: Host['process'];
+  isOpen: boolean;
+}
+
+const membersOf = ({ learners, outgoing, voters }: Configuration): string[] => [
+  ...new Set([...voters, ...outgoing, ...learners]),
+];
+
+/** By then, every node must have noticed a failure. */
+export const detectionMs = 8000;
+
+export class Observer {
+  onStep: (step: Step, node: string, group: number) => void = () => undefined;
+  /** When a shard has last changed its members, or a replica was deleted. */
+  changedAtMs = 0;
+  /** While it is set, any deletion violates this invariant. */
+  forbidsDeletion: string | null = null;
+  readonly #fleet: Observed;
+  readonly #current = new Map<number, Generation>();
+  /** As `group/log ID`. */
+  readonly #superseded = new Set<string>();
+  readonly #replaceable = new Set<number>();
+  /** The latest replica, by group and node. */
+  readonly #replicas = new Map<number, Map<string, Replica>>();
+
+  constructor(fleet: Observed) {
+    this.#fleet = fleet;
+  }
+
+  /** Intercepts two methods of this bundle's Raft package. @returns a function that undoes that. */
+  attach(): () => void {
+    const start = Reflect.get(Raft, 'start');
+    const remove = Reflect.get(WriteAheadLog.prototype, 'delete');
+    const onTombstone = (node: string, group: number): void => this.deletes('tombstone', node, group);
+    Raft.start = (async (...args: Parameters<typeof start>) =>
+      this.#watch(await start(...args))) as typeof start;
+    WriteAheadLog.prototype.delete = function (this: WriteAheadLog, group, node, done) {
+      onTombstone(node, group);
+      remove.call(this, group, node, done);
+    };
+    return () => {
+      Raft.start = start;
+      WriteAheadLog.prototype.delete = remove;
+    };
+  }
+
+  /** The operator is about to restore or recover these groups. */
+  expectNewLog(...groups: readonly number[]): void {
+    for (const group of groups) {
+      this.#refresh(group);
+      this.#replaceable.add(group);
+    }
+  }
+
+  votersOf(group: number): readonly string[] {
+    return this.#refresh(group)?.configuration.voters ?? [];
+  }
+
+  membersOf(group: number): readonly string[] {
+    const generation = this.#refresh(group);
+    return generation === undefined ? [] : membersOf(generation.configuration);
+  }
+
+  /** The status of each running replica. */
+  running(group: number): RaftStatus[] {
+    return [...this.#replicasOf(group).values()]
+      .filter(({ isOpen, process }) => isOpen && process?.isAlive === true)
+      .map(({ raft }) => raft.status());
+  }
+
+  leaderOf(group: number): string | undefined {
+    const leaders = this.running(group).filter(({ role }) => role === 'leader');
+    return leaders.toSorted((a, b) => b.term - a.term)[0]?.nodeId;
+  }
+
+  /** How many more voters of a group may fail, besides those that the operator has stopped. */
+  marginOf(group: number): number {
+    const voters = this.votersOf(group);
+    return voters.filter((id) => this.#fleet.machines.get(id)?.isEnabled).length - (voters.length >> 1) - 1;
+  }
+
+  /** Whether the latest replica of this node belongs to a generation that the operator has replaced. */
+  isSuperseded(node: string, group: number): boolean {
+    return this.#superseded.has(`${group}/${this.#replicasOf(group).get(node)?.raft.status().log}`);
+  }
+
+  deletes(step: 'tombstone' | 'filesRemoved', node: string, group: number): void {
+    const { replicas, world } = this.#fleet;
+    const generation = this.#refresh(group);
+    const status = this.#replicasOf(group).get(node)?.raft.status();
+    this.changedAtMs = world.nowMs;
+    this.#step(step, node, group);
+    if (generation === undefined || status === undefined || this.#replaceable.has(group)) return;
+    const fail = (invariant: string, detail: string): void =>
+      world.fail(invariant, `${node} deletes its replica of group ${group}: ${detail}`);
+    const { applied, configuration } = generation;
+    const holders = [...applied].filter(([id, index]) => id !== node && index >= status.commitIndex);
+    if (this.isSuperseded(node, group)) fail(invariants.generationKept, `it has the log ID ${status.log}`);
+    else if (replicas === 'all') fail(invariants.allKept, 'no node has a number of replicas');
+    else if ([...configuration.voters, ...configuration.outgoing].includes(node))
+      fail(invariants.voterKept, `the voters are ${configuration.voters.join()}`);
+    else if (status.lastIndex > 0 && holders.length < replicas)
+      fail(
+        invariants.entriesKept,
+        `only [${holders.map(([id]) => id).join()}] have applied index ${status.commitIndex}`,
+      );
+    else if (status.lastIndex > 0 && this.forbidsDeletion !== null)
+      fail(this.forbidsDeletion, 'it has entries');
+    applied.delete(node);
+    this.#replicasOf(group).delete(node);
+  }
+
+  #watch(raft: Raft): Raft {
+    const { groupId: group, nodeId: node } = raft.status();
+    const replica = { raft, process: this.#fleet.machines.get(node)?.process ?? null, isOpen: true };
+    this.#refresh(group);
+    this.#replicasOf(group).set(node, replica);
+    raft.onEvent((event) => {
+      if (event.type === 'SnapshotInstalled') this.#step('snapshotInstalled', node, group);
+      if (event.type === 'MembersChanged') this.#learn(raft.status(), event);
+      if (event.type === 'RoleChanged' && event.role === 'leader' && !this.#current.has(group))
+        this.#step('founded', node, group);
+    });
+    const stop = raft.stop.bind(raft);
+    raft.stop = () => {
+      if (replica.isOpen && replica.process?.isStopping === false) this.#step('closed', node, group);
+      replica.isOpen = false;
+      return stop();
+    };
+    this.#step('opened', node, group);
+    return raft;
+  }
+
+  #replicasOf(group: number): Map<string, Replica> {
+    const replicas = this.#replicas.get(group) ?? new Map<string, Replica>();
+    this.#replicas.set(group, replicas);
+    return replicas;
+  }
+
+  #refresh(group: number): Generation | undefined {
+    for (const { raft } of this.#replicasOf(group).values()) {
+      const status = raft.status();
+      const { commitIndex, configuration, configurationIndex: index } = status;
+      this.#learn(status, index <= commitIndex ? { configuration, index } : null);
+    }
+    return this.#current.get(group);
+  }
+
+  #learn(
+    { appliedIndex, groupId: group, log, nodeId }: RaftStatus,
+    committed: Pick<Generation, 'configuration' | 'index'> | null,
+  ): void {
+    const { groups, world } = this.#fleet;
+    if (log === null || this.#superseded.has(`${group}/${log}`)) return;
+    let generation = this.#current.get(group);
+    if (generation?.log !== log) {
+      if (committed === null) return;
+      if (generation !== undefined) {
+        if (!this.#replaceable.delete(group) && groups.includes(group))
+          world.fail(
+            invariants.oneLog,
+            `group ${group} had the log ID ${generation.log}, and has ${log} at ${nodeId}`,
+          );
+        this.#superseded.add(`${group}/${generation.log}`);
+      }
+      generation = {
+        log,
+        configuration: committed.configuration,
+        index: committed.index,
+        applied: new Map(),
+      };
+      this.#current.set(group, generation);
+      this.#fleet.note(`group ${group}: log ID ${log}, voters ${committed.configuration.voters.join()}`);
+    }
+    generation.applied.set(nodeId, Math.max(appliedIndex, generation.applied.get(nodeId) ?? 0));
+    if (committed === null || committed.index <= generation.index) return;
+    const before = generation.configuration;
+    generation.configuration = committed.configuration;
+    generation.index = committed.index;
+    this.#changed(group, before, committed.configuration);
+  }
+
+  #changed(group: number, before: Configuration, after: Configuration): void {
+    const { groups, machines, replicas, world } = this.#fleet;
+    const [were, are] = [membersOf(before), membersOf(after)];
+    const text = `voters ${after.voters.join()}, learners ${after.learners.join() || 'none'}`;
+    this.#fleet.note(`group ${group}: ${text}`);
+    if (groups.includes(group)) this.changedAtMs = world.nowMs;
+    for (const node of are) if (!were.includes(node)) this.#step('staged', node, group);
+    for (const node of after.voters) if (!before.voters.includes(node)) this.#step('promoted', node, group);
+    for (const node of were.filter((id) => !are.includes(id))) {
+      this.#step('removed', node, group);
+      if (replicas === 'all' || before.learners.includes(node) || !groups.includes(group)) continue;
+      const detail = `group ${group} has removed ${node}, and has the ${text}`;
+      const lost = after.voters.filter((id) => {
+        const host = machines.get(id) as Host;
+        return !host.isEnabled && world.nowMs - host.stoppedAtMs > detectionMs;
+      });
+      if (after.voters.length < replicas) world.fail(invariants.replacedFirst, detail);
+      else if (2 * lost.length >= after.voters.length) world.fail(invariants.quorumKept, detail);
+    }
+  }
+
+  #step(step: Step, node: string, group: number): void {
+    if (!this.#fleet.groups.includes(group)) return;
+    this.#fleet.note(`group ${group}: ${step} ${node}`);
+    this.#fleet.world.counters.add(`replica.${step}`);
+    this.onStep(step, node, group);
+  }
+}

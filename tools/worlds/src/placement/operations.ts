@@ -1,0 +1,320 @@
+/** Planned changes and incidents that must lose no write. */
+import { pick, sample } from '../cluster/mix.ts';
+import { controlStoreGroup, readinessProblem, settle } from './convergence.ts';
+import type { Fleet } from './fleet.ts';
+import { type Host, shardName } from './host.ts';
+import { invariants } from './invariants.ts';
+import { detectionMs } from './observer.ts';
+import type { Action } from './workload.ts';
+
+const hostsMax = 7;
+
+export const namesOf = (hosts: readonly Host[]): string => hosts.map(({ name }) => name).join();
+
+const anyReplica = (fleet: Fleet): Host => pick(fleet.prng, fleet.votersOf(pick(fleet.prng, fleet.groups)));
+
+/** Starts new machines until so many hosts run. */
+export function provide(fleet: Fleet, hosts: number): void {
+  while (fleet.hosts.length < Math.min(hostsMax, hosts)) fleet.add().start();
+}
+
+/** Retries `removeNode()` until it succeeds. */
+export async function remove(fleet: Fleet, host: Host): Promise<void> {
+  const { groups, observer, prng } = fleet;
+  await fleet.expect(invariants.converges, async () => {
+    const caller = pick(
+      prng,
+      fleet.hosts.filter((other) => other !== host),
+    );
+    const result = await caller.call((manager) => manager.removeNode(host.name), 180_000);
+    fleet.note(`removeNode(${host.name}) at ${caller.name}: ${result.ok ? 'done' : result.error}`);
+    return result.ok ? null : `removeNode(${host.name}): ${result.error}`;
+  });
+  const group = groups.find((one) => observer.votersOf(one).includes(host.name));
+  if (group !== undefined && fleet.replicas !== 'all')
+    await fleet.fail(invariants.drainedFirst, `${host.name} was removed, and votes in group ${group}`);
+}
+
+const grow: Action = async (fleet) => {
+  fleet.did('grow');
+  provide(fleet, fleet.hosts.length + fleet.prng.between(1, 2));
+};
+
+const drain: Action = async (fleet) => {
+  const host = anyReplica(fleet);
+  provide(fleet, fleet.mix.voters + 1);
+  await fleet.expect(invariants.serves, () => readinessProblem(fleet.hosts));
+  fleet.did('drain', host.name);
+  if (host.process !== null) host.process.isStopping = true;
+  await remove(fleet, host);
+  host.wipe();
+};
+
+const drainTooMany: Action = async (fleet) => {
+  if (fleet.hosts.length !== fleet.replicas) return;
+  const { name } = fleet.anyHost();
+  const result = await fleet.anyHost().call((manager) => manager.removeNode(name));
+  if (result.ok || !result.error.includes('MANAGER_'))
+    return fleet.fail(invariants.tooFewRefused, `removeNode(${name}): ${result.ok ? 'done' : result.error}`);
+  fleet.did('drainRefused', result.error);
+};
+
+/** Stops a host until every shard has replaced it. */
+async function outlast(fleet: Fleet, host: Host): Promise<void> {
+  host.kill();
+  provide(fleet, fleet.mix.voters);
+  await fleet.expect(invariants.converges, () => {
+    const group = fleet.groups.find((one) => fleet.observer.votersOf(one).includes(host.name));
+    return group === undefined ? null : `${host.name} is down, and still votes in group ${group}`;
+  });
+}
+
+const loseHost: Action = async (fleet) => {
+  const host = anyReplica(fleet);
+  fleet.disturb('loseHost', host.name);
+  host.wipe();
+  provide(fleet, fleet.mix.voters);
+  if (fleet.prng.chance(0.5)) await outlast(fleet, host);
+  await remove(fleet, host);
+};
+
+/** A host returns with replicas that were replaced, and may be given the same shards again while it deletes them. */
+const returnLate: Action = async (fleet) => {
+  const host = anyReplica(fleet);
+  fleet.disturb('returnLate', host.name);
+  await outlast(fleet, host);
+  host.start();
+};
+
+const wipeHost: Action = async (fleet) => {
+  const host = anyReplica(fleet);
+  await fleet.world.wait(fleet.prng.exponential(1000));
+  fleet.disturb('wipeHost', host.name);
+  host.wipe();
+  await fleet.world.wait(fleet.prng.exponential(1500));
+  host.start();
+};
+
+/** A volume snapshot from before some moves is put back. */
+const rollBackDisk: Action = async (fleet, workload) => {
+  const host = anyReplica(fleet);
+  host.disk.backUp();
+  await grow(fleet, workload);
+  await settle(fleet, workload);
+  fleet.disturb('rollBackDisk', host.name);
+  host.kill();
+  fleet.world.perform({ type: 'restoreDisk', node: host.name, of: host.name });
+  host.start();
+};
+
+/** A new machine starts from the image of another one, until the operator notices and wipes it. */
+const cloneDisk: Action = async (fleet) => {
+  const [original, clone] = [anyReplica(fleet), fleet.add()];
+  fleet.disturb('cloneDisk', `${original.name} to ${clone.name}`);
+  original.disk.backUp();
+  fleet.world.perform({ type: 'restoreDisk', node: clone.name, of: original.name });
+  fleet.mayExit.add(clone);
+  clone.start();
+  await fleet.world.wait(4000);
+  clone.wipe();
+  fleet.mayExit.delete(clone);
+  clone.start();
+};
+
+const restartAll: Action = async (fleet) => {
+  const { nodes, prng, world } = fleet;
+  fleet.disturb('restartAll');
+  for (const { name } of nodes) world.crash(name);
+  await Promise.all(
+    nodes.map(({ name }) => world.wait(prng.exponential(1000)).then(() => world.restart(name))),
+  );
+};
+
+/** The main leader is paused while the hosts change, and then continues with its outdated plan. */
+const twoPlanners: Action = async (fleet, workload) => {
+  const { observer, prng, world } = fleet;
+  await grow(fleet, workload);
+  await world.wait(prng.exponential(1500));
+  const leader = observer.leaderOf(0);
+  if (leader === undefined) return;
+  fleet.disturb('twoPlanners', leader);
+  world.pause(leader);
+  await world.wait(prng.between(3000, 10_000));
+  world.resume(leader);
+};
+
+const weakestMargin = ({ groups, observer }: Fleet): number =>
+  Math.min(...[0, ...groups].map((group) => observer.marginOf(group)));
+
+/** A majority of a shard's voters want to leave concurrently. */
+const leaveTogether: Action = async (fleet) => {
+  const { groups, prng, world } = fleet;
+  const voters = fleet.votersOf(pick(prng, groups));
+  const leavers = sample(prng, voters, (voters.length >> 1) + 1);
+  fleet.disturb('leaveTogether', namesOf(leavers));
+  const leave = async (host: Host): Promise<void> => {
+    await world.wait(prng.exponential(200));
+    if (host.process !== null) host.process.isStopping = true;
+    const result = await host.call((manager) => manager.leave(), 6000);
+    if (!result.ok) return fleet.did('leaveDelayed', host.name);
+    host.kill();
+    fleet.did('leavePermitted', host.name);
+    if (weakestMargin(fleet) < 0)
+      await fleet.fail(invariants.quorumKept, `${host.name} was permitted to leave`);
+  };
+  await Promise.all(leavers.map(leave));
+  for (const host of leavers) host.kill();
+  for (const host of leavers) host.start();
+};
+
+const rollingRestart: Action = async (fleet) => {
+  const { shell } = fleet;
+  fleet.disturb('rollingRestart');
+  shell.restartNode = async (name) => {
+    const host = fleet.machines.get(name) as Host;
+    await host.shutDown();
+    if (weakestMargin(fleet) < 0)
+      await fleet.fail(invariants.quorumKept, `the rolling restart has stopped ${name}`);
+    host.start();
+  };
+  const result = await shell.run(
+    'restart',
+    '--data',
+    fleet.anyHost().name,
+    '--run',
+    'restart "$NODE"',
+    '--soak',
+    '0',
+  );
+  if (!result.ok) await fleet.fail(invariants.serves, result.error);
+};
+
+/** Some or all voters of one shard are down for a while. */
+const shardOutage: Action = async (fleet, workload) => {
+  const { groups, observer, prng, world } = fleet;
+  const group = pick(prng, groups);
+  const main = observer.votersOf(0);
+  // The learners go first, so that the main group often keeps its quorum.
+  const voters = prng
+    .shuffle(fleet.votersOf(group))
+    .toSorted((a, b) => Number(main.includes(a.name)) - Number(main.includes(b.name)));
+  const victims = voters.slice(0, prng.between(1, Math.min(voters.length, fleet.hosts.length - 1)));
+  await withoutTransfers(fleet, workload);
+  fleet.disturb('shardOutage', `${namesOf(victims)} of group ${group}`);
+  for (const host of victims) host.kill();
+  await world.wait(detectionMs);
+  for (const { call, name } of fleet.nodes) {
+    const before = weakestMargin(fleet);
+    const result = await call((manager) => manager.survives().nodes);
+    const margin = Math.max(0, before, weakestMargin(fleet));
+    if (result.ok && result.value > margin)
+      await fleet.fail(
+        invariants.survivesHonest,
+        `${name} reports ${result.value}, and the margin is ${margin}`,
+      );
+  }
+  if (observer.marginOf(0) >= 0 && observer.marginOf(group) < 0) {
+    await fleet.expect(invariants.failsAlone, () => readinessProblem(fleet.nodes), 20_000);
+    const caller = pick(prng, workload.callers);
+    const refusal = await caller.call((api) =>
+      api.query('READ 0', { group, consistency: 'linearizable', timeoutMs: 1500 }),
+    );
+    if (refusal.ok || !refusal.error.includes(shardName(group)))
+      await fleet.fail(
+        invariants.failsAlone,
+        `a read of group ${group} at ${caller.name}: ${refusal.ok ? 'it succeeds' : refusal.error}`,
+      );
+    for (const other of groups.filter((one) => observer.marginOf(one) >= 0))
+      await fleet.expect(
+        invariants.failsAlone,
+        async () => {
+          const result = await caller.call(() => workload.append(caller, other));
+          return result.ok ? null : `group ${other} at ${caller.name}: ${result.error}`;
+        },
+        20_000,
+      );
+    fleet.did('shardFailedAlone');
+  }
+  workload.hasTransfers = true;
+  for (const host of victims) host.start();
+};
+
+/** A host returns with replaced replicas while the main group has no quorum. */
+const mainOutage: Action = async (fleet) => {
+  const { observer, prng, world } = fleet;
+  const host = anyReplica(fleet);
+  fleet.disturb('mainOutage', `${host.name} is replaced first`);
+  await outlast(fleet, host);
+  const load = ({ name }: Host): number =>
+    fleet.groups.filter((group) => observer.votersOf(group).includes(name)).length;
+  await fleet.expect(invariants.converges, () =>
+    observer.votersOf(0).includes(host.name) ? `${host.name} still votes in the main group` : null,
+  );
+  const voters = prng.shuffle(fleet.votersOf(0)).toSorted((a, b) => load(a) - load(b));
+  const victims = voters.slice(0, (voters.length >> 1) + 1);
+  fleet.note(`${namesOf(victims)} are killed`);
+  for (const victim of victims) victim.kill();
+  await world.wait(2000);
+  observer.forbidsDeletion = invariants.frozenWithoutMain;
+  host.start();
+  await world.wait(detectionMs);
+  observer.forbidsDeletion = null;
+  for (const victim of victims) victim.start();
+};
+
+/** Lets the transfers finish. The operator could only guess the outcome of one whose decision is lost. */
+export const withoutTransfers: Action = async (fleet, workload) => {
+  workload.hasTransfers = false;
+  await fleet.expect(invariants.serves, () => {
+    const databases = fleet.groups.flatMap((group) =>
+      fleet.votersOf(group).map(({ process }) => process?.databases.get(group)),
+    );
+    return workload.inFlight > 0 || databases.some((one) => one?.transactions.holder())
+      ? 'a transaction does not finish'
+      : null;
+  });
+};
+
+const resetControlStore: Action = async (fleet, workload) => {
+  await withoutTransfers(fleet, workload);
+  const { nodes } = fleet;
+  fleet.disturb('resetControlStore');
+  await Promise.all(nodes.map((host) => host.shutDown()));
+  fleet.observer.expectNewLog(controlStoreGroup);
+  for (const host of nodes) host.removeDirectory('records');
+  for (const host of nodes) host.start();
+  workload.hasTransfers = true;
+};
+
+/** Changes `replicas` from 'all' to 3, one node after the other. */
+const setNumber: Action = async (fleet) => {
+  const { observer, prng, world } = fleet;
+  if (fleet.replicas !== 'all') return;
+  fleet.disturb('setNumber');
+  fleet.replicas = 3;
+  for (const host of prng.shuffle(fleet.hosts)) {
+    await world.wait(prng.between(500, 2500));
+    await host.shutDown();
+    host.start();
+  }
+  observer.forbidsDeletion = null;
+};
+
+export const operations = {
+  grow,
+  drain,
+  drainTooMany,
+  loseHost,
+  returnLate,
+  wipeHost,
+  rollBackDisk,
+  cloneDisk,
+  restartAll,
+  twoPlanners,
+  leaveTogether,
+  rollingRestart,
+  shardOutage,
+  mainOutage,
+  resetControlStore,
+  setNumber,
+};

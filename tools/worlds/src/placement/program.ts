@@ -1,0 +1,15 @@
+/** The entry of the bundle that `build.ts` makes. */
+import { World } from '@cluster/sim';
+import { type ClusterRun, runToEnd } from '../cluster/run.ts';
+import { Fleet } from './fleet.ts';
+import { drawPlan, type Plan, runScenario } from './scenario.ts';
+
+export { drawPlan };
+
+/** Runs one seed. Runs must not overlap. */
+export function runPlacement(seed: number, trace = false, plan: Plan = drawPlan(seed)): Promise<ClusterRun> {
+  const fleet = new Fleet(new World({ seed, trace }), plan);
+  fleet.note(JSON.stringify(plan));
+  const detach = fleet.observer.attach();
+  return runToEnd(fleet, () => runScenario(fleet, plan)).finally(detach);
+}

@@ -1,0 +1,191 @@
+/** Appends, reads and cross-shard transfers from every kind of caller, and the history of what they have seen. */
+import { ClusterError, type Prng } from '@cluster/core';
+import { History, type Pending } from '../cluster/history.ts';
+import { pick, sample } from '../cluster/mix.ts';
+import type { Manager } from '../cluster/node-process.ts';
+import type { Process } from '../cluster/process.ts';
+import { errorText } from '../cluster/result.ts';
+import { type ClientApi, codeOf } from '../cluster/workloads/operation.ts';
+import type { Fleet } from './fleet.ts';
+import { HostProcess, shardName } from './host.ts';
+import { invariants } from './invariants.ts';
+
+const thinkMs = 900;
+const inFlightMax = 4;
+
+export async function readList(api: ClientApi, group: number, key: number): Promise<string[]> {
+  const { rows } = await api.query(`READ ${key}`, { group, consistency: 'linearizable' });
+  return rows.map(([element]) => String(element));
+}
+
+export class Workload {
+  readonly history: History = new History();
+  isActive = true;
+  hasTransfers = true;
+  readonly #fleet: Fleet;
+  readonly #prng: Prng;
+  /** The list that each available shard uses. A restore or recovery may lose writes, so the shard then gets a new list. */
+  readonly #keys = new Map<number, number>();
+  readonly #acknowledged = new Map<number, string[]>();
+  readonly #inFlight = new Set<{ readonly process: Process<ClientApi> }>();
+  #operations = 0;
+
+  constructor(fleet: Fleet) {
+    this.#fleet = fleet;
+    this.#prng = fleet.world.prng.fork('workload');
+    this.resume(...fleet.groups);
+  }
+
+  get callers(): Process<ClientApi>[] {
+    const { client, nodes } = this.#fleet;
+    const serving = nodes.flatMap(({ process }) =>
+      process?.isServing === true && process.isAlive && !process.isStopping ? [process] : [],
+    );
+    return client === null ? serving : [...serving, client];
+  }
+
+  get inFlight(): number {
+    return [...this.#inFlight].filter(({ process }) => process.isAlive).length;
+  }
+
+  keyOf(group: number): number {
+    return this.#keys.get(group) as number;
+  }
+
+  acknowledgedIn(group: number): string[] {
+    return [...(this.#acknowledged.get(this.keyOf(group)) ?? [])];
+  }
+
+  /** Stops using these shards. The outcomes of their operations in flight stay unknown. */
+  abandon(...groups: readonly number[]): void {
+    for (const group of groups) this.#keys.delete(group);
+  }
+
+  resume(...groups: readonly number[]): void {
+    for (const group of groups) {
+      const key = 100 * this.#acknowledged.size + group;
+      this.#keys.set(group, key);
+      this.#acknowledged.set(key, []);
+    }
+  }
+
+  async run(): Promise<never> {
+    for (;;) {
+      this.begin();
+      await this.#fleet.world.wait(this.#prng.exponential(thinkMs));
+    }
+  }
+
+  /** Begins one operation, by default in any shard and at any caller. */
+  begin(preferred?: number, node?: string): void {
+    const { callers } = this;
+    const process = callers.find(({ name }) => name === node) ?? this.#prng.pick(callers);
+    const order = sample(this.#prng, [...this.#keys.keys()], Infinity);
+    const [group, other] = order.toSorted((a, b) => Number(b === preferred) - Number(a === preferred));
+    if (!this.isActive || process === undefined || group === undefined || this.inFlight >= inFlightMax)
+      return;
+    const kind = pick(this.#prng, ['append', 'append', 'read', 'transfer']);
+    const entry = { process };
+    const perform = async (): Promise<unknown> => {
+      if (kind === 'transfer' && this.hasTransfers && other !== undefined && process instanceof HostProcess)
+        return this.transfer(process.api, [group, other]);
+      return kind === 'read' ? this.read(process, group) : this.append(process, group);
+    };
+    const end = (): boolean => this.#inFlight.delete(entry);
+    this.#inFlight.add(entry);
+    process.clock.setTimer(0, () => void perform().then(end, end));
+  }
+
+  append(process: Process<ClientApi>, group: number): Promise<void> {
+    const [fleet, key] = [this.#fleet, this.keyOf(group)];
+    const { api, name } = process;
+    const beganMs = fleet.world.nowMs;
+    return this.#record('append', name, [group], async (pending) => {
+      pending.steps.push(['append', key, pending.id]);
+      try {
+        await api.query(`APPEND ${key} ${pending.id}`, { group });
+      } catch (error) {
+        if (ClusterError.is(error) && error.retry === 'safe') this.history.end(pending, 'fail');
+        if (fleet.calmSinceMs <= beganMs && !process.isStopping)
+          fleet.world.fail(invariants.movesHarmless, `${pending.id} in group ${group}: ${errorText(error)}`);
+        throw error;
+      }
+    });
+  }
+
+  read({ api, name }: Process<ClientApi>, group: number): Promise<void> {
+    const [key, expected] = [this.keyOf(group), this.acknowledgedIn(group)];
+    return this.#record('read', name, [group], async ({ id, steps }) => {
+      const list = await readList(api, group, key);
+      if (this.keyOf(group) !== key) return;
+      steps.push(['read', key, list]);
+      const wrong =
+        expected.find((one) => !list.includes(one)) ?? list.find((one, at) => list.indexOf(one) !== at);
+      if (wrong !== undefined)
+        this.#fleet.world.fail(
+          invariants.appliedOnce,
+          `${id} reads group ${group}, and ${wrong} is lost or doubled in [${list.join()}]`,
+        );
+    });
+  }
+
+  /** Reads one shard, and appends to all of them, by two-phase commit. */
+  transfer(manager: Manager, groups: readonly number[]): Promise<void> {
+    const keys = groups.map((group) => [group, this.keyOf(group)] as const).toSorted(([a], [b]) => a - b);
+    return this.#record('transfer', manager.nodeId, groups, async (pending) => {
+      const transaction = await manager.transactions.begin();
+      try {
+        for (const [group, key] of keys) {
+          const [options, element] = [{ participant: shardName(group) }, `${pending.id}/${group}`];
+          if (group === groups[0]) {
+            const { rows } = await transaction.query(`READ ${key}`, options);
+            if (this.keyOf(group) === key)
+              pending.steps.push(['read', key, rows.map(([one]) => String(one))]);
+          }
+          pending.steps.push(['append', key, element]);
+          await transaction.query(`APPEND ${key} ${element}`, options);
+        }
+      } catch (error) {
+        this.history.end(pending, 'fail');
+        await transaction.abort();
+        throw error;
+      }
+      await transaction.commit().catch((error: unknown) => {
+        if (codeOf(error) === 'MANAGER_TRANSACTION_REFUSED') this.history.end(pending, 'fail');
+        throw error;
+      });
+    });
+  }
+
+  async check(invariant: string = invariants.serializable): Promise<void> {
+    const anomaly = this.history.anomaly();
+    if (anomaly !== null) await this.#fleet.fail(invariant, anomaly);
+  }
+
+  async #record(
+    kind: string,
+    caller: string,
+    groups: readonly number[],
+    work: (pending: Pending) => Promise<void>,
+  ): Promise<void> {
+    if (!groups.every((group) => this.#keys.has(group))) return;
+    const keys = groups.map((group) => this.keyOf(group));
+    const pending = this.history.begin(`${caller}.${++this.#operations}`);
+    const what = `  ${pending.id} (${kind} in ${groups.join()}, from ${(this.#fleet.world.nowMs / 1000).toFixed(3)})`;
+    try {
+      await work(pending);
+    } catch (error) {
+      this.#fleet.note(`${what} fails: ${errorText(error).slice(0, 300)}`);
+      throw error;
+    }
+    if (groups.some((group, at) => this.keyOf(group) !== keys[at])) return;
+    this.#fleet.note(`${what} succeeds`);
+    this.history.end(pending, 'ok');
+    this.#fleet.world.counters.add(kind);
+    for (const step of pending.steps)
+      if (step[0] === 'append') this.#acknowledged.get(step[1])?.push(step[2]);
+  }
+}
+
+/** Something that the operator does, or that happens to the cluster. */
+export type Action = (fleet: Fleet, workload: Workload) => Promise<void>;
