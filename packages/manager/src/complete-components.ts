@@ -14,6 +14,7 @@ import type { MembershipComponent, MembershipPort } from './membership/ports.ts'
 import type { BalancerComponent, BalancerPort } from './queries/ports.ts';
 import { completeStatus } from './replication/complete-status.ts';
 import { mainGroup } from './replication/durable-state.ts';
+import { noShardHost } from './replication/hosting/ports.ts';
 import type { CompleteLog, LogComponent } from './replication/ports.ts';
 import { emptyCatalogue } from './replication/catalogue/ports.ts';
 
@@ -30,6 +31,7 @@ export interface NodeComponents extends Required<
     | 'raftChannel'
     | 'release'
     | 'serveBackups'
+    | 'shardHost'
     | 'tombstones'
   >
 > {
@@ -202,6 +204,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
     store: async () => undefined,
   },
   catalogue: given.catalogue ?? emptyCatalogue,
+  shardHost: given.shardHost ?? noShardHost,
   datacenterOf: given.datacenterOf ?? (() => ''),
   foundingProblem: () => given.foundingProblem?.() ?? null,
   raftChannel: (groupId) =>

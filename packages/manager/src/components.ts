@@ -9,6 +9,7 @@ import type { BalancerComponent } from './queries/ports.ts';
 import type { QuorumComponent } from './quorum/ports.ts';
 import type { RaftChannel } from './replication/application-channel-adapter.ts';
 import type { BackupOptions } from './backup/backup.ts';
+import type { ShardHostComponent } from './replication/hosting/ports.ts';
 import type { LogComponent } from './replication/ports.ts';
 
 export type TakeBackup = (options: BackupOptions) => AsyncIterable<Uint8Array>;
@@ -28,6 +29,8 @@ export interface Components {
   readonly localLogs?: LocalLogsComponent;
   /** The Raft logs of the shards, by group; none on a gateway. */
   readonly shards?: ReadonlyMap<number, LogComponent> | undefined;
+  /** Opens, closes and deletes the replicas behind `shards`. Absent: they are fixed. @internal */
+  readonly shardHost?: ShardHostComponent;
   /** Null where it is not configured, and on a node without a log. */
   readonly quorum: QuorumComponent | null;
   /** Absent or null where `coordination` is false. */

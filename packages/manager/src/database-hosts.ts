@@ -13,12 +13,15 @@ type Manager = DatabaseManager & Required<Pick<DatabaseManager, 'forClient' | 'n
 const ended: ReadonlySet<string> = new Set(['stopping', 'stopped', 'failed', 'left']);
 
 /** The manager with a shard in place of its main database. */
-function boundTo(manager: Manager, { database, group, name }: Shard): DatabaseManager {
+function boundTo(manager: Manager, shard: Shard): DatabaseManager {
+  const { group, name } = shard;
   const inShard = <Options extends object>(options?: Options): Options & ShardOptions =>
     Object.assign({ group }, options);
   return {
     shard: { group, name, manager },
-    database,
+    get database() {
+      return shard.database;
+    },
     nodeId: manager.nodeId,
     clients: manager.clients,
     query: (sql, options) => manager.query(sql, inShard(options)),
@@ -66,7 +69,14 @@ export function attachDatabases(
   for (const shard of shards.filter(({ group }) => group !== mainGroup)) {
     const bound = boundTo(manager, shard);
     managers.set(shard.name, bound);
-    shard.database.attachShard?.(hostOf(shard.group, bound));
+    shard.follow((own) => {
+      const host = hostOf(shard.group, bound);
+      own.attachShard?.({
+        ...host,
+        hasReplica: () => shard.database === own && host.hasReplica?.() === true,
+        mayOpenFiles: () => !shard.isCounted || (shard.database === own && shard.isInUse),
+      });
+    });
   }
   return managers;
 }

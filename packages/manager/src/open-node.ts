@@ -205,7 +205,7 @@ async function openNode(
       shards: databases.flatMap(({ group, name }) => (group === mainGroup ? [] : { group, name })),
     };
     const catalogueFile = await CatalogueFile.open(folder, declared, logger);
-    await folder.databases?.claim();
+    await folder.databases?.claim(databases.flatMap(({ group, isCounted }) => (isCounted ? group : [])));
     const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
     const directory = new MemberDirectory(config.peers);
     const transport = await ports.startTransport(
@@ -302,7 +302,7 @@ async function openNode(
     const { disk } = folder;
     parts.diskProblems.watch(databases);
     closers.push(() => parts.diskProblems.stop());
-    const { logs, opened, localLogs, isolation } = await openLocalLogs(disk, catalogue, {
+    const { logs, opened, shardHost, localLogs, isolation } = await openLocalLogs(disk, catalogue, {
       ...parts,
       logger: packageLogger(logger),
       machines,
@@ -316,8 +316,12 @@ async function openNode(
       onError,
     });
     isProvisional = () => isolation.isProvisional;
-    for (const log of opened.values()) closers.push(() => log.stop());
+    foundings.setHost({ members: () => membership.members(), open: (group) => shardHost.open(group) });
     const log = opened.get(mainGroup) ?? null;
+    closers.push(
+      () => log?.stop(),
+      () => shardHost.stop(),
+    );
     const shards = new Map(shardsIn(opened));
     throwIfAborted(signal);
     const quorum = await replaceableQuorum(
@@ -413,6 +417,7 @@ async function openNode(
       messenger,
       log,
       shards,
+      shardHost,
       localLogs,
       quorum,
       coordination,

@@ -42,6 +42,7 @@ import { Divergence } from './divergence/divergence.ts';
 import { mainGroup, raftGroups, shardsIn } from './replication/durable-state.ts';
 import { openLeaderBalancer } from './leadership/leader-balance/open-leader-balancer.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from './leadership/leadership.ts';
+import { serveReplicaRequests } from './replication/hosting/replica-requests.ts';
 import { LeadershipTransfers } from './replication/leadership-transfers.ts';
 import type { CompleteLog } from './replication/ports.ts';
 import { PreferredLeader } from './leadership/preferred-leader.ts';
@@ -321,6 +322,7 @@ export class Runtime {
           this.node?.reports.configurationOf(group)?.voters ?? this.node?.reports.hosts() ?? [],
       }),
     );
+    serveReplicaRequests(context, components);
     coordination?.locateWith((parts) => replicas.addLocator(parts));
     const reports = this.#own(
       new VoterReports({
@@ -348,7 +350,7 @@ export class Runtime {
     });
     const onDiverged = (problem: string): void => this.events.copyDiffers(problem);
     const divergence = this.#own(
-      new Divergence({ context, messenger, replicas, reports, onDiverged, onBug }),
+      new Divergence({ context, logs, messenger, replicas, reports, onDiverged, onBug }),
     );
     const bootstrap = this.#own(
       openBootstrap(components.localLogs, {
@@ -659,7 +661,7 @@ export class Runtime {
     await Promise.all([this.node?.bootstrap.replaced, this.node?.removals.written]);
     const failures = await this.#closeComponents();
     // Databases open with their Raft log, so they may be open although the start has failed.
-    const releases = shards.map(async ({ database }) => database.released?.());
+    const releases = shards.map(async (shard) => shard.release());
     failures.push(...(await Promise.all(releases.map(settle))));
     await this.#environment.traceSaver?.flush();
     // The data directory is unlocked last, so that the next manager cannot open a database that is still closing.
@@ -680,6 +682,7 @@ export class Runtime {
     return [
       await settle(coordination?.stop()),
       await settle(quorum?.stop()),
+      await settle(components.shardHost.stop()),
       ...(await Promise.all(shardsIn(logs).map(([, shard]) => settle(shard.stop())))),
       await settle(logs.get(mainGroup)?.stop()),
       await settle(membership.stop()),

@@ -9,9 +9,11 @@
  */
 import { type Done, type Task, wait } from '@cluster/core';
 import { deletionUnfinished } from './errors.ts';
-import type { LogStorage, SnapshotStorage } from './ports.ts';
+import { logName } from './event-bodies.ts';
+import type { LogStorage, RecoveredLog, SnapshotStorage } from './ports.ts';
 import { SnapshotFence } from './snapshots/fence.ts';
 import type { SnapshotFiles } from './snapshots/snapshot-files.ts';
+import { decodeStorages } from './storages-codec.ts';
 import type { WriteAheadLog } from './wal/write-ahead-log.ts';
 
 /** The storage that the groups of a node share. */
@@ -30,6 +32,18 @@ export interface OpenGroup {
   readonly ports: { readonly storage: LogStorage; readonly snapshots: SnapshotStorage };
   /** Call it once, after the replica has stopped. The group can then be opened again, or deleted. */
   close(): Task<void>;
+}
+
+/** How far the stored log of a stopped replica has come. */
+export interface StoredPosition {
+  /** The log ID, which may not be committed; null if the log has none yet. */
+  readonly log: string | null;
+  readonly term: number;
+  /** A lower bound, because a log does not store its commit index. */
+  readonly commitIndex: number;
+  readonly lastIndex: number;
+  /** It has no entries, and has lost none. */
+  readonly isEmpty: boolean;
 }
 
 /** The storage of a `GroupStore`, without Node's APIs. For each group, the caller runs one operation at a time. */
@@ -64,6 +78,26 @@ export class GroupStorage {
         yield* wait<void>((done) => snapshots.release(groupId, done));
       },
     };
+  }
+
+  /** Reads the log of a group that is not open, after the last writes of its replica. */
+  *positionOf(groupId: number): Task<StoredPosition> {
+    const { log } = this.#options;
+    try {
+      const stored = yield* wait<RecoveredLog>((done) => log.recover(groupId, done));
+      const { base, entries, hardState, loss, storage } = stored;
+      const named = entries.findLast(({ kind, command }) => kind === 'noop' && decodeStorages(command));
+      const lastIndex = base.index + entries.length;
+      return {
+        log: logName(storage?.log || ((named && decodeStorages(named.command)?.log) ?? 0)),
+        term: hardState.term,
+        commitIndex: base.index,
+        lastIndex,
+        isEmpty: lastIndex === 0 && (loss ?? storage?.loss) === undefined,
+      };
+    } finally {
+      log.release(groupId);
+    }
   }
 
   /** The group must not be open. */

@@ -39,6 +39,12 @@ export type {
 } from './core/types.ts';
 export { isRestoredFrom } from './core/origin.ts';
 export type { Annotations, LogLoss } from './core/storages.ts';
+export {
+  GroupStorage,
+  type GroupStorageOptions,
+  type OpenGroup,
+  type StoredPosition,
+} from './group-storage.ts';
 export { MemoryLogStorage } from './memory-storage.ts';
 export type {
   ApplyBatch,

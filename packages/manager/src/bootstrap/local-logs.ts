@@ -24,9 +24,13 @@ export interface LocalLogsOptions {
   readonly admission: Admission;
   /** The logs were on disk before this start, so their content is unknown until they are replayed. */
   readonly isReplaying: boolean;
-  readonly catalogue: Pick<NodeCatalogue, 'awaitsCount' | 'get'>;
-  /** Deletes the closed logs and opens new ones, by group. */
-  readonly reopen: (as: NewLog, term: number) => Promise<ReadonlyMap<number, CompleteLog>>;
+  readonly catalogue: Pick<
+    NodeCatalogue,
+    'awaitsCount' | 'get' | 'hostsEveryShard' | 'isFounded' | 'whenFounded'
+  >;
+  readonly stopShards: () => Promise<void>;
+  /** Deletes the closed logs and opens new ones. @returns the main log. */
+  readonly reopen: (as: NewLog, term: number) => Promise<CompleteLog | null>;
 }
 
 const isIsolated = (admission: Admission): boolean => admission === 'isolated' || admission === 'fenced';
@@ -46,13 +50,6 @@ export class LocalLogs {
     enter: (call, options) => (this.#mayEnter(call) ? null : this.#enterLater(call, options)),
     isMasked: () => this.isIsolated,
     isRemoved: () => this.#isRemoved,
-  };
-  readonly #shardGate: Gate = {
-    ...this.#gate,
-    enter: (call, options) =>
-      call === 'write' && this.#options.catalogue.awaitsCount
-        ? this.#enterWithCount(options)
-        : this.#gate.enter(call, options),
   };
   #admission: Admission;
   /** Something was written to one of the logs, or may have been. It never changes back. */
@@ -85,11 +82,13 @@ export class LocalLogs {
     this.#isolationListeners.push(listener);
   }
 
-  /** Puts an open log under the control of bootstrap. */
-  wrap(group: number, log: CompleteLog): CompleteLog {
-    const replaceable = new ReplaceableLog(log, group === mainGroup ? this.#gate : this.#shardGate);
-    this.#logs.set(group, replaceable);
-    return replaceable.component;
+  /** The log of a group under the control of bootstrap, which is closed at first. Ask for the main group first. */
+  slotOf(group: number): ReplaceableLog {
+    const slot =
+      this.#logs.get(group) ??
+      new ReplaceableLog(null, group === mainGroup ? this.#gate : this.#shardGate(group));
+    this.#logs.set(group, slot);
+    return slot;
   }
 
   /**
@@ -122,7 +121,9 @@ export class LocalLogs {
   }
 
   inspect(): LocalLog | null {
-    const all = Array.from(this.#logs.values(), (log) => log.status());
+    const all = [...this.#logs].flatMap(([group, log]) =>
+      group === mainGroup || log.isOpen ? log.status() : [],
+    );
     const [data] = all;
     if (data === undefined) return null;
     const { standing, voters, learners, term, leaderId, lastIndex } = data;
@@ -142,7 +143,9 @@ export class LocalLogs {
       isBlank: lastIndex === 0,
       content: this.#hasContent ? 'some' : this.#isReplaying ? 'unknown' : 'none',
       isReplica: this.#isReplica,
-      fewestVoters: Math.min(...all.map(committedVoters)),
+      fewestVoters: Math.min(
+        ...(this.#options.catalogue.hostsEveryShard ? all : [data]).map(committedVoters),
+      ),
     };
   }
 
@@ -171,11 +174,15 @@ export class LocalLogs {
     try {
       if (this.#hasContent)
         throw managerError('MANAGER_INTERNAL', 'A Raft log with data must not be discarded.');
-      await Promise.all(Array.from(this.#logs.values(), (log) => log.close()));
+      await Promise.all([
+        ...Array.from(this.#logs.values(), (log) => log.close()),
+        this.#options.stopShards(),
+      ]);
       // A listed voter is a member of the new log too, and must not keep what it has built on the old one.
       this.#refresh();
       this.#isReplaying = this.#isReplica = this.#isRemoved = false;
-      for (const [group, log] of await this.#options.reopen(as, term)) this.#logs.get(group)?.follow(log);
+      const data = await this.#options.reopen(as, term);
+      if (data !== null) this.slotOf(mainGroup).follow(data);
     } catch (error) {
       const failure = asClusterError(error);
       for (const log of this.#logs.values()) log.emit({ type: 'Failed', error: failure });
@@ -194,10 +201,27 @@ export class LocalLogs {
     return true;
   }
 
-  async #enterWithCount({ timeoutMs = gateTimeoutMs, signal }: GateOptions): Promise<void> {
-    const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
-    await this.#options.catalogue.get(deadline);
-    await this.#gate.enter('write', { timeoutMs: deadline.leftMs, signal });
+  /** A shard takes no write before the catalogue has the count. A placed one also waits until that has its log ID, as do its moves. */
+  #shardGate(group: number): Gate {
+    const { catalogue, clock } = this.#options;
+    const logId = (): string | null => this.slotOf(group).logId;
+    const enterLater = async (
+      call: GatedCall,
+      { timeoutMs = gateTimeoutMs, signal }: GateOptions,
+    ): Promise<void> => {
+      const deadline = new Deadline(clock, timeoutMs, signal);
+      if (call === 'write' && catalogue.awaitsCount) await catalogue.get(deadline);
+      if (this.slotOf(group).isOpen) await catalogue.whenFounded(group, logId, deadline);
+      await this.#gate.enter(call, { timeoutMs: deadline.leftMs, signal });
+    };
+    const mustWait = (call: GatedCall): boolean =>
+      (call === 'write' && catalogue.awaitsCount) ||
+      (call !== 'read' && !catalogue.isFounded(group, logId()));
+    return {
+      ...this.#gate,
+      enter: (call, options) =>
+        mustWait(call) ? enterLater(call, options) : this.#gate.enter(call, options),
+    };
   }
 
   async #enterLater(call: GatedCall, { timeoutMs = gateTimeoutMs, signal }: GateOptions): Promise<void> {

@@ -4,9 +4,12 @@
  */
 import type { Disk } from '@cluster/core';
 import type { RaftChannel } from '@cluster/raft';
+import type { StateMachine } from '@cluster/transactions';
 import type { ManagerConfig } from '../config.ts';
 import type { CompleteLog } from '../replication/ports.ts';
-import { Logs, type LogsOptions } from '../replication/raft-groups.ts';
+import { mainGroup } from '../replication/durable-state.ts';
+import { ShardHost, type ShardHostOptions } from '../replication/hosting/shard-host.ts';
+import { Logs, type LogsOptions, type ReplicatedMachine } from '../replication/raft-groups.ts';
 import {
   deleteLogs,
   hasJoinedOthers,
@@ -24,6 +27,7 @@ export interface OpenedLogs {
   readonly logs: Logs;
   /** By group; none on a gateway. */
   readonly opened: ReadonlyMap<number, CompleteLog>;
+  readonly shardHost: ShardHost;
   readonly localLogs: LocalLogsComponent;
   readonly isolation: Pick<LocalLogs, 'isIsolated' | 'isProvisional' | 'onIsolationChanged'>;
 }
@@ -60,7 +64,7 @@ const mutable = (channel: RaftChannel, local: LocalLogs): RaftChannel => ({
 export async function openLocalLogs(
   disk: Disk,
   catalogue: NodeCatalogue,
-  options: Omit<LogsOptions, 'voters'>,
+  options: Omit<LogsOptions, 'voters'> & Pick<ShardHostOptions, 'folder' | 'shards'>,
 ): Promise<OpenedLogs> {
   const { config, machines, nodeId, ports } = options;
   const hasVoterList = config.voters !== undefined;
@@ -80,27 +84,49 @@ export async function openLocalLogs(
     admission: stored.fencedBy.length > 0 ? 'fenced' : mustDiscover && !hasLog ? 'isolated' : 'held',
     isReplaying: hasLog,
     catalogue,
+    stopShards: () => shardHost.stop(),
     reopen: async (as, term) => {
       const initial = { alone: [nodeId], waiting: [], configured: listed }[as];
       hasJoined = initial.length === 0;
+      await shardHost.discard();
       await catalogue.discard();
       await deleteLogs(disk, hasJoined, hasVoterList);
       logs.startOver(initial, term);
-      return logs.open();
+      return open();
     },
   });
-  const logs: Logs = new Logs({
+  const watched = new WeakMap<StateMachine, StateMachine>();
+  const machineOf = ({ group, stateMachine }: ReplicatedMachine): StateMachine => {
+    const machine =
+      watched.get(stateMachine) ??
+      restoreOnce(local.watching(stateMachine, mayBeDiscarded, options.latency?.stopwatch('apply', group)));
+    watched.set(stateMachine, machine);
+    return machine;
+  };
+  const logs: Logs = new Logs({ ...options, voters, channel: mutable(options.channel, local) });
+  const shardHost: ShardHost = new ShardHost({
     ...options,
-    voters,
-    channel: mutable(options.channel, local),
-    machines: machines.map(({ group, stateMachine }) => ({
-      group,
-      stateMachine: restoreOnce(
-        local.watching(stateMachine, mayBeDiscarded, options.latency?.stopwatch('apply', group)),
-      ),
-    })),
+    shards: options.shards.filter(({ group }) => group !== mainGroup),
+    logs,
+    catalogue,
+    machineOf,
+    slotOf: (group) => local.slotOf(group),
   });
-  const opened = new Map([...(await logs.open())].map(([group, log]) => [group, local.wrap(group, log)]));
+  const open = async (): Promise<CompleteLog | null> => {
+    const data = await logs.openMain(machineOf(machines[0] as ReplicatedMachine));
+    try {
+      if (data !== null) await shardHost.start(data);
+      return data;
+    } catch (error) {
+      await data?.stop();
+      throw error;
+    }
+  };
+  const opened = new Map(
+    voters === null ? [] : machines.map(({ group }) => [group, local.slotOf(group).component]),
+  );
+  const data = await open();
+  if (data !== null) local.slotOf(mainGroup).follow(data);
   let storing = Promise.resolve();
   const localLogs: LocalLogsComponent = {
     stored,
@@ -116,5 +142,5 @@ export async function openLocalLogs(
     admit: (admission) => local.admit(admission),
     onFirstWrite: (refresh) => local.onFirstWrite(refresh),
   };
-  return { logs, opened, localLogs, isolation: local };
+  return { logs, opened, shardHost, localLogs, isolation: local };
 }

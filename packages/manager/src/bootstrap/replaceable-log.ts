@@ -38,14 +38,17 @@ export class ReplaceableLog {
   readonly #gate: Gate;
   readonly #listeners: ((change: LogChange) => void)[] = [];
   #current: CompleteLog | null = null;
+  /** The replica that is being closed, whose calls the listeners redirect. */
+  #leaving: CompleteLog | null = null;
   #failure: LogChange | null = null;
+  #logId: string | null = null;
   #whileClosed = noStatus;
 
-  constructor(first: CompleteLog, gate: Gate) {
+  constructor(first: CompleteLog | null, gate: Gate) {
     this.#gate = gate;
     const current = (): CompleteLog => {
       if (this.#current !== null) return this.#current;
-      throw managerError('MANAGER_NO_LEADER', 'The Raft log of this node is being replaced.', {
+      throw managerError('MANAGER_NO_LEADER', 'The Raft log of this node is closed, or is being replaced.', {
         retry: 'safe',
       });
     };
@@ -87,7 +90,7 @@ export class ReplaceableLog {
       position: () => asMember(this.#current?.position() ?? noStatus),
       applyAtOnce: () => this.#current?.applyAtOnce(),
       onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
-      failCalls: (error) => this.#current?.failCalls(error),
+      failCalls: (error) => (this.#leaving ?? this.#current)?.failCalls(error),
       hasFailed: () => this.#current?.hasFailed() ?? false,
       hasUnappliedCommands: (options) => this.#current?.hasUnappliedCommands(options) ?? false,
       stayAwake: () => this.#current?.stayAwake(),
@@ -102,7 +105,7 @@ export class ReplaceableLog {
       },
       stop: async () => this.#current?.stop(),
     };
-    this.follow(first);
+    if (first !== null) this.follow(first);
   }
 
   /** The status without the mask. */
@@ -112,11 +115,34 @@ export class ReplaceableLog {
 
   follow(log: CompleteLog): void {
     this.#current = log;
+    this.#logId = null;
     this.#failure = null;
     log.onEvent((change) => {
       const isOfLeadership = change.type === 'LeaderChanged' || change.type === 'RoleChanged';
       if (this.#current === log && !(isOfLeadership && this.#gate.isMasked())) this.emit(change);
     });
+  }
+
+  /** The committed log ID. Every write needs it, and it never changes, so it is cached. */
+  get logId(): string | null {
+    return this.#current && (this.#logId ??= this.#current.status().log ?? null);
+  }
+
+  get isOpen(): boolean {
+    return this.#current !== null;
+  }
+
+  /** For the replica of a shard, which opens and closes while the node runs. The caller stops the former one. */
+  replace(log: CompleteLog | null): void {
+    const { role, leaderId, term } = this.component.status();
+    this.#leaving = this.#current;
+    this.#current = this.#failure = null;
+    this.#whileClosed = noStatus;
+    if (log !== null) this.follow(log);
+    this.emit({ type: 'Replaced' });
+    this.#leaving = null;
+    if (role !== 'follower') this.emit({ type: 'RoleChanged', role: 'follower', term });
+    if (leaderId !== null) this.emit({ type: 'LeaderChanged', leaderId: null, term });
   }
 
   /** Emits the change of leadership that putting on or taking off the mask amounts to. */

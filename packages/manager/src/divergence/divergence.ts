@@ -1,6 +1,6 @@
 /** Finds the replicas of a node that cannot be trusted: those that have diverged from the majority, and unverified ones. */
 import type { TimerHandle } from '@cluster/core';
-import type { ReplicaChecksums } from '@cluster/transactions';
+import type { Database, ReplicaChecksums } from '@cluster/transactions';
 import type { CompleteContext } from '../context.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
@@ -26,7 +26,8 @@ const call = { timeoutMs: 5000, failFast: true };
 export interface DivergenceOptions {
   readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
-  readonly replicas: Pick<Replicas, 'databases' | 'groups' | 'logOf' | 'serving'>;
+  readonly replicas: Pick<Replicas, 'databases' | 'logOf' | 'serving'>;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly reports: Pick<VoterReports, 'all' | 'onReport'>;
   /** This replica and another differ. */
   readonly onDiverged: (problem: string) => void;
@@ -51,12 +52,12 @@ export class Divergence {
   readonly #options: DivergenceOptions;
   readonly #watched = new Map<number, Watched>();
   /** Remove the listeners from the databases, which may outlive the node. */
-  readonly #unsubscribes: ((() => void) | undefined)[] = [];
+  readonly #unsubscribes: (() => void)[] = [];
   #timer: TimerHandle | null = null;
 
   constructor(options: DivergenceOptions) {
     this.#options = options;
-    const { messenger, replicas, reports } = options;
+    const { logs, messenger, replicas, reports } = options;
     handleControl(messenger, controlMessages.checksum, (request) => ({
       checksum: this.#watched.get(request.group)?.vote.serve(request) ?? null,
     }));
@@ -69,11 +70,15 @@ export class Divergence {
       ({ group, index }) => this.#watched.get(group)?.versions?.status(index) ?? noEngine,
     );
     for (const shard of replicas.databases) {
-      this.#unsubscribes.push(shard.database.onProblem?.((problem) => this.#report(shard.group, problem)));
-      const { checksums } = shard.database;
-      if (checksums !== undefined) this.#watched.set(shard.group, this.#watch(shard, checksums));
+      this.#unsubscribes.push(shard.follow((database) => this.#follow(shard, database)));
+      logs.get(shard.group)?.onEvent(({ type }) => {
+        if (type === 'StateCorrupt' || type === 'SnapshotInstalled')
+          this.#watched.get(shard.group)?.samples.clear();
+        // No read may see the data of a reopened replica before this check.
+        else if (type === 'Replaced') this.#guarded(() => this.#checkUnverified());
+      });
     }
-    if (this.#watched.size === 0) return;
+    if (replicas.databases.every(({ database }) => database.checksums === undefined)) return;
     reports.onReport(() => this.#guarded(() => this.#checkUnverified()));
     this.#poll(1);
     this.#schedule(2);
@@ -86,13 +91,20 @@ export class Divergence {
 
   stop(): void {
     this.#timer?.cancel();
-    for (const unsubscribe of this.#unsubscribes.splice(0)) unsubscribe?.();
-    for (const { comparison, indexChecks, vote } of this.#watched.values()) {
-      indexChecks?.stop();
-      comparison?.stop();
-      vote.stop();
-    }
-    this.#watched.clear();
+    for (const unsubscribe of this.#unsubscribes.splice(0)) unsubscribe();
+  }
+
+  #follow(shard: Shard, database: Database): () => void {
+    const unsubscribe = database.onProblem?.((problem) => this.#report(shard.group, problem));
+    const watched = database.checksums && this.#watch(shard, database.checksums);
+    if (watched !== undefined) this.#watched.set(shard.group, watched);
+    return () => {
+      unsubscribe?.();
+      this.#watched.delete(shard.group);
+      watched?.indexChecks?.stop();
+      watched?.comparison?.stop();
+      watched?.vote.stop();
+    };
   }
 
   #report(group: number, problem: string): void {
@@ -113,7 +125,7 @@ export class Divergence {
   }
 
   #watch(shard: Shard, checksums: ReplicaChecksums): Watched {
-    const { group, name } = shard;
+    const { group } = shard;
     const { context, messenger, onBug, replicas } = this.#options;
     const { clock, nodeId, tracer } = context;
     const logOf = (): CompleteLog | null => replicas.logOf(group);
@@ -161,11 +173,6 @@ export class Divergence {
               .catch(onBug),
         ),
     });
-    replicas.groups
-      .find((one) => one.name === name)
-      ?.log.onEvent(({ type }) => {
-        if (type === 'StateCorrupt' || type === 'SnapshotInstalled') samples.clear();
-      });
     return {
       shard,
       checksums,

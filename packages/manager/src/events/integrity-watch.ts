@@ -48,10 +48,15 @@ export function watchIntegrity(
     metrics.add('replica_repairs');
     publish({ type: 'ReplicaRepaired', database, part });
   };
+  const readStatus = (): void => {
+    corrupt.clear();
+    for (const part of corruptParts(database, log.status())) found(part);
+  };
   log.onEvent((change) => {
     if (change.type === 'StateCorrupt') found(corruptPart(database, 'data', change.reason));
     else if (change.type === 'StateRepaired') repaired('data');
     else if (change.type === 'LogRepaired') repaired('log');
+    else if (change.type === 'Replaced') readStatus();
   });
-  for (const part of corruptParts(database, log.status())) found(part);
+  readStatus();
 }

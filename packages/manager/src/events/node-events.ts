@@ -93,6 +93,7 @@ export class NodeEvents {
       case 'StrangerHeard':
         return this.publish(change);
       case 'LeftOut':
+      case 'Replaced':
       case 'SnapshotTaken':
       case 'SnapshotInstalled':
       case 'SnapshotFailed':

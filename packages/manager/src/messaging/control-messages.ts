@@ -473,6 +473,13 @@ export const controlMessages = {
     request: empty,
     response: json('node diagnosis', health.nodeDiagnosisSchema, perGroupBytesMax),
   }),
+  /** The leader of a shard asks a node to open a replica. The response says why it has none; null: the replica runs. */
+  openReplica: since('0.8', {
+    id: extended(85),
+    from: nodes,
+    request: json('request for a replica', z.object({ group: index, log: z.string().max(64) })),
+    response: json('response to a request for a replica', z.string().nullable(), 4 * kibi),
+  }),
   /** The cluster's shards; null if the node cannot confirm them now. */
   catalogue: since('0.8', {
     id: extended(36),

@@ -25,6 +25,9 @@ const markerOf = (logDir: string): string =>
 const describeGroup = (group: number): string =>
   group === mainGroup ? 'the main database' : `the shard with Raft group ${group}`;
 
+const describeMismatch = (directory: string, owner: number, group: number): string =>
+  `The database directory ${directory} belongs to ${describeGroup(owner)}, not to ${describeGroup(group)}.`;
+
 /**
  * Checks all directories, and changes none.
  * @param logDirs the `logDir` of each database, by Raft group.
@@ -52,13 +55,9 @@ export async function checkDatabaseDirectories(
         : (former[0] ?? group));
     if (!(await holdsData(marker))) empty.push({ group, marker });
     else if (owner !== group)
-      throw managerError(
-        'MANAGER_DATA_FOREIGN',
-        `The database directory ${directory} belongs to ${describeGroup(owner)}, not to ${describeGroup(group)}.`,
-        {
-          advice: `Give each database the group and the directory that it had, which ${marked === null ? join(dataDir, databasesFile) : marker} records. No data has changed. If that setting was wrong from this node's first start, empty all its directories instead.`,
-        },
-      );
+      throw managerError('MANAGER_DATA_FOREIGN', describeMismatch(directory, owner, group), {
+        advice: `Give each database the group and the directory that it had, which ${marked === null ? join(dataDir, databasesFile) : marker} records. No data has changed. If that setting was wrong from this node's first start, empty all its directories instead.`,
+      });
     if (marked !== group && claims.filter((other) => other.marker === marker).length === 1)
       unmarked.push({ group, marker });
   }
@@ -67,14 +66,21 @@ export async function checkDatabaseDirectories(
     (message: string) =>
     (error: unknown): void =>
       logger.log('warn', message, { error: describeError(error) });
-  const claim = async (): Promise<void> => {
-    await Promise.all(
-      unmarked.map(({ group, marker }) =>
-        promisify(makeFolder)(dirname(marker))
-          .then(() => replaceStateFile(fileDisk(dirname(marker)), basename(marker), encodeJson({ group })))
-          .catch(warn('cannot record the Raft group in a database directory')),
-      ),
-    );
+  const mark = ({ group, marker }: (typeof claims)[number]): Promise<void> =>
+    promisify(makeFolder)(dirname(marker))
+      .then(() => replaceStateFile(fileDisk(dirname(marker)), basename(marker), encodeJson({ group })))
+      .catch(warn('cannot record the Raft group in a database directory'));
+  const bind = async (group: number): Promise<void> => {
+    const own = claims.find((one) => one.group === group);
+    const marked = own && (await groupIn(own.marker));
+    if (own === undefined || marked === group) return;
+    if (marked == null || !(await holdsData(own.marker))) return mark(own);
+    throw managerError('MANAGER_DATA_FOREIGN', describeMismatch(dirname(own.marker), marked, group), {
+      advice: 'Move that directory away. No data has changed.',
+    });
+  };
+  const claim = async (later: readonly number[] = []): Promise<void> => {
+    await Promise.all(unmarked.filter(({ group }) => !later.includes(group)).map(mark));
     await recordDirectories(
       dataDir,
       recorded,
@@ -94,6 +100,7 @@ export async function checkDatabaseDirectories(
       recorded.has(group) && recorded.get(group) !== dirname(marker) ? group : [],
     ),
     claim,
+    bind,
     unclaim: (isLogEmpty) =>
       unclaim(empty.filter(({ group }) => isLogEmpty(group))).catch(
         warn('cannot release the unused database directories'),

@@ -12,7 +12,7 @@ const low = { ratio: 0.1, bytes: 1024 * mebibyte };
 
 export interface DiskMetricsOptions {
   readonly dataDir: string;
-  readonly databases: readonly Pick<Shard, 'database' | 'group'>[];
+  readonly databases: readonly (Pick<Shard, 'database' | 'group'> & Partial<Pick<Shard, 'isReleased'>>)[];
   readonly metrics: Metrics;
   readonly logger: Logger;
 }
@@ -48,7 +48,8 @@ export class DiskMetrics {
   async #measure(): Promise<void> {
     const { databases, metrics, logger } = this.#options;
     for (const directory of this.#directories) await this.#measureDisk(directory);
-    for (const { group, database } of databases) {
+    for (const { group, database, isReleased = false } of databases) {
+      if (isReleased) continue;
       // Lets an idle database notice that its disk is full, or has space again.
       askUser(logger, 'database.obstacle()', () => database.obstacle?.());
       if (database.monitoredFiles === undefined) continue;
@@ -62,6 +63,9 @@ export class DiskMetrics {
   async #measureDisk(directory: string): Promise<void> {
     const { metrics, logger } = this.#options;
     const stats = await statfs(directory).catch(() => null);
+    // The replica of a shard has moved away.
+    if (stats === null)
+      for (const name of ['disk_free_bytes', 'disk_size_bytes']) metrics.remove?.(name, { directory });
     // Some file systems report no size.
     if (stats === null || stats.blocks === 0 || this.#isStopped) return;
     const [freeBytes, sizeBytes] = [stats.bavail * stats.bsize, stats.blocks * stats.bsize];

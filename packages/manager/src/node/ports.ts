@@ -16,6 +16,7 @@ import { DiskMetrics } from './disk-metrics.ts';
 import { openEtcdStore } from './open-etcd-store.ts';
 import { checkDatabaseDirectories } from './database-directories.ts';
 import type { CertificateRenewal } from './renewal.ts';
+import { shardDirectoriesIn } from './shard-directories.ts';
 import type { LoadedTls } from './tls.ts';
 
 export interface NodePortsInput {
@@ -82,6 +83,7 @@ export function nodePorts({
     return {
       disk: fileDisk(dataDir),
       databases: directories,
+      shardDirectories: shardDirectoriesIn(dataDir),
       openLogs: (name, wal = {}, onDiskProblem) =>
         openLogFolder({ dataDir: join(dataDir, name), nodeId, wal, metrics, onDiskProblem }),
       release: async () => {

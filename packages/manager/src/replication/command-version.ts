@@ -12,6 +12,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
 import type { CompleteLog } from './ports.ts';
+import type { Shard } from './shard.ts';
 
 const pollMs = 1000;
 const timeoutMs = 5000;
@@ -21,7 +22,7 @@ export interface CommandVersionsOptions {
   readonly clock: Clock;
   readonly tracer?: Tracer | undefined;
   readonly messenger: MessengerComponent;
-  readonly databases: readonly { readonly group: number; readonly database: Database }[];
+  readonly databases: readonly Pick<Shard, 'database' | 'follow' | 'group'>[];
   /** Null while this node is not a member of the Raft group. */
   readonly logOf: (group: number) => CompleteLog | null;
   readonly onBug: (error: unknown) => void;
@@ -29,34 +30,21 @@ export interface CommandVersionsOptions {
 
 export class CommandVersions {
   readonly #options: CommandVersionsOptions;
-  readonly #upgrades: CommandVersionUpgrade[] = [];
+  readonly #upgrades = new Set<CommandVersionUpgrade>();
+  readonly #unfollows: (() => void)[];
   #timer: TimerHandle | null = null;
 
   constructor(options: CommandVersionsOptions) {
     this.#options = options;
-    const { nodeId, clock, tracer, databases, logOf, messenger, onBug } = options;
+    const { clock, databases, logOf, messenger } = options;
     handleControl(messenger, controlMessages.commandRules, ({ group }) => ({
       rules: databases.find((one) => one.group === group)?.database.rules?.newest ?? 0,
       appliedIndex: logOf(group)?.status().appliedIndex ?? 0,
     }));
-    for (const { group, database } of databases) {
-      database.watchCopies?.((index) => this.#hasAppliedElsewhere(group, index));
-      if (database.rules === undefined) continue;
-      this.#upgrades.push(
-        new CommandVersionUpgrade({
-          nodeId,
-          group,
-          clock,
-          tracer,
-          onBug,
-          rules: database.rules,
-          members: () => this.#members(group),
-          versionOf: (member, done) =>
-            void complete(async () => (await this.#request(member, group)).rules, done),
-        }),
-      );
-    }
-    if (this.#upgrades.length === 0) return;
+    this.#unfollows = databases.map((shard) =>
+      shard.follow((database) => this.#watch(shard.group, database)),
+    );
+    if (databases.every(({ database }) => database.rules === undefined)) return;
     // A new cluster need not wait for the timer.
     messenger.onPeer(({ up }) => {
       if (up) this.#check();
@@ -68,7 +56,29 @@ export class CommandVersions {
 
   stop(): void {
     this.#timer?.cancel();
-    for (const upgrade of this.#upgrades.splice(0)) upgrade.stop();
+    for (const unfollow of this.#unfollows.splice(0)) unfollow();
+  }
+
+  #watch(group: number, database: Database): (() => void) | undefined {
+    const { nodeId, clock, tracer, onBug } = this.#options;
+    database.watchCopies?.((index) => this.#hasAppliedElsewhere(group, index));
+    if (database.rules === undefined) return undefined;
+    const upgrade = new CommandVersionUpgrade({
+      nodeId,
+      group,
+      clock,
+      tracer,
+      onBug,
+      rules: database.rules,
+      members: () => this.#members(group),
+      versionOf: (member, done) =>
+        void complete(async () => (await this.#request(member, group)).rules, done),
+    });
+    this.#upgrades.add(upgrade);
+    return () => {
+      this.#upgrades.delete(upgrade);
+      upgrade.stop();
+    };
   }
 
   readonly #tick = (): void => {

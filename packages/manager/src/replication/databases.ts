@@ -6,7 +6,7 @@ import type { ManagerConfig } from '../config.ts';
 import type { PlacementSettings } from '../context.ts';
 import { managerError } from '../errors.ts';
 import { mainGroup } from './durable-state.ts';
-import { Shard } from './shard.ts';
+import { Shard, type ShardOptions } from './shard.ts';
 import { countedShards, firstShardGroup, lastShardGroup, type ShardInfo } from './catalogue/catalogue.ts';
 
 /** A replicated database in addition to the main one, with its own Raft group and its own leader. */
@@ -104,9 +104,10 @@ export async function openCountedShards(
   others: Omit<DatabasesInput, 'shards'>,
   clock: Clock,
 ): Promise<readonly Shard[]> {
-  const shards: ShardInput[] = [];
+  const shards: (ShardInput & Pick<ShardOptions, 'reopen'>)[] = [];
   try {
-    for (const place of places) shards.push({ ...place, database: await counted.open(place) });
+    for (const place of places)
+      shards.push({ ...place, database: await counted.open(place), reopen: () => counted.open(place) });
     const checked = checkDatabases({ ...others, shards }, clock);
     const logDirs = checked.flatMap(({ database }) => database.logDir ?? []);
     if (new Set(logDirs).size < logDirs.length)
@@ -128,7 +129,7 @@ export const openCountedShardsSync = (counted: CountedShards): readonly ShardInp
   shardPlaces(counted, (name) => name).map((place) => {
     const database = counted.open(place);
     if ('then' in Object(database)) refuse('shards.open() of a simulated manager must not return a promise');
-    return { ...place, database: database as Database };
+    return { ...place, database: database as Database, reopen: () => counted.open(place) };
   });
 
 /** @returns the databases, sorted by group. @throws ClusterError `MANAGER_CONFIG_INVALID` */

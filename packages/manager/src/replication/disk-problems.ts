@@ -55,14 +55,20 @@ export class DiskProblems {
   }
 
   /** Listens to the databases until {@link stop}. */
-  watch(shards: readonly Pick<Shard, 'database' | 'group'>[]): void {
-    for (const { database, group } of shards) {
-      const stop = database.onDiskProblem?.((error, isPaused = true) =>
+  watch(shards: readonly Pick<Shard, 'follow' | 'group'>[]): void {
+    for (const shard of shards) {
+      const report = (error: ClusterError | null, isPaused = true): void =>
         isPaused
-          ? this.#report(databaseKey(group), 'database', error)
-          : this.#report(`writes ${group}`, 'writes', error),
-      );
-      if (stop !== undefined) this.#watches.push(stop);
+          ? this.#report(databaseKey(shard.group), 'database', error)
+          : this.#report(`writes ${shard.group}`, 'writes', error);
+      const unfollow = shard.follow((database) => {
+        const stop = database.onDiskProblem?.(report);
+        return () => {
+          stop?.();
+          for (const isPaused of [true, false]) report(null, isPaused);
+        };
+      });
+      this.#watches.push(unfollow);
     }
   }
 

@@ -86,6 +86,8 @@ export type LogChange =
   | { readonly type: 'StateCorrupt'; readonly reason: string }
   | { readonly type: 'StateRepaired'; readonly index: number }
   | { readonly type: 'LogRepaired' }
+  /** The local replica of a shard has opened or closed. Earlier events, also a failure, were about another replica. */
+  | { readonly type: 'Replaced' }
   | { readonly type: 'Overflow' };
 
 /** A command that is in the log, and its result. */

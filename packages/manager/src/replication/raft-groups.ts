@@ -24,6 +24,7 @@ import { mainGroup, groupNameOf, raftGroups } from './durable-state.ts';
 import { followMembers } from './follow-members.ts';
 import { awaitFounding, decideFoundings } from './founding/founding-adapter.ts';
 import type { GroupFoundings } from './founding/group-foundings.ts';
+import type { ShardDirectories } from './hosting/ports.ts';
 import type { LeadershipTransfers } from './leadership-transfers.ts';
 import { deleteLogsIn, holdsLogIn } from './log-directories.ts';
 import { logComponent } from './raft-adapter.ts';
@@ -37,12 +38,22 @@ export interface LogFolder {
   readonly close: () => Promise<void>;
 }
 
+/** A directory whose log is timed and throttled. */
+export interface WatchedFolder extends LogFolder {
+  readonly unwatched: RaftPorts['storage'];
+}
+
 /** The directories of a node's databases, none of which belongs to another group. */
 export interface DatabaseDirectories {
   /** The groups that have a new, empty directory instead of that of the last start. */
   readonly replaced: readonly number[];
-  /** Binds them to their groups. Call it once the other checks of the settings have passed. */
-  claim(): Promise<void>;
+  /**
+   * Binds them to their groups. Call it once the other checks of the settings have passed.
+   * @param later the groups that get a directory only with a replica, through `bind`.
+   */
+  claim(later?: readonly number[]): Promise<void>;
+  /** @throws ClusterError `MANAGER_DATA_FOREIGN` if the directory holds another group's data. */
+  bind(group: number): Promise<void>;
   /** Undoes that for those that were empty, and whose Raft log still is. */
   unclaim(isLogEmpty: (group: number) => boolean): Promise<void>;
 }
@@ -57,6 +68,8 @@ export interface NodeFolder {
   ): Promise<LogFolder>;
   /** Absent in memory and in the simulator. */
   readonly databases?: DatabaseDirectories;
+  /** Default: through `disk`. */
+  readonly shardDirectories?: ShardDirectories;
   release(): Promise<void>;
 }
 
@@ -64,6 +77,12 @@ export interface NodeFolder {
 export interface ReplicatedMachine {
   readonly group: number;
   readonly stateMachine: StateMachine;
+}
+
+export interface ShardStart extends ReplicatedMachine {
+  readonly isCounted: boolean;
+  /** Whether an empty log gets the founders of the main log. */
+  readonly mayCofound: boolean;
 }
 
 export interface LogsOptions {
@@ -101,6 +120,8 @@ interface InitialVoters {
   readonly ofEmptyLog: readonly string[];
   /** Release 0.4 derived them from the settings and the main log. Only the oldest logs still need them, which record no voters. */
   readonly derived: readonly string[];
+  /** For a log with entries. Default: `derived`. */
+  readonly ofStoredLog?: readonly string[];
 }
 
 /**
@@ -108,6 +129,7 @@ interface InitialVoters {
  * `maxStalenessMs`.
  */
 const quiescence = { heartbeatMsMax: 100, stalenessMsMin: 5000 } as const;
+const ignore = (): void => undefined;
 const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 * 1024 };
 
 /** Makes a new log start at a term, so that the terms that nodes report keep rising when a log is replaced. */
@@ -182,34 +204,24 @@ export class Logs {
     this.#firstTerm = term;
   }
 
-  /**
-   * Opens the databases' Raft logs, by group; none on a node without a log. The shards share one store on disk, so that writes in
-   * the same tick need only one flush.
-   */
-  async open(): Promise<ReadonlyMap<number, CompleteLog>> {
-    const { config, logger, machines, onError } = this.#options;
-    const [main, ...shards] = machines;
-    if (this.#voters === null || main === undefined) return new Map();
+  /** Opens the main log; null on a node without a log. */
+  async openMain(stateMachine: StateMachine): Promise<CompleteLog | null> {
+    const { config, logger, onError } = this.#options;
+    if (this.#voters === null) return null;
     if (config.dataDir === undefined)
       // A single node has this by default, for development. In a cluster it is a risk: a restarted voter has forgotten its votes.
       logger.log(
         this.#voters.length > 1 ? 'warn' : 'info',
         'the Raft log is in memory only and is lost on restart: set dataDir to make it durable',
       );
-    const ports = { channel: this.channelOf(mainGroup), stateMachine: main.stateMachine };
-    const data = logComponent(
+    const ports = { channel: this.channelOf(mainGroup), stateMachine };
+    return logComponent(
       await this.#start(raftGroups.data.folder, this.#dataSettings(mainGroup), ports, this.#wal, {
         ofEmptyLog: this.#voters,
         derived: this.#voters,
       }),
       onError,
     );
-    try {
-      return new Map([[mainGroup, data], ...(await this.#openShards(shards, data))]);
-    } catch (error) {
-      await data.stop();
-      throw error;
-    }
   }
 
   /** Opens a small Raft group beside the main group; null on a node without a log. */
@@ -248,42 +260,42 @@ export class Logs {
     return deleteLogsIn(this.#options.folder.disk, [name]);
   }
 
-  async #openShards(
-    shards: readonly ReplicatedMachine[],
+  /** The shards share one store on disk, so that writes in the same tick need only one flush. */
+  openShardFolder(): Promise<WatchedFolder> {
+    return this.#openDirectory(raftGroups.shards.folder, this.#wal);
+  }
+
+  /** Starts the replica of a shard in that store, which stays open when the replica stops. */
+  async startShard(
     data: CompleteLog,
-  ): Promise<ReadonlyMap<number, CompleteLog>> {
-    const { onError } = this.#options;
-    const logs = new Map<number, CompleteLog>();
-    if (shards.length === 0) return logs;
-    const opened = await this.#openDirectory(raftGroups.shards.folder, this.#wal);
-    const open = new Set(shards.map(({ group }) => group));
-    const closed = async (group: number): Promise<void> => {
-      if (open.delete(group) && open.size === 0) await opened.close();
+    ports: LogFolder['ports'],
+    { group, stateMachine, isCounted, mayCofound }: ShardStart,
+  ): Promise<CompleteLog> {
+    const channel = this.channelOf(group);
+    // The listeners would keep the stopped replica and its entries in memory.
+    const detach = async (): Promise<void> => {
+      channel.onMessage(ignore);
+      channel.onPeerLost?.(ignore);
     };
-    try {
-      for (const { group, stateMachine } of shards) {
-        const channel = this.channelOf(group);
-        const raft = await this.#startIn(
-          opened,
-          this.#dataSettings(group),
-          { channel, stateMachine },
-          () => closed(group),
-          { ofEmptyLog: this.#cofounders, derived: this.#derivedVoters(data) },
-        );
-        const log = logComponent(raft, onError);
-        const following = this.follow(data, log);
-        const stop = (): Promise<void> => {
-          following.cancel();
-          return log.stop();
-        };
-        logs.set(group, { ...log, stop });
-      }
-      return logs;
-    } catch (error) {
-      for (const log of logs.values()) await log.stop();
-      for (const group of open) await closed(group);
-      throw error;
-    }
+    const raft = await this.#startIn(
+      { ports },
+      this.#dataSettings(group),
+      { channel, stateMachine },
+      detach,
+      {
+        ofEmptyLog: mayCofound ? this.#cofounders : [],
+        derived: mayCofound ? this.#derivedVoters(data) : [],
+        // Its log records its voters, which need not be those of the main group.
+        ...(isCounted && { ofStoredLog: [] }),
+      },
+    );
+    const log = logComponent(raft, this.#options.onError);
+    const following = this.follow(data, log);
+    const stop = (): Promise<void> => {
+      following.cancel();
+      return log.stop();
+    };
+    return { ...log, stop };
   }
 
   #derivedVoters(data: CompleteLog): readonly string[] {
@@ -309,11 +321,15 @@ export class Logs {
     return this.#options.config.raft['wal'] as WalConfigInput | undefined;
   }
 
-  async #openDirectory(name: string, wal: WalConfigInput | undefined): Promise<LogFolder> {
+  async #openDirectory(name: string, wal: WalConfigInput | undefined): Promise<WatchedFolder> {
     const { diskProblems, folder, latency } = this.#options;
     const { ports, close } = await folder.openLogs(name, wal, diskProblems?.ofDirectory(name));
     const storage = latency ? timedStorage(ports.storage, latency.stopwatch('disk', name)) : ports.storage;
-    return { ports: { ...ports, storage: diskProblems?.throttled(storage) ?? storage }, close };
+    return {
+      ports: { ...ports, storage: diskProblems?.throttled(storage) ?? storage },
+      unwatched: ports.storage,
+      close,
+    };
   }
 
   /** Starts a replica in its own subdirectory. */
@@ -334,11 +350,11 @@ export class Logs {
   }
 
   async #startIn(
-    folder: LogFolder,
+    folder: Pick<LogFolder, 'ports'>,
     settings: GroupSettings,
     group: GroupPorts,
     onStop: () => Promise<void>,
-    { ofEmptyLog, derived }: InitialVoters,
+    { ofEmptyLog, derived, ofStoredLog = derived }: InitialVoters,
   ): Promise<Raft> {
     const { config, foundings, nodeId, logger, metrics, tracer, ports } = this.#options;
     const { groupId = mainGroup } = settings;
@@ -355,7 +371,7 @@ export class Logs {
     // Unlike a spread, an assignment also overrides a setting that was given by its former name.
     const merged = Object.assign(withStandardNames<object>(Object.fromEntries(given)), settings);
     const raft = await Raft.start(
-      { ...merged, nodeId, voters: [...(isEmpty ? ofEmptyLog : derived)] },
+      { ...merged, nodeId, voters: [...(isEmpty ? ofEmptyLog : ofStoredLog)] },
       {
         ...folder.ports,
         storage,

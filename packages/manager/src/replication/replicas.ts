@@ -2,7 +2,7 @@
  * The Raft groups of data at a running node: the main group and the shards.
  *
  * A node can be added to a group and removed from it while it runs. Outside the Raft configuration it has no replica, and
- * calls the members instead. It keeps its Raft log open, because it may be added again.
+ * calls the members instead. It keeps its Raft log open, because it may be added again. Only the replica of a placed shard is deleted.
  */
 import type { ClusterError } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
@@ -52,7 +52,6 @@ export interface ReplicasOptions {
 interface Group {
   readonly id: number;
   readonly shard: Shard | undefined;
-  readonly database: Database | null;
   /** Null on a node that is configured as a gateway. */
   readonly log: CompleteLog | null;
   readonly locator: GroupLocator;
@@ -96,7 +95,6 @@ export class Replicas {
       this.#groups.set(id, {
         id,
         shard,
-        database: id === mainGroup ? context.database : (shard?.database ?? null),
         log: logs.get(id) ?? null,
         locator,
         replica: null,
@@ -179,7 +177,8 @@ export class Replicas {
 
   /** Null if another kind of state machine applies the group's log, or the group is not in `shards`. */
   databaseOf(group: number): Database | null {
-    return this.#groups.get(group)?.database ?? null;
+    if (group === mainGroup) return this.#options.context.database;
+    return this.#groups.get(group)?.shard?.database ?? null;
   }
 
   /** Whether the group is a counted shard, whose replica may be closed while the node runs. */
@@ -304,6 +303,7 @@ export class Replicas {
   /** After a failure the local data becomes stale, so the node continues without the replica. */
   #logChanged(group: Group, change: LogChange): void {
     if (change.type === 'Failed') group.failure = change.error;
+    else if (change.type === 'Replaced') group.failure = null;
     this.#refresh(group);
   }
 

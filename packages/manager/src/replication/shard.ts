@@ -1,9 +1,17 @@
 /** A replicated database at this node: the main one or a further shard. */
-import { type CallOptions, type Clock, type Done, toPromise } from '@cluster/core';
+import {
+  type CallOptions,
+  type Clock,
+  type ClusterError,
+  describeError,
+  type Done,
+  toPromise,
+} from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import { wrapStateMachine } from '@cluster/core/support';
 import {
   type Database,
+  type DatabaseTransactions,
   HolderWatch,
   LogParticipant,
   type Participant,
@@ -24,6 +32,8 @@ export interface ShardOptions {
   readonly database: Database;
   readonly clock: Clock;
   readonly position?: number;
+  /** Creates the next database of a counted shard. */
+  readonly reopen?: (() => Database | PromiseLike<Database>) | undefined;
 }
 
 /** The log of a shard, and the proposer that puts commands into the log exactly once. */
@@ -34,12 +44,12 @@ export interface ShardLog {
   verified?(call: CallOptions): Promise<void> | undefined;
 }
 
+/** Starts to use a database. @returns a function that ends this use. */
+type Follower = (database: Database) => (() => void) | void;
+
 export class Shard {
   readonly name: string;
   readonly group: number;
-  readonly database: Database;
-  /** The database's state machine, watched by `watch`. The log has to use this one. */
-  readonly stateMachine: StateMachine;
   /** Its index in the `shards` setting. Only the released `nodeReport` depends on it. */
   readonly position: number;
   readonly watch: HolderWatch;
@@ -50,24 +60,95 @@ export class Shard {
    * Another program has changed the data, and the verdict of `unverified-replica.ts` is pending. No result may be based on it meanwhile.
    */
   isUnverified = false;
+  /** Whether a replica of a shard has been started on the database, which is not released yet. */
+  isInUse = false;
   readonly #clock: Clock;
+  readonly #reopen: ShardOptions['reopen'];
+  readonly #followers = new Map<Follower, ReturnType<Follower>>();
+  #database: Database;
+  #stateMachine: StateMachine;
+  #releasing: Promise<void> | null = null;
 
-  constructor({ name, group, database, clock, position = 0 }: ShardOptions) {
+  constructor({ name, group, database, clock, position = 0, reopen }: ShardOptions) {
     this.position = position;
     this.name = name;
     this.group = group;
-    this.database = database;
+    this.#database = database;
     this.#clock = clock;
-    this.watch = new HolderWatch(() => database.transactions?.holder() ?? null, clock);
+    this.#reopen = reopen;
+    const holder: DatabaseTransactions['holder'] = () =>
+      this.isCounted && !this.isInUse ? null : (this.#database.transactions?.holder() ?? null);
+    this.watch = new HolderWatch(holder, clock);
     this.gate = new WriteGate(clock);
     // The backup's own node may learn of the release much later, because it applies nothing while it takes a snapshot.
     this.watch.onChange((_id, before) => before !== null && this.gate.open(before));
-    this.stateMachine = wrapStateMachine(this.watch.watching(database.stateMachine), {
-      apply: (batch, done, next) => {
-        this.longWrites?.progress.watch();
-        return next(batch, done);
-      },
-    });
+    this.#stateMachine = this.#watched(database);
+  }
+
+  /** A counted shard gets a new one after each replica, so do not keep it: see `follow`. */
+  get database(): Database {
+    return this.#database;
+  }
+
+  /** The database's state machine, watched by `watch`. The log has to use this one. */
+  get stateMachine(): StateMachine {
+    return this.#stateMachine;
+  }
+
+  /** Whether it is one of `shards.count`. The manager then owns its directory, and can replace its database. */
+  get isCounted(): boolean {
+    return this.#reopen !== undefined;
+  }
+
+  get isReleased(): boolean {
+    return this.#releasing !== null;
+  }
+
+  /** Calls the follower with this database and each later one. Each use ends before the release. @returns a function that ends all. */
+  follow(follower: Follower): () => void {
+    this.#followers.set(follower, this.isReleased ? undefined : follower(this.#database));
+    return () => {
+      this.#followers.get(follower)?.();
+      this.#followers.delete(follower);
+    };
+  }
+
+  /** Calls the listener with each later database. @returns a function that removes the listener. */
+  onReplaced(listener: (database: Database) => void): () => void {
+    const first = this.#database;
+    return this.follow((database) => void (database === first || listener(database)));
+  }
+
+  /** Releases the database, once. Its replica must have stopped. */
+  release(): Promise<void> {
+    if (this.#releasing !== null) return this.#releasing;
+    const database = this.#database;
+    this.#releasing = Promise.resolve().then(() => database.released?.());
+    this.isInUse = false;
+    for (const [follower, end] of this.#followers) {
+      this.#followers.set(follower, undefined);
+      end?.();
+    }
+    if (this.isCounted) this.watch.reset(this.#closed());
+    return this.#releasing;
+  }
+
+  /** Replaces a released database. Calls must not overlap. @throws ClusterError `MANAGER_CONFIG_INVALID` */
+  async renew(): Promise<void> {
+    if (!this.isReleased || this.#reopen === undefined) return;
+    try {
+      const database = await this.#reopen();
+      if (typeof database?.stateMachine?.apply !== 'function' || database === this.#database)
+        throw new TypeError('it must return a new database at each call');
+      this.#stateMachine = this.#watched(database);
+      this.#database = database;
+    } catch (cause) {
+      const problem = `shards.open() failed for ${this.name}: ${describeError(cause)}.`;
+      throw managerError('MANAGER_CONFIG_INVALID', problem, { cause });
+    }
+    this.#releasing = null;
+    this.isUnverified = false;
+    for (const follower of this.#followers.keys()) this.#followers.set(follower, follower(this.#database));
   }
 
   /** Waits until the transaction that now holds the write lock has ended, so that others may write. @returns whether there was one. */
@@ -91,31 +172,63 @@ export class Shard {
       decisionTimeoutMs,
     }: { readonly callTimeoutMs: number; readonly decisionTimeoutMs: number },
   ): Participant {
-    const { transactions } = this.database;
-    if (transactions === undefined) return unsupportedParticipant(this.name);
+    if (this.database.transactions === undefined) return unsupportedParticipant(this.name);
+    const transactions = (): DatabaseTransactions => this.database.transactions as DatabaseTransactions;
     return new LogParticipant({
-      transactions,
+      get transactions() {
+        return transactions();
+      },
       watch: this.watch,
       callTimeoutMs,
       decisionTimeoutMs,
       log: {
         propose: (command, timeoutMs, done) =>
-          void complete(async () => {
-            const unused = this.longWrites?.lockUnused();
-            if (unused !== undefined) await unused;
-            const deadline = new Deadline(this.#clock, timeoutMs, undefined);
-            return (await current().proposer.propose(command, deadline)).index;
-          }, done),
+          void complete(
+            async () => {
+              const unused = this.longWrites?.lockUnused();
+              if (unused !== undefined) await unused;
+              const deadline = new Deadline(this.#clock, timeoutMs, undefined);
+              return (await current().proposer.propose(command, deadline)).index;
+            },
+            this.#unlessReleased(this.database, done),
+          ),
         isOwn: (clientId) => current().proposer.isOwn(clientId),
         barrier: (timeoutMs, done) =>
-          void complete(async () => {
-            const replica = current();
-            const admitted = replica.log.admitRead?.({ timeoutMs });
-            if (admitted) await admitted;
-            await Promise.all([replica.log.barrier({ timeoutMs }), replica.verified?.({ timeoutMs })]);
-          }, done),
+          void complete(
+            async () => {
+              const replica = current();
+              const admitted = replica.log.admitRead?.({ timeoutMs });
+              if (admitted) await admitted;
+              await Promise.all([replica.log.barrier({ timeoutMs }), replica.verified?.({ timeoutMs })]);
+            },
+            this.#unlessReleased(this.database, done),
+          ),
       },
     });
+  }
+
+  #watched(database: Database): StateMachine {
+    const fenced = wrapStateMachine(database.stateMachine, {
+      apply: (batch, done, next) => {
+        this.longWrites?.progress.watch();
+        return next(batch, this.#unlessReleased(database, done));
+      },
+      install: (meta, image, done, next) => next(meta, image, this.#unlessReleased(database, done)),
+    });
+    return this.watch.watching(fenced);
+  }
+
+  /** A batch or a barrier that completes late says nothing about the next database. */
+  #unlessReleased<T>(database: Database, done: Done<T>): Done<T> {
+    if (!this.isCounted) return done;
+    return (outcome) => {
+      const isLate = outcome.ok && (this.isReleased || database !== this.#database);
+      done(isLate ? { ok: false, error: this.#closed() } : outcome);
+    };
+  }
+
+  #closed(): ClusterError {
+    return managerError('MANAGER_REPLICA_BEHIND', `This node has closed its replica of ${this.name}.`);
   }
 }
 

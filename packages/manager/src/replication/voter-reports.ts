@@ -535,6 +535,7 @@ export class VoterReports {
       this.#watched.add(one);
       one.onEvent((change) => {
         if (change.type === 'Failed') this.#failures.set(one, change.error);
+        else if (change.type === 'Replaced') this.#failures.delete(one);
         // The failed replica has been closed or replaced.
         else if (!one.hasFailed()) this.#failures.delete(one);
         this.#soon();

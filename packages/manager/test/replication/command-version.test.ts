@@ -2,6 +2,7 @@ import { encode, failure, ManualClock } from '@cluster/sim/testing';
 import type { Database, DatabaseRules } from '@cluster/transactions';
 import { expect, it } from 'vitest';
 import { CommandVersions } from '../../src/replication/command-version.ts';
+import { Shard } from '../../src/replication/shard.ts';
 import { FakeDatabase, FakeLog, FakeMessenger } from '../fakes.ts';
 
 class Rules implements DatabaseRules {
@@ -32,7 +33,7 @@ function node(answers: Readonly<Record<string, () => Promise<Uint8Array>>>) {
     nodeId: 'n1',
     clock,
     messenger,
-    databases: [{ group: 7, database }],
+    databases: [new Shard({ name: 'orders', group: 7, database, clock })],
     logOf,
   });
   return { clock, messenger, log, rules, asked, hasApplied, stop: () => made.stop() };
@@ -52,7 +53,7 @@ it('a sole member raises the command version before its first write', () => {
     nodeId: 'n1',
     clock,
     messenger,
-    databases: [{ group: 0, database }],
+    databases: [new Shard({ name: 'main', group: 0, database, clock })],
     logOf: () => log,
   }).stop();
   expect(rules.now).toBe(2);

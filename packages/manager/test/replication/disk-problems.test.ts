@@ -4,6 +4,7 @@ import { VirtualClock } from '@cluster/sim';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { DiskProblems } from '../../src/replication/disk-problems.ts';
+import { Shard } from '../../src/replication/shard.ts';
 import { PausedLeader } from '../../src/leadership/paused-leader.ts';
 import { FakeLog, transfersOf } from '../fakes.ts';
 
@@ -14,7 +15,14 @@ function setUp() {
   const problems = new DiskProblems(clock, silentLogger, metrics);
   let listener = (_: ClusterError | null): void => undefined;
   const onDiskProblem = (given: typeof listener) => ((listener = given), (): void => undefined);
-  problems.watch([{ group: 0, database: Object.assign(new KvDatabase(), { onDiskProblem }) }]);
+  problems.watch([
+    new Shard({
+      name: 'main',
+      group: 0,
+      clock,
+      database: Object.assign(new KvDatabase(), { onDiskProblem }),
+    }),
+  ]);
   const pass = async (seconds: number): Promise<void> => {
     for (let step = 0; step < 2 * seconds; step++) {
       clock.advance(500);

@@ -196,6 +196,7 @@ export class SqliteDatabase implements Database {
       applying,
       lightFirst,
       scrubBytesPerSecond,
+      mayOpen: () => this.#local.host?.mayOpenFiles?.() !== false,
       onClosing: () => this.#local.closed(),
     });
     this.#checksums = new BlockChecksums(this.#files, this.#staleIndexes);

@@ -3,7 +3,7 @@
  *
  * The watch wraps the state machine of the database to notice when entries have been applied. It passes all calls on unchanged.
  */
-import type { Clock, Done, TimerHandle } from '@cluster/core';
+import type { Clock, ClusterError, Done, TimerHandle } from '@cluster/core';
 import { asClusterError } from '@cluster/core/support';
 import { wrapStateMachine } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
@@ -21,7 +21,8 @@ export class HolderWatch {
   readonly #clock: Clock;
   readonly #listeners = new Set<(id: string | null, before: string | null) => void>();
   readonly #entryListeners = new Set<EntryListener>();
-  readonly #waiting = new Set<() => void>();
+  readonly #waiting = new Set<(error?: ClusterError) => void>();
+  readonly #resetListeners = new Set<() => void>();
   readonly #writerListeners = new Set<() => void>();
   readonly #renewalListeners = new Set<() => void>();
   /** Oldest first. */
@@ -120,6 +121,20 @@ export class HolderWatch {
   renewed(): void {
     this.#renewal = { id: this.holderId, atMs: this.#clock.nowMs() };
     for (const listener of this.#renewalListeners) listener();
+  }
+
+  /** The listener is called by {@link reset}. @internal */
+  onReset(listener: () => void): void {
+    this.#resetListeners.add(listener);
+  }
+
+  /** To be called when the replica has closed. The waits fail with this error: the lock is unknown now, not released. @internal */
+  reset(error: ClusterError): void {
+    for (const listener of this.#resetListeners) listener();
+    this.#appliedIndex = 0;
+    for (const check of Array.from(this.#waiting)) check(error);
+    // It counts like a snapshot.
+    this.#applied(0, 3);
   }
 
   /** The state machine to give to the log instead of the database's own. */
@@ -225,11 +240,11 @@ export class HolderWatch {
   #waitUntil(condition: () => boolean, problem: string, timeoutMs: number, done: Done<void>): void {
     if (condition()) return done({ ok: true, value: undefined });
     let timer: TimerHandle | null = null;
-    const check = (): void => {
-      if (!condition()) return;
+    const check = (error?: ClusterError): void => {
+      if (error === undefined && !condition()) return;
       timer?.cancel();
       this.#waiting.delete(check);
-      done({ ok: true, value: undefined });
+      done(error === undefined ? { ok: true, value: undefined } : { ok: false, error });
     };
     timer = this.#clock.setTimer(timeoutMs, () => {
       this.#waiting.delete(check);

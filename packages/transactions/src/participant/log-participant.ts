@@ -101,6 +101,10 @@ export class LogParticipant implements Participant {
     this.#waiters = new LockQueue((clientId) => log.isOwn?.(clientId));
     watch.onEntries((entries, wereRefused) => this.#applied(entries, wereRefused));
     watch.onWriterWaiting(() => this.#showWaiters());
+    // The next database may be empty, or far behind the barrier of these transactions.
+    watch.onReset(() => {
+      for (const work of this.#work.values()) work.isOutdated = true;
+    });
   }
 
   work(id: string, statement: Statement, done: Done<StatementResult>): void {
@@ -171,7 +175,7 @@ export class LogParticipant implements Participant {
     const digests = results.map(
       (result, i) => (result === work.results[i] && work.digests[i]) || digestOf(result),
     );
-    const isOutdated = work.digests.some((digest, i) => digest !== digests[i]);
+    const isOutdated = work.isOutdated || work.digests.some((digest, i) => digest !== digests[i]);
     Object.assign(work, { statements, results, digests, ranAfter, isOutdated });
     if (isOutdated) throw outdated(id);
     return results.at(-1) as StatementResult;
@@ -358,7 +362,8 @@ export class LogParticipant implements Participant {
     return watch.appliedEntries === ranAfter + ownEntries || (yield* this.#areResultsUnchanged(work));
   }
 
-  *#areResultsUnchanged({ statements, digests }: OpenWork): Task<boolean> {
+  *#areResultsUnchanged({ statements, digests, isOutdated }: OpenWork): Task<boolean> {
+    if (isOutdated) return false;
     const { transactions } = this.#options;
     const results = yield* wait<readonly StatementResult[]>((done) =>
       transactions.rehearse(statements, done),

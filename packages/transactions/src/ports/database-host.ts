@@ -72,6 +72,8 @@ export interface DatabaseHost {
   wroteElsewhere(): void;
   /** Whether this node has a replica of the database that follows the leader. A removed voter keeps its data, but has none. */
   hasReplica?(): boolean;
+  /** False while the database of a counted shard is no replica's, and after its release. Its directory may be deleted then. */
+  mayOpenFiles?(): boolean;
   /** For small records that the databases of all nodes share. Null if the node has no control store, or is not running. */
   controlStore?(): Pick<ControlStore, 'read' | 'commit'> | null;
   /** Reports an internal error after which the database cannot serve its clients. The node fails, and its readiness with it. */

@@ -91,7 +91,7 @@ export class ReplicaProgress {
       onBug,
     });
     log.onEvent(({ type }) => {
-      if (type === 'SnapshotInstalled') {
+      if (type === 'SnapshotInstalled' || type === 'Replaced') {
         this.#forgetBarrier();
         this.#driver.dispatch({ type: 'DATA_REPLACED' });
       }
@@ -117,7 +117,7 @@ export class ReplicaProgress {
   /** The last entry that reads see here; null while the database cannot tell. */
   get visibleIndex(): number | null {
     const { shard, log } = this.#options;
-    const visible = shard.database.visibleIndex?.() ?? null;
+    const visible = shard.isReleased ? null : (shard.database.visibleIndex?.() ?? null);
     return visible === null ? null : Math.max(visible, log.position().appliedIndex);
   }
 

@@ -31,6 +31,8 @@ export interface ReplicaFilesOptions {
   readonly applying: ApplyOptions;
   readonly lightFirst: boolean;
   readonly scrubBytesPerSecond: number;
+  /** False: the directory is not this database's now, and a late call must not create it again. */
+  readonly mayOpen?: () => boolean;
   /** Called before the threads end. */
   readonly onClosing: () => void;
 }
@@ -73,6 +75,7 @@ export class ReplicaFiles {
 
   /** Takes the directory, also if its database cannot be opened. */
   lock(): Promise<FolderLock> {
+    if (this.#options.mayOpen?.() === false) return Promise.reject(failed('it is closed'));
     this.#locking ??= this.#lockDirectory().catch((error: unknown) => {
       this.#locking = null;
       throw error;

@@ -1,0 +1,82 @@
+/** The request with which the leader of a shard makes a node open a replica. */
+import { describeError } from '@cluster/core';
+import type { CompleteContext } from '../../context.ts';
+import { handleControl } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import { tryControl } from '../../messaging/peer-support.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import type { CatalogueComponent } from '../catalogue/ports.ts';
+import { mainGroup } from '../durable-state.ts';
+import type { CompleteLog } from '../ports.ts';
+import type { ShardHostComponent } from './ports.ts';
+
+const timeoutMs = 5000;
+/** The leader repeats its request, and each attempt creates a database. */
+const retryAfterFailureMs = 10_000;
+const problemLengthMax = 500;
+
+export interface ReplicaRequest {
+  readonly group: number;
+  /** The leader's log ID. */
+  readonly log: string;
+}
+
+export interface ReplicaRequestParts {
+  readonly catalogue: Pick<CatalogueComponent, 'foundingOf'>;
+  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly messenger: Pick<MessengerComponent, 'handle'>;
+  readonly shardHost: ShardHostComponent;
+}
+
+/** Idempotent, and never rejects. @returns why that node has no running replica; null if it has one now. */
+export async function requestReplica(
+  messenger: Pick<MessengerComponent, 'request'>,
+  to: string,
+  request: ReplicaRequest,
+): Promise<string | null> {
+  const reply = await tryControl(messenger, to, controlMessages.openReplica, request, { timeoutMs });
+  if (reply.type !== 'response') return `${to} does not respond`;
+  return reply.value === null ? null : `${to} ${reply.value}`;
+}
+
+export function serveReplicaRequests(
+  { clock, logger }: Pick<CompleteContext, 'clock' | 'logger'>,
+  { catalogue, logs, messenger, shardHost }: ReplicaRequestParts,
+): void {
+  const failures = new Map<number, { readonly problem: string; readonly untilMs: number }>();
+  /** Bounds the queue of a group, while its database hangs and the leader keeps asking. */
+  const pending = new Set<number>();
+  const refusalOf = ({ group, log }: ReplicaRequest): string | null => {
+    const failure = failures.get(group);
+    if ((logs.get(mainGroup)?.position().standing ?? 'none') === 'none' || !logs.has(group))
+      return 'is not a host of shards';
+    if (catalogue.foundingOf(group)?.log !== log) return 'does not know this generation of the shard';
+    if ((logs.get(group)?.status().log ?? log) !== log) return 'has a replica of another generation';
+    if (logs.get(group)?.hasFailed() === true) return 'has a replica that has failed';
+    if (shardHost.stateOf(group) === 'closed') return 'has closed its replica';
+    return failure !== undefined && clock.nowMs() < failure.untilMs ? failure.problem : null;
+  };
+  handleControl(messenger, controlMessages.openReplica, async (request) => {
+    const { group } = request;
+    if (pending.has(group)) return 'is opening its replica';
+    const early = refusalOf(request);
+    if (early !== null) return early;
+    pending.add(group);
+    try {
+      return await shardHost.exclusively(group, async (replica) => {
+        const refusal = refusalOf(request);
+        if (refusal === null) await replica.open();
+        return refusal;
+      });
+    } catch (cause) {
+      const error = describeError(cause);
+      const problem = `cannot open its replica: ${error}`.slice(0, problemLengthMax);
+      if (failures.get(group)?.problem !== problem)
+        logger.log('warn', 'cannot open a replica of a shard', { group, error });
+      failures.set(group, { problem, untilMs: clock.nowMs() + retryAfterFailureMs });
+      return problem;
+    } finally {
+      pending.delete(group);
+    }
+  });
+}
