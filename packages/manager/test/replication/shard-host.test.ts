@@ -18,7 +18,9 @@ async function setUp(replicas: 3 | 'all' = 3) {
     const options = createOptions(name);
     const shards = options.shards as CountedShards;
     const open: CountedShards['open'] = (place) =>
-      place.group === 3 ? hooks.open(() => watched(shards.open(place) as StoredKvDatabase)) : shards.open(place);
+      place.group === 3
+        ? hooks.open(() => watched(shards.open(place) as StoredKvDatabase))
+        : shards.open(place);
     return { ...options, shards: { ...shards, open } };
   };
   const watched = (database: StoredKvDatabase): StoredKvDatabase => {
@@ -45,21 +47,24 @@ async function setUp(replicas: 3 | 'all' = 3) {
 const used = ['attach', 'listen', 'restore', 'unlisten', 'release'];
 const unused = ['attach', 'listen', 'unlisten', 'release'];
 
-it.each([3, 'all'] as const)('with replicas: %s, a replica closes and reopens on a new database', async (replicas) => {
-  const { cluster, world, calls, hooks, host, caughtUp } = await setUp(replicas);
-  hooks.open = async (create) => create();
-  const position = await world.settle(host().close(3));
-  expect(position).toMatchObject({ log: expect.stringMatching(/^\w{13}$/), isEmpty: false });
-  expect(position?.commitIndex).toBeGreaterThan(2);
-  expect(cluster.at('n3').forShard('shard-3').database).toBe(cluster.databaseOf('n3', 3));
-  expect(await cluster.queryShard('n3', 3, 'ADD a 1')).toBe(6);
-  await world.pass(5000);
-  expect([host().stateOf(3), host().stateOf(4)]).toEqual(['closed', 'open']);
-  await world.settle(host().open(3));
-  await caughtUp(6);
-  await world.settle(cluster.at('n3').stop());
-  expect(calls).toEqual([used, used]);
-});
+it.each([3, 'all'] as const)(
+  'with replicas: %s, a replica closes and reopens on a new database',
+  async (replicas) => {
+    const { cluster, world, calls, hooks, host, caughtUp } = await setUp(replicas);
+    hooks.open = async (create) => create();
+    const position = await world.settle(host().close(3));
+    expect(position).toMatchObject({ log: expect.stringMatching(/^\w{13}$/), isEmpty: false });
+    expect(position?.commitIndex).toBeGreaterThan(2);
+    expect(cluster.at('n3').forShard('shard-3').database).toBe(cluster.databaseOf('n3', 3));
+    expect(await cluster.queryShard('n3', 3, 'ADD a 1')).toBe(6);
+    await world.pass(5000);
+    expect([host().stateOf(3), host().stateOf(4)]).toEqual(['closed', 'open']);
+    await world.settle(host().open(3));
+    await caughtUp(6);
+    await world.settle(cluster.at('n3').stop());
+    expect(calls).toEqual([used, used]);
+  },
+);
 
 it('a deleted replica returns empty, on a database that was created after its files were removed, and votes again', async () => {
   const { cluster, world, calls, hooks, host, caughtUp } = await setUp();
@@ -84,7 +89,9 @@ it('an `open` that fails leaves the node running, and is tried again', async () 
   const { cluster, world, calls, hooks, host, caughtUp } = await setUp();
   hooks.open = () => Promise.reject(new Error('no memory'));
   await world.settle(host().close(3));
-  await expect(world.settle(host().open(3))).rejects.toThrow(/shards.open\(\) failed for shard-3: .*no memory/);
+  await expect(world.settle(host().open(3))).rejects.toThrow(
+    /shards.open\(\) failed for shard-3: .*no memory/,
+  );
   hooks.open = () => cluster.databaseOf('n3', 3);
   await expect(world.settle(host().open(3))).rejects.toThrow('a new database at each call');
   expect(host().stateOf(3)).toBe('failed');
@@ -116,24 +123,27 @@ it('a stored replica that cannot be opened does not keep the others from startin
   expect([host().stateOf(3), host().stateOf(4)]).toEqual(['failed', 'open']);
 });
 
-it.each(['crash', 'stop'])('a %s at any step of deleting and opening leaves a replica or no files', async (end) => {
-  const { cluster, world, calls, host, caughtUp } = await setUp();
-  const outcomes = new Set<string>();
-  for (let [steps, isDone] = [0, false]; !isDone; steps++) {
-    const cycle = host().exclusively(3, (replica) => replica.delete().then(() => replica.open()));
-    void cycle.then(
-      () => (isDone = true),
-      () => undefined,
-    );
-    await world.pass(steps / 2);
-    if (end === 'stop') {
-      await world.settle(cluster.at('n3').stop());
-      expect(calls.filter((own) => own.indexOf('release') !== own.length - 1)).toEqual([]);
+it.each(['crash', 'stop'])(
+  'a %s at any step of deleting and opening leaves a replica or no files',
+  async (end) => {
+    const { cluster, world, calls, host, caughtUp } = await setUp();
+    const outcomes = new Set<string>();
+    for (let [steps, isDone] = [0, false]; !isDone; steps++) {
+      const cycle = host().exclusively(3, (replica) => replica.delete().then(() => replica.open()));
+      void cycle.then(
+        () => (isDone = true),
+        () => undefined,
+      );
+      await world.pass(steps / 2);
+      if (end === 'stop') {
+        await world.settle(cluster.at('n3').stop());
+        expect(calls.filter((own) => own.indexOf('release') !== own.length - 1)).toEqual([]);
+      }
+      await cluster.start('n3');
+      outcomes.add(`${host().stateOf(3)}, files: ${cluster.hostsOf(3).includes('n3')}`);
+      await world.settle(host().open(3));
+      await caughtUp(5);
     }
-    await cluster.start('n3');
-    outcomes.add(`${host().stateOf(3)}, files: ${cluster.hostsOf(3).includes('n3')}`);
-    await world.settle(host().open(3));
-    await caughtUp(5);
-  }
-  expect([...outcomes].toSorted()).toEqual(['absent, files: false', 'open, files: true']);
-});
+    expect([...outcomes].toSorted()).toEqual(['absent, files: false', 'open, files: true']);
+  },
+);

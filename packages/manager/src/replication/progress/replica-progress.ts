@@ -33,7 +33,12 @@ export interface ReplicaProgressOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly tracer: Tracer | undefined;
-  readonly shard: { readonly group: number; readonly database: Database; readonly watch: HolderWatch };
+  readonly shard: {
+    readonly group: number;
+    readonly database: Database;
+    readonly watch: HolderWatch;
+    readonly isReleased?: boolean;
+  };
   readonly log: CompleteLog;
   /** Sends this replica's report to a member, and resolves to that of the member. */
   readonly exchange: (nodeId: string, report: ProgressReport) => Promise<ProgressReport>;
