@@ -173,6 +173,7 @@ export function completeContext(given: NodeContext): CompleteContext {
     ...ofHost,
     uniqueId: given.uniqueId,
     placement: given.placement,
+    shardCount: given.shardCount,
     hasStateMachine: given.hasStateMachine ?? false,
     participants: given.participants ?? {},
     diskProblems: given.diskProblems ?? { current: [], onChange: ignore },

@@ -32,7 +32,10 @@ export const command = (project: Project, ...args: readonly string[]): Promise<s
   new Processes(project.directory).run(...clusterCommand, ...args);
 
 /** Type-checks and compiles the example's files, so that no TypeScript loader counts towards the memory of a node. */
-export async function installExample(program: URL = new URL('node.mjs', import.meta.url), nodeIds: readonly string[] = fourNodes): Promise<Project> {
+export async function installExample(
+  program: URL = new URL('node.mjs', import.meta.url),
+  nodeIds: readonly string[] = fourNodes,
+): Promise<Project> {
   const project = await installPacked(commandPackages, ['classic-level', '@types/node']);
   const example = join(root, 'docs/examples/leveldb');
   cpSync(example, project.directory, { recursive: true });
@@ -58,7 +61,13 @@ export class LevelCluster {
   readonly #nodes = new Map<string, Child<object, Message>>();
   readonly #replies = new EventEmitter().setMaxListeners(0);
 
-  private constructor(project: Project, manager: typeof Manager, nodeIds: readonly string[], ports: readonly number[], settings: object) {
+  private constructor(
+    project: Project,
+    manager: typeof Manager,
+    nodeIds: readonly string[],
+    ports: readonly number[],
+    settings: object,
+  ) {
     this.#nodeIds = nodeIds;
     this.manager = manager;
     this.#project = project;
@@ -72,10 +81,20 @@ export class LevelCluster {
   }
 
   /** Starts three voters, which are killed at the end of the test. */
-  static async form(project: Project, settings: object, nodeIds: readonly string[] = fourNodes): Promise<LevelCluster> {
+  static async form(
+    project: Project,
+    settings: object,
+    nodeIds: readonly string[] = fourNodes,
+  ): Promise<LevelCluster> {
     const entry = createRequire(join(project.directory, 'node.mjs')).resolve('@cluster/manager/node');
     const manager = (await import(entry)) as typeof Manager;
-    const cluster = new LevelCluster(project, manager, nodeIds, await freePorts(2 * nodeIds.length), settings);
+    const cluster = new LevelCluster(
+      project,
+      manager,
+      nodeIds,
+      await freePorts(2 * nodeIds.length),
+      settings,
+    );
     await Promise.all(voters.map((id) => cluster.start(id, { bootstrap: undefined })));
     await cluster.settle();
     return cluster;

@@ -29,7 +29,7 @@ const connectionsMax = 256;
 /** A response is sent when it has this size, or has taken this long. */
 const responseMax = { bytes: 1024 * 1024, ms: 500 };
 
-const services = new WeakMap<DatabaseHost, ShellService>();
+const services = new WeakMap<SqlCluster, ShellService>();
 
 export class ShellService {
   readonly #cluster: SqlCluster;
@@ -41,8 +41,8 @@ export class ShellService {
 
   static of(host: DatabaseHost | null): ShellService {
     if (host === null) throw new Error('The database has no manager.');
-    const service = services.get(host) ?? new ShellService(host.manager);
-    services.set(host, service);
+    const service = services.get(host.manager) ?? new ShellService(host.manager);
+    services.set(host.manager, service);
     return service;
   }
 
