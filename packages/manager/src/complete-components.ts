@@ -32,6 +32,7 @@ export interface NodeComponents extends Required<
     | 'release'
     | 'serveBackups'
     | 'shardHost'
+    | 'targets'
     | 'tombstones'
   >
 > {
@@ -206,6 +207,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
   },
   catalogue: given.catalogue ?? emptyCatalogue,
   shardHost: given.shardHost ?? noShardHost,
+  targets: given.targets ?? null,
   datacenterOf: given.datacenterOf ?? (() => ''),
   foundingProblem: () => given.foundingProblem?.() ?? null,
   raftChannel: (groupId) =>

@@ -11,6 +11,7 @@ import type { RaftChannel } from './replication/application-channel-adapter.ts';
 import type { BackupOptions } from './backup/backup.ts';
 import type { ShardHostComponent } from './replication/hosting/ports.ts';
 import type { LogComponent } from './replication/ports.ts';
+import type { ShardTargets } from './replication/targets/shard-targets.ts';
 
 export type TakeBackup = (options: BackupOptions) => AsyncIterable<Uint8Array>;
 import type { Namesakes } from './removals/namesakes.ts';
@@ -31,6 +32,8 @@ export interface Components {
   readonly shards?: ReadonlyMap<number, LogComponent> | undefined;
   /** Opens, closes and deletes the replicas behind `shards`. Absent: they are fixed. @internal */
   readonly shardHost?: ShardHostComponent;
+  /** Absent or null without counted shards. @internal */
+  readonly targets?: ShardTargets | null;
   /** Null where it is not configured, and on a node without a log. */
   readonly quorum: QuorumComponent | null;
   /** Absent or null where `coordination` is false. */

@@ -56,6 +56,7 @@ import { warnOfShardCount } from './replication/databases.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
 import { LeadershipTransfers } from './replication/leadership-transfers.ts';
+import { ShardTargets } from './replication/targets/shard-targets.ts';
 import { PausedLeader } from './leadership/paused-leader.ts';
 import { waitsOf } from './health/database-waits.ts';
 import { queuedMsOf } from './base/database-load.ts';
@@ -299,6 +300,9 @@ async function openNode(
       messenger,
       balancer: { endpoints: () => router?.endpoints() ?? [] },
     });
+    const expectsPlacement = parts.placement !== undefined;
+    const targets =
+      declared.count === null ? null : new ShardTargets({ clock, messenger, catalogue, expectsPlacement });
     const { disk } = folder;
     parts.diskProblems.watch(databases);
     closers.push(() => parts.diskProblems.stop());
@@ -310,6 +314,7 @@ async function openNode(
       folder,
       foundings,
       transfers,
+      targets,
       channel: raftChannel(transport, isFar),
       stalls: parts.eventLoop.meter,
       beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
@@ -418,6 +423,7 @@ async function openNode(
       log,
       shards,
       shardHost,
+      targets,
       localLogs,
       quorum,
       coordination,

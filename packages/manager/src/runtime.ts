@@ -338,6 +338,7 @@ export class Runtime {
         replicas,
       }),
     );
+    components.targets?.serve(messenger, reports);
     const transfers = new LeadershipTransfers({ ...context, membership, messenger, balancer });
     const requireRoster = dataRoster({
       context,

@@ -112,7 +112,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
           data,
           timings,
           logger,
-          follow: (log) => input.logs.follow(data, log),
+          follow: (log) => input.logs.follow(data, log, raftGroups.controlStore.groupId),
           onLeaderChanged: () => coordination.leaderChanged(),
           onChange: () => locator?.check(),
           onApplied,

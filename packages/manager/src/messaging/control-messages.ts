@@ -28,6 +28,7 @@ import * as health from './health-schemas.ts';
 import { sessionSchema } from './messages.ts';
 import { rowsPage, rowsRequest, workRequest, workResponse } from './query-wire.ts';
 import { knownNodesSchema, nodeIdsSchema, tombstonesSchema } from './removal-schemas.ts';
+import * as targets from './target-schemas.ts';
 import { clientId, sessionOwner } from './writer-wire.ts';
 
 const nodes = ['node'] as const;
@@ -411,6 +412,20 @@ export const controlMessages = {
     from: nodes,
     request: empty,
     response: json('leader report', schemas.leaderReportSchema),
+  }),
+  /** Tells a placed shard's leader which voters the shard should get: `replication/targets/shard-target.ts`. */
+  shardTarget: since('0.8', {
+    id: extended(80),
+    from: nodes,
+    request: json('shard target', targets.shardTargetSchema, 64 * kibi),
+    response: json('response to a shard target', targets.refusalSchema),
+  }),
+  /** Before a voter is removed: asks another one to confirm that it votes, and has applied this configuration. */
+  voterCheck: since('0.8', {
+    id: extended(81),
+    from: nodes,
+    request: json('voter check', targets.configurationIdSchema),
+    response: json('response to a voter check', targets.refusalSchema),
   }),
   /** Offers the leadership of a shard to a voter. */
   leaderOffer: since('0.7', {

@@ -12,6 +12,7 @@ export type TransferReason =
   | 'paused leader'
   | 'preferred datacenter'
   | 'leader balance'
+  | 'replica move'
   | 'main log failed'
   | 'removed from the main group';
 

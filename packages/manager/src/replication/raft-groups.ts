@@ -28,6 +28,8 @@ import type { ShardDirectories } from './hosting/ports.ts';
 import type { LeadershipTransfers } from './leadership-transfers.ts';
 import { deleteLogsIn, holdsLogIn } from './log-directories.ts';
 import { logComponent } from './raft-adapter.ts';
+import type { ShardTarget } from './targets/shard-target.ts';
+import type { ShardTargets } from './targets/shard-targets.ts';
 
 /** An open directory that stores one or several Raft logs. */
 export interface LogFolder {
@@ -97,6 +99,8 @@ export interface LogsOptions {
   readonly folder: Pick<NodeFolder, 'disk' | 'openLogs'>;
   readonly foundings: GroupFoundings;
   readonly transfers: LeadershipTransfers;
+  /** Null without counted shards. */
+  readonly targets?: ShardTargets | null;
   readonly diskProblems?: DiskProblems | undefined;
   readonly latency?: LatencyWatch | undefined;
   /** The initial voters of a main log that is still empty. Empty: it waits to be added. Null: the node hosts no groups. */
@@ -244,10 +248,20 @@ export class Logs {
     });
   }
 
-  /** Makes the members of a Raft group follow those of the main group. */
-  follow(data: CompleteLog, log: CompleteLog): { cancel(): void } {
-    const { config, ports, transfers } = this.#options;
-    return followMembers(data, log, ports.clock, transfers, config.autopilot?.expect);
+  /** Makes the members of a Raft group follow those of the main group, or the target of a placed shard. */
+  follow(data: CompleteLog, log: CompleteLog, group: number, shard?: ShardTarget): { cancel(): void } {
+    const { config, nodeId, onError: onBug, ports, tracer, transfers } = this.#options;
+    const [{ clock }, expectedVoters] = [ports, config.autopilot?.expect];
+    return followMembers(data, log, {
+      nodeId,
+      group,
+      clock,
+      transfers,
+      expectedVoters,
+      shard,
+      tracer,
+      onBug,
+    });
   }
 
   /** Whether a Raft log has ever been opened in this subdirectory. */
@@ -290,7 +304,8 @@ export class Logs {
       },
     );
     const log = logComponent(raft, this.#options.onError);
-    const following = this.follow(data, log);
+    const target = isCounted ? this.#options.targets?.add(group, log) : undefined;
+    const following = this.follow(data, log, group, target);
     const stop = (): Promise<void> => {
       following.cancel();
       return log.stop();

@@ -12,7 +12,7 @@ import { type Clock, ClusterError } from '@cluster/core';
 import type { CompleteLog, CompleteStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
-import { haveVotes } from './follow-members.ts';
+import { haveVotes } from './targets/next-step.ts';
 import { silentMembers } from './successors.ts';
 
 const pauseMs = 20;

@@ -17,6 +17,7 @@ import { FakeLog, FakeMessenger, member, transfersOf } from '../fakes.ts';
 
 const unfit = ['disconnected', 'frozen', 'draining', 'unready', 'lagging'];
 const ignore = (): void => undefined;
+const follower = { nodeId: 'n1', group: 3, onBug: (error: unknown) => expect.unreachable(String(error)) };
 
 /** @param peers each is named after its condition. */
 function setUp(peers: readonly string[], transferFails = false) {
@@ -95,11 +96,26 @@ const triggers = {
     } as never);
   },
   'main log failed': ({ clock, log, transfers }) =>
-    followMembers(Object.assign(new FakeLog(), { hasFailed: () => true }), log, clock, transfers),
+    followMembers(Object.assign(new FakeLog(), { hasFailed: () => true }), log, {
+      ...follower,
+      clock,
+      transfers,
+    }),
   'removed from the main group': ({ clock, log, transfers }) => {
     const main = new FakeLog();
     main.state = { ...main.state, standing: 'none', voters: log.state.voters.slice(1) };
-    followMembers(main, log, clock, transfers);
+    followMembers(main, log, { ...follower, clock, transfers });
+  },
+  'replica move': ({ clock, log, transfers }) => {
+    const current = { voters: log.state.voters.slice(1), learners: [] };
+    const verified = {
+      verify: async () => null,
+      onAccepted: ignore,
+      openSilentMembers: ignore,
+      forward: ignore,
+    };
+    const shard = { isPlaced: true, current, ...verified } as never;
+    followMembers(new FakeLog(), log, { ...follower, clock, transfers, shard });
   },
 } satisfies Record<TransferReason, (node: ReturnType<typeof setUp>) => unknown>;
 

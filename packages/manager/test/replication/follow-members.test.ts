@@ -1,13 +1,22 @@
 import { failure, ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import { followMembers, nextChange } from '../../src/replication/follow-members.ts';
+import { followMembers } from '../../src/replication/follow-members.ts';
 import type { MemberChange } from '../../src/replication/ports.ts';
+import { nextChange } from '../../src/replication/targets/next-step.ts';
 import { FakeLog, transfersOf } from '../fakes.ts';
 
 const members = (voters: readonly string[], learners: readonly string[] = []) => ({
   ...new FakeLog().state,
   voters,
   learners,
+});
+
+const optionsOf = (clock: ManualClock, nodeId = 'n1') => ({
+  nodeId,
+  group: 3,
+  clock,
+  transfers: transfersOf(clock, { nodeId }),
+  onBug: (error: unknown) => expect.unreachable(String(error)),
 });
 
 describe('a Raft group that follows the membership of another', () => {
@@ -47,7 +56,7 @@ describe('a Raft group that follows the membership of another', () => {
       if (changes.length === 1) throw failure('RAFT_CHANGE_UNDER_WAY', 'safe');
       own.state = { ...own.state, voters: [...own.state.voters, change.nodeId] };
     };
-    const following = followMembers(data, own, clock, transfersOf(clock));
+    const following = followMembers(data, own, optionsOf(clock));
     data.state = { ...data.state, voters: [...data.state.voters, 'n4'], membersIndex: 9, commitIndex: 8 };
     await clock.advance(1500);
     expect(changes).toEqual([]);
@@ -70,7 +79,7 @@ describe('a Raft group that follows the membership of another', () => {
     own.transferPlan = async (to) => void asked.push(to);
     own.state = { ...own.state, role: 'leader', leaderId: 'n1', voters: ['n1', 'n2', 'n3'] };
     data.state = { ...data.state, standing: 'none', voters: ['n3'] };
-    const following = followMembers(data, own, clock, transfersOf(clock));
+    const following = followMembers(data, own, optionsOf(clock));
     await clock.advance(1010);
     following.cancel();
     expect(asked).toEqual(['n3']);
@@ -86,7 +95,7 @@ describe('a Raft group that follows the membership of another', () => {
     ];
     own.state = { ...own.state, role: 'leader', leaderId: 'n1', voters: ['n1', 'n2', 'n3'], followers };
     data.state = { ...data.state, standing: 'none', voters: ['n2', 'n3'] };
-    const following = followMembers(data, own, clock, transfersOf(clock));
+    const following = followMembers(data, own, optionsOf(clock));
     await clock.advance(1010);
     following.cancel();
     expect(asked).toEqual(['n3']);
@@ -99,7 +108,7 @@ describe('a Raft group that follows the membership of another', () => {
     own.transferPlan = async (to) => void calls.push(to);
     own.changePlan = async (changes) => void calls.push(changes);
     own.state = { ...own.state, role: 'leader', leaderId: 'n2', voters: ['n1', 'n2', 'n3', 'n4'] };
-    const following = followMembers(data, own, clock, transfersOf(clock, { nodeId: 'n2' }));
+    const following = followMembers(data, own, optionsOf(clock, 'n2'));
     await clock.advance(29_000);
     expect(calls).toEqual(['n3']);
     own.state = { ...own.state, term: 3 };

@@ -1,0 +1,41 @@
+/** Passes the messages of a move to this node's open replicas. */
+import { handleControl } from '../../messaging/control.ts';
+import { controlMessages } from '../../messaging/control-messages.ts';
+import type { MessengerComponent } from '../../messaging/ports.ts';
+import { groupName, replicaIn } from '../fault-tolerance.ts';
+import type { CompleteLog } from '../ports.ts';
+import type { VoterReports } from '../voter-reports.ts';
+import { ShardTarget, type ShardTargetOptions } from './shard-target.ts';
+
+export class ShardTargets {
+  readonly #options: ShardTargetOptions;
+  readonly #open = new Map<number, ShardTarget>();
+
+  constructor(options: ShardTargetOptions) {
+    this.#options = options;
+  }
+
+  /** Call it when a replica has opened. */
+  add(group: number, log: CompleteLog): ShardTarget {
+    const target: ShardTarget = new ShardTarget(group, log, this.#options, () => {
+      if (this.of(group) === target) this.#open.delete(group);
+    });
+    this.#open.set(group, target);
+    return target;
+  }
+
+  of(group: number): ShardTarget | undefined {
+    return this.#open.get(group);
+  }
+
+  serve(messenger: Pick<MessengerComponent, 'handle'>, reports: Pick<VoterReports, 'own'>): void {
+    handleControl(messenger, controlMessages.shardTarget, (request) => {
+      const target = this.of(request.group);
+      return target === undefined ? 'the leader has changed' : target.accept(request);
+    });
+    handleControl(messenger, controlMessages.voterCheck, (request) => {
+      const isVoting = (): boolean => replicaIn(reports.own, groupName(request.group))?.state === 'voting';
+      return this.of(request.group)?.confirm(request, isVoting) ?? 'has no open replica';
+    });
+  }
+}
