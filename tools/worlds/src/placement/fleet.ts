@@ -91,12 +91,12 @@ export class Fleet implements Site {
     });
   }
 
-  configOf({ name }: Host): ManagerConfigInput {
+  configOf({ isGateway, name }: Host): ManagerConfigInput {
     const { racks, replaceAfterMs, voters } = this.mix;
     return {
       ...timingsOf(this.mix),
       ...(this.isFormed && { bootstrap: 'never' }),
-      voters: { expect: voters, replaceAfterMs },
+      voters: isGateway ? this.observer.votersOf(0) : { expect: voters, replaceAfterMs },
       join: this.hosts.map((host) => `${this.world.addressOf(host.name)}:7946`),
       rack: `rack${Number(name.slice(1)) % racks}`,
       clients: { [clientName]: {} },

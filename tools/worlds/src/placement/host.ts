@@ -65,13 +65,14 @@ export class HostProcess extends Process<Manager> {
       },
       freeBytes: (done) => done({ ok: true, value: host.disk.full ? 0 : 2 ** 40 }),
     };
-    const placement = replicas === 'all' ? {} : { replicas, replaceAfterMs: mix.replaceAfterMs };
+    const placement =
+      replicas === 'all' || host.isGateway ? {} : { replicas, replaceAfterMs: mix.replaceAfterMs };
     const manager = simulatedManager(
       { ...ports, disk, logger },
       {
         config: site.configOf(host),
         database: open({ dir: 'main', group: 0 }),
-        shards: host.isGateway ? undefined : { count: mix.shards, open, ...placement },
+        shards: { count: mix.shards, open, ...placement },
         writeBackup: (path, chunks) => site.storeBackup(path, chunks),
       },
     );
@@ -85,7 +86,7 @@ export class HostProcess extends Process<Manager> {
 
 export class Host {
   readonly name: string;
-  /** Its settings have no shards. */
+  /** Its list of `voters` omits it, so it has no Raft log. */
   readonly isGateway: boolean;
   /** Whether it is meant to run. A process that a fault has ended is then restarted. */
   isEnabled = false;
