@@ -409,7 +409,7 @@ class OpenTransaction implements Transaction {
    */
   #errorForCaller(failure: ClusterError): ClusterError {
     if (failure.code !== 'MANAGER_TRANSACTION_ENDED') return failure;
-    const message = `Transaction ${this.id} was aborted: it timed out, or this node lost its node lease.`;
+    const message = `Transaction ${this.id} was aborted: it timed out, or this node lost its node lease.${usedBy(this)}`;
     return transactionsError('MANAGER_TRANSACTION_REFUSED', message, { cause: failure });
   }
 
@@ -449,11 +449,13 @@ async function resultOf<T>(
   if (await endsWithin(work, deadline)) return work;
   throwIfAborted(deadline.signal);
   if (!transaction.isOpen) return work;
-  const last = [...transaction.databases].at(-1) ?? mainParticipant;
-  const used = last === mainParticipant ? '' : ` It used ${[...transaction.databases].join(', ')}.`;
-  const message = `Transaction ${transaction.id} was aborted: its callback timed out.${used}`;
+  const message = `Transaction ${transaction.id} was aborted: its callback timed out.${usedBy(transaction)}`;
   throw transactionsError('MANAGER_TRANSACTION_REFUSED', message);
 }
+
+/** Names the databases of a transaction that has timed out, because one of them may be unavailable. */
+const usedBy = ({ databases }: OpenTransaction): string =>
+  [...databases].every((name) => name === mainParticipant) ? '' : ` It used ${[...databases].join(', ')}.`;
 
 /** Whether the work ends before the deadline. */
 async function endsWithin(
