@@ -17,7 +17,7 @@ it('a shard without a quorum leaves the nodes ready, even after a restart', asyn
     expect((await cluster.at(id).healthCheck()).reasons).toEqual([]);
     expect((await cluster.failing(id))['copies']).toContain('shard 3');
     expect(cluster.at(id).survives()).toMatchObject({
-      nodes: -1,
+      nodes: -2,
       advice: expect.stringContaining('`cluster recover --shard 3`'),
     });
   }

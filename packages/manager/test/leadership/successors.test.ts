@@ -90,6 +90,7 @@ const triggers = {
       ...node,
       logs: new Map(all.map(({ group }) => [group, log])),
       replicas: { all, mainLog: log, requireServing: () => ({ log }) },
+      reports: { placement: null, onReport: ignore },
       isReady: () => true,
       isInMaintenance: () => false,
       onBug: (error: unknown) => expect.unreachable(String(error)),
