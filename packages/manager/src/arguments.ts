@@ -87,6 +87,19 @@ const nodes: ValueRule = {
     (Array.isArray(value) && value.every((one) => rules.name.accepts(one) || isNodeAddress(one))),
   expected: 'an array of { nodeId, address } or host:port strings, or one such string',
 };
+const plan: ValueRule = {
+  accepts: (value) => {
+    const { log, source, revokes, withoutQuorum, ...given } = { ...(value as Record<string, unknown>) };
+    return (
+      group.accepts(given['group']) &&
+      typeof log === 'string' &&
+      source != null &&
+      [revokes, withoutQuorum].every(Array.isArray)
+    );
+  },
+  expected: 'the result of planShardRecovery()',
+};
+const recovering = { signal: rules.signal, backup: rules.callable, from: rules.name };
 const strategy = rules.oneOf(routingStrategies);
 
 export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
@@ -110,6 +123,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     nodeId: rules.name,
     nodes,
     path: rules.name,
+    plan,
     reason: rules.name,
     seeds,
     sql: rules.text,
@@ -135,6 +149,8 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     paths: waitRules,
     status: waitRules,
     backup: { signal: rules.signal, stale: rules.flag },
+    planShardRecovery: recovering,
+    recoverShard: recovering,
     dumpTrace: { values: rules.flag },
     changes: { signal: rules.signal, ...shard, fromIndex: rules.whole(1) },
     read: {

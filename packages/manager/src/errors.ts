@@ -106,6 +106,15 @@ export const managerErrors = {
     fault: 'environment',
     advice: 'Fix the cause named in the message and retry. An existing backup at this path is unchanged.',
   },
+  MANAGER_RECOVERY_REFUSED: {
+    fault: 'environment',
+    advice: 'Fix the cause named in the message, and plan the recovery again. No state changed.',
+  },
+  MANAGER_RECOVERY_UNFINISHED: {
+    fault: 'environment',
+    advice:
+      'Fix the cause named in the message, and plan the recovery again. Every surviving replica has been kept.',
+  },
   MANAGER_DATA_LOCKED: {
     fault: 'environment',
     advice: 'Stop the process that holds the lock, or give this node its own dataDir.',

@@ -57,6 +57,7 @@ import type { RowsOptions } from './queries/reads/row-streams.ts';
 import { ShardResolver, unknownShard } from './replication/shard-resolver.ts';
 import type { QuorumView } from './quorum/ports.ts';
 import type { RaftChannel } from './replication/application-channel-adapter.ts';
+import type { ShardRecoveryOptions, ShardRecoveryPlan } from './shard-recovery/recovery-plan.ts';
 import type { BackupOptions } from './backup/backup.ts';
 import type { ShardInfo } from './replication/catalogue/catalogue.ts';
 import { mainGroup } from './replication/durable-state.ts';
@@ -719,6 +720,28 @@ export class PortableManager implements AsyncDisposable {
         'Backups need a file system, which the environment of this manager does not provide.',
       );
     await writeBackup(path, backups.take(options));
+  }
+
+  /**
+   * Plans the recovery of a counted shard that has lost its quorum for good. It changes nothing. Call it on a member of the main group.
+   * @throws ClusterError `MANAGER_RECOVERY_REFUSED`, `MANAGER_NO_LEADER`, `MANAGER_NOT_VOTER`, `RAFT_BACKUP_DAMAGED`
+   */
+  async planShardRecovery(group: number, options: ShardRecoveryOptions = {}): Promise<ShardRecoveryPlan> {
+    calls.check('planShardRecovery', { groupId: group }, options);
+    return this.#runtime.running('planShardRecovery').shardRecovery.plan(group, options);
+  }
+
+  /**
+   * Carries out a plan that an operator has reviewed, unless the cluster has changed since. It may lose acknowledged writes. It resolves
+   * to what was done, once the shard serves with one replica. The other replicas are added automatically.
+   * @throws ClusterError as `planShardRecovery`, and `MANAGER_RECOVERY_UNFINISHED`
+   */
+  async recoverShard(
+    plan: ShardRecoveryPlan,
+    options: ShardRecoveryOptions = {},
+  ): Promise<ShardRecoveryPlan> {
+    calls.check('recoverShard', { plan }, options);
+    return this.#runtime.running('recoverShard').shardRecovery.recover(plan, options);
   }
 
   /** Abandons an unfinished rolling restart. */

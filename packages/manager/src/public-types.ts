@@ -140,3 +140,8 @@ export type {
   StorageEvent,
   IntegrityEvent,
 } from './types.ts';
+export type {
+  ShardRecoveryOptions,
+  ShardRecoveryPlan,
+  ShardSurvivor,
+} from './shard-recovery/recovery-plan.ts';

@@ -51,6 +51,7 @@ import { Replicas } from './replication/replicas.ts';
 import { type NodeRestarts, openRestarts } from './restart/open-restarts.ts';
 import type { NodeSessions } from './sessions/node-sessions.ts';
 import { openSessions } from './sessions/open-sessions.ts';
+import { ShardRecovery } from './shard-recovery/shard-recovery.ts';
 import type { NodeTransactions } from './transactions/node-transactions.ts';
 import { openTransactions } from './transactions/open-transactions.ts';
 import type { LifecycleState } from './types.ts';
@@ -79,6 +80,7 @@ export interface RunningNode {
   /** Null if `coordination` is false. */
   readonly restarts: NodeRestarts | null;
   readonly backups: Backups;
+  readonly shardRecovery: ShardRecovery;
   readonly departure: Departure;
 }
 
@@ -386,6 +388,9 @@ export class Runtime {
         onBug,
       }),
     );
+    const shardRecovery = this.#own(
+      new ShardRecovery({ ...components, context, databases, members, reports, onBug }),
+    );
     const changes = this.#own(new NodeChanges({ context, dispatcher, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
     this.gatewayChannels.open({ nodeId: context.nodeId, messenger, replicas });
@@ -543,7 +548,17 @@ export class Runtime {
       bootstrap,
       snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(monitored, {})),
     });
-    return { ...monitored, changes, backups, queries, reconfiguration, removals, restarts, transfers };
+    return {
+      ...monitored,
+      changes,
+      backups,
+      queries,
+      reconfiguration,
+      removals,
+      restarts,
+      shardRecovery,
+      transfers,
+    };
   }
 
   /** Starts the background work, and passes the events of the components to the features. */

@@ -19,6 +19,7 @@ const layers: readonly (readonly string[])[] = [
   ['divergence/'],
   ['backup/'],
   ['coordination/'],
+  ['shard-recovery/'],
   ['quorum/'],
   ['bootstrap/'],
   ['removals/'],

@@ -10,10 +10,14 @@ export async function withFile<T>(disk: Disk, path: string, use: (file: DiskFile
   }
 }
 
+export const directoryOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
+
 /** @returns null if there is no such file. */
 export async function readStateFile(disk: Disk, name: string): Promise<Uint8Array | null> {
-  const names = await toPromise<readonly string[]>((done) => disk.list('', done)).catch((): string[] => []);
-  if (!names.includes(name)) return null;
+  const names = await toPromise<readonly string[]>((done) => disk.list(directoryOf(name), done)).catch(
+    (): string[] => [],
+  );
+  if (!names.includes(name.slice(name.lastIndexOf('/') + 1))) return null;
   return withFile(disk, name, async (file) => {
     const size = await toPromise<number>((done) => file.size(done));
     return toPromise<Uint8Array>((done) => file.read(0, size, done));
@@ -29,5 +33,5 @@ export async function replaceStateFile(disk: Disk, name: string, bytes: Uint8Arr
     await toPromise<void>((done) => file.sync(done));
   });
   await toPromise<void>((done) => disk.rename(next, name, done));
-  await toPromise<void>((done) => disk.syncDirectory('', done));
+  await toPromise<void>((done) => disk.syncDirectory(directoryOf(name), done));
 }

@@ -26,7 +26,7 @@ export interface LocalLogsOptions {
   readonly isReplaying: boolean;
   readonly catalogue: Pick<
     NodeCatalogue,
-    'awaitsCount' | 'get' | 'hostsEveryShard' | 'isFounded' | 'whenFounded'
+    'awaitsCount' | 'get' | 'hostsEveryShard' | 'isConfirmed' | 'isFounded' | 'whenConfirmed' | 'whenFounded'
   >;
   readonly stopShards: () => Promise<void>;
   /** Deletes the closed logs and opens new ones. @returns the main log. */
@@ -205,20 +205,25 @@ export class LocalLogs {
   #shardGate(group: number): Gate {
     const { catalogue, clock } = this.#options;
     const logId = (): string | null => this.slotOf(group).logId;
+    const mayBeReplaced = (call: GatedCall): boolean =>
+      call !== 'changeMembers' && !catalogue.isConfirmed(group, logId());
     const enterLater = async (
       call: GatedCall,
       { timeoutMs = gateTimeoutMs, signal }: GateOptions,
     ): Promise<void> => {
       const deadline = new Deadline(clock, timeoutMs, signal);
       if (call === 'write' && catalogue.awaitsCount) await catalogue.get(deadline);
-      if (this.slotOf(group).isOpen) await catalogue.whenFounded(group, logId, deadline);
+      if (mayBeReplaced(call)) await catalogue.whenConfirmed(group, logId, deadline);
+      if (call !== 'read' && this.slotOf(group).isOpen) await catalogue.whenFounded(group, logId, deadline);
       await this.#gate.enter(call, { timeoutMs: deadline.leftMs, signal });
     };
     const mustWait = (call: GatedCall): boolean =>
+      mayBeReplaced(call) ||
       (call === 'write' && catalogue.awaitsCount) ||
       (call !== 'read' && !catalogue.isFounded(group, logId()));
     return {
       ...this.#gate,
+      mayBeReplaced: () => mayBeReplaced('read'),
       enter: (call, options) =>
         mustWait(call) ? enterLater(call, options) : this.#gate.enter(call, options),
     };

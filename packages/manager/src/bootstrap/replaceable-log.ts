@@ -12,6 +12,7 @@ export interface GateOptions {
 export type GatedCall = 'read' | 'write' | 'changeMembers';
 
 export interface Gate {
+  mayBeReplaced?(): boolean;
   /** Resolves when the call may proceed; null if it may proceed now. */
   enter(call: GatedCall, options: GateOptions): Promise<void> | null;
   /** Whether the node must not report a leader. */
@@ -91,6 +92,8 @@ export class ReplaceableLog {
       applyAtOnce: () => this.#current?.applyAtOnce(),
       onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
       failCalls: (error) => (this.#leaving ?? this.#current)?.failCalls(error),
+      mayBeReplaced: () => gate.mayBeReplaced?.() === true,
+      lastTerm: () => this.#current?.lastTerm?.() ?? 0,
       hasFailed: () => this.#current?.hasFailed() ?? false,
       hasUnappliedCommands: (options) => this.#current?.hasUnappliedCommands(options) ?? false,
       stayAwake: () => this.#current?.stayAwake(),

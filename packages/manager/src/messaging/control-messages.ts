@@ -9,6 +9,7 @@
 import * as z from 'zod';
 import type { PathMatrix } from '../types.ts';
 import * as backup from './backup-schemas.ts';
+import * as recovery from './recovery-schemas.ts';
 import { catalogueSchema, shardSettingsSchema } from './catalogue-schemas.ts';
 import {
   type Body,
@@ -494,6 +495,20 @@ export const controlMessages = {
     from: nodes,
     request: json('request for a replica', z.object({ group: index, log: z.string().max(64) })),
     response: json('response to a request for a replica', z.string().nullable(), 4 * kibi),
+  }),
+  /** What a node has of a shard that is to be recovered. */
+  recoverySurvey: since('0.8', {
+    id: extended(75),
+    from: nodes,
+    request: json('recovery survey', recovery.recoverySurveySchema),
+    response: result(json('survivor report', recovery.survivorReportSchema, perGroupBytesMax)),
+  }),
+  /** One step of a shard's recovery. */
+  recoveryStep: since('0.8', {
+    id: extended(76),
+    from: nodes,
+    request: json('recovery step', recovery.recoveryStepSchema, perGroupBytesMax),
+    response: result(json('survivor report', recovery.survivorReportSchema, perGroupBytesMax)),
   }),
   /** The cluster's shards; null if the node cannot confirm them now. */
   catalogue: since('0.8', {

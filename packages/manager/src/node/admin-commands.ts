@@ -1,4 +1,6 @@
 /** The commands that a running node accepts on its admin socket, each a POST with a JSON body. */
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createInterface } from 'node:readline';
 import { describeError } from '@cluster/core';
@@ -7,6 +9,7 @@ import type { Database, SqlValue } from '@cluster/transactions';
 import * as z from 'zod';
 import { asClusterError, managerError } from '../errors.ts';
 import type { PortableManager } from '../manager.ts';
+import { premisesOf } from '../shard-recovery/recovery-plan.ts';
 import type { TraceService } from './traces/trace-service.ts';
 
 export type AdminCommand = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
@@ -42,6 +45,12 @@ const bodies = {
   sql: z.strictObject({ sql: z.string(), params: params.default([]), group, timeoutMs }),
   shard: z.strictObject({ group, name: z.string().optional(), shardKey: z.string().optional() }),
   connection: z.strictObject({ request: z.base64(), shard: z.string().optional() }),
+  recover: z.strictObject({
+    group: group.unwrap(),
+    backup: z.string().optional(),
+    from: z.string().optional(),
+    confirm: z.string().optional(),
+  }),
   trace: z.strictObject({
     nodeId: z.string().min(1).max(128),
     file: z.string().max(128).nullable(),
@@ -86,6 +95,14 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
         shard === undefined ? manager.database : (manager.forShard(shard).database as Database | null);
       const response = await database?.serveConnection?.(Buffer.from(request, 'base64'), null);
       return { response: response === undefined ? null : Buffer.from(response).toString('base64') };
+    }),
+    '/recover-shard': call(bodies.recover, async ({ backup, confirm, from, ...shard }) => {
+      const options = { from, backup: backup === undefined ? undefined : () => createReadStream(backup) };
+      const plan = await manager.planShardRecovery(shard.group, options);
+      const risks = JSON.stringify([premisesOf(plan), plan.revokes, plan.withoutQuorum]);
+      const code = createHash('sha256').update(risks).digest('hex').slice(0, 8);
+      const recovered = confirm === code;
+      return { ...(recovered ? await manager.recoverShard(plan, options) : plan), code, recovered };
     }),
     '/restart': (request, response) => restart(manager, request, response),
   };

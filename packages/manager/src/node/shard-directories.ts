@@ -1,6 +1,6 @@
 /** The directories of the counted shards, on a real file system. */
-import { lstat, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { constants, copyFile, lstat, mkdir, open, readdir, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { toPromise } from '@cluster/core';
 import { fileDisk, fromDiskFailure } from '@cluster/core/node';
 import type { ShardDirectories } from '../replication/hosting/ports.ts';
@@ -22,13 +22,35 @@ async function sizeOf(directory: string): Promise<number> {
   return bytes;
 }
 
+const syncDirectory = (path: string): Promise<void> =>
+  toPromise((done) => fileDisk(path).syncDirectory('', done));
+
+/** Follows symbolic links, and skips sockets. */
+async function copy(from: string, to: string): Promise<void> {
+  const stats = await stat(from).catch(nullIfMissing);
+  if (stats?.isFile() === true) {
+    await copyFile(from, to, constants.COPYFILE_FICLONE);
+    const file = await open(to, 'r+');
+    await file.sync().finally(() => file.close());
+  } else if (stats?.isDirectory() === true) {
+    await mkdir(to, { recursive: true, mode: stats.mode });
+    for (const name of await readdir(from)) await copy(join(from, name), join(to, name));
+    await syncDirectory(to);
+    await syncDirectory(dirname(to));
+  }
+}
+
 export const shardDirectoriesIn = (dataDir: string): ShardDirectories => ({
   sizeOf: (name) => sizeOf(join(dataDir, name)),
+  copy: (from, to) =>
+    copy(join(dataDir, from), join(dataDir, to)).catch((cause: unknown) => {
+      throw fromDiskFailure(cause, `Cannot copy ${join(dataDir, from)}`);
+    }),
   remove: async (names) => {
     for (const path of names.map((name) => join(dataDir, name)))
       await rm(path, { recursive: true, force: true }).catch((cause: unknown) => {
         throw fromDiskFailure(cause, `Cannot remove the deleted replica in ${path}`);
       });
-    await toPromise<void>((done) => fileDisk(dataDir).syncDirectory('', done));
+    await syncDirectory(dataDir);
   },
 });

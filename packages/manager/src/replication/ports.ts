@@ -223,6 +223,10 @@ export type LogPort = Required<LogComponent> & {
 /** What the features use: `complete-components.ts` fills in the optional members, and those of the status. */
 export interface CompleteLog extends LogPort {
   readonly isComplete: true;
+  /** The term of the entry at `lastIndex`. */
+  lastTerm?(): number;
+  /** Whether this replica of a shard may be of a former generation. It must not even serve stale reads then. */
+  mayBeReplaced?(): boolean;
   status(): CompleteStatus;
 }
 

@@ -137,15 +137,20 @@ export class Replica {
       throw managerError('MANAGER_REPLICA_BEHIND', `This node no longer hosts ${this.shard?.name}.`);
   }
 
+  /** Whether it may serve stale reads. */
+  get isFresh(): boolean {
+    return !this.#isRetired && this.freshness.isFresh && this.log.mayBeReplaced?.() !== true;
+  }
+
   retire(): void {
     this.#isRetired = true;
     for (const end of this.#lockWaits) end();
   }
 
-  /** Names the real cause when a replica is stale because its node is fenced. @throws ClusterError `MANAGER_SPLIT_BRAIN` */
+  /** Names the real cause when a replica is stale because its node is fenced, or its generation is unconfirmed. */
   rejectIfFenced(): Promise<void> | undefined {
     return this.log.admitRead?.({ timeoutMs: 0 })?.catch((error: unknown) => {
-      if (codeOf(error) === 'MANAGER_SPLIT_BRAIN') throw error;
+      if (codeOf(error) === 'MANAGER_SPLIT_BRAIN' || this.log.mayBeReplaced?.() === true) throw error;
     });
   }
 

@@ -1,6 +1,6 @@
 /** Copies a stopped replica's Raft log out of a shared store and back, so that one group can be recovered while the others run. */
 import { type Disk, type Prng, toPromise } from '@cluster/core';
-import { drawLogFrom, newOrigin } from '../core/origin.ts';
+import { drawLogFrom, newOrigin, originOf } from '../core/origin.ts';
 import { isSnapshotDamaged, snapshotMissing } from '../errors.ts';
 import { entriesBehind } from '../memory-storage.ts';
 import type {
@@ -61,6 +61,18 @@ export class LogCopy {
     return logIdOf(drawLogFrom(newOrigin('recovered', Number.parseInt(former, 16), prng.u32()), prng));
   }
 
+  /** The ID and the last entry of a stopped replica's log. A new log of a sole voter has its ID from the start. */
+  static async endOf(
+    from: LogStorage,
+    groupId: number,
+  ): Promise<{ readonly log: string | null; readonly lastIndex: number; readonly lastTerm: number }> {
+    const { base, entries, storage } = await toPromise<RecoveredLog>((done) => from.recover(groupId, done));
+    const { index, term } = entries.at(-1) ?? base;
+    const origin = storage?.origin ?? 0;
+    const log = storage?.log || (origin === originOf(origin) ? 0 : origin);
+    return { log: log === 0 ? null : logIdOf(log), lastIndex: index, lastTerm: term };
+  }
+
   /** Verifies a whole backup, and lists its logs. @throws ClusterError `RAFT_BACKUP_DAMAGED` */
   static async logsIn(backup: AsyncIterable<Uint8Array>): Promise<readonly BackedUpLog[]> {
     const source = new BackupDecoder(backup, backupName);
@@ -117,7 +129,7 @@ export class LogCopy {
   /** Writes a new log from this group's part of a backup. Its state machine must start empty. @throws ClusterError `RAFT_BACKUP_DAMAGED` */
   async restoreFrom(
     backup: AsyncIterable<Uint8Array>,
-    { index, timeMs }: BackedUpLog,
+    { index, timeMs }: Pick<BackedUpLog, 'index' | 'timeMs'>,
     voter: NewSoleVoter,
   ): Promise<void> {
     const source = new BackupDecoder(backup, backupName);

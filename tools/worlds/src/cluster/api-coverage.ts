@@ -54,6 +54,10 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
   'It is called only in the few seeds in which a recovery or reset leaves a transaction in doubt.': [
     'manager.transactions.force',
   ],
+  'It needs counted shards, which the `placement` world covers.': of(
+    'manager',
+    'planShardRecovery recoverShard',
+  ),
   'It only reads the catalogue of shards, which the `catalogue` world covers.': [
     ...of('manager', 'shards shardOf'),
     ...of('client', 'shards shardOf'),

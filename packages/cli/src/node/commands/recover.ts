@@ -1,15 +1,18 @@
 import { dirname, join, resolve } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { withElapsedTime } from '../transfer.ts';
 import { integers, usageError, words } from '../usage.ts';
 import { line } from '../safe-output.ts';
 import { shardsAdvice } from '../shard-text.ts';
 import { openSurvivingDatabase } from '../surviving-database.ts';
+import { shardOption } from '../shard-flag.ts';
+import { onNode } from './operate.ts';
+import { recoverShard, type ShardOptions } from './recover-shard.ts';
 
-interface Options {
-  readonly to: string;
-  readonly id: string;
+interface Options extends ShardOptions {
+  readonly to?: string;
+  readonly id?: string;
   readonly voters?: readonly string[];
   readonly shards?: readonly number[];
   readonly databases?: readonly string[];
@@ -18,13 +21,13 @@ interface Options {
 
 /** Disaster recovery after the permanent loss of a quorum. */
 export const recoverCommand: MakeCommand = ({ out, err }, done) =>
-  new Command('recover')
+  onNode(new Command('recover'))
     .description(
-      'recover from permanent quorum loss: create a new cluster from the most complete surviving data directory',
+      'recover from permanent quorum loss: create a new cluster from the most complete surviving data directory, or recover one shard of a running cluster',
     )
-    .argument('<dataDirs...>', 'data directories of stopped voters; they are not modified')
-    .requiredOption('--to <dataDir>', 'new data directory')
-    .requiredOption('--id <name>', 'ID of the node that will use the new directory')
+    .argument('[dataDirs...]', 'data directories of stopped voters; they are not modified')
+    .option('--to <dataDir>', 'new data directory')
+    .option('--id <name>', 'ID of the node that will use the new directory')
     .option('--voters <ids>', 'comma-separated voter IDs of the new cluster (default: only this node)', words)
     .option(
       '--shards <groups>',
@@ -36,53 +39,70 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
       'comma-separated directories of the main database and of the shards, relative to each data directory (default: those that the node used)',
       words,
     )
-    .option('--json', 'print one line of JSON')
-    .action(
-      async (
-        dataDirs: string[],
-        { to: dataDir, id: nodeId, voters = [nodeId], shards, databases = [], json }: Options,
-      ) => {
-        const { recoverLogs } = await import('@cluster/raft/node');
-        const { dataFolderAt, databaseDirectoriesOf, planRecovery } = await import('@cluster/manager/node');
-        const sources = await Promise.all(dataDirs.map(dataFolderAt));
-        const { losses, ...plan } = await planRecovery(sources, shards);
-        const groups = plan.logs.map(({ groupId }) => groupId);
-        const recovery = recoverLogs(sources, {
-          ...plan,
-          dataDir,
-          nodeId,
-          voters,
-          openStateMachine: async (source, { groupId }, scratch) => {
-            const given = databases[groups.indexOf(groupId)];
-            const recorded = (await databaseDirectoriesOf(source)).get(groupId);
-            const places =
-              given === undefined ? (recorded === undefined ? [] : [recorded]) : [resolve(source, given)];
-            if (given === undefined && groupId === 0)
-              places.push(join(source, 'sql'), source, dirname(source));
-            if (places.length === 0)
-              throw usageError(
-                `Missing the database directory of shard ${groupId} in --databases, which lists those of the Raft groups ${groups.join(', ')}`,
-                'recover',
-              );
-            return openSurvivingDatabase(places, scratch);
-          },
-        });
-        const logs = await withElapsedTime('recovering', err, recovery);
-        for (const loss of losses) err(line`Warning: ${loss}`);
-        if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs, losses })}\n`);
-        else {
-          for (const { groupId, best, found } of logs) {
-            for (const { dataDir: path, lastIndex, lastTerm } of found)
-              out(line`Raft group ${groupId} in ${path} ends with entry ${lastIndex} of term ${lastTerm}`);
-            out(
-              line`Raft group ${groupId} is recovered from ${best.dataDir}. Writes after entry ${best.lastIndex} of term ${best.lastTerm} are lost, even if they were acknowledged.`,
+    .addOption(shardOption().conflicts(['to', 'id', 'voters', 'shards', 'databases']))
+    .addOption(
+      new Option('--backup <file>', 'with --shard: restore it from this backup').conflicts(['to', 'from']),
+    )
+    .addOption(
+      new Option(
+        '--from <id>',
+        'with --shard: node ID or log ID of the survivor (default: the most advanced)',
+      ).conflicts('to'),
+    )
+    .addOption(
+      new Option('--confirm <code>', 'with --shard: carry out the plan that has this code').conflicts('to'),
+    )
+    .action(async (dataDirs: string[], options: Options) => {
+      const { to: dataDir, id: nodeId, shard, shards, databases = [], json } = options;
+      if (shard !== undefined) {
+        if (dataDirs.length > 0)
+          throw usageError('--shard works on a running node: pass its directory as --data', 'recover');
+        return done(await recoverShard({ out, err }, shard, options));
+      }
+      if (dataDir === undefined)
+        throw usageError("Required option '--to <dataDir>' not specified", 'recover');
+      if (nodeId === undefined) throw usageError("Required option '--id <name>' not specified", 'recover');
+      if (dataDirs.length === 0) throw usageError("Missing required argument 'dataDirs'", 'recover');
+      const { voters = [nodeId] } = options;
+      const { recoverLogs } = await import('@cluster/raft/node');
+      const { dataFolderAt, databaseDirectoriesOf, planRecovery } = await import('@cluster/manager/node');
+      const sources = await Promise.all(dataDirs.map(dataFolderAt));
+      const { losses, ...plan } = await planRecovery(sources, shards);
+      const groups = plan.logs.map(({ groupId }) => groupId);
+      const recovery = recoverLogs(sources, {
+        ...plan,
+        dataDir,
+        nodeId,
+        voters,
+        openStateMachine: async (source, { groupId }, scratch) => {
+          const given = databases[groups.indexOf(groupId)];
+          const recorded = (await databaseDirectoriesOf(source)).get(groupId);
+          const places =
+            given === undefined ? (recorded === undefined ? [] : [recorded]) : [resolve(source, given)];
+          if (given === undefined && groupId === 0) places.push(join(source, 'sql'), source, dirname(source));
+          if (places.length === 0)
+            throw usageError(
+              `Missing the database directory of shard ${groupId} in --databases, which lists those of the Raft groups ${groups.join(', ')}`,
+              'recover',
             );
-          }
+          return openSurvivingDatabase(places, scratch);
+        },
+      });
+      const logs = await withElapsedTime('recovering', err, recovery);
+      for (const loss of losses) err(line`Warning: ${loss}`);
+      if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs, losses })}\n`);
+      else {
+        for (const { groupId, best, found } of logs) {
+          for (const { dataDir: path, lastIndex, lastTerm } of found)
+            out(line`Raft group ${groupId} in ${path} ends with entry ${lastIndex} of term ${lastTerm}`);
           out(
-            line`Start ${nodeId} on ${dataDir} with --voters-expect ${Math.max(3, voters.length)} --bootstrap never. Start the other nodes with the same flags and empty data directories: they are promoted automatically.` +
-              shardsAdvice(logs),
+            line`Raft group ${groupId} is recovered from ${best.dataDir}. Writes after entry ${best.lastIndex} of term ${best.lastTerm} are lost, even if they were acknowledged.`,
           );
         }
-        done(0);
-      },
-    );
+        out(
+          line`Start ${nodeId} on ${dataDir} with --voters-expect ${Math.max(3, voters.length)} --bootstrap never. Start the other nodes with the same flags and empty data directories: they are promoted automatically.` +
+            shardsAdvice(logs),
+        );
+      }
+      done(0);
+    });

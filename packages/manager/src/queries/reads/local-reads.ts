@@ -89,8 +89,7 @@ export class LocalReads {
 
   /** Whether this replica may serve stale reads. */
   get isFresh(): boolean {
-    const { replica } = this.#options;
-    return replica !== null && !replica.isRetired && replica.freshness.isFresh;
+    return this.#options.replica?.isFresh === true;
   }
 
   /** Null without a replica. */
@@ -116,6 +115,8 @@ export class LocalReads {
       // Without its log, the data here would become outdated unnoticed.
       if (replica === null) throw managerError('MANAGER_REPLICA_BEHIND', 'This node has no running replica.');
       replica.assertCurrent();
+      if (consistency !== 'linearizable' && replica.log.mayBeReplaced?.() === true)
+        await rejectAsBehind(replica);
       if (consistency === 'stale' && !this.isFresh) {
         metrics.add('reads_behind');
         await rejectAsBehind(replica);

@@ -137,7 +137,7 @@ export class ReplicaReads {
     if (consistency !== 'stale') {
       await replica.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
       await replica.decided(deadline);
-    } else if (!replica.freshness.isFresh) await rejectAsBehind(replica);
+    } else if (!replica.isFresh) await rejectAsBehind(replica);
     return executeRead(database, { sql, params }, deadline);
   }
 

@@ -65,6 +65,8 @@ export class NodeCatalogue implements CatalogueComponent {
   /** Caches the decoded annotations, which every write to a placed shard reads. */
   #committed: { readonly annotations: Annotations | undefined; readonly facts: PlacementFacts } | null = null;
   #announced = '';
+  /** Of the first read barrier since the start. */
+  #firstBarrier: 'due' | 'inFlight' | 'passed' = 'due';
   /** Null unless the node is running. */
   #peers: CataloguePeers | null = null;
   #record: CatalogueRecord | null = null;
@@ -183,7 +185,7 @@ export class NodeCatalogue implements CatalogueComponent {
     return this.#facts.draining;
   }
 
-  /** The stored copy lets a restarted node serve its shards while the main group has no quorum. */
+  /** The stored copy counts until a restarted node learns what the main log has committed. */
   foundingOf(group: number): ReturnType<PlacementFacts['foundingOf']> {
     return (
       this.#facts.foundingOf(group) ??
@@ -234,6 +236,60 @@ export class NodeCatalogue implements CatalogueComponent {
       }
       await this.#sleep(deadline);
     }
+  }
+
+  /**
+   * Whether a replica with this log ID is known not to be of a former generation. Hosts that were down during the recovery of a placed
+   * shard may return with a quorum of the old log, and with a stored catalogue that agrees.
+   */
+  isConfirmed(group: number, log: string | null): boolean {
+    if (log === null || this.#options.declared.count === null) return true;
+    return (
+      (this.hostsEveryShard || this.#firstBarrier === 'passed') &&
+      (this.foundingOf(group)?.log ?? log) === log
+    );
+  }
+
+  /** @throws ClusterError `MANAGER_REPLICA_BEHIND` */
+  async whenConfirmed(group: number, logOf: () => string | null, deadline: Deadline): Promise<void> {
+    const shortest = new Deadline(
+      this.#options.clock,
+      Math.min(deadline.leftMs, responseMs),
+      deadline.signal,
+    );
+    while (!this.isConfirmed(group, logOf())) {
+      if (this.#failure !== null) throw this.#failure;
+      this.#awaitFirstBarrier();
+      if (shortest.leftMs <= 0 || deadline.signal?.aborted === true)
+        throw managerError(
+          'MANAGER_REPLICA_BEHIND',
+          `The main group has not confirmed the generation of this node's replica of ${numberedShard(group).name}.`,
+          { retry: 'safe' },
+        );
+      await this.#sleep(shortest);
+    }
+  }
+
+  #awaitFirstBarrier(): void {
+    if (
+      this.#firstBarrier !== 'due' ||
+      this.hostsEveryShard ||
+      this.#failure !== null ||
+      this.#view?.hasLeader !== true
+    )
+      return;
+    this.#firstBarrier = 'inFlight';
+    const { clock } = this.#options;
+    const confirm = async (): Promise<void> => {
+      this.#firstBarrier = await this.confirmed(new Deadline(clock, 5 * responseMs, undefined)).then(
+        () => 'passed' as const,
+        () => 'due' as const,
+      );
+      for (const wake of this.#waiting) wake();
+      this.#awaitFirstBarrier();
+    };
+    // The caller may be a step of Raft.
+    clock.setTimer(0, () => void confirm());
   }
 
   whyUnfounded(group: number): string | null {
@@ -386,6 +442,7 @@ export class NodeCatalogue implements CatalogueComponent {
   #announce(): void {
     const { clock, declared } = this.#options;
     if (declared.shards.length === 0 && this.replicas === null) return;
+    this.#awaitFirstBarrier();
     const foundings = declared.shards.map(({ group }) => this.foundingOf(group));
     const state = JSON.stringify([this.replicas, this.hostsEveryShard, this.draining, foundings]);
     if (state === this.#announced) return;

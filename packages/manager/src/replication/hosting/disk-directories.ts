@@ -3,6 +3,7 @@
  * would release the database's POSIX locks.
  */
 import { type Disk, type DiskFile, toPromise } from '@cluster/core';
+import { directoryOf, readStateFile, replaceStateFile } from '../../base/state-file.ts';
 import { codeOf } from '../../errors.ts';
 import type { ShardDirectories } from './ports.ts';
 
@@ -33,5 +34,15 @@ export function directoriesOn(disk: Disk): ShardDirectories {
     for (const name of names) await remove(`${path}/${name}`);
     return toPromise<void>((done) => disk.syncDirectory(path, done));
   };
-  return { sizeOf, remove: async (names) => void (await Promise.all(names.map(remove))) };
+  const copy = async (from: string, to: string): Promise<void> => {
+    const names = await list(from);
+    if (names === null) {
+      const bytes = await readStateFile(disk, from);
+      return bytes === null ? undefined : replaceStateFile(disk, to, bytes);
+    }
+    await toPromise<void>((done) => disk.makeDirectory(to, done));
+    for (const name of names) await copy(`${from}/${name}`, `${to}/${name}`);
+    await toPromise<void>((done) => disk.syncDirectory(directoryOf(to), done));
+  };
+  return { copy, sizeOf, remove: async (names) => void (await Promise.all(names.map(remove))) };
 }

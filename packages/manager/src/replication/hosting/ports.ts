@@ -1,4 +1,5 @@
 /** What the features of a node need in order to open, close and delete its replicas of shards. */
+import type { Disk } from '@cluster/core';
 import type { OpenGroup, StoredPosition } from '@cluster/raft';
 import { managerError } from '../../errors.ts';
 
@@ -26,7 +27,14 @@ export interface HeldReplica {
   withStorage<T>(use: (ports: OpenGroup['ports']) => Promise<T>): Promise<T>;
 }
 
+export interface ShardFiles {
+  readonly disk: Disk;
+  readonly directories: ShardDirectories;
+}
+
 export interface ShardHostComponent {
+  /** The data directory. Touch the files of a shard only while its replica is held and closed. */
+  readonly files?: ShardFiles;
   stateOf(group: number): HostedState;
   /** The groups that are not absent. */
   stored(): readonly number[];
@@ -49,6 +57,8 @@ export interface ShardHostComponent {
 export interface ShardDirectories {
   /** 0 for a missing one. */
   sizeOf(name: string): Promise<number>;
+  /** Durably copies a directory that is not in use, if it exists. */
+  copy(from: string, to: string): Promise<void>;
   /** Durably removes them, if they exist. */
   remove(names: readonly string[]): Promise<void>;
 }

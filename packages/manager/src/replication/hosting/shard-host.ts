@@ -17,6 +17,7 @@ import {
   type HostedState,
   type ReplicaPosition,
   type ShardDirectories,
+  type ShardFiles,
   type ShardHostComponent,
 } from './ports.ts';
 import { ShardStore } from './shard-store-adapter.ts';
@@ -74,6 +75,10 @@ export class ShardHost implements ShardHostComponent {
       await this.stop();
       throw error;
     }
+  }
+
+  get files(): ShardFiles {
+    return { disk: this.#options.folder.disk, directories: this.#directories };
   }
 
   stateOf(group: number): HostedState {

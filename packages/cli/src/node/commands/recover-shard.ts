@@ -1,0 +1,67 @@
+/** `cluster recover --shard`: shows the plan, and carries it out once the operator has confirmed its code. */
+import { resolve } from 'node:path';
+import type { ShardRecoveryPlan } from '@cluster/manager';
+import type { Context } from '../context.ts';
+import { line } from '../safe-output.ts';
+import { type ShardFlag, shardOfRunning } from '../shard-flag.ts';
+import { renderJson } from '../table.ts';
+import { withElapsedTime } from '../transfer.ts';
+
+export interface ShardOptions {
+  readonly data: string;
+  readonly shard?: ShardFlag;
+  readonly backup?: string;
+  readonly from?: string;
+  readonly confirm?: string;
+  readonly json?: boolean;
+}
+
+type Response = ShardRecoveryPlan & { readonly code: string; readonly recovered: boolean };
+
+const lookupMs = 30_000;
+
+/** @returns the exit code, which is 0 only if the shard was recovered. */
+export async function recoverShard(
+  { out, err }: Pick<Context, 'err' | 'out'>,
+  shard: ShardFlag,
+  { backup, confirm, data, from, json }: ShardOptions,
+): Promise<number> {
+  const { askRunning } = await import('@cluster/manager/node');
+  const { group, name } = await shardOfRunning(data, shard, lookupMs);
+  const request = askRunning(data, '/recover-shard', {
+    group,
+    backup: backup && resolve(backup),
+    from,
+    confirm,
+  });
+  const response = JSON.parse(
+    await withElapsedTime(confirm === undefined ? 'planning' : 'recovering', err, request),
+  ) as Response;
+  if (confirm !== undefined && !response.recovered)
+    err(line`${confirm} is not the code of the current plan.`);
+  out(json ? renderJson(response) : [...linesOf(name, response)].join(''));
+  return response.recovered ? 0 : 1;
+}
+
+function* linesOf(
+  name: string,
+  { code, inDoubt, log, recovered, revokes, source, survivors, withoutQuorum }: Response,
+): Generator<string> {
+  for (const one of survivors)
+    yield line`${one.nodeId} has a replica up to entry ${one.lastIndex} of term ${one.lastTerm}${one.log === log ? '' : `, of another generation (log ID ${one.log})`}.`;
+  const origin =
+    source.type === 'survivor'
+      ? `${source.nodeId}${source.log === log ? '' : ', whose replica is of another generation'}`
+      : `the backup${source.timeMs === null ? '' : ` of ${new Date(source.timeMs).toISOString()}`}`;
+  yield line`${name} ${recovered ? 'was' : 'will be'} recovered from ${origin}. Writes after entry ${source.lastIndex} are lost, even if they were acknowledged.`;
+  if (revokes.length > 0)
+    yield recovered
+      ? line`Revoked: ${revokes.join(', ')}. To use such a node again, run \`cluster readmit node/<id>\`.`
+      : line`These unreachable nodes will be revoked: ${revokes.join(', ')}. Make sure that they have stopped.`;
+  if (withoutQuorum.length > 0)
+    yield line`Warning: these Raft groups also have no quorum without those nodes: ${withoutQuorum.join(', ')}.`;
+  for (const id of inDoubt) yield line`Transaction ${id} is in doubt, and may be in only some of its shards.`;
+  yield recovered
+    ? line`The shard runs on ${source.nodeId}. \`cluster shards\` shows when it has its other replicas. The former ones are in set-aside/ of their data directories.`
+    : line`Nothing has changed. To carry out this plan, repeat the command with --confirm ${code}`;
+}

@@ -1,0 +1,126 @@
+/** Decides from the nodes' reports whether a shard may be recovered, from what, and at which cost. */
+import type { CallOptions, ClusterError } from '@cluster/core';
+import { managerError } from '../errors.ts';
+import type { SurvivorReport } from '../messaging/recovery-schemas.ts';
+import { numberedShard } from '../replication/catalogue/catalogue.ts';
+
+/** Options of `planShardRecovery()` and `recoverShard()`. Pass the same to both. */
+export interface ShardRecoveryOptions extends Pick<CallOptions, 'signal'> {
+  /** Opens a backup of this cluster, such as `() => createReadStream(path)`. Default: the shard is recovered from a surviving replica. */
+  readonly backup?: (() => AsyncIterable<Uint8Array>) | undefined;
+  /** Considers only the survivors with this node ID or log ID. */
+  readonly from?: string | undefined;
+}
+
+/** A surviving replica, which may have been set aside. */
+export interface ShardSurvivor {
+  readonly nodeId: string;
+  /** Its log ID. */
+  readonly log: string;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+}
+
+/** What `recoverShard()` will do. */
+export interface ShardRecoveryPlan {
+  readonly group: number;
+  /** The generation that is replaced. */
+  readonly generation: number;
+  /** The log ID of that generation. */
+  readonly log: string;
+  /** Later writes are lost, even if they were acknowledged. `nodeId` gets the first new replica. */
+  readonly source:
+    | (ShardSurvivor & { readonly type: 'survivor' })
+    | {
+        readonly type: 'backup';
+        readonly nodeId: string;
+        readonly lastIndex: number;
+        readonly timeMs: number | null;
+      };
+  /** The most advanced first. */
+  readonly survivors: readonly ShardSurvivor[];
+  /** The unreachable nodes that may have a replica. Their certificates are revoked. Make sure that they have stopped. */
+  readonly revokes: readonly string[];
+  /** The other Raft groups that have no quorum without those nodes. */
+  readonly withoutQuorum: readonly string[];
+  /** The IDs of unfinished transactions that may involve the shard. They may end up in only some of their shards. */
+  readonly inDoubt: readonly string[];
+}
+
+/** By node. */
+export type SurvivorReports = ReadonlyMap<string, SurvivorReport>;
+type Survivor = ShardSurvivor & SurvivorReport['replicas'][number];
+
+export const refusal = (group: number, reason: string, advice: string): ClusterError =>
+  managerError('MANAGER_RECOVERY_REFUSED', `Cannot recover ${numberedShard(group).name}: ${reason}.`, {
+    advice,
+  });
+
+/** Within a log, they are ordered as in an election (Raft thesis 3.6.1). Of two other generations, the later one has higher indexes. */
+export function survivorsIn(reports: SurvivorReports, current: string): readonly Survivor[] {
+  const all = [...reports].flatMap(([nodeId, { replicas }]) =>
+    replicas.flatMap(({ log, ...replica }) =>
+      log === null || replica.isCorrupt ? [] : { ...replica, log, nodeId },
+    ),
+  );
+  const rankOf = ({ log }: Survivor): number =>
+    log === current
+      ? Number.MAX_SAFE_INTEGER
+      : Math.max(...all.map((one) => (one.log === log ? one.lastIndex : 0)));
+  return all.toSorted(
+    (a, b) =>
+      rankOf(b) - rankOf(a) ||
+      b.lastTerm - a.lastTerm ||
+      b.lastIndex - a.lastIndex ||
+      Number(a.nodeId > b.nodeId) - Number(a.nodeId < b.nodeId),
+  );
+}
+
+/** @throws ClusterError `MANAGER_RECOVERY_REFUSED` */
+export function bestSurvivor(
+  group: number,
+  survivors: readonly Survivor[],
+  from: string | undefined,
+): Survivor {
+  const best = survivors.find(({ nodeId, log }) => from === undefined || from === nodeId || from === log);
+  if (best !== undefined) return best;
+  throw refusal(
+    group,
+    from === undefined
+      ? 'no reachable node has an intact replica'
+      : `no intact replica has the node ID or log ID ${from}`,
+    'Start a node that has one, or recover the shard from a backup.',
+  );
+}
+
+export const isMajority = (voters: readonly string[], isCounted: (id: string) => boolean): boolean =>
+  2 * voters.filter(isCounted).length > voters.length;
+
+/** A majority that is between two leaders counts too. */
+export function hasQuorum(reports: SurvivorReports, log: string): boolean {
+  const running = survivorsIn(reports, log).filter((one) => one.log === log && one.directory === null);
+  const has = (id: string): SurvivorReport['has'] | undefined =>
+    running.some(({ nodeId }) => nodeId === id) ? reports.get(id)?.has : undefined;
+  return (
+    running.some(({ nodeId }) => has(nodeId) === 'quorum') ||
+    isMajority(running[0]?.voters ?? [], (id) => has(id) === 'vote')
+  );
+}
+
+/** What determines the writes that are lost. */
+export const premisesOf = ({ generation, log, source }: ShardRecoveryPlan): string =>
+  JSON.stringify([
+    generation,
+    log,
+    source.lastIndex,
+    source.type === 'backup' ? source.timeMs : [source.log, source.lastTerm],
+  ]);
+
+/** Whether the current plan loses and revokes no more than the confirmed one. */
+export function isCoveredBy(current: ShardRecoveryPlan, confirmed: ShardRecoveryPlan): boolean {
+  return (
+    premisesOf(current) === premisesOf(confirmed) &&
+    current.revokes.every((id) => confirmed.revokes.includes(id)) &&
+    current.withoutQuorum.every((name) => confirmed.withoutQuorum.includes(name))
+  );
+}
