@@ -483,6 +483,11 @@ export class SqliteDatabase implements Database {
     if (this.#files.isLocked) await Promise.all([this.#dryRuns?.close(), this.#files.release()]);
   }
 
+  /** Frees the disk space of the removed file, which would otherwise wait for a garbage collection. */
+  deleted(): Promise<void> {
+    return this.#files.discardIfDeleted();
+  }
+
   #images(): StateImages {
     const flush = (done: Done<void>): void => this.#writer.callNow('flush', [], done);
     const mayFlush = (): boolean => this.#version.hasApplied('compactionWithoutSnapshot');

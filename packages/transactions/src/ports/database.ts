@@ -274,4 +274,6 @@ export interface DatabaseStorage {
    * or its start fails. It also calls it if `restore` has failed or was never called, as on a gateway. A batch may still be in flight.
    */
   released?(): Promise<void>;
+  /** Called after `released`, once the manager has removed the directory of this shard's replica. It must not create files there. */
+  deleted?(): Promise<void>;
 }

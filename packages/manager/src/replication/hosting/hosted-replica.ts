@@ -7,6 +7,7 @@
 import { describeError, type Logger } from '@cluster/core';
 import { callUser } from '@cluster/core/support';
 import type { OpenGroup } from '@cluster/raft';
+import type { Database } from '@cluster/transactions';
 import { asClusterError, managerError } from '../../errors.ts';
 import type { CompleteLog, CompleteStatus, LogChange } from '../ports.ts';
 import type { LogFolder } from '../raft-groups.ts';
@@ -40,6 +41,8 @@ export class HostedReplica implements HeldReplica {
   #running: { readonly log: CompleteLog; readonly storage: LogFolder } | null = null;
   /** Of the replica that was closed last. The stored log has no commit index, and may lag behind a snapshot. */
   #lastStatus: CompleteStatus | null = null;
+  /** The database that has last had the files open. */
+  #lastUsed: Database | null = null;
   #isStored: boolean;
   #hasFailedToOpen = false;
   #isStarting = false;
@@ -116,8 +119,12 @@ export class HostedReplica implements HeldReplica {
   }
 
   delete(): Promise<void> {
-    const { shard, store } = this.#options;
-    return this.#rewrite(() => store.delete(shard.group));
+    const { logger, shard, store } = this.#options;
+    return this.#rewrite(async () => {
+      await store.delete(shard.group);
+      callUser(logger, 'database.deleted()', () => this.#lastUsed?.deleted?.());
+      this.#lastUsed = null;
+    });
   }
 
   withStorage<T>(use: (ports: OpenGroup['ports']) => Promise<T>): Promise<T> {
@@ -152,6 +159,7 @@ export class HostedReplica implements HeldReplica {
     const storage = await store.open(shard.group);
     try {
       this.#checkRunning();
+      this.#lastUsed = shard.database;
       shard.isInUse = this.#isStarting = true;
       return { log: await start(storage.ports, mayCofound), storage };
     } catch (error) {

@@ -100,6 +100,10 @@ export class ReplicaFiles {
     this.corruption.forget();
   }
 
+  async discardIfDeleted(): Promise<void> {
+    await this.#main?.discardIfDeleted().catch(() => undefined);
+  }
+
   async #lockDirectory(): Promise<FolderLock> {
     const { path, ports } = this.#options;
     const lock = await ports.files.lockFolder(dirname(path), {
@@ -133,7 +137,7 @@ export class ReplicaFiles {
     const { path, ports, applying, lightFirst, scrubBytesPerSecond: bytesPerSecond } = this.#options;
     if (await finishInstall(path, ports.files)) {
       this.corruption.forget();
-      await this.#main?.discardIfDeleted().catch(() => undefined);
+      await this.discardIfDeleted();
     }
     this.corruption.load();
     this.corruption.check();
