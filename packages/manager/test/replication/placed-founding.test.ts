@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { PlacedCluster } from '../placed-cluster.ts';
+
+const five = ['n1', 'n2', 'n3', 'n4', 'n5'];
+
+describe('placed shards', () => {
+  it('are founded evenly, and not again when all their replicas are lost', async () => {
+    const cluster = await PlacedCluster.started(5, { count: 5, replicas: 3 });
+    const hosts = cluster.groups.flatMap((group) => cluster.hostsOf(group));
+    expect(five.map((name) => hosts.filter((host) => host === name).length)).toEqual([3, 3, 3, 3, 3]);
+    expect(await cluster.queryShard('n1', 3, 'ADD a 1')).toBe(1);
+    for (const name of five) {
+      cluster.world.crash(name);
+      for (const path of ['shards', ...cluster.groups.map((group) => `shard-${group}`)]) cluster.removeDirectory(name, path);
+    }
+    for (const name of five) await cluster.start(name);
+    expect(await cluster.query('n1', 'SET a 1')).toBe('ok');
+    expect(await cluster.queryShard('n1', 3, 'ADD a 1', 10_000)).toMatch(/^MANAGER_/);
+    expect(cluster.hostsOf(3)).toEqual([]);
+  });
+
+  it.each([
+    ['dies', 0],
+    ['is wiped', 100],
+  ])('are founded although a founder %s meanwhile', async (fate, afterMs) => {
+    const cluster = new PlacedCluster({ count: 2, replicas: 3 });
+    await cluster.startAll(five, { voters: { expect: 5 } });
+    await cluster.until('a founder opens', () => cluster.hostsOf(3).length > 0);
+    await cluster.world.pass(afterMs);
+    const [founder = ''] = cluster.hostsOf(3);
+    cluster.world.crash(founder);
+    if (fate === 'is wiped') {
+      cluster.wipe(founder);
+      await cluster.start(founder);
+    }
+    const [other = ''] = five.filter((name) => name !== founder);
+    for (const group of cluster.groups) expect(await cluster.queryShard(other, group, 'ADD a 1')).toBe(1);
+  });
+
+  it.each([
+    [3, 1, { bootstrap: 'alone' }],
+    [5, 3, {}],
+  ] as const)('with %i replicas on %i hosts say what is missing', async (replicas, hosts, config) => {
+    const cluster = new PlacedCluster({ count: 1, replicas });
+    await cluster.startAll(five.slice(0, hosts), { voters: { expect: 3 }, ...config });
+    expect(await cluster.query('n1', 'SET a 1')).toBe('ok');
+    const reason = `needs ${replicas} hosts, but the cluster has ${hosts}`;
+    const write = cluster.at('n1').query('ADD a 1', { group: 3, timeoutMs: 3000 });
+    expect(await cluster.world.settle(write.catch(String))).toContain(reason);
+    expect((await cluster.failing('n1'))['records']).toContain(reason);
+    expect(cluster.hostsOf(3)).toEqual([]);
+  });
+});
