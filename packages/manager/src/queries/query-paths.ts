@@ -194,7 +194,10 @@ export class QueryPaths {
       queryTimeoutMs: config.queryTimeoutMs,
       attemptTimeoutMs: config.attemptTimeoutMs,
       maxPending: config.maxPendingQueries,
-      noVoters: (what) => this.#noVoters(what),
+      noVoters: (what) =>
+        replicas.isPlaced(group) && replicas.data !== null
+          ? managerError('MANAGER_NO_LEADER', `${what} failed: no node has a replica.`, { retry: 'safe' })
+          : this.#noVoters(what),
       isStopped: () => replicas.isStopped,
       onRouted: () => this.heartbeats.routed(),
       replicas: hosts,

@@ -1,11 +1,19 @@
 import { annotationsMax } from '@cluster/raft';
 import { describe, expect, it } from 'vitest';
 import type { FoundingReport } from '../../src/messaging/control-schemas.ts';
-import { catalogueIn, withCatalogue, withDraining } from '../../src/replication/catalogue/catalogue-annotations.ts';
+import {
+  catalogueIn,
+  withCatalogue,
+  withDraining,
+} from '../../src/replication/catalogue/catalogue-annotations.ts';
 import { nextCatalogue, type SettingsReport } from '../../src/replication/catalogue/catalogue-plan.ts';
 import { type CatalogueRecord, countedRecord } from '../../src/replication/catalogue/catalogue.ts';
 import { placementOf } from '../../src/replication/databases.ts';
-import { decodeFoundings, encodeFoundings, type Founding } from '../../src/replication/founding/founding-record.ts';
+import {
+  decodeFoundings,
+  encodeFoundings,
+  type Founding,
+} from '../../src/replication/founding/founding-record.ts';
 import { nextPlacedStep } from '../../src/replication/founding/placed-plan.ts';
 
 const voters = ['a', 'b', 'c'];
@@ -28,7 +36,10 @@ describe('the founding of a placed shard', () => {
 
   it('replaces founders only if most were removed and no replica has an entry', () => {
     const founding = { generation: 1, founders: ['b', 'x', 'y'], log: null };
-    expect(stepOfLeader(founding, { b: empty })).toEqual({ type: 'record', founding: { ...founding, founders: voters } });
+    expect(stepOfLeader(founding, { b: empty })).toEqual({
+      type: 'record',
+      founding: { ...founding, founders: voters },
+    });
     expect(stepOfLeader(founding, { b: { ...empty, isEmpty: false } })).toBeNull();
     expect(stepOfLeader({ ...founding, founders: ['b', 'd', 'y'] }, { b: empty })).toBeNull();
   });
@@ -37,31 +48,56 @@ describe('the founding of a placed shard', () => {
     const restored = { generation: 1, founders: [], log: null, origin: '1234567800000' };
     expect(stepOfLeader(restored, {})).toBeNull();
     expect(stepOfLeader(restored, { b: leading(otherLog) })).toBeNull();
-    expect(stepOfLeader(restored, { d: leading(log) })).toEqual({ type: 'record', founding: { generation: 1, log } });
+    expect(stepOfLeader(restored, { d: leading(log) })).toEqual({
+      type: 'record',
+      founding: { generation: 1, log },
+    });
   });
 });
 
 describe('the number of replicas', () => {
   const report = (replicas?: number, more: Partial<SettingsReport> = {}): SettingsReport => ({
-    ...countedRecord(3), replicas, started: [], log, stored: null, ...more,
+    ...countedRecord(3),
+    replicas,
+    started: [],
+    log,
+    stored: null,
+    ...more,
   });
-  const next = (recorded: CatalogueRecord | null, learner: SettingsReport | null, closed: number, voter = report(3)) => {
+  const next = (
+    recorded: CatalogueRecord | null,
+    learner: SettingsReport | null,
+    closed: number,
+    voter = report(3),
+  ) => {
     const reports = new Map([['a', voter]]);
     const members = new Map<string, SettingsReport | null>([...reports, ['d', learner]]);
-    return nextCatalogue({ recorded, founded: [], voters: ['a'], reports, rollout: { members, closed } }) as CatalogueRecord;
+    return nextCatalogue({
+      recorded,
+      founded: [],
+      voters: ['a'],
+      reports,
+      rollout: { members, closed },
+    }) as CatalogueRecord;
   };
 
   it('takes effect once every member has it, and every started shard has its log ID', () => {
     expect(next(null, report(3), 0).replicas).toBe(3);
     expect(next(countedRecord(3), report(3), 3).replicas).toBe(3);
-    for (const learner of [null, report(), report(5)]) expect(next(countedRecord(3), learner, 3)).toEqual(countedRecord(3));
+    for (const learner of [null, report(), report(5)])
+      expect(next(countedRecord(3), learner, 3)).toEqual(countedRecord(3));
     expect(next(countedRecord(3), report(3), 2)).toEqual(countedRecord(3));
     expect(next(null, report(3, { started: [3] }), 0)).toEqual(countedRecord(3));
   });
 
   it('returns to a main log without annotations, together with a founding for every shard', () => {
     const origin = '1234567800000';
-    const stored = { ...countedRecord(3), replicas: 3, foundings: [{ group: 3, generation: 2, log }], origins: [{ group: 4, origin }] };
+    const stored = {
+      ...countedRecord(3),
+      replicas: 3,
+      foundings: [{ group: 3, generation: 2, log }],
+      origins: [{ group: 4, origin }],
+    };
     const annotations = withCatalogue(undefined, next(null, null, 0, report(3, { stored })));
     expect(catalogueIn(annotations)).toEqual(stored);
     expect(decodeFoundings(annotations).get(5)).toEqual({ generation: 1, founders: [], log: null });
@@ -79,10 +115,12 @@ describe('the number of replicas', () => {
 
   it('is validated', () => {
     const config = { autopilot: { expect: 3, replaceAfterMs: 1000 } };
-    const parse = (setting: object, given: object = config) => placementOf({ count: 1, ...setting } as never, given);
+    const parse = (setting: object, given: object = config) =>
+      placementOf({ count: 1, ...setting } as never, given);
     expect(parse({ replicas: 5 })).toEqual({ replicas: 5, replaceAfterMs: 300_000 });
     expect(parse({}, {})).toBeUndefined();
-    for (const replicas of [1, 4, '3', null]) expect(() => parse({ replicas })).toThrow("must be 3, 5 or 'all'");
+    for (const replicas of [1, 4, '3', null])
+      expect(() => parse({ replicas })).toThrow("must be 3, 5 or 'all'");
     expect(() => parse({ replicas: 3, replaceAfterMs: NaN })).toThrow('shards.replaceAfterMs');
     expect(() => parse({ replicas: 3 }, {})).toThrow('needs `voters: { expect }`');
   });
