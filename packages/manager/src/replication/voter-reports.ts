@@ -450,7 +450,9 @@ export class VoterReports {
   /** An earlier poll stays. */
   #pollAfter(wantedMs: number): void {
     const { clock } = this.#options.context;
-    const delayMs = Math.max(wantedMs, coalescingMs(this.#options.logs.size));
+    // Every host reports to every other one, and each election changes a report several times.
+    const leastMs = this.#own.placement === undefined ? 0 : pollMs.changing;
+    const delayMs = Math.max(wantedMs, leastMs, coalescingMs(this.#options.logs.size));
     const atMs = clock.nowMs() + delayMs;
     if (this.#isStopped || atMs >= (this.#timer?.atMs ?? Infinity)) return;
     this.#timer?.handle.cancel();

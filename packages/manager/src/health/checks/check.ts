@@ -37,7 +37,7 @@ export const healthCheckNames = [
  * - `database`: queries make progress.
  * - `records`: the control store in etcd is reachable, and no other Raft group waits to be founded or has lost most of its replicas.
  *   This node's `shards` setting has every shard of the cluster.
- * - `copies`: the data has enough replicas.
+ * - `copies`: the data has enough replicas, and every placed shard has a quorum.
  * - `storage`: this node's data directory was not wiped or replaced.
  * - `disk`: nothing on this node waits for disk space or file descriptors.
  * - `integrity`: no replica on this node is corrupt or has diverged from the majority.
