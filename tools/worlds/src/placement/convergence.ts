@@ -14,7 +14,7 @@ function replicationProblem(fleet: Fleet, group: number): string | null {
   const [voters, running] = [observer.votersOf(group), observer.running(group)];
   const isPlaced = replicas !== 'all' && groups.includes(group);
   const has = `group ${group} has the voters [${voters.join()}]`;
-  if (voters.length !== (isPlaced ? replicas : mix.voters)) return has;
+  if (!(stage < 3 && isPlaced && voters.length === 1) && voters.length !== (isPlaced ? replicas : mix.voters)) return has;
   if (!isPlaced && !observer.votersOf(0).every((id) => voters.includes(id)))
     return `${has}, unlike the main group`;
   const leader = running.find(({ nodeId, role }) => role === 'leader' && voters.includes(nodeId));
@@ -38,7 +38,7 @@ function replicationProblem(fleet: Fleet, group: number): string | null {
       ? undefined
       : fleet.nodes.find(
           (host) =>
-            !voters.includes(host.name) && host.hasFilesOf(group) && !observer.isSuperseded(host.name, group),
+            !voters.includes(host.name) && host.hasFilesOf(group) ,
         );
   return orphan === undefined ? null : `${has}, but ${orphan.name} has files of it`;
 }
@@ -48,7 +48,7 @@ function balanceProblem({ groups, hosts, mix, observer, replicas }: Fleet): stri
   if (replicas === 'all' || stage < 3) return null;
   const outsider = hosts.find(({ name }) => !observer.membersOf(0).includes(name));
   if (outsider !== undefined) return `${outsider.name} is not a member of the main group`;
-  if (mix.racks > 1 || hosts.some(({ name }) => groups.some((group) => observer.isSuperseded(name, group))))
+  if (mix.racks > 1 )
     return null;
   const voters = groups.flatMap((group) => observer.votersOf(group));
   const counts = hosts.map(({ name }) => voters.filter((id) => id === name).length);

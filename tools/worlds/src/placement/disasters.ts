@@ -1,5 +1,6 @@
 /** Backups, restores and recoveries, by the real `cluster` command. */
 import { readFileSync } from 'node:fs';
+import type { ShardRecoveryOptions } from '@cluster/manager';
 import { snapshotInBackup } from '@cluster/raft/node';
 import { loadDisk } from '../cluster/disk-files.ts';
 import type { Pending } from '../cluster/history.ts';
@@ -8,7 +9,7 @@ import { controlStoreGroup } from './convergence.ts';
 import type { Fleet } from './fleet.ts';
 import { invariants } from './invariants.ts';
 import { type Contents, decodeContents } from './list-database.ts';
-import { namesOf } from './operations.ts';
+import { namesOf, withoutTransfers } from './operations.ts';
 import { type Action, readList, type Workload } from './workload.ts';
 
 interface Backup {
@@ -26,12 +27,12 @@ interface SavedShard {
   readonly prepared: readonly string[];
 }
 
+async function* bytesOf(file: string): AsyncGenerator<Uint8Array> { yield readFileSync(file); }
+
 async function contentsIn(file: string, group: number): Promise<Contents | null> {
-  async function* bytes(): AsyncGenerator<Uint8Array> {
-    yield readFileSync(file);
-  }
+  
   const chunks: Uint8Array[] = [];
-  for await (const chunk of snapshotInBackup(bytes(), group)) chunks.push(chunk);
+  for await (const chunk of snapshotInBackup(bytesOf(file), group)) chunks.push(chunk);
   return chunks.length === 0 ? null : decodeContents(Buffer.concat(chunks));
 }
 
@@ -130,4 +131,61 @@ const restore: Action = async (fleet, workload) => {
   await workload.check(invariants.backupComplete);
 };
 
-export const disasters = { backup, restore };
+/** Runs until one attempt has recovered the shard. An attempt that seems to fail may have done so. */
+async function recoverOnline(fleet: Fleet, group: number, options: ShardRecoveryOptions): Promise<void> {
+  await fleet.expect(invariants.serves, async () => {
+    fleet.observer.expectNewLog(group);
+    const { call, name } = fleet.anyHost();
+    const result = await call(async (manager) => manager.recoverShard(await manager.planShardRecovery(group, options), options), 90_000);
+    fleet.note(`recoverShard(${group}) at ${name}: ${JSON.stringify(result)}`);
+    return result.ok || result.error.includes('it has a quorum') ? null : result.error;
+  });
+  await fleet.expect(invariants.serves, () => (fleet.observer.marginOf(group) < 0 ? `group ${group} has no quorum` : null));
+}
+
+/** As many hosts fail as the main group tolerates. Each shard without a quorum is recovered, and they return with or without their disks. */
+const recoverShard: Action = async (fleet, workload) => {
+  const { groups, observer, prng, world } = fleet;
+  const [main, voters] = [fleet.votersOf(0), prng.shuffle(fleet.votersOf(pick(prng, groups)))];
+  const spared = voters.filter((host) => main.includes(host)).slice(observer.marginOf(0));
+  const victims = voters.filter((host) => !spared.includes(host));
+  if (2 * victims.length < voters.length) return;
+  const saved = spared.length === 0 || prng.chance(0.4) ? await takeBackup(fleet, workload) : null;
+  await withoutTransfers(fleet, workload);
+  fleet.disturb('loseShard', namesOf(victims));
+  for (const host of victims) host.kill();
+  await world.wait(3000);
+  const lost = groups.filter((group) => observer.marginOf(group) < 0);
+  const sources = lost.map((group) => {
+    const key = workload.keyOf(group);
+    const list = fleet.votersOf(group)[0]?.process?.databases.get(group)?.lists[key] ?? [];
+    return saved?.shards.find((one) => one.group === group) ?? { group, key, list };
+  });
+  const isRecoverable = saved !== null || lost.every((group) => fleet.votersOf(group).length > 0);
+  for (const source of isRecoverable ? sources : []) {
+    workload.abandon(source.group);
+    await recoverOnline(fleet, source.group, saved === null ? {} : { backup: () => bytesOf(saved.file) });
+    await readSaved(fleet, invariants.recoveryComplete, source);
+    observer.expectSameLog(source.group);
+    fleet.did(saved === null ? 'recoverFromSurvivor' : 'recoverFromBackup', `group ${source.group}`);
+    workload.resume(source.group);
+  }
+  workload.hasTransfers = true;
+  // Together, they have a quorum of the former generation.
+  const returnWiped = isRecoverable && prng.chance(0.3);
+  for (const host of victims) {
+    if (returnWiped) host.wipe();
+    host.start();
+  }
+  await world.wait(3000);
+  for (const { name } of victims) workload.begin(lost[0], name);
+  await world.wait(1000);
+  for (const { name } of victims)
+    await fleet.expect(invariants.serves, async () => {
+      const caller = pick(prng, fleet.hosts.filter((host) => !victims.includes(host)));
+      const result = await caller.call((manager) => manager.readmit(`node/${name}`));
+      return result.ok ? null : `readmit(${name}): ${result.error}`;
+    });
+};
+
+export const disasters = { backup, restore, recoverShard };

@@ -121,7 +121,11 @@ export class Host {
     return this.disk.names.files().some((path) => prefixes.some((prefix) => path.startsWith(prefix)));
   }
 
-  start(): void {
+  hasSetAside(group: number): boolean {
+return this.disk.names.files().some((path) => path.startsWith(`set-aside/${shardName(group)}.`));
+}
+
+start(): void {
     if (this.isEnabled) return;
     this.isEnabled = true;
     this.#world.stop(this.name);

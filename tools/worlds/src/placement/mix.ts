@@ -55,7 +55,7 @@ export function drawMix(prng: Prng): Mix {
     caller: pick(prng, ['hosts', 'hosts', 'gateway', 'client', 'client'] as const),
     flushes: prng.chance(0.5),
     compacts: prng.chance(0.6),
-    heartbeatMs: prng.chance(0.1) ? 100 : 400,
+    heartbeatMs: prng.chance(0.1) ? 100 : 200,
     faultWeights: Object.fromEntries(faults.map((fault) => [fault, Number(enabled.includes(fault))])),
   };
 }
