@@ -14,7 +14,8 @@ function replicationProblem(fleet: Fleet, group: number): string | null {
   const [voters, running] = [observer.votersOf(group), observer.running(group)];
   const isPlaced = replicas !== 'all' && groups.includes(group);
   const has = `group ${group} has the voters [${voters.join()}]`;
-  if (!(stage < 3 && isPlaced && voters.length === 1) && voters.length !== (isPlaced ? replicas : mix.voters)) return has;
+  if (!(stage < 3 && isPlaced && voters.length === 1) && voters.length !== (isPlaced ? replicas : mix.voters))
+    return has;
   if (!isPlaced && !observer.votersOf(0).every((id) => voters.includes(id)))
     return `${has}, unlike the main group`;
   const leader = running.find(({ nodeId, role }) => role === 'leader' && voters.includes(nodeId));
@@ -34,12 +35,7 @@ function replicationProblem(fleet: Fleet, group: number): string | null {
   const surplus = observer.membersOf(group).find((id) => !voters.includes(id));
   if (surplus !== undefined) return `${has}, and also the member ${surplus}`;
   const orphan =
-    stage < 3
-      ? undefined
-      : fleet.nodes.find(
-          (host) =>
-            !voters.includes(host.name) && host.hasFilesOf(group) ,
-        );
+    stage < 3 ? undefined : fleet.nodes.find((host) => !voters.includes(host.name) && host.hasFilesOf(group));
   return orphan === undefined ? null : `${has}, but ${orphan.name} has files of it`;
 }
 
@@ -48,8 +44,7 @@ function balanceProblem({ groups, hosts, mix, observer, replicas }: Fleet): stri
   if (replicas === 'all' || stage < 3) return null;
   const outsider = hosts.find(({ name }) => !observer.membersOf(0).includes(name));
   if (outsider !== undefined) return `${outsider.name} is not a member of the main group`;
-  if (mix.racks > 1 )
-    return null;
+  if (mix.racks > 1) return null;
   const voters = groups.flatMap((group) => observer.votersOf(group));
   const counts = hosts.map(({ name }) => voters.filter((id) => id === name).length);
   return Math.max(...counts) - Math.min(...counts) > 1
@@ -111,7 +106,7 @@ export const finish: Action = async (fleet, workload) => {
       );
       return result.ok ? null : `a read at ${caller.name}: ${result.error}`;
     });
-  const quietMs = fleet.prng.chance(0.1) ? 30_000 : 3000;
+  const quietMs = fleet.prng.chance(0.05) ? 20_000 : 3000;
   await fleet.expect(invariants.movesStop, () =>
     world.nowMs - observer.changedAtMs < quietMs
       ? 'the shards still change their members'

@@ -27,10 +27,11 @@ interface SavedShard {
   readonly prepared: readonly string[];
 }
 
-async function* bytesOf(file: string): AsyncGenerator<Uint8Array> { yield readFileSync(file); }
+async function* bytesOf(file: string): AsyncGenerator<Uint8Array> {
+  yield readFileSync(file);
+}
 
 async function contentsIn(file: string, group: number): Promise<Contents | null> {
-  
   const chunks: Uint8Array[] = [];
   for await (const chunk of snapshotInBackup(bytesOf(file), group)) chunks.push(chunk);
   return chunks.length === 0 ? null : decodeContents(Buffer.concat(chunks));
@@ -136,11 +137,16 @@ async function recoverOnline(fleet: Fleet, group: number, options: ShardRecovery
   await fleet.expect(invariants.serves, async () => {
     fleet.observer.expectNewLog(group);
     const { call, name } = fleet.anyHost();
-    const result = await call(async (manager) => manager.recoverShard(await manager.planShardRecovery(group, options), options), 90_000);
+    const result = await call(
+      async (manager) => manager.recoverShard(await manager.planShardRecovery(group, options), options),
+      90_000,
+    );
     fleet.note(`recoverShard(${group}) at ${name}: ${JSON.stringify(result)}`);
     return result.ok || result.error.includes('it has a quorum') ? null : result.error;
   });
-  await fleet.expect(invariants.serves, () => (fleet.observer.marginOf(group) < 0 ? `group ${group} has no quorum` : null));
+  await fleet.expect(invariants.serves, () =>
+    fleet.observer.marginOf(group) < 0 ? `group ${group} has no quorum` : null,
+  );
 }
 
 /** As many hosts fail as the main group tolerates. Each shard without a quorum is recovered, and they return with or without their disks. */
@@ -182,7 +188,10 @@ const recoverShard: Action = async (fleet, workload) => {
   await world.wait(1000);
   for (const { name } of victims)
     await fleet.expect(invariants.serves, async () => {
-      const caller = pick(prng, fleet.hosts.filter((host) => !victims.includes(host)));
+      const caller = pick(
+        prng,
+        fleet.hosts.filter((host) => !victims.includes(host)),
+      );
       const result = await caller.call((manager) => manager.readmit(`node/${name}`));
       return result.ok ? null : `readmit(${name}): ${result.error}`;
     });

@@ -122,10 +122,10 @@ export class Host {
   }
 
   hasSetAside(group: number): boolean {
-return this.disk.names.files().some((path) => path.startsWith(`set-aside/${shardName(group)}.`));
-}
+    return this.disk.names.files().some((path) => path.startsWith(`set-aside/${shardName(group)}.`));
+  }
 
-start(): void {
+  start(): void {
     if (this.isEnabled) return;
     this.isEnabled = true;
     this.#world.stop(this.name);

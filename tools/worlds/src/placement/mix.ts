@@ -42,20 +42,25 @@ const faults: readonly NemesisFault[] = [
 export const stage = Number(process.env['STAGE'] ?? 2);
 
 export function drawMix(prng: Prng): Mix {
-  const replicas = stage < 2 ? 'all' : pick(prng, ['all', 'all', 3, 3, 3, 3, 3, 3, 3, 5] as const);
-  const voters = replicas === 5 || (stage === 2 && replicas === 3) || prng.chance(0.1) ? 5 : 3;
+  const replicas = stage < 2 ? 'all' : prng.chance(0.04) ? 5 : pick(prng, ['all', 3, 3, 3] as const);
+  const voters =
+    replicas === 5 || prng.chance(stage === 2 && replicas === 3 ? 0.35 : 0.08)
+      ? 5
+      : stage === 2 && replicas === 3
+        ? 4
+        : 3;
   const enabled = sample(prng, faults, prng.between(2, 5));
   return {
-    hosts: Math.max(voters, pick(prng, [3, 4, 4, 5])),
+    hosts: stage === 2 ? voters : Math.max(voters, pick(prng, [3, 3, 4, 4, 4, 5])),
     voters,
-    shards: pick(prng, replicas === 3 ? [2, 2, 3, 4] : [2]),
+    shards: pick(prng, replicas === 3 ? [2, 2, 2, 3] : [2]),
     replicas,
     replaceAfterMs: pick(prng, [2000, 5000]),
     racks: pick(prng, [1, 1, 2, 3]),
     caller: pick(prng, ['hosts', 'hosts', 'gateway', 'client', 'client'] as const),
     flushes: prng.chance(0.5),
     compacts: prng.chance(0.6),
-    heartbeatMs: prng.chance(0.1) ? 100 : 200,
+    heartbeatMs: prng.chance(0.05) ? 100 : 400,
     faultWeights: Object.fromEntries(faults.map((fault) => [fault, Number(enabled.includes(fault))])),
   };
 }
@@ -65,7 +70,7 @@ export const timingsOf = ({ compacts, heartbeatMs }: Mix): ManagerConfigInput =>
   raft: {
     heartbeatMs,
     electionTimeoutMinMs: 3 * heartbeatMs,
-    electionTimeoutMaxMs: 5 * heartbeatMs,
+    electionTimeoutMaxMs: 4 * heartbeatMs,
     ...(compacts && { snapshotEntries: 16, logTailEntries: 4 }),
   },
   swim: { gossipPeriodMs: 500 },

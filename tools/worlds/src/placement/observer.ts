@@ -95,11 +95,11 @@ export class Observer {
   }
 
   expectSameLog(group: number): void {
-this.#refresh(group);
-this.#replaceable.delete(group);
-}
+    this.#refresh(group);
+    this.#replaceable.delete(group);
+  }
 
-votersOf(group: number): readonly string[] {
+  votersOf(group: number): readonly string[] {
     return this.#refresh(group)?.configuration.voters ?? [];
   }
 
@@ -137,15 +137,15 @@ votersOf(group: number): readonly string[] {
     const status = this.#replicasOf(group).get(node)?.raft.status();
     this.changedAtMs = world.nowMs;
     this.#step(step, node, group);
-    if (generation === undefined || status === undefined ) return;
+    if (generation === undefined || status === undefined) return;
     const fail = (invariant: string, detail: string): void =>
       world.fail(invariant, `${node} deletes its replica of group ${group}: ${detail}`);
     const { applied, configuration } = generation;
     const holders = [...applied].filter(([id, index]) => id !== node && index >= status.commitIndex);
     if (this.#replaceable.has(group) || this.isSuperseded(node, group)) {
-if (status.log !== null && machines.get(node)?.hasSetAside(group) !== true) fail(invariants.generationKept, `it has no copy of the log ${status.log}`);
-}
-    else if (replicas === 'all') fail(invariants.allKept, 'no node has a number of replicas');
+      if (status.log !== null && machines.get(node)?.hasSetAside(group) !== true)
+        fail(invariants.generationKept, `it has no copy of the log ${status.log}`);
+    } else if (replicas === 'all') fail(invariants.allKept, 'no node has a number of replicas');
     else if ([...configuration.voters, ...configuration.outgoing].includes(node))
       fail(invariants.voterKept, `the voters are ${configuration.voters.join()}`);
     else if (status.lastIndex > 0 && holders.length < replicas)

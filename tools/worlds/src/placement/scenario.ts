@@ -84,9 +84,10 @@ export function drawPlan(seed: number): Plan {
       ? drawRound()
       : round;
   };
-  const rounds = Array.from({ length: pick(prng, [1, 1, 2]) }, drawRound);
-  if (mix.replicas === 3 && mix.hosts > 3 && prng.chance(0.15)) rounds.splice(-1, 1, { actions: ['recoverShard'], faults: pick(prng, ['none', 'steps'] as const) });
-if (stage > 2 && mix.replicas === 'all' && prng.chance(0.6))
+  const rounds = Array.from({ length: prng.chance(0.15) ? 2 : 1 }, drawRound);
+  if (mix.replicas === 3 && mix.hosts > (stage === 2 ? 4 : 3) && prng.chance(stage === 2 ? 0.4 : 0.15))
+    rounds.splice(-1, 1, { actions: ['recoverShard'], faults: pick(prng, ['none', 'steps'] as const) });
+  if (stage > 2 && mix.replicas === 'all' && prng.chance(0.6))
     rounds.splice(0, rounds.length - 1, { actions: ['setNumber'], faults: drawFaults() });
   return { ...mix, foundingFaults: prng.chance(0.3) ? drawFaults() : 'none', rounds };
 }
