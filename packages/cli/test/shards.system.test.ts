@@ -158,6 +158,16 @@ it('the count comes from the config file or the environment', async () => {
   expect(await cluster('config')).toEqual(refusal('from 1 to 256, but is 257'));
 });
 
+it.for([
+  '--replicas 3 --voters-expect 3',
+  '--shards 2 --replicas 3',
+  '--shards 2 --replicas 4 --voters-expect 3',
+])('`node %s` is refused', async (flags) => {
+  expect(await cluster('node', '--data', testCluster.path('never'), ...flags.split(' '))).toEqual(
+    refusal('MANAGER_CONFIG_INVALID: shardReplicas'),
+  );
+});
+
 it.for(['0', '257', '1.5', 'eight', '2 --no-database'])(
   '`node --shards %s` fails before it creates a file',
   async (flags) => {

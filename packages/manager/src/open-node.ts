@@ -71,6 +71,7 @@ import { packageLogger } from './base/package-logger.ts';
 import { scopedMetrics } from './base/scoped-metrics.ts';
 import { mainGroup, raftGroups, shardsIn } from './replication/durable-state.ts';
 import { CatalogueFile } from './replication/catalogue/catalogue-file.ts';
+import { PeerReplicas } from './replication/catalogue/peer-replicas.ts';
 import { NodeCatalogue } from './replication/catalogue/node-catalogue.ts';
 
 /** Where one of these is smaller than its default, a sender may have to wait for acknowledgements. */
@@ -207,6 +208,7 @@ async function openNode(
     };
     const catalogueFile = await CatalogueFile.open(folder, declared, logger);
     await folder.databases?.claim(databases.flatMap(({ group, isCounted }) => (isCounted ? group : [])));
+    if (parts.placement !== undefined) await folder.raiseFormat?.();
     const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
     const directory = new MemberDirectory(config.peers);
     const transport = await ports.startTransport(
@@ -236,7 +238,9 @@ async function openNode(
       new Loopback(nodeId, clock),
       isFar,
     );
+    const peerReplicas = new PeerReplicas(parts.placement?.replicas, logger);
     const namesakes = guardAdmission(transport, {
+      extension: peerReplicas,
       nodeId,
       bootTag: bootId,
       stored: tombstones.initial,
@@ -268,6 +272,7 @@ async function openNode(
       messenger,
       declared,
       file: catalogueFile,
+      peerReplicas,
       foundings,
       isProvisional: () => isProvisional(),
       onError,

@@ -513,6 +513,7 @@ export class Runtime {
                 catalogue,
                 bootstrap,
                 isLeaveBlocked: () => departure.isBlocking,
+                isRemoved: (id) => removals.isRemoved(id),
                 isOpen,
                 onBug,
               },

@@ -1,7 +1,7 @@
 /** What a node needs to be a database: a data directory with SQLite in it, and a port for its probes. */
 import { join, resolve } from 'node:path';
 import { withStandardNames } from '@cluster/core/support';
-import type { CreateOptions, ShardsSetting } from '@cluster/manager/node';
+import type { CountedShards, CreateOptions, ShardsSetting } from '@cluster/manager/node';
 import { invalidSetting } from './usage.ts';
 
 const dataDirDefault = 'cluster-data';
@@ -15,7 +15,7 @@ const leaveQuorumWaitMsDefault = 60_000;
 const adminDefault = { bind: '127.0.0.1:7948', required: false };
 
 /** The JSON schema of the `shards` setting. */
-export const shardsSchema = {
+const shardsSchema = {
   type: 'integer',
   minimum: 1,
   maximum: 256,
@@ -24,7 +24,7 @@ export const shardsSchema = {
 } as const;
 
 /** Validates the `shards` setting. @returns null if there are no shards. */
-export function shardCountOf(shards: unknown, hasDatabase: boolean): number | null {
+function shardCountOf(shards: unknown, hasDatabase: boolean): number | null {
   // The manager's own form of "no shards".
   if (shards === undefined || (Array.isArray(shards) && shards.length === 0)) return null;
   const { minimum, maximum } = shardsSchema;
@@ -41,9 +41,63 @@ export function shardCountOf(shards: unknown, hasDatabase: boolean): number | nu
   return shards;
 }
 
+/** The JSON schemas of the command's settings for shards. */
+export const shardSchemas = {
+  shards: shardsSchema,
+  shardReplicas: {
+    enum: [3, 5, 'all'],
+    description:
+      'How many nodes store each shard. Default all. A number needs `voters.expect`, and never changes.',
+  },
+  shardReplaceAfterMs: {
+    type: 'integer',
+    minimum: 100,
+    maximum: 604_800_000,
+    description:
+      'How long a host may be down before its replicas are rebuilt on other hosts. Default 300000.',
+  },
+} as const;
+
+/** Not validated yet: see `splitShards()`. */
+export type ShardSettings = { readonly [Key in keyof typeof shardSchemas]?: unknown };
+type Shards = Omit<CountedShards, 'open'>;
+
+/** Validates the settings for shards, and separates them from the others. `shards` is null if there are none. */
+export function splitShards<Given extends ShardSettings & Pick<CreateOptions, 'voters'>>(
+  given: Given,
+  hasDatabase: boolean,
+): { readonly shards: Shards | null; readonly others: Omit<Given, keyof ShardSettings> } {
+  const { shards, shardReplicas = 'all', shardReplaceAfterMs, ...others } = given;
+  const count = shardCountOf(shards, hasDatabase);
+  const replicas = shardSchemas.shardReplicas.enum.find((one) =>
+    [one, String(one)].includes(shardReplicas as string),
+  );
+  if (replicas === undefined)
+    throw invalidSetting(
+      `shardReplicas must be 3, 5 or all, but is ${JSON.stringify(shardReplicas)}.`,
+      'Correct --replicas, CLUSTER_SHARD_REPLICAS or the config file.',
+    );
+  if (replicas !== 'all' && (count === null || !('expect' in Object(given.voters))))
+    throw invalidSetting(
+      `shardReplicas is ${replicas}, which needs shards and voters.expect.`,
+      'Pass --shards and --voters-expect, or remove --replicas.',
+    );
+  const replaceAfterMs = shardReplaceAfterMs as number | undefined;
+  const { minimum, maximum } = shardSchemas.shardReplaceAfterMs;
+  if (
+    replaceAfterMs !== undefined &&
+    !(Number.isInteger(replaceAfterMs) && replaceAfterMs >= minimum && replaceAfterMs <= maximum)
+  )
+    throw invalidSetting(
+      `shardReplaceAfterMs must be an integer from ${minimum} to ${maximum}, but is ${JSON.stringify(replaceAfterMs)}.`,
+      'Correct CLUSTER_SHARD_REPLACE_AFTER_MS or the config file.',
+    );
+  return { shards: count === null ? null : { count, replicas, replaceAfterMs }, others };
+}
+
 export async function withDatabase(
   settings: CreateOptions,
-  shardCount: number | null = null,
+  shards: Shards | null = null,
 ): Promise<CreateOptions<ShardsSetting>> {
   const {
     dataDir = dataDirDefault,
@@ -59,7 +113,7 @@ export async function withDatabase(
     dataDir,
     leaveQuorumWaitMs,
     database: sqlite({ dir: join(dataDir, 'sql') }),
-    ...(shardCount !== null && { shards: { count: shardCount, open: ({ dir }) => sqlite({ dir }) } }),
+    ...(shards !== null && { shards: { ...shards, open: ({ dir }) => sqlite({ dir }) } }),
     admin: admin?.bind === undefined ? adminDefault : admin,
   };
 }

@@ -3,6 +3,7 @@ import { ClusterError, describeError } from '@cluster/core';
 import { readJsonFile, readTextFile } from '@cluster/core/node';
 import type { CreateOptions } from '@cluster/manager/node';
 import type { ServeSqlOptions } from '@cluster/sql/server';
+import type { ShardSettings } from './database.ts';
 import { sqlSettings } from './sql-port.ts';
 
 /** The options of the command; each is the setting that is named beside it. */
@@ -27,6 +28,7 @@ export interface NodeOptions {
   readonly gossipKey?: string;
   readonly data?: string;
   readonly shards?: string;
+  readonly replicas?: string;
   readonly voters?: string;
   readonly votersExpect?: string;
   readonly bootstrap?: string;
@@ -41,7 +43,12 @@ export async function sourcesOf(options: NodeOptions) {
   if (file !== undefined) await readFile(file, readJsonFile);
   return {
     file,
-    extra: { ...sqlSettings, shards: 'number' } as const,
+    extra: {
+      ...sqlSettings,
+      shards: 'number',
+      shardReplicas: 'string',
+      shardReplaceAfterMs: 'number',
+    } as const,
     options: {
       nodeId: options.id,
       clusterName: options.cluster,
@@ -62,6 +69,7 @@ export async function sourcesOf(options: NodeOptions) {
       gossipKeys: await secretIn(gossipKey),
       dataDir: options.data,
       shards: options.shards,
+      shardReplicas: options.replicas,
       voters: options.voters,
       'voters.expect': options.votersExpect,
       bootstrap: options.bootstrap,
@@ -73,11 +81,10 @@ export async function sourcesOf(options: NodeOptions) {
 }
 
 /** The manager's settings, and those of the command itself. */
-export type NodeConfiguration = Omit<CreateOptions, 'shards'> & {
-  readonly sql?: ServeSqlOptions;
-  /** Not validated yet: see `shardCountOf()`. */
-  readonly shards?: unknown;
-};
+export type NodeConfiguration = Omit<CreateOptions, 'shards'> &
+  ShardSettings & {
+    readonly sql?: ServeSqlOptions;
+  };
 
 export async function nodeConfiguration(options: NodeOptions): Promise<NodeConfiguration> {
   const { settings } = await import('@cluster/manager/node');

@@ -53,12 +53,14 @@ function initialVoters(
   return voters.length === 0 || hasLog ? [] : null;
 }
 
-/** Drops all Raft messages while the node is isolated. */
-const mutable = (channel: RaftChannel, local: LocalLogs): RaftChannel => ({
+/** Drops all Raft messages while the node is isolated, and those of peers that the catalogue excludes. */
+const mutable = (channel: RaftChannel, local: LocalLogs, catalogue: NodeCatalogue): RaftChannel => ({
   ...channel,
   send: (to, bytes, isUrgent) => (local.isIsolated ? undefined : channel.send(to, bytes, isUrgent)),
   onMessage: (receive) =>
-    channel.onMessage((from, bytes) => (local.isIsolated ? undefined : receive(from, bytes))),
+    channel.onMessage((from, bytes) =>
+      local.isIsolated || !catalogue.acceptsRaftFrom(from) ? undefined : receive(from, bytes),
+    ),
 });
 
 export async function openLocalLogs(
@@ -103,7 +105,7 @@ export async function openLocalLogs(
     watched.set(stateMachine, machine);
     return machine;
   };
-  const logs: Logs = new Logs({ ...options, voters, channel: mutable(options.channel, local) });
+  const logs: Logs = new Logs({ ...options, voters, channel: mutable(options.channel, local, catalogue) });
   const shardHost: ShardHost = new ShardHost({
     ...options,
     shards: options.shards.filter(({ group }) => group !== mainGroup),

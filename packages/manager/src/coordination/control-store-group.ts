@@ -26,6 +26,8 @@ export interface ControlStoreGroupOptions {
   readonly logger: Logger;
   /** Whether this node expects to be a founder. Calls then wait at its empty replica, as they do for an election. */
   readonly isAboutToFound: () => boolean;
+  /** Whether this node is in the main group only to host placed shards. It then uses the replicas of the voters. */
+  readonly isOnlyHost?: () => boolean;
   /** Makes the members of the group follow those of the main group. */
   readonly follow: (log: CompleteLog) => { cancel(): void };
   /** Called when the group's leader changes or is lost. */
@@ -86,13 +88,15 @@ export class ControlStoreGroup {
     const opened = this.#opened;
     if (opened === null) return null;
     const { lastIndex, standing } = opened.log.status();
+    if (this.#isOmitted(standing)) return null;
     return standing !== 'none' || (lastIndex === 0 && this.#options.isAboutToFound()) ? opened.store : null;
   }
 
   /** Null while it is opening, and if this node is not a member. */
   get log(): CompleteLog | null {
     const log = this.#opened?.log;
-    return log === undefined || log.status().standing === 'none' ? null : log;
+    const standing = log?.status().standing;
+    return log === undefined || standing === 'none' || this.#isOmitted(standing) ? null : log;
   }
 
   /** The members of the group, as far as this node knows. */
@@ -101,10 +105,12 @@ export class ControlStoreGroup {
     return [...voters, ...learners];
   }
 
-  /** The Raft status, even if this node is not a member. Reading it opens the log: null while it opens, undefined if it cannot. */
+  /** The Raft status, even if this node is not a member. Reading it opens the log: null while it opens, undefined if it cannot, or on a mere host. */
   get status(): CompleteStatus | null | undefined {
     if (this.#opened === null) this.open();
-    return this.#opened?.log.status() ?? (this.#failure === null ? null : undefined);
+    const status = this.#opened?.log.status();
+    if (this.#isOmitted(status?.standing)) return undefined;
+    return status ?? (this.#failure === null ? null : undefined);
   }
 
   /** Why the log has stopped or cannot be opened; null otherwise. */
@@ -141,6 +147,11 @@ export class ControlStoreGroup {
     const opened = await this.#opening;
     opened?.following.cancel();
     await opened?.log.stop();
+  }
+
+  /** A learner is not told of its removal. */
+  #isOmitted(standing: CompleteStatus['standing'] | undefined): boolean {
+    return standing !== 'voter' && this.#options.isOnlyHost?.() === true;
   }
 
   /** The main group may still work, so this node continues, and uses the control store replicas of other members. */

@@ -51,7 +51,7 @@ export interface OpenCoordinationInput {
   readonly randomId: () => string;
   readonly logs: Pick<Logs, 'channelOf' | 'delete' | 'follow' | 'isStored' | 'openBeside'>;
   /** Absent: the control store is not founded through the main log. */
-  readonly foundings?: Pick<GroupFoundings, 'isAboutToFound' | 'openOnDemand'>;
+  readonly foundings?: Pick<GroupFoundings, 'arePlaced' | 'isAboutToFound' | 'openOnDemand'>;
   /** An isolated node neither uses nor serves a control store in Raft: it may belong to the wrong cluster. */
   readonly isolation: { readonly isIsolated: boolean; onIsolationChanged(listener: () => void): void };
   /** Connects to etcd, if that is the control store. */
@@ -104,6 +104,10 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     isUsed = true;
     onUsed();
   };
+  const isOnlyHost = (): boolean => {
+    const status = input.foundings?.arePlaced === true ? data?.status() : undefined;
+    return status?.standing === 'learner' && !status.staging.includes(nodeId);
+  };
   const newGroup = (): ControlStoreGroup | null =>
     etcd !== undefined || data === null
       ? null
@@ -116,6 +120,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
           onLeaderChanged: () => coordination.leaderChanged(),
           onChange: () => locator?.check(),
           onApplied,
+          isOnlyHost,
           isAboutToFound: () => input.foundings?.isAboutToFound(groupId) === true,
           channel: input.logs.channelOf(groupId),
           open: (ports) => input.logs.openBeside(data, folder, controlStoreSettings, ports),
@@ -219,7 +224,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     keptRecords: async (isStale) => {
       if (group?.isWanted !== true) return [];
       try {
-        if (!isStale)
+        if (!isStale || isOnlyHost())
           return (await toPromise<Snapshot>((done) => coordination.controlStore.read(keptSpans, done)))
             .entries;
       } catch (error) {

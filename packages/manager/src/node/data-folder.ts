@@ -16,7 +16,8 @@ export interface FolderOwner {
 }
 
 const identityFile = 'identity.json';
-const format = 1;
+/** Releases before 0.8 know only the first. They would found placed shards again. */
+const formats = { first: 1, placed: 2 };
 const identitySchema = z.object({ format: z.int(), cluster: z.string(), node: z.string() });
 
 /**
@@ -27,7 +28,7 @@ export async function takeDataFolder(path: string, owner: FolderOwner): Promise<
   const lock = await lockDataDirectory(path, owner.nodeId);
   try {
     const before = await ownerOfFolder(path);
-    if (before === null) await writeOwner(path, owner);
+    if (before === null) await writeOwner(path, owner, formats.first);
     else if (before.nodeId !== owner.nodeId || before.clusterName !== owner.clusterName)
       throw managerError(
         'MANAGER_DATA_FOREIGN',
@@ -36,6 +37,16 @@ export async function takeDataFolder(path: string, owner: FolderOwner): Promise<
     return lock;
   } catch (error) {
     await lock.release();
+    throw unreadable(path, error);
+  }
+}
+
+/** Marks a locked directory as one that may hold placed shards. @throws ClusterError `MANAGER_DATA_UNREADABLE` */
+export async function raiseDataFormat(path: string, owner: FolderOwner): Promise<void> {
+  try {
+    const identity = identityIn(await readFile(join(path, identityFile), 'utf8'));
+    if (identity?.format !== formats.placed) await writeOwner(path, owner, formats.placed);
+  } catch (error) {
     throw unreadable(path, error);
   }
 }
@@ -53,7 +64,7 @@ export async function ownerOfFolder(path: string): Promise<FolderOwner | null> {
       'MANAGER_DATA_UNREADABLE',
       `${join(path, identityFile)} does not contain a valid node identity.`,
     );
-  if (identity.format > format)
+  if (identity.format > formats.placed)
     throw managerError(
       'MANAGER_DATA_UNREADABLE',
       `The data directory ${path} was written by a newer version.`,
@@ -126,7 +137,7 @@ async function lockDataDirectory(path: string, nodeId: string): Promise<FolderLo
 }
 
 /** Writes the file atomically. After a crash the directory has no owner, and the next start records one. */
-async function writeOwner(path: string, { clusterName, nodeId }: FolderOwner): Promise<void> {
+async function writeOwner(path: string, { clusterName, nodeId }: FolderOwner, format: number): Promise<void> {
   const name = join(path, identityFile);
   const file = await open(`${name}.new`, 'w', 0o600);
   try {

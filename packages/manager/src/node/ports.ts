@@ -11,7 +11,7 @@ import { mainGroup } from '../replication/durable-state.ts';
 import { inMemoryDirectory } from '../replication/open-in-memory.ts';
 import type { ManagerConfig } from '../config.ts';
 import { serveBackups } from './backup-file.ts';
-import { takeDataFolder } from './data-folder.ts';
+import { raiseDataFormat, takeDataFolder } from './data-folder.ts';
 import { DiskMetrics } from './disk-metrics.ts';
 import { openEtcdStore } from './open-etcd-store.ts';
 import { checkDatabaseDirectories } from './database-directories.ts';
@@ -83,6 +83,7 @@ export function nodePorts({
     return {
       disk: fileDisk(dataDir),
       databases: directories,
+      raiseFormat: () => raiseDataFormat(dataDir, { clusterName, nodeId }),
       shardDirectories: shardDirectoriesIn(dataDir),
       openLogs: (name, wal = {}, onDiskProblem) =>
         openLogFolder({ dataDir: join(dataDir, name), nodeId, wal, metrics, onDiskProblem }),

@@ -8,6 +8,11 @@ import { type Admission, type Namesake, Namesakes, type NamesakesOptions } from 
 export interface AdmissionOptions extends Omit<NamesakesOptions, 'renewConnections'> {
   readonly nodeId: string;
   readonly bootTag: string;
+  /** Another user of the handshake's capabilities. */
+  readonly extension?: {
+    readonly capabilities: readonly string[];
+    admitted(nodeId: string, capabilities: readonly string[]): void;
+  };
   /** A peer has refused this node in favour of its successor. */
   readonly onReplaced: (error: ClusterError) => void;
 }
@@ -51,7 +56,7 @@ const replaced = (nodeId: string): ClusterError =>
   );
 
 export function guardAdmission(transport: Transport, options: AdmissionOptions): Namesakes {
-  const { bootTag, nodeId, onReplaced } = options;
+  const { bootTag, extension, nodeId, onReplaced } = options;
   const engine = engineOf(transport);
   const namesakes = new Namesakes({ ...options, renewConnections: () => engine.renew() });
   engine.setAdmissionPolicy({
@@ -59,9 +64,13 @@ export function guardAdmission(transport: Transport, options: AdmissionOptions):
       ...encode(prefixes.boot, [bootTag]),
       ...encode(prefixes.storage, [namesakes.storageId]),
       ...encode(prefixes.predecessor, namesakes.removedStorages(nodeId).slice(0, predecessorsMax)),
+      ...(extension?.capabilities ?? []),
     ],
     validate: (peer) => verdictOf(namesakes.admissionOf(namesakeOf(peer)), peer.nodeId),
-    admitted: (peer) => namesakes.admitted(namesakeOf(peer)),
+    admitted: (peer) => {
+      extension?.admitted(peer.nodeId, peer.capabilities);
+      return namesakes.admitted(namesakeOf(peer));
+    },
     refused: ({ code }) => {
       if (code === replacedCode) onReplaced(replaced(nodeId));
     },

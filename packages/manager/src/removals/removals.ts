@@ -98,6 +98,15 @@ export class Removals {
     return this.#store.written;
   }
 
+  /** Whether an operator has removed the node with the data directory that it announces now. */
+  isRemoved(nodeId: string): boolean {
+    const { context, membership } = this.#options;
+    return this.#isRemoved(
+      nodeId,
+      storageOf(nodeId === context.nodeId ? membership.self() : membership.member(nodeId)),
+    );
+  }
+
   /** What this node knows by a name; null if nothing. */
   known(nodeId: string): KnownNode | null {
     const { bootstrap, membership } = this.#options;

@@ -42,6 +42,7 @@ export const dataRoster =
       contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
       forward: forwardRosterChange(messenger, 'data'),
       checkPromotion: (id) => catalogue.checkPromotion(id),
+      checksLearners: catalogue.replicas !== null,
       followers: () => {
         // Placed shards have voters of their own.
         const shards = catalogue.replicas === null ? shardsIn(logs).map(([, shard]) => shard.status()) : [];

@@ -34,6 +34,8 @@ export interface FollowOptions {
   readonly transfers: LeadershipTransfers;
   /** `voters.expect`, if the voters are managed automatically. */
   readonly expectedVoters?: number | undefined;
+  /** Whether the group omits the main group's unstaged learners. With placed shards, every host is one. */
+  readonly omitsHosts?: () => boolean;
   /** Absent for a group that cannot be placed. */
   readonly shard?: ShardTarget | undefined;
   readonly tracer?: Tracer | undefined;
@@ -136,14 +138,25 @@ class MemberFollower {
       return step && { step, status, planned, transfer: { reason: 'replica move', group, accepts } };
     }
     const main = this.#main.status();
-    if (main.standing === 'none') {
+    const omitsHosts = this.#options.omitsHosts?.() === true;
+    const isDemoted =
+      omitsHosts && main.standing === 'learner' && !main.staging.includes(this.#options.nodeId);
+    if (main.standing === 'none' || isDemoted) {
       // A voter that has left may still be listed in both groups.
       const remains = (one: Successor): boolean => isResponsive(one) && main.voters.includes(one.nodeId);
       const accepts = transfers.successors(this.#log, remains).length > 0 ? remains : isResponsive;
-      return this.#stepDown(status, { reason: 'removed from the main group', accepts }) ?? 'undecided';
+      const attempt = this.#stepDown(status, {
+        reason: 'removed from the main group',
+        accepts: isDemoted ? remains : accepts,
+      });
+      if (attempt !== null || !isDemoted) return attempt ?? 'undecided';
     }
     if (!isCommitted(main) || main.voters.length === 0) return 'undecided';
-    const step = nextStep(main, status, expectedVoters);
+    const step = nextStep(
+      omitsHosts ? { voters: main.voters, learners: main.staging } : main,
+      status,
+      expectedVoters,
+    );
     return step && { step, status, planned: null };
   }
 

@@ -44,6 +44,8 @@ export class Freshness {
     if (options.log.status().leaderId === null) this.#leaderlessMs = options.clock.nowMs();
     options.log.onEvent((change) => {
       if (change.type === 'LeaderChanged') this.#leaderChanged(change.leaderId);
+      const isLearner = change.type === 'MembersChanged' && options.log.position().standing === 'learner';
+      if (isLearner && options.maxStalenessMs > 0) this.#startCatchingUp();
     });
     if (options.maxStalenessMs > 0) this.#startCatchingUp();
   }

@@ -72,6 +72,8 @@ export interface NodeFolder {
   readonly databases?: DatabaseDirectories;
   /** Default: through `disk`. */
   readonly shardDirectories?: ShardDirectories;
+  /** Makes releases before 0.8 refuse the directory. Absent in memory and in the simulator. */
+  readonly raiseFormat?: () => Promise<void>;
   release(): Promise<void>;
 }
 
@@ -258,6 +260,7 @@ export class Logs {
       clock,
       transfers,
       expectedVoters,
+      omitsHosts: () => shard === undefined && this.#options.foundings.arePlaced,
       shard,
       tracer,
       onBug,

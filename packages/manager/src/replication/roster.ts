@@ -30,6 +30,8 @@ export interface RosterOptions {
   readonly forward: (to: string, change: RosterChange, call: RosterCall) => Promise<void>;
   /** Rejects if the node must not get a vote. */
   readonly checkPromotion?: (nodeId: string) => Promise<void>;
+  /** Whether a new learner has to pass that check too. */
+  readonly checksLearners?: boolean;
   /** The Raft groups that follow this one, as far as this node knows; null for one that is opening. */
   readonly followers?: () => readonly (CompleteStatus | null)[];
 }
@@ -125,11 +127,15 @@ export class RosterChanges implements RosterComponent {
   /** Makes the change if this node leads. @throws ClusterError of the log, or `MANAGER_ROSTER_CHANGED`. */
   async serve({ nodeId, becomes, epoch }: RosterChange, { timeoutMs, signal }: RosterCall): Promise<void> {
     const { log } = this.#options;
-    const { voters, role } = log.status();
+    const { learners, voters, role } = log.status();
     checkEpoch(log.status(), epoch);
     // The node already has the requested role.
     if (role === 'leader' && becomes === 'staged' && voters.includes(nodeId)) return;
-    if (role === 'leader' && becomes === 'staged') {
+    const isNewLearner = becomes === 'learner' && ![...voters, ...learners].includes(nodeId);
+    if (
+      role === 'leader' &&
+      (becomes === 'staged' || (isNewLearner && this.#options.checksLearners === true))
+    ) {
       await this.#options.checkPromotion?.(nodeId);
       checkEpoch(log.status(), epoch);
     }

@@ -50,7 +50,7 @@ export interface AutopilotPorts {
   readonly secondMs?: number;
   /** Null unless this node leads. */
   readonly view: () => LeaderView | null;
-  /** The voters and staged learners. Null unless this node follows a leader. */
+  /** The voters, staged learners and hosts. Null unless this node follows a leader. */
   readonly followerView: () => readonly Liveness[] | null;
   /** Asks a spare whether it may be promoted. Gossip only nominates it. */
   readonly isEligible: (nodeId: string, done: Done<boolean>) => void;
@@ -208,7 +208,7 @@ export class AutopilotEngine {
     const { clock, isEligible } = this.#ports;
     const beganMs = clock.nowMs();
     const fail = (why: string, error?: ClusterError): void => {
-      const reason = `cannot ${change.action} ${change.nodeId}: ${why}`;
+      const reason = `cannot ${change.reason === 'host' ? 'add the host' : change.action} ${change.nodeId}: ${why}`;
       const warns = this.#noteFailure(beganMs) >= this.#ms('warn');
       this.#driver.dispatchWith({ type: 'CHANGE_FAILED' }, { nodeId: change.nodeId, reason, error, warns });
       this.observe();
@@ -221,7 +221,7 @@ export class AutopilotEngine {
     };
     if (change.action === 'remove') return this.#ports.change(change, finish);
     const { term } = this.#observed;
-    this.#promoted = change.nodeId;
+    if (change.reason !== 'host') this.#promoted = change.nodeId;
     isEligible(change.nodeId, (outcome) => {
       const isWilling = outcome.ok && outcome.value;
       if (!isWilling) this.#skippedUntilMs.set(change.nodeId, clock.nowMs() + this.#ms('skip'));

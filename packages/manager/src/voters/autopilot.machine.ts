@@ -2,6 +2,8 @@
  * Keeps `voters.expect` voters, as Consul's autopilot does. It acts only at the leader of the main group, and changes one member at a time,
  * through Raft, which alone is responsible for safety. It stores nothing: a new leader derives what is left to do from the configuration.
  * The shards and the control store follow the members of the main group.
+ *
+ * Placed shards do not. Every spare then becomes a learner, so that it can host them, and a replaced voter becomes one too.
  */
 import { effect } from '@cluster/core';
 import { failures } from '@cluster/core/support';
@@ -89,7 +91,7 @@ export const autopilotMachine = setup({
     },
     removing: {
       description:
-        'Removes a failed, stalled or surplus member, once the remaining voters vote in every Raft group.',
+        'Removes or demotes a failed, stalled or surplus member, once the remaining voters vote in every Raft group.',
       // OBSERVED: one change at a time.
       on: { CHANGE_COMMITTED: 'watching', CHANGE_FAILED: 'backingOff' },
     },

@@ -18,10 +18,11 @@ import type { VoterReports } from '../replication/voter-reports.ts';
 import { AutopilotEngine, type LeaderView, type ObservedServer } from './autopilot-engine.ts';
 import type { Backlog } from './catch-up.ts';
 import type { Liveness } from './downtimes.ts';
+import { type HostSources, placedSpares } from './hosts.ts';
 import { bestSpare, type Change, type Server } from './plan.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
 
-export interface AutopilotOptions {
+export interface AutopilotOptions extends HostSources {
   readonly context: CompleteContext;
   readonly catalogue: CatalogueComponent;
   readonly membership: MembershipPort;
@@ -115,7 +116,12 @@ export async function successorOf(
     ...placeOf(member),
   });
   const remaining = members.filter(({ id }) => id !== nodeId && voters.includes(id)).map(toServer);
-  let spares = alive.filter(({ id }) => !voters.includes(id) && !learners.includes(id)).map(toServer);
+  const { draining, replicas } = options.catalogue;
+  const isSpare = ({ id }: MemberView): boolean =>
+    replicas === null
+      ? !voters.includes(id) && !learners.includes(id)
+      : learners.includes(id) && !draining.includes(id);
+  let spares = alive.filter(isSpare).map(toServer);
   for (;;) {
     const best = bestSpare(spares, remaining);
     if (best === undefined) return null;
@@ -152,14 +158,17 @@ export class Autopilot {
       this.#isWithdrawn ||= isWithdrawn;
       if (options.catalogue.lacksShardOf(from)) return false;
       // A node that is a member here, and a spare to the leader, belongs to a different cluster or has yet to learn of its removal.
-      const isSpare = replicas.openLog !== null && replicas.data === null;
-      return isOpen() && isSpare && !this.#isWithdrawn && bootstrap.health?.hasForeignLog !== true;
+      const isHost =
+        options.catalogue.replicas !== null && replicas.data?.log.status().standing === 'learner';
+      const isSpare = replicas.openLog !== null && (replicas.data === null || isHost);
+      return isOpen() && isSpare && !this.isWithdrawn && bootstrap.health?.hasForeignLog !== true;
     });
   }
 
-  /** An operator has removed this node, so it is not promoted before its next start. */
+  /** An operator has removed this node, so it is not promoted before its next start. With placed shards, that outlasts a restart. */
   get isWithdrawn(): boolean {
-    return this.#isWithdrawn;
+    const { catalogue, context, isRemoved } = this.#options;
+    return this.#isWithdrawn || (catalogue.replicas !== null && isRemoved(context.nodeId));
   }
 
   /** Call it at the start and when the Raft group has changed. */
@@ -173,7 +182,7 @@ export class Autopilot {
   }
 
   #view(): LeaderView | null {
-    const { context, isLeaveBlocked, membership, replicas } = this.#options;
+    const { catalogue, context, isLeaveBlocked, membership, replicas } = this.#options;
     const status = replicas.data?.log.status();
     if (status?.role !== 'leader') return null;
     const { commitIndex, followers, learners, membersIndex, staging, term, voters } = status;
@@ -181,77 +190,93 @@ export class Autopilot {
     if (this.#leading.term !== term) this.#leading = { term, sinceMs: nowMs };
     const silentMsMax = Math.max(silentMsMin, 4 * Number(context.config.raft['heartbeatMs'] ?? 0));
     const members = new Map(membership.members().map((member) => [member.id, member]));
-    const spares = [...members.values()].filter(
-      (member) => isManaged(member) && !learners.includes(member.id),
-    );
-    const servers = Array.from(
-      new Set([...voters, ...staging, ...spares.map(({ id }) => id)]),
-      (id): ObservedServer => {
-        const member = members.get(id);
-        const role = voters.includes(id) ? 'voter' : staging.includes(id) ? 'staged' : 'spare';
-        const follower = followers.find(({ nodeId }) => nodeId === id);
-        const heardMsAgo = follower?.heardMsAgo ?? null;
-        // Raft counts the election as a contact.
-        const isUnheard =
-          follower?.matchIndex === 0 &&
-          nowMs - (heardMsAgo ?? Infinity) <= this.#leading.sinceMs + clockErrorMs;
-        const isForeign =
-          role === 'staged' && status.strangers.some(({ log, nodeId }) => nodeId === id && log !== null);
-        // A member must respond to Raft, because it may still gossip after its log has failed. Gossip only notices a crash sooner.
-        const isResponsive = (heardMsAgo ?? nowMs - this.#leading.sinceMs) < silentMsMax;
-        const isGone =
-          (member?.state === 'Dead' || member?.state === 'Left') &&
-          (heardMsAgo ?? Infinity) > silentMsMax / 2;
-        const isUp =
-          role === 'spare' ? member?.state === 'Alive' : id === context.nodeId || (isResponsive && !isGone);
-        const isOverdue = isForeign || (member?.state === 'Left' && isLeaveBlocked());
-        const backlog = follower && isUp && !isUnheard ? backlogOf(follower, commitIndex) : undefined;
-        return {
-          id,
-          role,
-          isUp,
-          isUnheard,
-          incarnation: member?.incarnation,
-          isOverdue,
-          backlog,
-          ...placeOf(member),
-          isManaged: isManaged(member),
-        };
-      },
-    );
+    const managed = [...members.keys()].filter((id) => isManaged(members.get(id)));
+    const hosts = catalogue.replicas === null ? null : placedSpares(status, managed, this.#options);
+    const spares = hosts?.keys() ?? managed.filter((id) => !learners.includes(id));
+    const servers = Array.from(new Set([...voters, ...staging, ...spares]), (id): ObservedServer => {
+      const member = members.get(id);
+      const role = voters.includes(id) ? 'voter' : staging.includes(id) ? 'staged' : 'spare';
+      const follower = followers.find(({ nodeId }) => nodeId === id);
+      const heardMsAgo = follower?.heardMsAgo ?? null;
+      // Raft counts the election as a contact.
+      const isUnheard =
+        follower?.matchIndex === 0 &&
+        nowMs - (heardMsAgo ?? Infinity) <= this.#leading.sinceMs + clockErrorMs;
+      const isForeign =
+        role === 'staged' && status.strangers.some(({ log, nodeId }) => nodeId === id && log !== null);
+      // A member must respond to Raft, because it may still gossip after its log has failed. Gossip only notices a crash sooner.
+      const isResponsive = (heardMsAgo ?? nowMs - this.#leading.sinceMs) < silentMsMax;
+      const isGone =
+        (member?.state === 'Dead' || member?.state === 'Left') && (heardMsAgo ?? Infinity) > silentMsMax / 2;
+      const isUp =
+        role === 'spare'
+          ? member?.state === 'Alive' && (isResponsive || !learners.includes(id))
+          : id === context.nodeId || (isResponsive && !isGone);
+      const isOverdue = isForeign || (member?.state === 'Left' && role !== 'spare' && isLeaveBlocked());
+      const backlog = follower && isUp && !isUnheard ? backlogOf(follower, commitIndex) : undefined;
+      return {
+        id,
+        role,
+        isUp,
+        isUnheard,
+        incarnation: member?.incarnation,
+        isOverdue,
+        backlog,
+        hosting: hosts?.get(id),
+        ...placeOf(member),
+        isManaged: isManaged(member),
+      };
+    });
     return { term, isCommitted: membersIndex <= commitIndex, servers };
   }
 
   #followerView(): readonly Liveness[] | null {
-    const { membership, replicas, reports } = this.#options;
+    const { catalogue, membership, replicas, reports } = this.#options;
     const status = replicas.data?.log.status();
     if (status === undefined || status.leaderId === null) return null;
     const { all } = reports;
-    return [...status.voters, ...status.staging].map((id) => {
-      const { incarnation, state } = membership.member(id) ?? {};
-      const hasFailed = replicaIn(all.get(id), mainGroupName)?.state === 'failed';
-      return { id, incarnation, isUp: (state === 'Alive' || state === 'Suspect') && !hasFailed };
-    });
+    return [...status.voters, ...(catalogue.replicas === null ? status.staging : status.learners)].map(
+      (id) => {
+        const { incarnation, state } = membership.member(id) ?? {};
+        const hasFailed = replicaIn(all.get(id), mainGroupName)?.state === 'failed';
+        return { id, incarnation, isUp: (state === 'Alive' || state === 'Suspect') && !hasFailed };
+      },
+    );
   }
 
   async #change({ action, nodeId, reason }: Change): Promise<void> {
-    const { context, members, replicas, requireRoster } = this.#options;
+    const { catalogue, context, members, replicas, requireRoster } = this.#options;
     const { clock, config, logger } = context;
     const { signal } = this.#stopping;
     const { log } = replicas.requireData('autopilot');
     const roster = requireRoster('autopilot');
+    const before = log.status();
+    const isHost = catalogue.replicas !== null && ![...before.voters, ...before.staging].includes(nodeId);
+    // It may hold shards, and its replicas count only while it is a member.
+    const isDemotion = action === 'remove' && catalogue.replicas !== null && !isHost;
     try {
-      const { membersIndex, voters } = log.status();
-      if (reason === 'failed' && voters.includes(nodeId)) {
+      const { membersIndex, voters } = before;
+      if ((reason === 'failed' || isDemotion) && voters.includes(nodeId)) {
         // The other groups demote it first, so that all are fault tolerant again when the main group reports its removal.
         const others = voters.filter((id) => id !== nodeId);
         await roster.followed(others, undefined, new Deadline(clock, config.attemptTimeoutMs, signal));
-        await roster.followed(others, nodeId, new Deadline(clock, demotionMs, signal)).catch(() => undefined);
+        if (reason === 'failed')
+          await roster
+            .followed(others, nodeId, new Deadline(clock, demotionMs, signal))
+            .catch(() => undefined);
       }
-      const becomes = action === 'promote' ? 'staged' : 'removed';
+      const becomes =
+        isDemotion || reason === 'host' ? 'learner' : action === 'promote' ? 'staged' : 'removed';
       const change = { nodeId, becomes, epoch: membersIndex } as const;
       await roster.serve(change, { timeoutMs: config.attemptTimeoutMs, signal });
-      if (action === 'promote') logger.log('info', 'promoting a spare node to voter', { nodeId, reason });
+      if (isDemotion)
+        logger.log(reason === 'surplus' ? 'info' : 'warn', 'demoted a member to a host without a vote', {
+          nodeId,
+          reason,
+        });
+      else if (reason === 'host') logger.log('info', 'added a host for shards', { nodeId });
+      else if (action === 'promote')
+        logger.log('info', 'promoting a spare node to voter', { nodeId, reason });
     } catch (error) {
       logger.log('debug', 'automatic voter change failed', { nodeId, action, error: describeError(error) });
       throw error;
@@ -261,7 +286,11 @@ export class Autopilot {
       if (action === 'remove' && !signal.aborted && ![...voters, ...learners].includes(nodeId)) {
         if (reason === 'stalled')
           logger.log('warn', 'cancelled the promotion of a spare that does not catch up', { nodeId });
-        else logger.log(reason === 'failed' ? 'warn' : 'info', 'removed a voter', { nodeId, reason });
+        else
+          logger.log(reason === 'failed' ? 'warn' : 'info', isHost ? 'removed a host' : 'removed a voter', {
+            nodeId,
+            reason,
+          });
         if (members.isGone(nodeId)) members.drop(nodeId, 'members').catch(() => undefined);
       }
     }

@@ -24,13 +24,19 @@ export interface Server {
   readonly isStalled?: boolean;
   /** How often it was staged and removed again since it last became a voter. */
   readonly failures?: number;
+  /**
+   * For a spare, if the shards are placed. `outside`: it is not in the main group. Otherwise it is a learner, which is `idle` if it is
+   * known to be in no shard.
+   */
+  readonly hosting?: 'outside' | 'idle' | 'busy' | undefined;
 }
 
 /** One change of the Raft configuration. */
 export interface Change {
   readonly action: 'promote' | 'remove';
   readonly nodeId: string;
-  readonly reason: 'grow' | 'replace' | 'spread' | 'failed' | 'stalled' | 'surplus';
+  /** `host`: the spare becomes a learner that is not staged. */
+  readonly reason: 'host' | 'grow' | 'replace' | 'spread' | 'failed' | 'stalled' | 'surplus';
 }
 
 const isUp = ({ health }: Server): boolean => health === 'up' || health === 'stable';
@@ -76,6 +82,15 @@ export function hasQuorum(servers: readonly Server[]): boolean {
  * @param servers ordered by ID, which breaks ties.
  */
 export function nextChange(servers: readonly Server[], expect: number, leaderId: string): Change | null {
+  const ofVoters = nextVoterChange(servers, expect, leaderId);
+  if (ofVoters !== null || servers.some(({ role }) => role === 'staged')) return ofVoters;
+  const added = servers.find((server) => server.hosting === 'outside' && server.isManaged && isUp(server));
+  if (added !== undefined) return { action: 'promote', nodeId: added.id, reason: 'host' };
+  const lost = servers.find(({ health, hosting }) => hosting === 'idle' && health === 'failed');
+  return lost === undefined ? null : { action: 'remove', nodeId: lost.id, reason: 'failed' };
+}
+
+function nextVoterChange(servers: readonly Server[], expect: number, leaderId: string): Change | null {
   const change = (
     action: Change['action'],
     server: Server | undefined,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '../../src/node/authority.ts';
-import { ownerOfFolder, takeDataFolder } from '../../src/node/data-folder.ts';
+import { ownerOfFolder, raiseDataFormat, takeDataFolder } from '../../src/node/data-folder.ts';
 import { developmentIdentity } from '../../src/node/development.ts';
 import { identityIn, loadTls } from '../../src/node/tls.ts';
 
@@ -58,10 +58,20 @@ describe('the data directory', () => {
     await (await takeDataFolder(path, owner)).release();
   });
 
+  it('keeps the format of 0.7 until it is raised for placed shards', async () => {
+    const formatAfterStart = async (): Promise<unknown> => {
+      await (await takeDataFolder(folder, owner)).release();
+      return JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')).format;
+    };
+    expect(await formatAfterStart()).toBe(1);
+    await raiseDataFormat(folder, owner);
+    expect(await formatAfterStart()).toBe(2);
+  });
+
   it('is not touched when a later release has written it, or its file is corrupt', async () => {
     const path = join(folder, 'later');
     await mkdir(path);
-    for (const text of ['{"format":2,"cluster":"c","node":"n"}', '{"form']) {
+    for (const text of ['{"format":3,"cluster":"c","node":"n"}', '{"form']) {
       await writeFile(join(path, 'identity.json'), text);
       await expect(takeDataFolder(path, owner)).rejects.toMatchObject({ code: 'MANAGER_DATA_UNREADABLE' });
       expect(await readFile(join(path, 'identity.json'), 'utf8')).toBe(text);

@@ -20,20 +20,20 @@ describe('placed shards', () => {
     expect(cluster.hostsOf(3)).toEqual([]);
   });
 
-  it.each([['is wiped', 100]])('are founded although a founder %s meanwhile', async (fate, afterMs) => {
-    const cluster = new PlacedCluster({ count: 2, replicas: 3 });
-    await cluster.startAll(five, { voters: { expect: 5 } });
-    // Without n1, which bootstraps the cluster, the control store would not be founded.
-    const founders = (): string[] => cluster.hostsOf(3).filter((name) => name !== 'n1');
-    await cluster.until('a founder opens', () => founders().length > 0);
-    await cluster.world.pass(afterMs);
-    const [founder = ''] = founders();
-    cluster.world.crash(founder);
+  it.each(['dies', 'is wiped'])('are founded although a founder %s meanwhile', async (fate) => {
+    const cluster = new PlacedCluster({ count: 1, replicas: 5 });
+    const config = { voters: { expect: 3 }, join: cluster.seeds('n1', 'n2', 'n3') };
+    await cluster.startAll(five.slice(0, 3), config);
+    expect(await cluster.query('n1', 'SET a 1')).toBe('ok');
+    await cluster.startAll(five.slice(3), config);
+    await cluster.until('a founder opens', () => cluster.hostsOf(3).includes('n1'));
+    expect((await cluster.failing('n2'))['records']).toContain('is not founded until its founders');
+    cluster.world.crash('n1');
     if (fate === 'is wiped') {
-      cluster.wipe(founder);
-      await cluster.start(founder);
+      cluster.wipe('n1');
+      await cluster.start('n1');
     }
-    for (const group of cluster.groups) expect(await cluster.queryShard('n1', group, 'ADD a 1')).toBe(1);
+    expect(await cluster.queryShard('n4', 3, 'ADD a 1')).toBe(1);
   });
 
   it.each([

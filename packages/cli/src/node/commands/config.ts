@@ -1,7 +1,7 @@
 import { silentLogger } from '@cluster/core';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
-import { shardCountOf, shardsSchema } from '../database.ts';
+import { shardSchemas, splitShards } from '../database.ts';
 import { type NodeConfiguration, sourcesOf } from '../node-configuration.ts';
 import { checkSqlSettings } from '../sql-port.ts';
 import { table } from '../table.ts';
@@ -31,7 +31,7 @@ export const configCommand: MakeCommand = ({ out }, done) =>
         const properties = {
           $schema: { type: 'string' },
           ...text.properties,
-          shards: shardsSchema,
+          ...shardSchemas,
           sql: sqlSchema,
         };
         out(`${JSON.stringify({ ...text, properties }, null, 2)}\n`);
@@ -40,12 +40,11 @@ export const configCommand: MakeCommand = ({ out }, done) =>
       const { givenSettings, settings } = await import('@cluster/manager/node');
       const sources = await sourcesOf(config === undefined ? {} : { config });
       // Reports invalid settings as `node` would.
-      const { shards, sql, ...others }: NodeConfiguration = await settings({
+      const { sql, ...given }: NodeConfiguration = await settings({
         ...sources,
         logger: silentLogger,
       });
-      parseManagerConfig(others);
-      shardCountOf(shards, true);
+      parseManagerConfig(splitShards(given, true).others);
       await checkSqlSettings(sql);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,

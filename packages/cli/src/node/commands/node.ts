@@ -5,7 +5,7 @@ import type { ClusterNetworkManager, CreateOptions, ShardsSetting } from '@clust
 import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
 import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
-import { shardCountOf, withDatabase } from '../database.ts';
+import { splitShards, withDatabase } from '../database.ts';
 import { eventText } from '@cluster/manager';
 import { type NodeConfiguration, nodeConfiguration, type NodeOptions } from '../node-configuration.ts';
 import { line } from '../safe-output.ts';
@@ -21,11 +21,11 @@ interface Options extends NodeOptions {
 
 /** Adds a SQL database, or else separates the seeds that the node joins once it runs. */
 async function prepare(
-  { shards, ...settings }: Omit<NodeConfiguration, 'sql'>,
+  given: Omit<NodeConfiguration, 'sql'>,
   hasDatabase: boolean,
 ): Promise<{ readonly settings: CreateOptions<ShardsSetting>; readonly seeds: readonly string[] }> {
-  const shardCount = shardCountOf(shards, hasDatabase);
-  if (hasDatabase) return { settings: await withDatabase(settings, shardCount), seeds: [] };
+  const { shards, others: settings } = splitShards(given, hasDatabase);
+  if (hasDatabase) return { settings: await withDatabase(settings, shards), seeds: [] };
   const { join: seeds = [], ...others } = settings;
   // With a list of voters, a failed join ends the command. Otherwise the node retries until it finds its peers.
   return Array.isArray(settings.voters) ? { settings: others, seeds } : { settings, seeds: [] };
@@ -89,6 +89,10 @@ export const nodeCommand =
       .option(
         '--shards <n>',
         'number of SQL shards beside the main database, 1 to 256; identical on every node, and never changed',
+      )
+      .option(
+        '--replicas <n>',
+        'nodes that store each shard: 3, 5 or all (default); a number needs --voters-expect, and is never changed',
       )
       .option(
         '--voters <ids>',

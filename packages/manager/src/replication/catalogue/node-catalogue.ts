@@ -33,6 +33,7 @@ import {
   shardIn,
   shardsWithout,
 } from './catalogue.ts';
+import type { PeerReplicas } from './peer-replicas.ts';
 import { factsIn, PlacementRecord } from './placement-record.ts';
 import type { CatalogueComponent, CataloguePeers, PlacementFacts } from './ports.ts';
 
@@ -45,6 +46,7 @@ export interface NodeCatalogueOptions {
   /** This node's `shards` setting. */
   readonly declared: Catalogue;
   readonly file: CatalogueFile;
+  readonly peerReplicas: PeerReplicas;
   readonly foundings: GroupFoundings;
   /** Whether bootstrap may be about to replace the local log with that of another cluster. */
   readonly isProvisional: () => boolean;
@@ -179,6 +181,17 @@ export class NodeCatalogue implements CatalogueComponent {
 
   get hostsEveryShard(): boolean {
     return (this.#record?.count == null ? this.#options.declared : this.#record).replicas === undefined;
+  }
+
+  mayHost(nodeId: string): boolean {
+    return this.#options.peerReplicas.matches(nodeId) && !this.draining.includes(nodeId);
+  }
+
+  acceptsRaftFrom(nodeId: string): boolean {
+    const { declared, peerReplicas } = this.#options;
+    return (
+      this.replicas === null || (declared.replicas === this.replicas && peerReplicas.acceptsRaftFrom(nodeId))
+    );
   }
 
   get draining(): readonly string[] {

@@ -25,6 +25,8 @@ export interface PlacementFacts {
 export interface CatalogueComponent extends CatalogueSource, PlacementFacts {
   /** Whether a member has a replica of every shard. Until the catalogue is known, this node's setting decides. */
   readonly hostsEveryShard: boolean;
+  /** Whether another node has connected with this node's number of replicas, and is not draining. */
+  mayHost(nodeId: string): boolean;
   /** Reports changes of the facts and of `hostsEveryShard`, outside any step of Raft. @returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
   /** The facts after a read barrier of the main group. @throws ClusterError `MANAGER_NO_LEADER`, `MANAGER_NOT_VOTER` */
@@ -69,6 +71,7 @@ export const emptyCatalogue: CatalogueComponent = {
   replicas: null,
   draining: [],
   hostsEveryShard: true,
+  mayHost: () => false,
   foundingOf: () => undefined,
   onChange: () => () => undefined,
   confirmed: async () => emptyCatalogue,

@@ -115,6 +115,11 @@ export class GroupFoundings {
     this.#host = host;
   }
 
+  /** Whether this node is a member, and its main log has a number of replicas. */
+  get arePlaced(): boolean {
+    return this.#options.mayBePlaced === true && replicasIn(this.#data?.view()?.annotations) !== null;
+  }
+
   get mainLog(): FoundingLog | null {
     return this.#data;
   }
@@ -216,6 +221,14 @@ export class GroupFoundings {
     const count = countIn(view.annotations);
     const placed = countedShards(count ?? 0).flatMap(({ group }) => (isPlaced(view, group) ? group : []));
     return [...new Set([...this.#replicas.keys(), ...foundings.keys(), ...placed])].filter((group) => {
+      // A host without a vote has no replica of the control store.
+      if (
+        placed.length > 0 &&
+        !isShardGroup(group) &&
+        !view.voters.includes(nodeId) &&
+        foundings.get(group)?.log !== null
+      )
+        return false;
       if (mayBePlaced && count === null && isShardGroup(group)) return false;
       const [own, founding] = [this.#replicas.get(group)?.report() ?? undefined, foundings.get(group)];
       // Only an operator gives a counted shard another log ID.
