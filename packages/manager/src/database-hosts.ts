@@ -74,6 +74,7 @@ export function attachDatabases(
       own.attachShard?.({
         ...host,
         hasReplica: () => shard.database === own && host.hasReplica?.() === true,
+        holdReplica: () => runtime.node?.replicas.serving(shard.group)?.handoff.hold() ?? null,
         mayOpenFiles: () => !shard.isCounted || (shard.database === own && shard.isInUse),
       });
     });

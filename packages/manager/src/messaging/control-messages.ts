@@ -239,6 +239,13 @@ export const controlMessages = {
       kibi * kibi,
     ),
   }),
+  /** Precedes the removal of a placed replica: `replication/handoff.ts`. False: it is still in use. */
+  replicaHandoff: since('0.8', {
+    id: extended(62),
+    from: nodes,
+    request: json('handoff request', ofGroup),
+    response: flag,
+  }),
   /** Runs `read()` for such a node. The payload is a `Query`, and the result a `QueryResult`. */
   groupRead: since('0.4', {
     id: extended(3),

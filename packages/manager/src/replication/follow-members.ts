@@ -211,7 +211,7 @@ class MemberFollower {
     else if (type === 'askVoters')
       run(
         shard
-          .verify(planned, status)
+          .handOff(step.nodeId, planned, status)
           .then((problem) => ({ type: 'VOTERS_RESPONDED', problem, isOwn: step.nodeId === nodeId })),
       );
   }

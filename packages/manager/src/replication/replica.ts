@@ -4,6 +4,7 @@ import type { SessionMark } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { codeOf, managerError } from '../errors.ts';
 import { Freshness } from './freshness.ts';
+import { Handoff } from './handoff.ts';
 import type { Committed, CompleteLog } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import { type CommandSource, Proposer, type ProposerOptions, withCommand } from './proposals/proposer.ts';
@@ -39,6 +40,7 @@ export class Replica {
   readonly longWrites: LongWrites | null;
   readonly proposer: Proposer;
   readonly freshness: Freshness;
+  readonly handoff: Handoff;
   readonly #options: ReplicaOptions;
   /** Ends the waits for the write lock. */
   readonly #lockWaits = new Set<() => void>();
@@ -52,6 +54,7 @@ export class Replica {
     this.group = group;
     this.log = log;
     this.shard = shard;
+    this.handoff = new Handoff(options.clock);
     this.longWrites = longWrites;
     this.proposer = new Proposer({
       ...options,

@@ -66,6 +66,8 @@ export class Replicas {
   /** The identity under which this node opens client sessions in Raft. */
   readonly self: string;
   readonly databases: readonly Shard[];
+  /** Whether a distributed transaction is open at the local replica. That feature sets it. */
+  hasTransactions = (_group: number): boolean => false;
   readonly #options: ReplicasOptions;
   readonly #groups = new Map<number, Group>();
   readonly #data: Group;
@@ -113,6 +115,11 @@ export class Replicas {
       messenger,
       controlMessages.groupLeader,
       ({ group }) => this.#locators.get(group)?.report() ?? { leaderId: null, log: null },
+    );
+    handleControl(
+      messenger,
+      controlMessages.replicaHandoff,
+      ({ group }) => this.of(group)?.handoff.request(() => this.hasTransactions(group)) ?? true,
     );
     serveRemoteLogs(messenger, context, (group) => this.requireServing(group));
     this.refresh();
@@ -191,10 +198,13 @@ export class Replicas {
     return this.isCounted(group) && this.#options.arePlaced();
   }
 
-  /** As `of`, and null too for a placed shard that is still moving to this node. */
+  /** As `of`, and null too for a placed shard that is moving to this node, or away from it. */
   usable(group: number): Replica | null {
     const replica = this.of(group);
-    return this.isPlaced(group) && replica?.log.position().standing !== 'voter' ? null : replica;
+    if (replica === null || !this.isPlaced(group)) return replica;
+    const { handoff, log } = replica;
+    const isLeaving = handoff.isComplete && log.status().role !== 'leader';
+    return isLeaving || log.position().standing !== 'voter' ? null : replica;
   }
 
   /** As `usable`, and null too while the replica is detached from its leader. */
@@ -207,8 +217,12 @@ export class Replicas {
   requireServing(group: number): Replica {
     const replica = this.serving(group);
     if (replica !== null) return replica;
+    throw this.notServing(group);
+  }
+
+  notServing(group: number): ClusterError {
     const problem = `${this.#options.context.nodeId} has no replica of Raft group ${group} that follows the leader.`;
-    throw managerError('MANAGER_NO_ENDPOINT', problem, { retry: 'safe' });
+    return managerError('MANAGER_NO_ENDPOINT', problem, { retry: 'safe' });
   }
 
   /** @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED` */

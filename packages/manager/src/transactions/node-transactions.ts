@@ -257,6 +257,12 @@ export class NodeTransactions {
     this.#shards.get(name)?.replicaLost();
   }
 
+  hasOpen(group: number): boolean {
+    return this.#options.shards.some(
+      (shard) => shard.group === group && this.#participations.openAt(shard.name).length > 0,
+    );
+  }
+
   metrics(): Readonly<Record<string, number>> {
     const prepared = this.#prepared();
     return {
@@ -292,7 +298,8 @@ export class NodeTransactions {
 
   #isHere(name: string): boolean {
     const shard = this.#options.shards.find((one) => one.name === name);
-    return shard === undefined ? this.#participations.has(name) : this.#options.logOf(shard) !== null;
+    if (shard === undefined) return this.#participations.has(name);
+    return this.#options.logOf(shard) !== null && this.#options.isElsewhere?.(shard.group) !== true;
   }
 
   #isMisrouted({ id, participant }: PartKey): boolean {

@@ -34,7 +34,8 @@ export function openTransactions({
     shards: replicas.databases,
     logOf: ({ group }) => replicas.serving(group),
     locate: (group) => replicas.locate(group),
-    isElsewhere: (group) => replicas.isPlaced(group) && replicas.serving(group) === null,
+    isElsewhere: (group) =>
+      replicas.isPlaced(group) && replicas.serving(group)?.handoff.takesTransactions !== true,
     timeoutMs: config.queryTimeoutMs,
   });
   for (const [group, log] of logs)
@@ -48,6 +49,7 @@ export function openTransactions({
     if (shard && replicas.isCounted(group) && replicas.of(group) === null) transactions.replicaLost(shard);
     transactions.declare();
   });
+  replicas.hasTransactions = (group) => transactions.hasOpen(group);
   transactions.start();
   return transactions;
 }

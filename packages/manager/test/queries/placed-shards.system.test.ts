@@ -96,3 +96,41 @@ describe('a node', () => {
     );
   });
 });
+
+describe('a move', () => {
+  it('waits for an open transaction, fails no write, and keeps read-your-writes', async () => {
+    const { cluster, hosts, node, world } = await setUp();
+    const leaving = hosts.find((host) => !cluster.hostsOf(4).includes(host)) ?? '';
+    const client = await simulatedClient(cluster, 'web', nodes);
+    const where = { participant: 'shard-3' };
+    const open = await world.settle(cluster.at(leaving).transactions.begin({ timeoutMs: 60_000 }));
+    await world.settle(open.query('ADD open 1', where));
+    const removal = node.removeNode(leaving, { timeoutMs: 120_000 });
+    let count = 0;
+    const write = async (): Promise<void> => {
+      count++;
+      const callers = [client, node, cluster.at(leaving)];
+      const rounds = callers.map(async (caller, at) => {
+        await caller.query(`ADD a${at} 1`, { group });
+        expect((await caller.query(`GET a${at}`, { group })).rows).toEqual([[count]]);
+      });
+      // Unlike `run()`, nothing retries it.
+      const transaction = node.transactions.begin().then(async (one) => {
+        await one.query('ADD b 1', where);
+        await one.commit();
+      });
+      await world.settle(Promise.all([...rounds, transaction]));
+    };
+    await cluster.until('the new replica exists', () =>
+      write().then(() => cluster.hostsOf(group).length === 4),
+    );
+    for (const endMs = world.nowMs + 5000; world.nowMs < endMs; await world.pass(250)) await write();
+    await world.settle(open.query('ADD open 1', where).then(() => open.commit()));
+    await cluster.until('the old one is deleted', () =>
+      write().then(() => !cluster.hostsOf(group).includes(leaving)),
+    );
+    await world.settle(removal);
+    expect(await cluster.queryShard(node.nodeId, group, 'GET open')).toBe(2);
+    expect(await cluster.queryShard(node.nodeId, group, 'GET b')).toBe(count);
+  });
+});

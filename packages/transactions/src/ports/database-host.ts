@@ -72,6 +72,11 @@ export interface DatabaseHost {
   wroteElsewhere(): void;
   /** Whether this node has a replica of the database that follows the leader. A removed voter keeps its data, but has none. */
   hasReplica?(): boolean;
+  /**
+   * Delays a move of this shard's replica, by at most 30 seconds, until the returned function is called once. Null: the replica is about
+   * to be removed, so begin the transaction at another node.
+   */
+  holdReplica?(): (() => void) | null;
   /** False while the database of a counted shard is no replica's, and after its release. Its directory may be deleted then. */
   mayOpenFiles?(): boolean;
   /** For small records that the databases of all nodes share. Null if the node has no control store, or is not running. */

@@ -103,24 +103,30 @@ export class ReplicaReads {
     const database = this.#database(group);
     throwIfAborted(signal);
     const replica = replicas.serving(group);
-    if (replica === null) {
+    const release = replica?.handoff.hold();
+    if (!replica || !release) {
       // A forwarded request is never forwarded again.
-      if (reader?.startsWith('node/') === true) replicas.requireServing(group);
+      if (reader?.startsWith('node/') === true) throw replicas.notServing(group);
       const requester = group === mainGroup ? messenger : inGroup(messenger, group);
       return yield* rowsOfNodes(requester, locator.candidates(), { sql, params, signal, timeoutMs });
     }
-    if (database.rows === undefined) return yield* (await this.read(sql, params, { ...options, group })).rows;
-    const deadline = queryDeadline(context, options).ofRead();
+    let hasBegun = false;
     try {
+      if (database.rows === undefined)
+        return yield* (await this.read(sql, params, { ...options, group })).rows;
+      const deadline = queryDeadline(context, options).ofRead();
       await replica.barrier({ timeoutMs: deadline.leftMs, signal });
       await replica.decided(deadline);
+      hasBegun = true;
+      for await (const row of database.rows(sql, params, reader ?? replicas.self)) {
+        throwIfAborted(signal);
+        yield row;
+      }
     } catch (error) {
-      if (!replicas.isPlaced(group) || !replica.isBypassed) throw error;
-      return yield* this.rows(sql, params, options, reader);
-    }
-    for await (const row of database.rows(sql, params, reader ?? replicas.self)) {
-      throwIfAborted(signal);
-      yield row;
+      if (hasBegun || !replicas.isPlaced(group) || !replica.isBypassed) throw error;
+      yield* this.rows(sql, params, options, reader);
+    } finally {
+      release();
     }
   }
 

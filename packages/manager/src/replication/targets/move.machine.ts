@@ -101,7 +101,7 @@ export const moveMachine = setup({
     },
     verifying: {
       description:
-        'Every voter of the target must confirm that it votes, and has applied the current configuration.',
+        'Every voter of the target must confirm that it votes, and has applied the current configuration. The old host finishes its open transactions.',
       entry: 'askVoters',
       on: {
         VOTERS_RESPONDED: [

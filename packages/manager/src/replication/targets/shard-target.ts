@@ -157,6 +157,25 @@ export class ShardTarget {
     return (await Promise.all(problems)).find((problem) => problem !== null) ?? null;
   }
 
+  /**
+   * As `verify`, and lets the old host finish its open transactions, unless it does not respond. That takes time, so the voters are asked
+   * again afterwards.
+   */
+  async handOff(nodeId: string, target: Target, status: CompleteStatus): Promise<string | null> {
+    const { messenger } = this.#options;
+    const problem = await this.verify(target, status);
+    if (problem !== null || nodeId === status.leaderId || !messenger.isConnected(nodeId)) return problem;
+    const reply = await tryControl(
+      messenger,
+      nodeId,
+      controlMessages.replicaHandoff,
+      { group: this.#group },
+      call,
+    );
+    if (reply.type === 'response' && !reply.value) return `${nodeId} has open transactions or result streams`;
+    return this.verify(target, status);
+  }
+
   /** The other side of `verify`. The configuration that gave a replica its vote follows its snapshot in the Raft log. */
   async confirm({ index, log }: ConfigurationId, isVoting: () => boolean): Promise<string | null> {
     if (this.#log.position().appliedIndex < index)

@@ -613,14 +613,15 @@ export class Connection {
     this.#checkPermission(isImmediate ? 'write' : 'read');
     const options = { ...given, client: this.client, timeoutMs: this.#transactionMaxMs };
     const replica = await this.#access.localReplica();
-    const gateway = replica === null ? await this.#access.gateway() : null;
+    const local = replica && LocalTransaction.on(this.#access, replica, options);
+    const gateway = local === null ? await this.#access.gateway() : null;
     let transaction: OpenTransaction;
     if (gateway !== null) transaction = await gateway.begin(isImmediate, options);
-    else if (replica === null) {
+    else if (local === null) {
       const emulated = this.state.flags.defer_foreign_keys ? 'rebuild' : given.foreignKeys;
       transaction = await beginEmulated(this.#access, isImmediate, { ...options, foreignKeys: emulated });
     } else {
-      const local = (transaction = new LocalTransaction(this.#access, replica, options));
+      transaction = local;
       await local.begin(isImmediate);
     }
     try {

@@ -82,7 +82,8 @@ class GatewayService {
     if (replica === null) return unavailable;
     const { counters, foreignKeys } = readScript([script]);
     const state = { counters };
-    const transaction = new LocalTransaction(access, replica, { client, foreignKeys, state, timeoutMs });
+    const transaction = LocalTransaction.on(access, replica, { client, foreignKeys, state, timeoutMs });
+    if (transaction === null) return unavailable;
     await transaction.begin(isImmediate);
     this.#sweep();
     this.#served.set(id, { client, state, transaction });

@@ -51,7 +51,22 @@ export class LocalTransaction implements OpenTransaction {
   #busyMs = 0;
   #busySinceMs: number | null = null;
 
-  constructor(access: ClusterAccess, replica: LocalReplica, options: TransactionOptions) {
+  /** Null: the replica is about to move to another node. */
+  static on(
+    access: ClusterAccess,
+    replica: LocalReplica,
+    options: TransactionOptions,
+  ): LocalTransaction | null {
+    const release = replica.host?.holdReplica?.();
+    return release === null ? null : new LocalTransaction(access, replica, options, release);
+  }
+
+  private constructor(
+    access: ClusterAccess,
+    replica: LocalReplica,
+    options: TransactionOptions,
+    release?: () => void,
+  ) {
     this.#access = access;
     this.#replica = replica;
     this.#options = options;
@@ -65,7 +80,10 @@ export class LocalTransaction implements OpenTransaction {
       seal: (lockId, done) => void complete(() => this.#seal(lockId), done),
       propose: (done) => void complete(() => this.#propose(), done),
       withdraw: () => replica.withdraw(this.#id),
-      close: (isCommitted) => this.#close(isCommitted),
+      close: (isCommitted) => {
+        release?.();
+        this.#close(isCommitted);
+      },
     });
   }
 
