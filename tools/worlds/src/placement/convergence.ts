@@ -4,7 +4,6 @@ import type { Fleet } from './fleet.ts';
 import type { Host } from './host.ts';
 import { invariants } from './invariants.ts';
 import type { Action } from './workload.ts';
-import { stage } from './mix.ts';
 
 export const controlStoreGroup = 2;
 
@@ -14,8 +13,7 @@ function replicationProblem(fleet: Fleet, group: number): string | null {
   const [voters, running] = [observer.votersOf(group), observer.running(group)];
   const isPlaced = replicas !== 'all' && groups.includes(group);
   const has = `group ${group} has the voters [${voters.join()}]`;
-  if (!(stage < 3 && isPlaced && voters.length === 1) && voters.length !== (isPlaced ? replicas : mix.voters))
-    return has;
+  if (voters.length !== (isPlaced ? replicas : mix.voters)) return has;
   if (!isPlaced && !observer.votersOf(0).every((id) => voters.includes(id)))
     return `${has}, unlike the main group`;
   const leader = running.find(({ nodeId, role }) => role === 'leader' && voters.includes(nodeId));
@@ -34,14 +32,13 @@ function replicationProblem(fleet: Fleet, group: number): string | null {
   if (!isPlaced) return null;
   const surplus = observer.membersOf(group).find((id) => !voters.includes(id));
   if (surplus !== undefined) return `${has}, and also the member ${surplus}`;
-  const orphan =
-    stage < 3 ? undefined : fleet.nodes.find((host) => !voters.includes(host.name) && host.hasFilesOf(group));
+  const orphan = fleet.nodes.find((host) => !voters.includes(host.name) && host.hasFilesOf(group));
   return orphan === undefined ? null : `${has}, but ${orphan.name} has files of it`;
 }
 
 /** Without racks to spread over, no host has two replicas more than another. */
 function balanceProblem({ groups, hosts, mix, observer, replicas }: Fleet): string | null {
-  if (replicas === 'all' || stage < 3) return null;
+  if (replicas === 'all') return null;
   const outsider = hosts.find(({ name }) => !observer.membersOf(0).includes(name));
   if (outsider !== undefined) return `${outsider.name} is not a member of the main group`;
   if (mix.racks > 1) return null;

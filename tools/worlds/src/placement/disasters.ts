@@ -2,13 +2,15 @@
 import { readFileSync } from 'node:fs';
 import type { ShardRecoveryOptions } from '@cluster/manager';
 import { snapshotInBackup } from '@cluster/raft/node';
-import { loadDisk } from '../cluster/disk-files.ts';
+import { loadDisk, saveDisk } from '../cluster/disk-files.ts';
 import type { Pending } from '../cluster/history.ts';
 import { pick } from '../cluster/mix.ts';
 import { controlStoreGroup } from './convergence.ts';
 import type { Fleet } from './fleet.ts';
+import { shardName } from './host.ts';
 import { invariants } from './invariants.ts';
 import { type Contents, decodeContents } from './list-database.ts';
+import { detectionMs } from './observer.ts';
 import { namesOf, withoutTransfers } from './operations.ts';
 import { type Action, readList, type Workload } from './workload.ts';
 
@@ -183,9 +185,16 @@ const recoverShard: Action = async (fleet, workload) => {
     if (returnWiped) host.wipe();
     host.start();
   }
-  await world.wait(3000);
-  for (const { name } of victims) workload.begin(lost[0], name);
-  await world.wait(1000);
+  if (prng.chance(0.5)) {
+    const names = victims.map(({ name }) => name);
+    world.partition([names, world.nodes.filter((name) => !names.includes(name))]);
+  }
+  await world.wait(4000);
+  for (const group of lost)
+    await Promise.all(
+      victims.map(async ({ process }) => process?.call(() => workload.append(process, group), 1000)),
+    );
+  world.heal();
   for (const { name } of victims)
     await fleet.expect(invariants.serves, async () => {
       const caller = pick(
@@ -197,4 +206,61 @@ const recoverShard: Action = async (fleet, workload) => {
     });
 };
 
-export const disasters = { backup, restore, recoverShard };
+/** Every replica of every shard is destroyed. The nodes must not found them again, and the operator recovers them from a backup. */
+const destroyShards: Action = async (fleet, workload) => {
+  const { groups, hosts, observer, world } = fleet;
+  const saved = await takeBackup(fleet, workload);
+  if (saved === null) return;
+  await withoutTransfers(fleet, workload);
+  fleet.disturb('destroyShards');
+  for (const host of hosts) host.kill();
+  for (const host of hosts)
+    for (const path of ['shards', ...groups.map(shardName)]) host.removeDirectory(path);
+  for (const host of hosts) host.start();
+  await world.wait(detectionMs);
+  for (const source of saved.shards) {
+    workload.abandon(source.group);
+    await recoverOnline(fleet, source.group, { backup: () => bytesOf(saved.file) });
+    await readSaved(fleet, invariants.recoveryComplete, source);
+    observer.expectSameLog(source.group);
+    workload.resume(source.group);
+  }
+  workload.hasTransfers = true;
+};
+
+/** The main group is recovered from one voter, possibly during moves. Every host keeps its shards, so these lose no write. */
+const recoverMain: Action = async (fleet, workload) => {
+  const { observer, prng, shell, world } = fleet;
+  await world.wait(prng.exponential(1000));
+  await withoutTransfers(fleet, workload);
+  const { hosts, nodes } = fleet;
+  const survivor = pick(prng, fleet.votersOf(0));
+  fleet.disturb('recoverMain', survivor.name);
+  const members = hosts.filter(
+    (host) => host === survivor || fleet.groups.some((group) => host.hasFilesOf(group)),
+  );
+  for (const host of nodes) host.kill();
+  observer.expectNewLog(0, controlStoreGroup);
+  for (const host of nodes) {
+    const [source, dataDir] = [fleet.newPath(), fleet.newPath()];
+    saveDisk(host.disk, source);
+    host.wipe();
+    if (!members.includes(host)) continue;
+    await shell.runOffline(
+      invariants.recoveryComplete,
+      'recover',
+      source,
+      '--to',
+      dataDir,
+      '--id',
+      host.name,
+      '--voters',
+      survivor.name,
+    );
+    loadDisk(host.disk, dataDir);
+  }
+  for (const host of nodes) host.start();
+  workload.hasTransfers = true;
+};
+
+export const disasters = { backup, restore, recoverShard, destroyShards, recoverMain };

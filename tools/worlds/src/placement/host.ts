@@ -46,7 +46,8 @@ export class HostProcess extends Process<Manager> {
         group,
         dir,
         prng: this.entropy,
-        flushes: mix.flushes,
+        // `cluster recover` can read only SQLite files as the base of a log.
+        flushes: mix.flushes && group !== 0,
       });
       this.databases.set(group, database);
       return database;
@@ -66,7 +67,9 @@ export class HostProcess extends Process<Manager> {
       freeBytes: (done) => done({ ok: true, value: host.disk.full ? 0 : 2 ** 40 }),
     };
     const placement =
-      replicas === 'all' || host.isGateway ? {} : { replicas, replaceAfterMs: mix.replaceAfterMs };
+      replicas === 'all' || host.isGateway || host.isOld
+        ? {}
+        : { replicas, replaceAfterMs: mix.replaceAfterMs };
     const manager = simulatedManager(
       { ...ports, disk, logger },
       {
@@ -90,6 +93,8 @@ export class Host {
   readonly isGateway: boolean;
   /** Whether it is meant to run. A process that a fault has ended is then restarted. */
   isEnabled = false;
+  /** It starts without a number of replicas, so its handshake is that of a release without placement. */
+  isOld = false;
   /** The latest process, which may have ended. */
   process: HostProcess | null = null;
   /** When the operator has last stopped it. */

@@ -39,19 +39,12 @@ const faults: readonly NemesisFault[] = [
   'diskFull',
 ];
 
-export const stage = Number(process.env['STAGE'] ?? 2);
-
 export function drawMix(prng: Prng): Mix {
-  const replicas = stage < 2 ? 'all' : prng.chance(0.04) ? 5 : pick(prng, ['all', 3, 3, 3] as const);
-  const voters =
-    replicas === 5 || prng.chance(stage === 2 && replicas === 3 ? 0.35 : 0.08)
-      ? 5
-      : stage === 2 && replicas === 3
-        ? 4
-        : 3;
+  const replicas = prng.chance(0.04) ? 5 : prng.chance(0.2) ? 'all' : 3;
+  const voters = replicas === 5 || prng.chance(0.08) ? 5 : 3;
   const enabled = sample(prng, faults, prng.between(2, 5));
   return {
-    hosts: stage === 2 ? voters : Math.max(voters, pick(prng, [3, 3, 4, 4, 4, 5])),
+    hosts: Math.max(voters, pick(prng, [3, 3, 4, 4, 4, 5])),
     voters,
     shards: pick(prng, replicas === 3 ? [2, 2, 2, 3] : [2]),
     replicas,

@@ -286,18 +286,61 @@ const resetControlStore: Action = async (fleet, workload) => {
   workload.hasTransfers = true;
 };
 
-/** Changes `replicas` from 'all' to 3, one node after the other. */
+/** Changes `replicas` from 'all' to 3, one node after the other. One voter is late. */
 const setNumber: Action = async (fleet) => {
-  const { observer, prng, world } = fleet;
-  if (fleet.replicas !== 'all') return;
-  fleet.disturb('setNumber');
-  fleet.replicas = 3;
-  for (const host of prng.shuffle(fleet.hosts)) {
-    await world.wait(prng.between(500, 2500));
+  const { hosts, observer, prng, world } = fleet;
+  const last = pick(prng, fleet.votersOf(0));
+  const upgrade = async (host: Host): Promise<void> => {
     await host.shutDown();
+    host.isOld = false;
     host.start();
+  };
+  fleet.disturb('setNumber', `${last.name} is the last`);
+  for (const host of hosts) host.isOld = true;
+  fleet.replicas = 3;
+  for (const host of prng.shuffle(hosts.filter((one) => one !== last))) {
+    await upgrade(host);
+    await world.wait(prng.between(200, 2000));
   }
-  observer.forbidsDeletion = null;
+  await world.wait(4000);
+  const early = hosts.find(({ disk }) =>
+    Buffer.from(disk.readFiles().get('shards.json') ?? []).includes('"replicas"'),
+  );
+  if (early !== undefined && observer.membersOf(0).includes(last.name))
+    await fleet.fail(
+      invariants.oldNodesFirst,
+      `${early.name} has recorded it before ${last.name} was upgraded`,
+    );
+  await upgrade(last);
+};
+
+/** A host is installed again without support for placement, until the operator notices. */
+const oldNode: Action = async (fleet) => {
+  const host = anyReplica(fleet);
+  fleet.disturb('oldNode', host.name);
+  host.wipe();
+  host.isOld = true;
+  fleet.mayExit.add(host);
+  host.start();
+  await fleet.world.wait(6000);
+  host.kill();
+  host.isOld = false;
+  fleet.mayExit.delete(host);
+  host.start();
+};
+
+/** The disk of a new host fills up while it gets its first replicas. */
+const fullTarget: Action = async (fleet) => {
+  const { groups, observer, prng, world } = fleet;
+  const host = fleet.add();
+  host.start();
+  const isTarget = (): boolean => groups.some((group) => observer.membersOf(group).includes(host.name));
+  for (const endMs = world.nowMs + prng.exponential(10_000); !isTarget() && world.nowMs < endMs;)
+    await world.wait(20);
+  fleet.disturb('fullTarget', host.name);
+  host.disk.full = true;
+  await world.wait(prng.between(3000, 12_000));
+  host.disk.full = false;
 };
 
 export const operations = {
@@ -317,4 +360,6 @@ export const operations = {
   mainOutage,
   resetControlStore,
   setNumber,
+  oldNode,
+  fullTarget,
 };

@@ -6,7 +6,7 @@ import { disasters } from './disasters.ts';
 import { runNemesis, StepFaults } from './faults.ts';
 import type { Fleet } from './fleet.ts';
 import { invariants } from './invariants.ts';
-import { drawMix, type Mix, stage } from './mix.ts';
+import { drawMix, type Mix } from './mix.ts';
 import { type Step, steps } from './observer.ts';
 import { operations, provide } from './operations.ts';
 import { Workload } from './workload.ts';
@@ -44,6 +44,8 @@ const changes: readonly (readonly ActionName[])[] = [
   ['grow', 'drain'],
   ['grow', 'backup'],
   ['cloneDisk'],
+  ['oldNode'],
+  ['fullTarget'],
 ];
 
 /** These bring their own faults, and their checks must know all of them. */
@@ -58,17 +60,8 @@ const incidents: readonly (readonly ActionName[])[] = [
   ['resetControlStore'],
   ['grow', 'resetControlStore'],
   ['restore'],
-];
-
-const stage2 = [
-  'wipeHost',
-  'backup',
-  'restartAll',
-  'leaveTogether',
-  'rollingRestart',
-  'shardOutage',
-  'resetControlStore',
-  'recoverShard',
+  ['restore'],
+  ['destroyShards'],
 ];
 
 export function drawPlan(seed: number): Plan {
@@ -77,19 +70,18 @@ export function drawPlan(seed: number): Plan {
   const drawFaults = (): Faults =>
     pick(prng, ['none', 'nemesis', 'nemesis', 'steps', 'steps', 'steps'] as const);
   const drawRound = (): Round => {
-    const round: Round = prng.chance(0.55)
+    if (mix.replicas === 3 && mix.hosts > 3 && prng.chance(0.12))
+      return { actions: ['recoverShard'], faults: pick(prng, ['none', 'steps'] as const) };
+    if (mix.replicas !== 'all' && prng.chance(0.05))
+      return { actions: pick(prng, [['recoverMain'], ['grow', 'recoverMain']] as const), faults: 'none' };
+    return prng.chance(0.65)
       ? { actions: pick(prng, changes), faults: drawFaults() }
       : { actions: pick(prng, incidents), faults: 'none' };
-    return stage === 2 && mix.replicas !== 'all' && !round.actions.every((one) => stage2.includes(one))
-      ? drawRound()
-      : round;
   };
   const rounds = Array.from({ length: prng.chance(0.15) ? 2 : 1 }, drawRound);
-  if (mix.replicas === 3 && mix.hosts > (stage === 2 ? 4 : 3) && prng.chance(stage === 2 ? 0.4 : 0.15))
-    rounds.splice(-1, 1, { actions: ['recoverShard'], faults: pick(prng, ['none', 'steps'] as const) });
-  if (stage > 2 && mix.replicas === 'all' && prng.chance(0.6))
-    rounds.splice(0, rounds.length - 1, { actions: ['setNumber'], faults: drawFaults() });
-  return { ...mix, foundingFaults: prng.chance(0.3) ? drawFaults() : 'none', rounds };
+  if (mix.replicas === 'all' && prng.chance(0.4))
+    rounds[0] = { actions: ['setNumber'], faults: drawFaults() };
+  return { ...mix, foundingFaults: prng.chance(0.25) ? drawFaults() : 'none', rounds };
 }
 
 /** Many times what the longest seed needs. */
