@@ -90,7 +90,7 @@ export class ShardRecovery {
     const core = new MachineCore(shardRecoveryMachine);
     const driver = new Driver<ShardRecoveryEvent, Effect>({
       node: nodeId,
-      name: `shardRecovery/${group}`,
+      name: `shardRecovery:${group}`,
       completions: {
         PLANNED: ['planAgain'],
         REVOKED: ['revokeHosts'],
