@@ -266,6 +266,9 @@ const notableStates: Readonly<Record<string, Labels>> = {
     halted: ['failure', 'rolling restart halted'],
     '*': ['change', 'rolling restart'],
   },
+  'manager.move': { '*': ['change', 'replica move'] },
+  'manager.deletion': { deleting: ['change', 'replica deletion'], idle: ['change', 'replica deletion'] },
+  'manager.shardRecovery': { '*': ['change', 'shard recovery'] },
   'manager.divergence': {
     outvoted: ['failure', 'replica diverged'],
     comparing: ['suspicion', 'checksum mismatch'],

@@ -14,6 +14,7 @@ import {
 import { incidentsOf } from './run/incidents/incidents.ts';
 import { routesOf } from './run/incidents/routing.ts';
 import type { SlowPeriod } from './run/incidents/slowness.ts';
+import { replicaChangesOf } from './run/replica-changes.ts';
 import { isStepping, reveal, run, seekTime } from './state.ts';
 
 /** Null for a simulation and for live nodes. */
@@ -24,7 +25,7 @@ export const report = computed(() => {
   const evidence = new Evidence(log);
   const { slow, degraded } = evidence;
   const incidents = incidentsOf(log, evidence);
-  return { log, incidents, routes: routesOf(log), slow, degraded, links: linksOf(incidents) };
+  return { log, incidents, routes: routesOf(log), replicaChanges: replicaChangesOf(log), slow, degraded, links: linksOf(incidents) };
 });
 
 /** Several incidents prove the same link broken, each for a part of the time. */

@@ -4,6 +4,7 @@ import { displayStep } from '@cluster/lab';
 import { isSummary, type Missed } from './gaps.ts';
 import { brief, grouped, noDataSince, spaced, timeOfDay, timerName } from './labels.ts';
 import { messageKindOf } from './message-kind.ts';
+import { replicaChangeOf } from './replica-changes.ts';
 import { type RunLog, unnamed } from './run-log.ts';
 import type { Silence } from './silences.ts';
 import { duration } from './times.ts';
@@ -16,6 +17,8 @@ export function titleOf(log: RunLog, index: number): string {
   const { input } = step;
   if (step.core === 'world') return diversionOf(log, input) ?? happeningOf(input);
   if (isSummary(step)) return 'state after the steps that were not kept';
+  const change = replicaChangeOf(step);
+  if (change !== undefined) return change;
   const sent = log.messageOf(index);
   if (sent === undefined && input.type === 'TIMER') return timerTitle(step);
   const { from, peer } = input as Fields;

@@ -11,6 +11,7 @@ import { index, isStepping, reveal, run, selectedMachine, selectedNode } from '.
 import { Splitter } from './splitter.tsx';
 
 const routesMax = 50;
+const replicaChangesMax = 500;
 /** Of the earlier and less severe entries, the latest are listed: more than fill the panel. */
 const othersMax = 50;
 /** A window that has no room for both the list and the ring while stepping. */
@@ -26,7 +27,7 @@ export function Incidents(): JSX.Element | null {
     panel.current?.querySelector('li.shown')?.scrollIntoView({ block: 'center' });
   }, [report.value, isStepping.value]);
   if (report.value === null) return null;
-  const { log, incidents, routes } = report.value;
+  const { log, incidents, replicaChanges, routes } = report.value;
   const current = isStepping.value ? undefined : shownIncident.value;
   // Beside an incident, one that was over before it began would look like its cause, so it is listed apart.
   const major = shortList.value.filter(({ toMs }) => current === undefined || toMs >= current.fromMs);
@@ -61,24 +62,37 @@ export function Incidents(): JSX.Element | null {
             </button>
           )}
         </details>
-        {routes.length === 0 ? null : (
-          <details>
-            <summary>
-              <h2>Where requests went, and why</h2>
-            </summary>
-            <ol aria-label="Where requests went">
-              {routes.slice(0, routesMax).map((route) => (
-                <li key={route.index}>
-                  <time>{dayAndTime(log, log.timeAt(route.index))}</time>
-                  <Link to={route} />
-                </li>
-              ))}
-            </ol>
-          </details>
-        )}
+        <Findings log={log} label="Where replicas moved" findings={replicaChanges.slice(-replicaChangesMax)} />
+        <Findings log={log} label="Where requests went" title="Where requests went, and why" findings={routes.slice(0, routesMax)} />
       </section>
       <Splitter label="Height of the incident list" variable="--incidents" orientation="horizontal" />
     </>
+  );
+}
+
+interface FindingsProps {
+  readonly log: RunLog;
+  readonly label: string;
+  readonly title?: string;
+  readonly findings: readonly Finding[];
+}
+
+function Findings({ log, label, title = label, findings }: FindingsProps): JSX.Element | null {
+  if (findings.length === 0) return null;
+  return (
+    <details>
+      <summary>
+        <h2>{title}</h2>
+      </summary>
+      <ol aria-label={label}>
+        {findings.map((finding) => (
+          <li key={finding.index}>
+            <time>{dayAndTime(log, log.timeAt(finding.index))}</time>
+            <Link to={finding} />
+          </li>
+        ))}
+      </ol>
+    </details>
   );
 }
 
