@@ -30,7 +30,9 @@ async function main({
     coordination: { nodeLeases: 'always', ...(etcdEndpoints && { etcd: { endpoints: etcdEndpoints } }) },
     ...(settings.bank === true
       ? { shards: branches.map((name, i) => ({ name, group: firstGroup + i, database: open(name) })) }
-      : settings.shards ? { shards: { ...settings.shards, open: ({ dir }: { readonly dir: string }) => sqlite({ dir }) } } : { database: open('data') }),
+      : settings.shards
+        ? { shards: { ...settings.shards, open: ({ dir }: { readonly dir: string }) => sqlite({ dir }) } }
+        : { database: open('data') }),
   });
   const bank = bankNode(manager, tell);
   const grow = growNode(manager, tell);

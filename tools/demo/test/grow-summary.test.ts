@@ -10,5 +10,8 @@ it.each([
   const growth = { before: [], after: [], moves: 9, spreadMs: 1, peakMemoryMb: 1, failures: [] };
   const writes = [1, 2].map((id) => ({ id, startedMs: 0, acknowledgedMs: 1 }));
   const totals = { ...new Load().totals, failed, lastError: 'timeout' };
-  expect(judgeGrowth(growth, { totals, writes }, stored)).toMatchObject({ ok: failures.length === 0, failures });
+  expect(judgeGrowth(growth, { totals, writes }, stored)).toMatchObject({
+    ok: failures.length === 0,
+    failures,
+  });
 });

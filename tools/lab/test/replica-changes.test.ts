@@ -9,7 +9,11 @@ const step = (ms: number, node: string, name: string, from: string, to: string, 
   node,
   `${name}:5`,
   event,
-  { machines: [{ machine: `manager.${name}`, instance: name, event, from, to, taken: [], context: {}, actions: [] }] },
+  {
+    machines: [
+      { machine: `manager.${name}`, instance: name, event, from, to, taken: [], context: {}, actions: [] },
+    ],
+  },
 ];
 
 test('names the shard, the nodes and the reason for a wait', () => {
@@ -18,7 +22,10 @@ test('names the shard, the nodes and the reason for a wait', () => {
     step(1, 'a', 'move', 'settled', 'opening', { type: 'STEP_DUE', nodeId: 'd' }),
     step(2, 'a', 'move', 'staging', 'promoting', { type: 'COMMITTED' }),
     step(3, 'a', 'move', 'promoting', 'verifying', { type: 'STEP_DUE', nodeId: 'b' }),
-    step(4, 'a', 'move', 'verifying', 'waiting', { type: 'VOTERS_RESPONDED', problem: 'c has not caught up' }),
+    step(4, 'a', 'move', 'verifying', 'waiting', {
+      type: 'VOTERS_RESPONDED',
+      problem: 'c has not caught up',
+    }),
     step(5, 'a', 'move', 'removing', 'settled', { type: 'COMMITTED' }),
     step(6, 'b', 'deletion', 'deleting', 'idle', { type: 'DELETED' }),
   );

@@ -12,17 +12,30 @@ const [current, former] = ['a000000000001', 'b000000000001'];
 const members = ['a', 'b', 'c', 'd', 'e'];
 type Replica = SurvivorReport['replicas'][number];
 
-const having = (lastTerm: number, lastIndex: number, more: Partial<Replica> = {}): Partial<SurvivorReport> => ({
-  replicas: [{ log: current, lastTerm, lastIndex, voters: members, isCorrupt: false, directory: null, ...more }],
+const having = (
+  lastTerm: number,
+  lastIndex: number,
+  more: Partial<Replica> = {},
+): Partial<SurvivorReport> => ({
+  replicas: [
+    { log: current, lastTerm, lastIndex, voters: members, isCorrupt: false, directory: null, ...more },
+  ],
 });
 
 /** @param responses by node: its report, or the code of its error. Any other node is down. */
-async function planOf(responses: Record<string, Partial<SurvivorReport> | string>, options: ShardRecoveryOptions = {}): Promise<ShardRecoveryPlan> {
-  const entries = [3, 4].map((group) => transactionRecord.put(`decided-${group}`, { outcome: 'committed', participants: [`shard-${group}`] }));
+async function planOf(
+  responses: Record<string, Partial<SurvivorReport> | string>,
+  options: ShardRecoveryOptions = {},
+): Promise<ShardRecoveryPlan> {
+  const entries = [3, 4].map((group) =>
+    transactionRecord.put(`decided-${group}`, { outcome: 'committed', participants: [`shard-${group}`] }),
+  );
   const request = async (to: string): Promise<Uint8Array> => {
     const given = responses[to] ?? 'TRANSPORT_TIMEOUT';
     if (typeof given === 'string') throw Object.assign(new Error(given), { code: given });
-    return controlMessages.recoverySurvey.response.encode({ value: { replicas: [], has: 'nothing', connected: [], prepared: [], ...given } });
+    return controlMessages.recoverySurvey.response.encode({
+      value: { replicas: [], has: 'nothing', connected: [], prepared: [], ...given },
+    });
   };
   const read = (_spans: unknown, done: Done<unknown>): void => done({ ok: true, value: { entries } });
   const parts = {
@@ -61,7 +74,7 @@ it('chooses the survivor by generation, then term, then index, and skips a corru
 it('names the groups that depend on the revoked nodes, and the transactions in doubt', async () => {
   expect(await planOf({ a: having(1, 5), b: { prepared: ['prepared'] }, c: {} })).toMatchObject({
     revokes: ['d', 'e'],
-    withoutQuorum: ['shard 4'],
+    withoutQuorum: ['Raft group shard 4'],
     inDoubt: ['decided-3', 'prepared'],
   });
 });

@@ -7,7 +7,11 @@ export const demoCommand: MakeCommand = ({ out }, done) =>
     .description(
       'start a cluster of processes on this machine, kill two voters under load, and watch spares replace them',
     )
-    .option('--nodes <n>', 'number of nodes, 3 to 9 (default: 5; 3 with --bank, 6 with --grow)', integer(3, 9))
+    .option(
+      '--nodes <n>',
+      'number of nodes, 3 to 9 (default: 5; 3 with --bank, 6 with --grow)',
+      integer(3, 9),
+    )
     .option('--seconds <s>', 'length of the load, 10 to 3600', integer(10, 3600), 20)
     .option('--grow', 'another demo: add nodes to a cluster of three under load, and watch its shards spread')
     .option('--bank', 'another demo: move money between three databases while nodes are killed, and count it')

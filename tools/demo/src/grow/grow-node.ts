@@ -12,7 +12,10 @@ const fill = `CREATE TABLE archive AS
   WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) SELECT zeroblob(10000) AS bytes FROM n`;
 
 /** @returns the handler of the story's requests. */
-export function growNode(manager: ClusterNetworkManager, tell: (message: FromNode) => void): (act: GrowAct) => Promise<void> {
+export function growNode(
+  manager: ClusterNetworkManager,
+  tell: (message: FromNode) => void,
+): (act: GrowAct) => Promise<void> {
   const stopping = new AbortController();
   let running: Promise<unknown> = Promise.resolve();
   const write = async (): Promise<void> => {
@@ -30,7 +33,9 @@ export function growNode(manager: ClusterNetworkManager, tell: (message: FromNod
       tell({ kind: 'shards', shards: (await manager.status()).shards ?? [] });
   };
   const inEachShard = async (sql: string): Promise<readonly (readonly unknown[])[]> => {
-    const results = (await manager.shards({ timeoutMs })).map(({ group }) => manager.query(sql, { group, consistency: 'linearizable', timeoutMs }));
+    const results = (await manager.shards({ timeoutMs })).map(({ group }) =>
+      manager.query(sql, { group, consistency: 'linearizable', timeoutMs }),
+    );
     return (await Promise.all(results)).flatMap(({ rows }) => rows);
   };
   return async (act) => {

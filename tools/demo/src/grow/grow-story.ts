@@ -8,10 +8,14 @@ import { type GrowSummary, judgeGrowth, type NodeShare, renderGrowSummary } from
 const shards = { count: 6, replicas: 3 } as const;
 const bounds = { start: 120_000, spread: 300_000, count: 90_000 };
 
-const votersOf = ({ hosts }: ShardStatus): readonly string[] => hosts.flatMap(({ id, state }) => (state === 'voting' ? id : []));
+const votersOf = ({ hosts }: ShardStatus): readonly string[] =>
+  hosts.flatMap(({ id, state }) => (state === 'voting' ? id : []));
 
 const bytesIn = (directory: string): number =>
-  readdirSync(directory).reduce((sum, name) => sum + (statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0), 0);
+  readdirSync(directory).reduce(
+    (sum, name) => sum + (statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0),
+    0,
+  );
 
 export class GrowStory implements Playable<GrowSummary> {
   readonly cluster: DemoCluster;
@@ -30,7 +34,8 @@ export class GrowStory implements Playable<GrowSummary> {
     const { load } = this.cluster.state;
     this.cluster.onMessage((_nodeId, message) => {
       if (message.kind === 'written') load.writes.push(message.write);
-      if (message.kind === 'writeFailed') load.totals = { ...load.totals, failed: load.totals.failed + 1, lastError: message.error };
+      if (message.kind === 'writeFailed')
+        load.totals = { ...load.totals, failed: load.totals.failed + 1, lastError: message.error };
       if (message.kind === 'shards') for (const shard of message.shards) this.#notice(shard);
       if (message.kind === 'stored') this.#stored = message.ids;
     });
@@ -38,11 +43,17 @@ export class GrowStory implements Playable<GrowSummary> {
 
   async assemble(): Promise<void> {
     const { cluster } = this;
-    this.#options.view.act(`starting 3 processes with shards: { count: ${shards.count}, replicas: ${shards.replicas} }`);
+    this.#options.view.act(
+      `starting 3 processes with shards: { count: ${shards.count}, replicas: ${shards.replicas} }`,
+    );
     await cluster.start(this.#writer);
     await Promise.all(cluster.nodeIds.slice(1, 3).map((nodeId) => cluster.start(nodeId)));
     cluster.send({ kind: 'grow', act: 'write' }, this.#writer);
-    await cluster.until('every shard has its data and its voters', () => this.#voters.size === shards.count, bounds.start);
+    await cluster.until(
+      'every shard has its data and its voters',
+      () => this.#voters.size === shards.count,
+      bounds.start,
+    );
   }
 
   async play(): Promise<GrowSummary> {
@@ -56,7 +67,11 @@ export class GrowStory implements Playable<GrowSummary> {
     await cluster.attempt(async () => {
       view.act(`starting ${added.join(', ')} with the same settings`);
       await Promise.all(added.map((nodeId) => cluster.start(nodeId)));
-      await cluster.until('the replicas are spread, and the old ones deleted', () => this.#isSpread(), bounds.spread);
+      await cluster.until(
+        'the replicas are spread, and the old ones deleted',
+        () => this.#isSpread(),
+        bounds.spread,
+      );
     });
     const spreadMs = Math.round(performance.now() - beganMs);
     await cluster.attempt(async () => {
@@ -65,7 +80,18 @@ export class GrowStory implements Playable<GrowSummary> {
       await cluster.until('all shards are read', () => this.#stored !== null, bounds.count);
     });
     const { load, peakMemoryMb } = cluster.state;
-    return judgeGrowth({ before, after: this.#shares(), moves: this.#moves, spreadMs, peakMemoryMb, failures: cluster.failures }, load, this.#stored ?? []);
+    return judgeGrowth(
+      {
+        before,
+        after: this.#shares(),
+        moves: this.#moves,
+        spreadMs,
+        peakMemoryMb,
+        failures: cluster.failures,
+      },
+      load,
+      this.#stored ?? [],
+    );
   }
 
   #notice(shard: ShardStatus): void {
@@ -75,23 +101,35 @@ export class GrowStory implements Playable<GrowSummary> {
     this.#voters.set(shard.name, now);
     const [from, to] = [before.filter((id) => !now.includes(id)), now.filter((id) => !before.includes(id))];
     this.#moves += to.length;
-    if (to.length > 0) this.#options.view.act(`  ${shard.name} has moved from ${from.join(', ')} to ${to.join(', ')}`);
+    if (to.length > 0)
+      this.#options.view.act(`  ${shard.name} has moved from ${from.join(', ')} to ${to.join(', ')}`);
   }
 
   #directoriesOf(nodeId: string): readonly string[] {
-    return [...this.#voters.keys()].map((name) => join(this.cluster.dataDirOf(nodeId), name)).filter((path) => existsSync(path));
+    return [...this.#voters.keys()]
+      .map((name) => join(this.cluster.dataDirOf(nodeId), name))
+      .filter((path) => existsSync(path));
   }
 
   #isSpread(): boolean {
     const { nodeIds } = this.cluster;
-    const counts = nodeIds.map((id) => [...this.#voters.values()].filter((voters) => voters.includes(id)).length);
-    return Math.max(...counts) - Math.min(...counts) <= 1 && nodeIds.every((id, at) => this.#directoriesOf(id).length === counts[at]);
+    const counts = nodeIds.map(
+      (id) => [...this.#voters.values()].filter((voters) => voters.includes(id)).length,
+    );
+    return (
+      Math.max(...counts) - Math.min(...counts) <= 1 &&
+      nodeIds.every((id, at) => this.#directoriesOf(id).length === counts[at])
+    );
   }
 
   #shares(): readonly NodeShare[] {
     return this.cluster.nodeIds.map((nodeId) => {
       const directories = this.#directoriesOf(nodeId);
-      return { nodeId, shards: directories.length, bytes: directories.reduce((sum, path) => sum + bytesIn(path), 0) };
+      return {
+        nodeId,
+        shards: directories.length,
+        bytes: directories.reduce((sum, path) => sum + bytesIn(path), 0),
+      };
     });
   }
 }

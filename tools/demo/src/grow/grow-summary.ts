@@ -29,7 +29,11 @@ export interface GrowSummary extends Growth {
 }
 
 /** @param stored the ID of every row in the shards. */
-export function judgeGrowth(growth: Growth, { totals, writes }: Pick<Load, 'totals' | 'writes'>, stored: readonly number[]): GrowSummary {
+export function judgeGrowth(
+  growth: Growth,
+  { totals, writes }: Pick<Load, 'totals' | 'writes'>,
+  stored: readonly number[],
+): GrowSummary {
   const present = new Set(stored);
   const [lost, doubled] = [writes.filter(({ id }) => !present.has(id)).length, stored.length - present.size];
   const failures = [...growth.failures];
@@ -44,16 +48,25 @@ export function judgeGrowth(growth: Growth, { totals, writes }: Pick<Load, 'tota
     acknowledgedWritesLost: lost,
     writesDoubled: doubled,
     writesFailed: totals.failed,
-    longestWriteMs: Math.round(writes.reduce((most, one) => Math.max(most, one.acknowledgedMs - one.startedMs), 0)),
+    longestWriteMs: Math.round(
+      writes.reduce((most, one) => Math.max(most, one.acknowledgedMs - one.startedMs), 0),
+    ),
     failures,
   };
 }
 
-const shareText = ({ bytes, shards }: NodeShare): string => `${shards} shards, ${(bytes / 1e6).toFixed(1).padStart(4)} MB`;
+const shareText = ({ bytes, shards }: NodeShare): string =>
+  `${shards} shards, ${(bytes / 1e6).toFixed(1).padStart(4)} MB`;
 
 export const renderGrowSummary = (summary: GrowSummary): string =>
   renderReport(summary, [
-    ...summary.after.map((share, at) => [`databases on ${share.nodeId}`, `${shareText(summary.before[at] ?? share)} → ${shareText(share)}`] as const),
+    ...summary.after.map(
+      (share, at) =>
+        [
+          `databases on ${share.nodeId}`,
+          `${shareText(summary.before[at] ?? share)} → ${shareText(share)}`,
+        ] as const,
+    ),
     ['replicas moved', `${summary.moves}, within ${seconds(summary.spreadMs)}`],
     ['writes acknowledged', summary.writesAcknowledged.toLocaleString('en')],
     ['acknowledged writes lost', String(summary.acknowledgedWritesLost)],

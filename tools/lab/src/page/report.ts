@@ -25,7 +25,15 @@ export const report = computed(() => {
   const evidence = new Evidence(log);
   const { slow, degraded } = evidence;
   const incidents = incidentsOf(log, evidence);
-  return { log, incidents, routes: routesOf(log), replicaChanges: replicaChangesOf(log), slow, degraded, links: linksOf(incidents) };
+  return {
+    log,
+    incidents,
+    routes: routesOf(log),
+    replicaChanges: replicaChangesOf(log),
+    slow,
+    degraded,
+    links: linksOf(incidents),
+  };
 });
 
 /** Several incidents prove the same link broken, each for a part of the time. */

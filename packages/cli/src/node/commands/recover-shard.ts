@@ -59,7 +59,7 @@ function* linesOf(
       ? line`Revoked: ${revokes.join(', ')}. To use such a node again, run \`cluster readmit node/<id>\`.`
       : line`These unreachable nodes will be revoked: ${revokes.join(', ')}. Make sure that they have stopped.`;
   if (withoutQuorum.length > 0)
-    yield line`Warning: these Raft groups also have no quorum without those nodes: ${withoutQuorum.join(', ')}.`;
+    yield line`Warning: without those nodes, there is also no quorum for ${withoutQuorum.join(', ')}.`;
   for (const id of inDoubt) yield line`Transaction ${id} is in doubt, and may be in only some of its shards.`;
   yield recovered
     ? line`The shard runs on ${source.nodeId}. \`cluster shards\` shows when it has its other replicas. The former ones are in set-aside/ of their data directories.`

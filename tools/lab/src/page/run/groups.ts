@@ -5,7 +5,8 @@ import type { TraceView } from '@cluster/core';
 /** The core of a manager's main group, and of a standalone Raft with the default group ID. */
 export const mainGroup = 'raft:0';
 
-const groupCore = /^(?:raft|comparison|divergence|commandVersion|replicaProgress|move|deletion|shardRecovery):(\d+)$/;
+const groupCore =
+  /^(?:raft|comparison|divergence|commandVersion|replicaProgress|move|deletion|shardRecovery):(\d+)$/;
 
 /** The group that a core belongs to, as the name of its Raft core; undefined for a core of the whole node. */
 export function groupOf(core: string): string | undefined {

@@ -15,7 +15,6 @@ const phrases: ReadonlyMap<string, string> = new Map(
       staging: 'adds % as a learner',
       'staging COMMITTED': 'has added a replica on %',
       promoting: 'waits for % to catch up',
-      draining: 'lets the transactions on % end',
       verifying: 'checks the voters that stay',
       transferring: 'transfers leadership to a voter that stays',
       removing: 'removes the replica on %',
@@ -42,7 +41,9 @@ const phrases: ReadonlyMap<string, string> = new Map(
       'installing INSTALLED': 'has recovered the shard',
       idle: 'cancels the recovery',
     },
-  }).flatMap(([machine, table]) => Object.entries(table).map(([key, phrase]) => [`${machine} ${key}`, phrase] as const)),
+  }).flatMap(([machine, table]) =>
+    Object.entries(table).map(([key, phrase]) => [`${machine} ${key}`, phrase] as const),
+  ),
 );
 
 const memberIn = ({ input, effects }: TraceStep): unknown =>
@@ -68,6 +69,8 @@ export function replicaChangesOf(log: RunLog): readonly Finding[] {
     const key = `${step.node}\n${step.core}`;
     members.set(key, memberIn(step) ?? members.get(key));
     const text = results.has(step.input.type) ? replicaChangeOf(step, members.get(key)) : undefined;
-    return text === undefined ? [] : { index, text: `${log.groups.nameOf(`raft:${group}`)}: ${brief(step.node)} ${text}` };
+    return text === undefined
+      ? []
+      : { index, text: `${log.groups.nameOf(`raft:${group}`)}: ${brief(step.node)} ${text}` };
   });
 }

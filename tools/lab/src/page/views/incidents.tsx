@@ -62,8 +62,17 @@ export function Incidents(): JSX.Element | null {
             </button>
           )}
         </details>
-        <Findings log={log} label="Where replicas moved" findings={replicaChanges.slice(-replicaChangesMax)} />
-        <Findings log={log} label="Where requests went" title="Where requests went, and why" findings={routes.slice(0, routesMax)} />
+        <Findings
+          log={log}
+          label="Where replicas moved"
+          findings={replicaChanges.slice(-replicaChangesMax)}
+        />
+        <Findings
+          log={log}
+          label="Where requests went"
+          title="Where requests went, and why"
+          findings={routes.slice(0, routesMax)}
+        />
       </section>
       <Splitter label="Height of the incident list" variable="--incidents" orientation="horizontal" />
     </>
