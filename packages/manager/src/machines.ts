@@ -10,6 +10,7 @@ export { leavePermitsMachine } from './leave/leave-permits.machine.ts';
 export { leaveMachine } from './leave/leave.machine.ts';
 export { commandVersionMachine } from './replication/command-version.machine.ts';
 export { comparisonMachine } from './divergence/comparison.machine.ts';
+export { deletionMachine } from './placement/deletion/deletion.machine.ts';
 export { divergenceMachine } from './divergence/divergence.machine.ts';
 export { catalogueMachine } from './replication/catalogue/catalogue.machine.ts';
 export { foundingMachine } from './replication/founding/founding.machine.ts';

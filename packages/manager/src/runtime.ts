@@ -28,6 +28,7 @@ import { Callers } from './messaging/callers.ts';
 import { MessageCodec } from './messaging/codec.ts';
 import { Dispatcher } from './messaging/dispatcher.ts';
 import { InFlightCalls } from './messaging/in-flight-calls.ts';
+import { Deletions } from './placement/deletion/deletions.ts';
 import { ClientGuard } from './queries/client-permissions.ts';
 import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWritesByGroup } from './queries/own-writes.ts';
@@ -618,6 +619,13 @@ export class Runtime {
         onBug,
       }),
     );
+
+    if (context.placement !== undefined) {
+      const isBackingUp = (): boolean => node.backups.isInProgress;
+      this.#own(
+        new Deletions({ ...components, context, reports: node.reports, transfers, isBackingUp, onBug }),
+      );
+    }
 
     const peers = this.#own(
       new PeerWatch({ context, membership, messenger, balancer, paths, knownVoters: node.reports }),

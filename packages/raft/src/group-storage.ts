@@ -42,6 +42,8 @@ export interface StoredPosition {
   /** A lower bound, because a log does not store its commit index. */
   readonly commitIndex: number;
   readonly lastIndex: number;
+  /** The term of the entry at `lastIndex`. */
+  readonly lastTerm: number;
   /** It has no entries, and has lost none. */
   readonly isEmpty: boolean;
 }
@@ -93,6 +95,7 @@ export class GroupStorage {
         term: hardState.term,
         commitIndex: base.index,
         lastIndex,
+        lastTerm: (entries.at(-1) ?? base).term,
         isEmpty: lastIndex === 0 && (loss ?? storage?.loss) === undefined,
       };
     } finally {

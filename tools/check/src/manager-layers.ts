@@ -23,7 +23,7 @@ const layers: readonly (readonly string[])[] = [
   ['quorum/'],
   ['bootstrap/'],
   ['removals/'],
-  ['reconfiguration/', 'voters/'],
+  ['placement/', 'reconfiguration/', 'voters/'],
   ['changes/'],
   ['queries/'],
   ['transactions/'],

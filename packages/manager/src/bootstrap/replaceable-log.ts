@@ -93,6 +93,7 @@ export class ReplaceableLog {
       onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
       failCalls: (error) => (this.#leaving ?? this.#current)?.failCalls(error),
       mayBeReplaced: () => gate.mayBeReplaced?.() === true,
+      commitBarrier: async (options) => current().commitBarrier?.(options),
       lastTerm: () => this.#current?.lastTerm?.() ?? 0,
       hasFailed: () => this.#current?.hasFailed() ?? false,
       hasUnappliedCommands: (options) => this.#current?.hasUnappliedCommands(options) ?? false,

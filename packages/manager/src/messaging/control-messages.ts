@@ -25,6 +25,7 @@ import {
 } from './control.ts';
 import * as schemas from './control-schemas.ts';
 import { extended } from './extended-types.ts';
+import { deletionRequestSchema, deletionResponseSchema } from './deletion-schemas.ts';
 import * as health from './health-schemas.ts';
 import { sessionSchema } from './messages.ts';
 import { rowsPage, rowsRequest, workRequest, workResponse } from './query-wire.ts';
@@ -516,6 +517,13 @@ export const controlMessages = {
     from: nodes,
     request: json('recovery step', recovery.recoveryStepSchema, perGroupBytesMax),
     response: result(json('survivor report', recovery.survivorReportSchema, perGroupBytesMax)),
+  }),
+  /** A host asks the leader of a shard whether it may delete its replica: `placement/deletion/`. */
+  deleteReplica: since('0.8', {
+    id: extended(86),
+    from: nodes,
+    request: json('request to delete a replica', deletionRequestSchema),
+    response: json('response to a request to delete a replica', deletionResponseSchema),
   }),
   /** The cluster's shards; null if the node cannot confirm them now. */
   catalogue: since('0.8', {

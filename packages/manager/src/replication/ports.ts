@@ -225,6 +225,8 @@ export interface CompleteLog extends LogPort {
   readonly isComplete: true;
   /** The term of the entry at `lastIndex`. */
   lastTerm?(): number;
+  /** Unlike `barrier`, it commits an entry. Resolves to its index once that is applied here. */
+  commitBarrier?(options: { readonly timeoutMs: number }): Promise<number | undefined>;
   /** Whether this replica of a shard may be of a former generation. It must not even serve stale reads then. */
   mayBeReplaced?(): boolean;
   status(): CompleteStatus;

@@ -48,6 +48,7 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Com
     applyAtOnce: () => raft.replica.applyAtOnce(),
     onProgress: (listener) => raft.replica.onProgress(listener),
     failCalls: (error) => raft.replica.failCalls(error),
+    commitBarrier: (options) => raft.barrier(options),
     lastTerm: () => raft.replica.core.log.lastTerm,
     hasFailed: () => hasFailed,
     hasUnappliedCommands: (options) => {

@@ -37,6 +37,9 @@ const routine: Readonly<Record<string, string>> = {
   'manager.commandVersion': 'UPGRADE_POSSIBLE, VERSION_REPORTED',
   'manager.catalogue': 'SETTLED, UNSETTLED, SURVEYED, FETCHED, CONFIRMED, after retry',
   'manager.comparison': 'CHECK_DUE, MEMBERS_REPORTED, STEP_APPLIED, after pause, after settle',
+  // REFUSED: the replica is kept, and the attempt is repeated.
+  'manager.deletion':
+    'SUSPECTED, DISMISSED, after backoff, DRY_RUN_PASSED, CLOSED, CONFIRMED, REFUSED, REOPENED, DELETED',
   'manager.divergence': 'MISMATCH, comparing:CHECKSUM_REPORTED, after poll',
   'manager.founding': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',
   'manager.leaderBalance':

@@ -108,13 +108,15 @@ export class HostedReplica implements HeldReplica {
     await this.#close();
     if (!this.#isStored) return null;
     const stored = await this.#options.store.positionOf(this.#options.shard.group);
-    const { log, term = 0, commitIndex = 0, lastIndex = 0 } = this.#lastStatus ?? {};
+    const { log, term = 0, commitIndex = 0, lastIndex = 0, repair = null } = this.#lastStatus ?? {};
     return {
       log: log ?? stored.log,
       term: Math.max(term, stored.term),
       commitIndex: Math.max(commitIndex, stored.commitIndex),
       lastIndex: Math.max(lastIndex, stored.lastIndex),
-      isEmpty: stored.isEmpty && lastIndex === 0,
+      lastTerm: stored.lastTerm,
+      // A database may have outlived its log.
+      isEmpty: stored.isEmpty && lastIndex === 0 && repair === null,
     };
   }
 

@@ -1,0 +1,203 @@
+/** Runs `deletion.machine.ts` for this node's replica of one shard. */
+import { assert, describeError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
+import type { CompleteContext } from '../../context.ts';
+import type { DeletionRequest } from '../../messaging/deletion-schemas.ts';
+import { numberedShard } from '../../replication/catalogue/catalogue.ts';
+import type { HeldReplica, ReplicaPosition, ShardHostComponent } from '../../replication/hosting/ports.ts';
+import type { CompleteLog } from '../../replication/ports.ts';
+import { type Refusal, refusals } from './deletion-rule.ts';
+import { type DeletionEvent, deletionMachine } from './deletion.machine.ts';
+
+export interface ReplicaDeletionOptions {
+  readonly context: Pick<CompleteContext, 'clock' | 'logger' | 'nodeId' | 'tracer'>;
+  readonly group: number;
+  readonly log: Pick<CompleteLog, 'lastTerm' | 'status'>;
+  readonly shardHost: Pick<ShardHostComponent, 'exclusively' | 'stateOf'>;
+  /** What suggests that this node was removed from the shard, as a value to compare; null if nothing does. */
+  readonly suspicion: () => string | null;
+  /** Resolves to the verdict of the shard's leader. */
+  readonly ask: (request: DeletionRequest) => Promise<string>;
+  readonly isBackingUp: () => boolean;
+  readonly onBug: (error: unknown) => void;
+}
+
+type Effect = MachineEffect<typeof deletionMachine>;
+
+/** These do not pass by themselves. */
+const lasting: readonly string[] = ['otherLog', 'ahead'] satisfies Refusal[];
+
+export class ReplicaDeletion {
+  readonly #options: ReplicaDeletionOptions;
+  readonly #core = new MachineCore(deletionMachine);
+  readonly #driver: Driver<DeletionEvent, Effect>;
+  #held: { readonly replica: HeldReplica; readonly unlock: () => void } | null = null;
+  /** The last call on the held replica, for which the stop of the node has to wait. */
+  #operation: Promise<unknown> = Promise.resolve();
+  /** When the replica was last closed. One that cannot be opened has no other. */
+  #position: ReplicaPosition | null = null;
+  #suspicion: string | null = null;
+  #warned: string | null = null;
+  #isStopped = false;
+
+  constructor(options: ReplicaDeletionOptions) {
+    this.#options = options;
+    const { context, group, onBug } = options;
+    this.#driver = new Driver({
+      node: context.nodeId,
+      name: `deletion:${group}`,
+      completions: {
+        DRY_RUN_PASSED: ['askForDryRun'],
+        CLOSED: ['closeReplica'],
+        CONFIRMED: ['askLeader'],
+        REOPENED: ['reopenReplica'],
+        DELETED: ['deleteReplica'],
+      },
+      core: this.#core,
+      clock: context.clock,
+      tracer: context.tracer,
+      onBug,
+      view: () => ({ deletion: this.#state }),
+      explain: () => ({ subject: numberedShard(group).name }),
+      execute: (effect) => this.#execute(effect),
+    });
+  }
+
+  /** Call it when the suspicion may have changed. */
+  check(): void {
+    if (this.#state !== 'idle' && this.#state !== 'waiting') return;
+    const suspicion = this.#options.suspicion();
+    if (suspicion === null || (this.#state === 'waiting' && suspicion === this.#suspicion)) return;
+    this.#suspicion = suspicion;
+    this.#position = null;
+    this.#driver.dispatch({ type: 'SUSPECTED', isEmpty: this.#options.log.status().lastIndex === 0 });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#driver.stop();
+    this.#held?.unlock();
+  }
+
+  get #state(): string {
+    return this.#core.state || 'idle';
+  }
+
+  #execute({ type }: Effect): void {
+    if (type === 'askForDryRun') this.#complete(this.#dryRun());
+    else if (type === 'closeReplica') this.#complete(this.#close());
+    else if (type === 'askLeader') this.#complete(this.#confirm());
+    else if (type === 'deleteReplica') this.#complete(this.#delete());
+    else if (type === 'removeFiles') this.#complete(this.#removeFiles());
+    else if (type === 'reopenReplica')
+      this.#complete(this.#withReplica((replica) => replica.open().then(() => ({ type: 'REOPENED' }))));
+    else if (type === 'unlockReplica') {
+      this.#held?.unlock();
+      this.#held = null;
+    }
+  }
+
+  #complete(step: Promise<DeletionEvent>): void {
+    step
+      .then((event) => {
+        if (this.#isStopped) return;
+        this.#driver.dispatch(event);
+        if (this.#state !== 'idle') return;
+        this.#position = this.#warned = null;
+        this.check();
+      })
+      .catch(this.#options.onBug);
+  }
+
+  async #dryRun(): Promise<DeletionEvent> {
+    const { ask, group, isBackingUp, log, suspicion } = this.#options;
+    if (suspicion() === null) return { type: 'DISMISSED' };
+    if (isBackingUp()) return { type: 'REFUSED', reason: 'a backup may be reading the replica' };
+    const { commitIndex, lastIndex, log: id, term } = log.status();
+    const running = { term, commitIndex, lastTerm: log.lastTerm?.() ?? 0 };
+    // Until the log ID is committed, only the stored log shows it.
+    const replica =
+      id == null
+        ? (this.#position ?? { ...running, log: null, isEmpty: true })
+        : { ...running, log: id, isEmpty: lastIndex === 0 };
+    const verdict = await ask({ group, isDryRun: true, replica });
+    return verdict === 'confirmed' ? { type: 'DRY_RUN_PASSED' } : this.#refused(verdict);
+  }
+
+  async #close(): Promise<DeletionEvent> {
+    await this.#lock();
+    // Another operation may have come first.
+    if (this.#held === null || this.#isStopped || this.#options.suspicion() === null)
+      return { type: 'DISMISSED' };
+    return this.#withReplica(async (replica) => {
+      this.#position = await replica.close();
+      return { type: this.#position === null ? 'DISMISSED' : 'CLOSED' };
+    });
+  }
+
+  async #confirm(): Promise<DeletionEvent> {
+    const { ask, group } = this.#options;
+    assert(this.#position !== null, 'a replica is closed before its deletion is requested');
+    const verdict = await ask({ group, isDryRun: false, replica: this.#position });
+    return verdict === 'confirmed' ? { type: 'CONFIRMED' } : this.#refused(verdict);
+  }
+
+  #delete(): Promise<DeletionEvent> {
+    const { context, group } = this.#options;
+    return this.#withReplica(async (replica) => {
+      await replica.delete();
+      context.logger.log('info', 'deleted a replica that its shard no longer needs', { group });
+      return { type: 'DELETED' };
+    });
+  }
+
+  #removeFiles(): Promise<DeletionEvent> {
+    const { group, shardHost } = this.#options;
+    return shardHost
+      .exclusively(group, async (replica): Promise<DeletionEvent> => {
+        if (shardHost.stateOf(group) === 'absent') await replica.delete();
+        return { type: 'DELETED' };
+      })
+      .catch((error: unknown) => this.#failed(error));
+  }
+
+  /** Resolves once the replica is held, or the storage has closed. */
+  #lock(): Promise<void> {
+    const { group, shardHost } = this.#options;
+    return new Promise((resolve) => {
+      const hold = async (replica: HeldReplica): Promise<void> => {
+        if (this.#isStopped) return;
+        await new Promise<void>((unlock) => {
+          this.#held = { replica, unlock };
+          resolve();
+        });
+        await this.#operation;
+      };
+      shardHost.exclusively(group, hold).then(resolve, () => resolve());
+    });
+  }
+
+  #withReplica(use: (replica: HeldReplica) => Promise<DeletionEvent>): Promise<DeletionEvent> {
+    assert(this.#held !== null, 'a replica is held throughout an attempt to delete it');
+    return (this.#operation = use(this.#held.replica).catch((error: unknown) => this.#failed(error)));
+  }
+
+  #refused(verdict: string): DeletionEvent {
+    const reason = Object.hasOwn(refusals, verdict) ? refusals[verdict as Refusal] : verdict;
+    if (verdict === 'listed') this.#position = null;
+    if (lasting.includes(verdict)) this.#warn('keeping a replica that was removed from its shard', reason);
+    return { type: 'REFUSED', reason };
+  }
+
+  #failed(error: unknown): DeletionEvent {
+    const { group, shardHost } = this.#options;
+    const reason = describeError(error);
+    this.#warn('cannot delete a replica that was removed from its shard', reason);
+    return { type: 'FAILED', reason, hasTombstone: shardHost.stateOf(group) === 'absent' };
+  }
+
+  #warn(message: string, reason: string): void {
+    const { context, group } = this.#options;
+    if (reason !== this.#warned && !this.#isStopped) context.logger.log('warn', message, { group, reason });
+    this.#warned = reason;
+  }
+}
