@@ -25,7 +25,8 @@ const meta = (description: string, more: Omit<Notes, 'description'> = {}): Notes
 });
 const milliseconds = (low: number, high: number, fallback: number): z.ZodDefault<z.ZodNumber> =>
   z.number().min(low).max(high).default(fallback);
-const label = z
+/** A node ID or a similar name. @internal */
+export const label = z
   .string()
   .regex(/^[A-Za-z0-9._-]{1,128}$/, 'use 1 to 128 letters, digits, dots, underscores or hyphens');
 

@@ -14,7 +14,8 @@ export { engineDatabase, type EngineDatabaseOptions, type QueryEngine } from './
 export type { EngineRequest, EngineResult } from './node/engine-codec.ts';
 export { dataFolderAt } from './node/data-folder.ts';
 export { databaseDirectoriesOf } from './node/database-directories.ts';
-export { planRecovery, type RecoveryPlan } from './node/recovery-plan.ts';
+export { planRecovery, type RecoveredNode, type RecoveryPlan } from './node/recovery-plan.ts';
+export { type RestoredHost, restoreHost, type RestoreHostOptions } from './node/restore-host.ts';
 /** @internal */
 export { type CollectedTrace, type CollectedTraces, collectTraces } from './node/traces/collect-traces.ts';
 export { saveCrashTrace } from './node/traces/trace-saver.ts';

@@ -58,7 +58,7 @@ export {
   snapshotInBackup,
   verifyBackup,
 } from './node/backup-reader.ts';
-export { restoreBackup, type RestoredLog } from './node/restore.ts';
+export { restoreBackup, type RestoredLog, type RestoreOptions, type RestoreShare } from './node/restore.ts';
 
 /** The settings of a replica, and its data directory. */
 export interface StartRaftConfig extends ReplicaOptions {

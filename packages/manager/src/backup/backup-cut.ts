@@ -67,7 +67,7 @@ const pollMs = 5;
 type Outcomes = Extract<CutStep, { readonly type: 'seal' }>['outcomes'];
 
 /**
- * One attempt at a cut. If it succeeds, the sources are ready to be read; otherwise they are closed.
+ * One attempt at a cut. If it succeeds, the sources are ready to be read.
  * @param attempt counts from 0.
  * @returns false if a transaction or a replica has moved during the attempt, or the locks were not available in time.
  */
@@ -81,7 +81,6 @@ export async function tryCut(options: CutOptions, attempt: number): Promise<bool
   const lockId = transactions?.lockId() ?? '';
   if (groups.length > 0) await setGates(lockId, true);
   const deadline = new Deadline(clock, lockMs.attempt, signal);
-  let isSealed = false;
   try {
     // A transaction that is being decided may have been acknowledged.
     const undecided = isStale || isSeveral ? null : await outlasting(databases[0], deadline);
@@ -109,11 +108,10 @@ export async function tryCut(options: CutOptions, attempt: number): Promise<bool
     if (undecided !== null && (changed.length > 0 || !(await isUnchanged(first, sources, lockMs.attempt))))
       return false;
     await sources.perform({ type: 'seal', outcomes: [...outcomes, ...otherOutcomes] });
-    isSealed = true;
     return true;
   } finally {
     // A write that passed its gate before the locks are released would be rejected.
-    if (!isSealed) await sources.close();
+    await sources.perform({ type: 'unlock' }).catch(() => undefined);
     if (groups.length > 0) void setGates(lockId, false);
   }
 }

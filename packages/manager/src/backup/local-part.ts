@@ -59,6 +59,7 @@ export class LocalPart implements CutPart {
         return Promise.all(included.map((replica) => this.#pin(replica, step)));
       case 'unlock':
         this.#unlock();
+        await this.#locks?.released;
         return [];
       case 'seal':
         await this.#seal(step);
@@ -172,7 +173,7 @@ export class LocalPart implements CutPart {
       if (transactions !== undefined)
         this.#unread.get(group)?.closingCommands.push(transactions.encode({ kind: 'finish', id, outcome }));
     }
-    await Promise.all([this.#locks?.released, ...[...this.#unread.values()].map(({ backup }) => backup)]);
+    await Promise.all([...this.#unread.values()].map(({ backup }) => backup));
   }
 }
 

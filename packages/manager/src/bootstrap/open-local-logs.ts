@@ -6,6 +6,7 @@ import type { Disk } from '@cluster/core';
 import type { RaftChannel } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import type { ManagerConfig } from '../config.ts';
+import { managerError } from '../errors.ts';
 import type { CompleteLog } from '../replication/ports.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { ShardHost, type ShardHostOptions } from '../replication/hosting/shard-host.ts';
@@ -70,6 +71,15 @@ export async function openLocalLogs(
 ): Promise<OpenedLogs> {
   const { config, machines, nodeId, ports } = options;
   const hasVoterList = config.voters !== undefined;
+  // A bootstrap discards the Raft logs of all shards.
+  if (catalogue.isRejoining && config.bootstrap !== 'never')
+    throw managerError(
+      'MANAGER_SHARDS_MISMATCH',
+      'This node has shards of a recovered cluster, and must not bootstrap another one.',
+      {
+        advice: 'Start it with `bootstrap: "never"`, or --bootstrap never.',
+      },
+    );
   const hasLog = await holdsLog(disk);
   if (config.bootstrap === 'never' && config.voters?.includes(nodeId) === true && !hasLog)
     await markJoined(disk, true);

@@ -15,7 +15,7 @@ export interface FolderOwner {
   readonly nodeId: string;
 }
 
-const identityFile = 'identity.json';
+export const identityFile = 'identity.json';
 /** Releases before 0.8 know only the first. They would found placed shards again. */
 const formats = { first: 1, placed: 2 };
 const identitySchema = z.object({ format: z.int(), cluster: z.string(), node: z.string() });
@@ -75,6 +75,12 @@ export async function ownerOfFolder(path: string): Promise<FolderOwner | null> {
   return { clusterName: identity.cluster, nodeId: identity.node };
 }
 
+/** Whether its node has ever been started with a number of `replicas`. */
+export async function mayHoldPlacedShards(path: string): Promise<boolean> {
+  const text = await readFile(join(path, identityFile), 'utf8').catch(() => '');
+  return identityIn(text)?.format === formats.placed;
+}
+
 /** Whether the directory contains Raft log files, possibly of a node that is still waiting to be added. */
 export const holdsLog = (path: string): Promise<boolean> => holdsLogOn(fileDisk(path));
 
@@ -123,7 +129,7 @@ export async function folderBesideDatabases(
   });
 }
 
-async function lockDataDirectory(path: string, nodeId: string): Promise<FolderLock> {
+export async function lockDataDirectory(path: string, nodeId: string): Promise<FolderLock> {
   try {
     await promisify(makeFolder)(path);
     if (!(await stat(path)).isDirectory()) throw new Error('it is not a directory');

@@ -26,7 +26,7 @@ const syncDirectory = (path: string): Promise<void> =>
   toPromise((done) => fileDisk(path).syncDirectory('', done));
 
 /** Follows symbolic links, and skips sockets. */
-async function copy(from: string, to: string): Promise<void> {
+export async function copyDurably(from: string, to: string): Promise<void> {
   const stats = await stat(from).catch(nullIfMissing);
   if (stats?.isFile() === true) {
     await copyFile(from, to, constants.COPYFILE_FICLONE);
@@ -34,7 +34,7 @@ async function copy(from: string, to: string): Promise<void> {
     await file.sync().finally(() => file.close());
   } else if (stats?.isDirectory() === true) {
     await mkdir(to, { recursive: true, mode: stats.mode });
-    for (const name of await readdir(from)) await copy(join(from, name), join(to, name));
+    for (const name of await readdir(from)) await copyDurably(join(from, name), join(to, name));
     await syncDirectory(to);
     await syncDirectory(dirname(to));
   }
@@ -43,7 +43,7 @@ async function copy(from: string, to: string): Promise<void> {
 export const shardDirectoriesIn = (dataDir: string): ShardDirectories => ({
   sizeOf: (name) => sizeOf(join(dataDir, name)),
   copy: (from, to) =>
-    copy(join(dataDir, from), join(dataDir, to)).catch((cause: unknown) => {
+    copyDurably(join(dataDir, from), join(dataDir, to)).catch((cause: unknown) => {
       throw fromDiskFailure(cause, `Cannot copy ${join(dataDir, from)}`);
     }),
   remove: async (names) => {

@@ -16,6 +16,9 @@ export const raftGroups = {
   shards: { folder: 'shards' },
 } as const;
 
+/** Holds the replicas of other generations. A backup omits it, and a recovery of a placed cluster copies it. */
+export const setAsideFolder = 'set-aside';
+
 /** Carries the catalogue of the shards through a restore or recovery. It has the form of a seed, but no Raft group ever runs on it. */
 export const catalogueSeedPlace = { groupId: 1, folder: 'catalogue' } as const;
 

@@ -12,11 +12,11 @@ import { readStateFile, replaceStateFile } from '../base/state-file.ts';
 import { codeOf } from '../errors.ts';
 import { type ReplicaExtent, replicaExtentSchema } from '../messaging/recovery-schemas.ts';
 import { numberedShard } from '../replication/catalogue/catalogue.ts';
+import { setAsideFolder as root } from '../replication/durable-state.ts';
 import type { HeldReplica, ShardFiles } from '../replication/hosting/ports.ts';
 
 export { type BackedUpLog, LogCopy } from '@cluster/raft';
 
-const root = 'set-aside';
 const manifestName = 'replica.json';
 
 const stagedSchema = z.object({

@@ -5,7 +5,7 @@ import type { VoterReports } from '../replication/voter-reports.ts';
 import type { Server } from './plan.ts';
 
 /** Raft's limit on the members of a group. Further nodes stay gateways. */
-const hostsMax = 63;
+export const hostsMax = 63;
 
 export interface HostSources {
   readonly catalogue: Pick<CatalogueComponent, 'draining' | 'foundingOf' | 'known' | 'mayHost'>;

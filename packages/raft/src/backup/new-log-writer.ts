@@ -14,16 +14,18 @@ export interface LogFiles {
   readonly snapshots: SnapshotFiles;
 }
 
-interface Owner {
+export interface LogOwner {
   readonly nodeId: string;
   readonly voters: readonly string[];
   /** Replaces the origin: see `core/origin.ts`. */
   readonly logId?: number;
+  /** Replaces only the index in the origin. */
+  readonly checksum?: number | undefined;
 }
 
 export class NewLogWriter {
   readonly #groupId: number;
-  readonly #owner: Owner;
+  readonly #owner: LogOwner;
   readonly #term: number;
   readonly #storage: WriteAheadLog;
   readonly snapshots: SnapshotFiles;
@@ -31,7 +33,7 @@ export class NewLogWriter {
   #source = { log: 0, index: 0 };
 
   /** @param term no term in the new log is lower than this. */
-  constructor({ storage, snapshots }: LogFiles, groupId: number, term: number, owner: Owner) {
+  constructor({ storage, snapshots }: LogFiles, groupId: number, term: number, owner: LogOwner) {
     this.#groupId = groupId;
     this.#term = term;
     this.#owner = owner;
@@ -52,7 +54,7 @@ export class NewLogWriter {
     await this.#write({
       entries: [{ index: index + 1, term: this.#term, kind: 'noop', session: null, command }],
     });
-    await this.recordOrigin(this.#owner.logId ?? newOrigin(kind, log, index));
+    await this.recordOrigin(this.#owner.logId ?? newOrigin(kind, log, this.#owner.checksum ?? index));
   }
 
   recordOrigin(origin: number): Promise<void> {

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { fileDisk, makeFolder, renameDurably } from '@cluster/core/node';
 import { targetInUse } from '../backup/errors.ts';
-import { NewLogWriter } from '../backup/new-log-writer.ts';
+import { type LogOwner, NewLogWriter } from '../backup/new-log-writer.ts';
 import { entriesOfSeed, type LogSeed, seedTerm } from '../backup/seed.ts';
 import { originOfSeed } from '../core/origin.ts';
 import { crc32c } from '../crc32c.ts';
@@ -62,7 +62,7 @@ async function moveInto(target: string, staging: string): Promise<void> {
 
 /** Writes one log into a new directory. */
 export class NewLog extends NewLogWriter {
-  constructor(folder: string, groupId: number, term: number, owner: NewLogOwner) {
+  constructor(folder: string, groupId: number, term: number, owner: LogOwner) {
     const disk = fileDisk(folder);
     super(
       { storage: new WriteAheadLog({ disk }), snapshots: new SnapshotFiles({ disk }) },
@@ -73,12 +73,14 @@ export class NewLog extends NewLogWriter {
   }
 
   /** Writes the whole log of a new group. Its origin depends on the commands, so that voters with different seeds refuse each other. */
-  static async seed(dataDir: string, seed: LogSeed, owner: NewLogOwner): Promise<void> {
+  static async seed(dataDir: string, seed: LogSeed, owner: LogOwner): Promise<void> {
     const log = new NewLog(join(dataDir, seed.folder), seed.groupId, seedTerm, owner);
     try {
       await log.open();
       await log.append(entriesOfSeed(seed));
-      await log.recordOrigin(originOfSeed(seed.commands.reduce((crc, command) => crc32c(command, crc), 0)));
+      await log.recordOrigin(
+        owner.logId ?? originOfSeed(seed.commands.reduce((crc, command) => crc32c(command, crc), 0)),
+      );
     } finally {
       await log.close();
     }

@@ -24,6 +24,8 @@ export interface RecoverOptions extends NewLogOwner {
   readonly logs?: readonly LogPlace[];
   /** Groups that start anew in the new directory. */
   readonly seeds?: readonly LogSeed[];
+  /** Writes further files, which appear in the new directory together with the logs. */
+  readonly addFiles?: (directory: string) => Promise<void>;
   /**
    * Opens the state machine that belongs to one of the data directories. It is required for a state machine with
    * `flush`, whose log is compacted without a snapshot. The new directory gets a snapshot of it.
@@ -70,6 +72,7 @@ export async function recoverLogs(
       if (one === null) throw nothingToRecover(dataDirs, groupId);
       recovered.push(one);
     }
+    await options.addFiles?.(target);
     for (const seed of seeds) await NewLog.seed(target, seed, owner);
     return recovered;
   });

@@ -3,6 +3,10 @@ import { join } from 'node:path';
 import { calls } from '../arguments.ts';
 import { entriesIn, restoreContents } from '../backup/contents.ts';
 import type { BackupHead } from '../backup/format.ts';
+import type { LogOwner } from '../backup/new-log-writer.ts';
+import type { LogSeed } from '../backup/seed.ts';
+import { originOfSeed } from '../core/origin.ts';
+import { crc32c } from '../crc32c.ts';
 import { type BackupInput, BackupReader, type BackupReadOptions } from './backup-reader.ts';
 import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
 
@@ -13,6 +17,22 @@ export interface RestoredLog {
   readonly index: number;
   /** The ID of that node. */
   readonly takenAt: string;
+}
+
+/** One node's part of a backup whose groups get different voters. */
+export interface RestoreShare {
+  /** Describes the parts of all nodes. Nodes with different layouts or backups refuse each other in every group. */
+  readonly layout: string;
+  /** The voters of a group; null omits it on this node. */
+  votersOf(groupId: number): readonly string[] | null;
+  /** The seeds to write. @param originOf the log ID that a group other than 0 will get, with its last five digits as zeros. */
+  seeds(originOf: (groupId: number) => string): readonly LogSeed[];
+}
+
+/** Options of `restoreBackup`. */
+export interface RestoreOptions extends BackupReadOptions {
+  /** Gets the seeds of the backup before any log is written. Null restores everything. */
+  readonly share?: ((seeds: readonly LogSeed[]) => RestoreShare | null) | undefined;
 }
 
 /**
@@ -27,38 +47,54 @@ export interface RestoredLog {
 export async function restoreBackup(
   file: BackupInput,
   owner: NewLogOwner,
-  { onWarning }: BackupReadOptions = {},
+  { onWarning, share: shareOf }: RestoreOptions = {},
 ): Promise<readonly RestoredLog[]> {
   const { dataDir, nodeId, voters } = owner ?? {};
   calls.check('restoreBackup', { file, dataDir, nodeId, voters });
   return writeNewFolder(owner.dataDir, async (folder) => {
     const source = new BackupReader(file, onWarning);
     const restored: RestoredLog[] = [];
+    const seeds: LogSeed[] = [];
+    let share: RestoreShare | null | undefined;
+    let checksum: number | undefined;
+    const originOf = (groupId: number): number => originOfSeed(checksumOf([checksum, groupId]));
+    const ownerOf = (groupId: number): LogOwner | null => {
+      if (!share) return owner;
+      const own = share.votersOf(groupId);
+      // The origin of group 0 must still tell which log it was restored from.
+      return own && { nodeId, voters: own, ...(groupId === 0 ? { checksum } : { logId: originOf(groupId) }) };
+    };
     for await (const head of source.logs()) {
-      if (head.isSeed === true) await restoreSeed(source, head, folder, owner);
-      else restored.push(await restoreOne(source, head, folder, owner));
+      if (head.isSeed === true) {
+        seeds.push(await readSeed(source, head));
+        continue;
+      }
+      if (share === undefined) share = shareOf?.(seeds) ?? null;
+      checksum ??= checksumOf([head, share?.layout]);
+      const own = ownerOf(head.groupId);
+      if (own !== null) restored.push(await restoreOne(source, head, folder, own));
+      else for (const pieces = source.pieces(); (await pieces.next()).done !== true;);
     }
+    for (const seed of share?.seeds((groupId) => originOf(groupId).toString(16).padStart(13, '0')) ?? seeds)
+      await NewLog.seed(folder, seed, ownerOf(seed.groupId) ?? owner);
     return restored;
   });
 }
 
-async function restoreSeed(
-  source: BackupReader,
-  head: BackupHead,
-  dataDir: string,
-  owner: NewLogOwner,
-): Promise<void> {
+const checksumOf = (value: unknown): number => crc32c(new TextEncoder().encode(JSON.stringify(value)), 0);
+
+async function readSeed(source: BackupReader, head: BackupHead): Promise<LogSeed> {
   const commands: Uint8Array[] = [];
   for await (const entries of entriesIn(source, head))
     commands.push(...entries.map(({ command }) => command));
-  await NewLog.seed(dataDir, { groupId: head.groupId, folder: head.folder, commands }, owner);
+  return { groupId: head.groupId, folder: head.folder, commands };
 }
 
 async function restoreOne(
   source: BackupReader,
   head: BackupHead,
   folder: string,
-  owner: NewLogOwner,
+  owner: LogOwner,
 ): Promise<RestoredLog> {
   const { groupId, index, nodeId: takenAt, term } = head;
   const log = new NewLog(join(folder, head.folder), groupId, term, owner);

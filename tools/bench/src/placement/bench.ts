@@ -26,8 +26,20 @@ export interface PlacementBenchOptions {
   readonly folder?: string;
 }
 
-export const placementDefaults: PlacementBenchOptions = { sizes: [6, 9], shards: 24, rowsPerShard: 4000, writesPerSecond: 150, seconds: 10 };
-export const placementQuick: PlacementBenchOptions = { sizes: [4], shards: 2, rowsPerShard: 250, writesPerSecond: 10, seconds: 1 };
+export const placementDefaults: PlacementBenchOptions = {
+  sizes: [6, 9],
+  shards: 24,
+  rowsPerShard: 4000,
+  writesPerSecond: 150,
+  seconds: 10,
+};
+export const placementQuick: PlacementBenchOptions = {
+  sizes: [4],
+  shards: 2,
+  rowsPerShard: 250,
+  writesPerSecond: 10,
+  seconds: 1,
+};
 
 const replicas = 3;
 /** For all moves of a run together. */
@@ -49,7 +61,10 @@ type Sample = Partial<Record<keyof typeof figures, number>> & { readonly nodes: 
 export function benchPlacement(options: PlacementBenchOptions, say: Say): Promise<BenchResult> {
   const { profile, rowsPerShard, seconds, shards, sizes, writesPerSecond } = options;
   return Workplace.use(async (place) => {
-    const programs = await place.bundle({ node: 'placement/node-program.ts', client: 'placement/client-program.ts' }, { withSql: true });
+    const programs = await place.bundle(
+      { node: 'placement/node-program.ts', client: 'placement/client-program.ts' },
+      { withSql: true },
+    );
     const [credentials, home] = [new Credentials('bench'), await place.directory('placement')];
     const client = place.start('client', programs.client);
     const nodes: Remote[] = [];
@@ -58,28 +73,48 @@ export function benchPlacement(options: PlacementBenchOptions, say: Say): Promis
       const node = place.start(`n${nodes.length + 1}`, programs.node);
       nodes.push(node);
       const identity = await credentials.node(node.name);
-      return node.call('start', { identity, dataDir: join(home, node.name), shards, seeds } satisfies HostOrder);
+      return node.call('start', {
+        identity,
+        dataDir: join(home, node.name),
+        shards,
+        seeds,
+      } satisfies HostOrder);
     };
     const first = await addNode([]);
     const growTo = (size: number): Promise<unknown> =>
       Promise.all(Array.from({ length: size - nodes.length }, () => addNode([first.gossip])));
     const underLoad = async (work: () => Promise<unknown>): Promise<WriteRun> => {
-      const [run] = await Promise.all([client.call<WriteRun>('run', writesPerSecond), work().then(() => client.call('stop'))]);
+      const [run] = await Promise.all([
+        client.call<WriteRun>('run', writesPerSecond),
+        work().then(() => client.call('stop')),
+      ]);
       return run;
     };
     const samples: Sample[] = [];
     const measure = async (moves: Partial<Sample>): Promise<void> => {
       await client.call('warmUp', seconds * 1000);
       const before = await callAll<number>(nodes, 'cpuUs');
-      const { p99Ms, writes } = await profiled(nodes, profile, `placement-${nodes.length}`, () => underLoad(() => sleep(seconds * 1000)));
+      const { p99Ms, writes } = await profiled(nodes, profile, `placement-${nodes.length}`, () =>
+        underLoad(() => sleep(seconds * 1000)),
+      );
       const cpu = (await callAll<number>(nodes, 'cpuUs')).map((us, at) => (us - (before[at] ?? 0)) / writes);
       const disk = await fullestOf(dataDirs());
-      samples.push({ nodes: nodes.length, ...disk, cpuUs: Math.max(...cpu), meanCpuUs: mean(cpu), p99Ms, ...moves });
+      samples.push({
+        nodes: nodes.length,
+        ...disk,
+        cpuUs: Math.max(...cpu),
+        meanCpuUs: mean(cpu),
+        p99Ms,
+        ...moves,
+      });
       say(JSON.stringify(samples.at(-1)));
     };
 
     await growTo(replicas);
-    await client.call('connect', { ...(await credentials.client('load')), nodes: [{ nodeId: 'n1', address: first.transport }] });
+    await client.call('connect', {
+      ...(await credentials.client('load')),
+      nodes: [{ nodeId: 'n1', address: first.transport }],
+    });
     await client.call('fill', rowsPerShard);
     await measure({});
     let leftMs = movesLimitMs;
@@ -124,12 +159,18 @@ async function fullestOf(dataDirs: readonly string[]): Promise<Partial<Sample>> 
   return { diskMb: Math.max(...whole), databasesMb: Math.max(...databases) };
 }
 
-function resultOf(options: PlacementBenchOptions, samples: readonly Sample[], { acknowledged, errors, stored }: WriteTotals): BenchResult {
+function resultOf(
+  options: PlacementBenchOptions,
+  samples: readonly Sample[],
+  { acknowledged, errors, stored }: WriteTotals,
+): BenchResult {
   const keys = Object.keys(figures) as (keyof typeof figures)[];
   const cell = (sample: Sample, key: keyof typeof figures): string => {
     const [value, first] = [sample[key], samples[0]?.[key]];
     if (value === undefined) return '';
-    return first === undefined || sample === samples[0] ? figure(value) : `${figure(value)} (${(value / first).toFixed(2)})`;
+    return first === undefined || sample === samples[0]
+      ? figure(value)
+      : `${figure(value)} (${(value / first).toFixed(2)})`;
   };
   return {
     name: 'placement',

@@ -41,7 +41,10 @@ async function fill(rowsPerShard: number): Promise<void> {
       const call = { ...patient, group };
       await client.query('CREATE TABLE notes (id INTEGER PRIMARY KEY, edits INTEGER, body TEXT)', call);
       for (let filled = 0; filled < rows; filled += rowsPerInsert)
-        await client.query('INSERT INTO notes (edits, body) SELECT 0, value FROM json_each(?)', { ...call, params });
+        await client.query('INSERT INTO notes (edits, body) SELECT 0, value FROM json_each(?)', {
+          ...call,
+          params,
+        });
     }),
   );
 }
@@ -79,13 +82,16 @@ async function run(perSecond: number): Promise<WriteRun> {
 
 async function totals(): Promise<WriteTotals> {
   const results = await Promise.all(
-    groups.map((group) => client.query('SELECT sum(edits) FROM notes', { group, consistency: 'linearizable' })),
+    groups.map((group) =>
+      client.query('SELECT sum(edits) FROM notes', { group, consistency: 'linearizable' }),
+    ),
   );
   return { acknowledged, errors, stored: sum(results.map((result) => Number(result.rows[0]?.[0]))) };
 }
 
 serveParent({
-  connect: async (options: ConnectOptions) => void (client = await ClusterClient.connect({ ...options, logger: silentLogger })),
+  connect: async (options: ConnectOptions) =>
+    void (client = await ClusterClient.connect({ ...options, logger: silentLogger })),
   fill,
   warmUp,
   run,

@@ -19,6 +19,10 @@ interface Options extends ShardOptions {
   readonly json?: boolean;
 }
 
+const placedAdvice = (nodeId: string, dataDir: string, voter: string): string =>
+  line`The shards of ${nodeId} are copied unchanged. Stop every other surviving host, and run this command there with its own directory, its own --id and --voters ${voter}. Do not empty any host: it may have the only current replica of a shard.` +
+  line`Start ${nodeId} on ${dataDir} with its usual flags and --bootstrap never. Once all hosts run, \`cluster shards\` shows which shards lack a quorum and need \`cluster recover --shard\`.`;
+
 /** Disaster recovery after the permanent loss of a quorum. */
 export const recoverCommand: MakeCommand = ({ out, err }, done) =>
   onNode(new Command('recover'))
@@ -28,7 +32,11 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
     .argument('[dataDirs...]', 'data directories of stopped voters; they are not modified')
     .option('--to <dataDir>', 'new data directory')
     .option('--id <name>', 'ID of the node that will use the new directory')
-    .option('--voters <ids>', 'comma-separated voter IDs of the new cluster (default: only this node)', words)
+    .option(
+      '--voters <ids>',
+      'comma-separated voter IDs of the new cluster (default: only this node); with a number of replicas, the same single ID on every host',
+      words,
+    )
     .option(
       '--shards <groups>',
       'comma-separated Raft group IDs of the shards (default: all that are found)',
@@ -67,7 +75,7 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
       const { recoverLogs } = await import('@cluster/raft/node');
       const { dataFolderAt, databaseDirectoriesOf, planRecovery } = await import('@cluster/manager/node');
       const sources = await Promise.all(dataDirs.map(dataFolderAt));
-      const { losses, ...plan } = await planRecovery(sources, shards);
+      const { losses, ...plan } = await planRecovery(sources, shards, { nodeId, voters: options.voters });
       const groups = plan.logs.map(({ groupId }) => groupId);
       const recovery = recoverLogs(sources, {
         ...plan,
@@ -100,8 +108,10 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
           );
         }
         out(
-          line`Start ${nodeId} on ${dataDir} with --voters-expect ${Math.max(3, voters.length)} --bootstrap never. Start the other nodes with the same flags and empty data directories: they are promoted automatically.` +
-            shardsAdvice(logs),
+          plan.addFiles !== undefined
+            ? placedAdvice(nodeId, dataDir, voters.join())
+            : line`Start ${nodeId} on ${dataDir} with --voters-expect ${Math.max(3, voters.length)} --bootstrap never. Start the other nodes with the same flags and empty data directories: they are promoted automatically.` +
+                shardsAdvice(logs),
         );
       }
       done(0);

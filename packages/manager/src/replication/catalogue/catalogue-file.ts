@@ -27,6 +27,8 @@ const contentsSchema = z.object({
   catalogue: catalogueRecordSchema,
   /** False: these are only the node's settings. */
   isConfirmed: z.boolean(),
+  /** The catalogue is that of a lost main group. This node has kept its shards, and has yet to join the recovered one. */
+  isFormer: z.boolean().optional(),
 });
 export type StoredCatalogue = z.output<typeof contentsSchema>;
 
@@ -49,6 +51,12 @@ export const readCatalogueFile = (disk: Disk): Promise<Uint8Array | null> => rea
 export const catalogueSeed = (catalogue: CatalogueRecord): GroupSeed => ({
   ...catalogueSeedPlace,
   commands: [encodeJson({ catalogue, isConfirmed: allShardsOf(catalogue).length > 0 })],
+});
+
+/** What a host starts with that has to join a recovered main group. */
+export const formerCatalogueSeed = (catalogue: CatalogueRecord): GroupSeed => ({
+  ...catalogueSeedPlace,
+  commands: [encodeJson({ catalogue, isConfirmed: false, isFormer: true })],
 });
 
 async function importSeed(directory: NodeFolder): Promise<void> {
@@ -85,6 +93,8 @@ export class CatalogueFile {
   unlisted: readonly number[] = [];
   /** Null until the cluster has confirmed a catalogue with shards. */
   confirmed: CatalogueRecord | null = null;
+  /** The catalogue before a recovery of the main group, until this node has joined the new one. */
+  former: CatalogueRecord | null = null;
   readonly #disk: Disk;
   readonly #logger: Logger;
   readonly #unconfirmed: StoredCatalogue;
@@ -104,8 +114,11 @@ export class CatalogueFile {
     const bytes = await readCatalogueFile(disk);
     const stored = decodeStoredCatalogue(bytes);
     let conflict: string | null = null;
-    if (stored?.isConfirmed === true && (await holdsLogIn(disk, raftGroups.data.folder))) {
-      const record = (file.confirmed = stored.catalogue);
+    if (stored?.isFormer === true) file.former = stored.catalogue;
+    else if (stored?.isConfirmed === true && (await holdsLogIn(disk, raftGroups.data.folder)))
+      file.confirmed = stored.catalogue;
+    const record = file.confirmed ?? file.former;
+    if (record !== null) {
       conflict =
         record.count !== null && declared.shards.length === 0
           ? `has no shards, but the cluster has ${describeSetting(record)}`
@@ -151,6 +164,7 @@ export class CatalogueFile {
   store(catalogue: CatalogueRecord): void {
     if (allShardsOf(catalogue).length === 0 || plainEqual(catalogue, this.confirmed)) return;
     this.confirmed = catalogue;
+    this.former = null;
     this.#write({ catalogue, isConfirmed: true }).catch((error: unknown) =>
       this.#logger.log(
         'warn',

@@ -170,3 +170,15 @@ export function nameConflict(declared: Catalogue, record: CatalogueRecord): stri
   }
   return null;
 }
+
+/** A main group that was recovered from an outdated survivor would take a shard's current replicas for those of another generation. */
+export function generationConflict(
+  former: CatalogueRecord,
+  { foundings = [] }: CatalogueRecord,
+): string | null {
+  const later = former.foundings?.find(
+    ({ generation, group }) => generation > (foundings.find((one) => one.group === group)?.generation ?? 1),
+  );
+  if (later === undefined) return null;
+  return `knows generation ${later.generation} of ${numberedShard(later.group).name}, but the main group was recovered from a node that had missed it: repeat \`cluster recover\` on the old directories, with this node as the voter`;
+}

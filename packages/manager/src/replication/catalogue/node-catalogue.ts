@@ -15,6 +15,7 @@ import { type CatalogueFile, shardsMismatch } from './catalogue-file.ts';
 import {
   countConflict,
   describeSetting,
+  generationConflict,
   isMajority,
   nameConflict,
   nextCatalogue,
@@ -339,6 +340,11 @@ export class NodeCatalogue implements CatalogueComponent {
     return missing.length === 0 ? null : `this node's \`shards\` setting lacks ${describeShards(missing)}`;
   }
 
+  /** Whether this node has kept its shards through a recovery of the main group, and has not joined the new one yet. */
+  get isRejoining(): boolean {
+    return this.#options.file.former !== null;
+  }
+
   get isMismatched(): boolean {
     return this.#failure?.code === 'MANAGER_SHARDS_MISMATCH';
   }
@@ -523,7 +529,7 @@ export class NodeCatalogue implements CatalogueComponent {
   }
 
   #adopt(record: CatalogueRecord, isMember: boolean): void {
-    const { clock, declared, file, logger, onError } = this.#options;
+    const { declared, file, logger } = this.#options;
     if (this.#failure !== null) return;
     // A member that replays the main log passes the time before the rollout.
     if (record.count === this.#record?.count && record.replicas === undefined && this.replicas !== null)
@@ -534,6 +540,8 @@ export class NodeCatalogue implements CatalogueComponent {
         'warn',
         `retired ${describeShards(retired)}, which no voter lists: the files stay, and backups omit them`,
       );
+    const outdated = isMember && file.former !== null ? generationConflict(file.former, record) : null;
+    if (outdated !== null) return this.#fail(outdated);
     if (isMember) file.store(record);
     // A rename that is being rolled out must not stop the nodes that it has yet to reach.
     const conflict =
@@ -545,7 +553,11 @@ export class NodeCatalogue implements CatalogueComponent {
     this.#setRecord(record);
     this.#announce();
     for (const wake of this.#waiting) wake();
-    if (conflict === null) return;
+    if (conflict !== null) this.#fail(conflict);
+  }
+
+  #fail(conflict: string): void {
+    const { clock, onError } = this.#options;
     const failure = (this.#failure = shardsMismatch('This node', conflict));
     // The caller may be a step of Raft, or the node's start.
     clock.setTimer(0, () => this.#peers && onError(failure));
