@@ -29,6 +29,7 @@ import { MessageCodec } from './messaging/codec.ts';
 import { Dispatcher } from './messaging/dispatcher.ts';
 import { InFlightCalls } from './messaging/in-flight-calls.ts';
 import { Deletions } from './placement/deletion/deletions.ts';
+import { openPlacement, type Placement } from './placement/planner/open-placement.ts';
 import { ClientGuard } from './queries/client-permissions.ts';
 import { NodeQueries } from './queries/node-queries.ts';
 import { OwnWritesByGroup } from './queries/own-writes.ts';
@@ -71,6 +72,7 @@ export interface RunningNode {
   readonly removals: Removals;
   /** Null unless `voters` is `{ expect }`. */
   readonly autopilot: Autopilot | null;
+  readonly placement: Placement;
   readonly reconfiguration: Reconfiguration;
   readonly changes: NodeChanges;
   readonly queries: NodeQueries;
@@ -521,7 +523,19 @@ export class Runtime {
               expected,
             ),
           );
+    const placement = this.#own(
+      openPlacement({
+        ...components,
+        context,
+        replicas,
+        reports,
+        isOpen,
+        isInMaintenance: () => backups.isInProgress || restarts?.agent.isInProgress === true,
+        onBug,
+      }),
+    );
     const monitored = {
+      placement,
       components,
       members,
       knownVoters,

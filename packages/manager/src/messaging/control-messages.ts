@@ -436,6 +436,20 @@ export const controlMessages = {
     request: json('voter check', targets.configurationIdSchema),
     response: json('response to a voter check', targets.refusalSchema),
   }),
+  /** The placement planner's survey of a host: `placement/planner/`. */
+  hostReport: since('0.8', {
+    id: extended(82),
+    from: nodes,
+    request: empty,
+    response: json('host report', targets.hostReportSchema, perGroupBytesMax),
+  }),
+  /** For `status()`: the main leader's latest plan. */
+  plannedMoves: since('0.8', {
+    id: extended(83),
+    from: nodes,
+    request: empty,
+    response: json('planned moves', z.array(targets.plannedMoveSchema), perGroupBytesMax),
+  }),
   /** Offers the leadership of a shard to a voter. */
   leaderOffer: since('0.7', {
     id: extended(26),

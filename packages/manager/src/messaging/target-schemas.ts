@@ -14,3 +14,49 @@ export type TargetRequest = z.output<typeof shardTargetSchema>;
 
 /** Why a request is refused; null if it is not. */
 export const refusalSchema = z.string().nullable();
+
+/** A shard as its leader sees it. */
+const ledShardSchema = configurationIdSchema.extend({
+  term: index,
+  voters: nodeIds,
+  learners: nodeIds,
+  /** With what each one still lacks. */
+  followers: z.array(
+    z.object({
+      nodeId: z.string(),
+      isSilent: z.boolean(),
+      entries: index,
+      snapshotBytes: z.number().nullable(),
+    }),
+  ),
+  bytes: z.number().min(0),
+  target: nodeIds.nullable(),
+  problem: refusalSchema,
+  failedHost: z.string().nullable(),
+});
+export type LedShard = z.output<typeof ledShardSchema>;
+
+export const hostReportSchema = z.object({
+  /** Null if it is unknown. */
+  freeBytes: z.number().nullable(),
+  /** The resource that the host has run out of. */
+  shortage: z.string().nullable(),
+  /** The shortage stops its replicas. */
+  isPaused: z.boolean(),
+  isLeaving: z.boolean(),
+  isInMaintenance: z.boolean(),
+  led: z.array(ledShardSchema),
+});
+export type HostReport = z.output<typeof hostReportSchema>;
+
+/** A move that has not begun has neither `from` nor `to`. */
+export const plannedMoveSchema = z.object({
+  group: index,
+  from: z.string().nullable(),
+  to: z.string().nullable(),
+  /** `finish`: the planner has found a learner or a surplus voter. `cancel`: `from` did not catch up. */
+  reason: z.enum(['repair', 'drain', 'spread', 'balance', 'finish', 'cancel']),
+  waitsFor: refusalSchema,
+});
+export type PlannedMove = z.output<typeof plannedMoveSchema>;
+export type MoveReason = PlannedMove['reason'];

@@ -46,6 +46,8 @@ const routine: Readonly<Record<string, string>> = {
     'GROUPS_CHANGED, after poll, NO_SURPLUS, SURVEYED, OFFER_RETURNED, TRANSFERRED, after pause',
   // REFUSED: the step is retried.
   'manager.move': 'SETTLED, STEP_DUE, OPENED, COMMITTED, VOTERS_RESPONDED, TRANSFERRED, REFUSED',
+  'manager.planner':
+    'ELECTED, DEPOSED, CHANGED, PLANNED, CONFIRMED, TARGETS_SENT, after progressPoll, after retry, after idlePoll',
   'manager.replicaProgress': 'EPOCH_BEGAN, DATA_REPLACED, BARRIER_PASSED, POLL_DUE, REPORTED',
   // PROMISE_REFUSED: contention during an ordinary start.
   'manager.bootstrap':
