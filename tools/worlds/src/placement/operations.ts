@@ -50,6 +50,25 @@ const drain: Action = async (fleet) => {
   host.wipe();
 };
 
+/** The cancellation may come too late. */
+const cancelDrain: Action = async (fleet) => {
+  const { mix, prng, world } = fleet;
+  const host = anyReplica(fleet);
+  const { call } = pick(
+    prng,
+    fleet.hosts.filter((other) => other !== host),
+  );
+  provide(fleet, mix.voters + 1);
+  await fleet.expect(invariants.serves, () => readinessProblem(fleet.hosts));
+  fleet.disturb('cancelDrain', host.name);
+  const removal = call((manager) => manager.removeNode(host.name), 180_000);
+  await world.wait(50 + prng.exponential(700));
+  await call((manager) => manager.cancelDrain(host.name));
+  const result = await removal;
+  if (result.ok) host.wipe();
+  else fleet.did('drainCancelled', result.error);
+};
+
 const drainTooMany: Action = async (fleet) => {
   if (fleet.hosts.length !== fleet.replicas) return;
   const { name } = fleet.anyHost();
@@ -346,6 +365,7 @@ const fullTarget: Action = async (fleet) => {
 export const operations = {
   grow,
   drain,
+  cancelDrain,
   drainTooMany,
   loseHost,
   returnLate,

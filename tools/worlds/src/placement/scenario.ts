@@ -52,6 +52,7 @@ const changes: readonly (readonly ActionName[])[] = [
 const incidents: readonly (readonly ActionName[])[] = [
   ['drainTooMany', 'grow'],
   ['rollBackDisk'],
+  ['cancelDrain'],
   ['leaveTogether'],
   ['rollingRestart'],
   ['shardOutage'],
