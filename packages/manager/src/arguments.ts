@@ -164,6 +164,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     },
     addNode: { ...waitRules, voter: rules.flag },
     removeNode: { ...waitRules, bar: rules.flag, mustExist: rules.flag },
+    cancelDrain: waitRules,
     revoke: waitRules,
     readmit: waitRules,
     'leadership.events': { signal: rules.signal },

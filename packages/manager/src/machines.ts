@@ -7,6 +7,7 @@ export {
   suspicionMachine,
 } from '@cluster/leases/machines';
 export { leavePermitsMachine } from './leave/leave-permits.machine.ts';
+export { drainMachine } from './reconfiguration/drain/drain.machine.ts';
 export { leaveMachine } from './leave/leave.machine.ts';
 export { commandVersionMachine } from './replication/command-version.machine.ts';
 export { comparisonMachine } from './divergence/comparison.machine.ts';

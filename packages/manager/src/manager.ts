@@ -787,6 +787,10 @@ export class PortableManager implements AsyncDisposable {
    * member list when it stops, or immediately with `bar`. With `voters.expect`, a spare is promoted first, if there is one.
    * A removal that would cost the quorum is refused immediately. Call it on any node. Idempotent. Default timeout:
    * `membershipTimeoutMs`.
+   *
+   * If `shards.replicas` is a number, the node is drained first: its replicas move to other hosts, and it deletes them. That is refused if
+   * fewer than `replicas` hosts would remain. The default timeout is renewed while the drain makes progress. After a timeout or an abort,
+   * the cluster completes the removal by itself, but without `bar`.
    * @param options `bar` also revokes the node's certificates. `mustExist` rejects a name that the cluster does not
    * know, instead of logging a warning.
    * @throws ClusterError as {@link PortableManager.addNode}; `RAFT_CHANGE_INVALID` for the last voter;
@@ -798,6 +802,16 @@ export class PortableManager implements AsyncDisposable {
   ): Promise<void> {
     calls.check('removeNode', { nodeId }, options);
     await this.#runtime.running('removeNode').reconfiguration.remove(nodeId, options);
+  }
+
+  /**
+   * Cancels the drain that {@link PortableManager.removeNode} has started, which then rejects with `MANAGER_ROSTER_CHANGED`. The node
+   * stays a host, and gets replicas again. Call it on any node. Idempotent. Default timeout: `membershipTimeoutMs`.
+   * @throws ClusterError `MANAGER_NODE_UNKNOWN` if the node is not a host, or no longer; `MANAGER_CHANGE_UNFINISHED` after the timeout.
+   */
+  async cancelDrain(nodeId: string, options: CallOptions = {}): Promise<void> {
+    calls.check('cancelDrain', { nodeId }, options);
+    await this.#runtime.running('cancelDrain').reconfiguration.cancelDrain(nodeId, options);
   }
 
   /**

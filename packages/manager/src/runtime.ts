@@ -16,7 +16,7 @@ import { asClusterError, managerError } from './errors.ts';
 import { logEvent } from './events/event-log.ts';
 import { watchIntegrity } from './events/integrity-watch.ts';
 import { NodeEvents } from './events/node-events.ts';
-import { snapshotsTo } from './health/cluster-status.ts';
+import { drainProgress, snapshotsTo } from './health/cluster-status.ts';
 import { needsRestart } from './health/liveness.ts';
 import { HealthReporter } from './health/node-health.ts';
 import { PeerWatch } from './health/peer-watch.ts';
@@ -562,8 +562,12 @@ export class Runtime {
       reports,
       requireRoster,
       bootstrap,
-      snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(monitored, {})),
+      snapshotsTo: async (id) => snapshotsTo(id, await this.health.status(this.#started(), {})),
+      drainProgress: async (id) => drainProgress(id, await this.health.status(this.#started(), {})),
+      shardHost: components.shardHost,
+      onBug,
     });
+    this.#own(reconfiguration.drains);
     return {
       ...monitored,
       changes,

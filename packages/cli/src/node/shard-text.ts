@@ -1,5 +1,5 @@
 /** What the commands print about shards. */
-import type { ShardHost, ShardStatus } from '@cluster/manager';
+import type { DrainStatus, ShardHost, ShardMove, ShardStatus } from '@cluster/manager';
 import { line } from './safe-output.ts';
 import { table } from './table.ts';
 
@@ -23,7 +23,27 @@ export const shardTable = (shards: readonly ShardStatus[]): string =>
     ]),
   );
 
-/** At most three lines, however many shards there are. */
+function moveText({ from, reason, snapshot, to, waitsFor }: ShardMove): string {
+  const route = `${from === null ? '' : ` from ${from}`}${to === null ? '' : ` to ${to}`}`;
+  const progress = snapshot === null ? '' : `, ${sizeText(snapshot.bytes)} of ${sizeText(snapshot.totalBytes)} sent`;
+  return `move${route} (${reason})${progress}${waitsFor === null ? '' : `, waiting: ${waitsFor}`}`;
+}
+
+/** Shards that wait for the same reason share a line. */
+export function moveLines(shards: readonly ShardStatus[]): readonly string[] {
+  const byText = new Map<string, readonly ShardStatus[]>();
+  for (const shard of shards) {
+    if (shard.move === undefined) continue;
+    const text = moveText(shard.move);
+    byText.set(text, [...(byText.get(text) ?? []), shard]);
+  }
+  return Array.from(byText, ([text, same]) => line`${namesText(same)}: ${text}`);
+}
+
+export const drainLine = ({ groups, nodeId, waitsFor }: DrainStatus): string =>
+  line`${nodeId} is draining: ${groups.length > 0 ? `${countText(groups)} left to move` : waitsFor}`;
+
+/** At most five lines, however many shards there are. */
 export function shardSummary(shards: readonly ShardStatus[]): string {
   if (shards.length === 0) return '';
   const sizes = shards.flatMap(({ sizeBytes }) => sizeBytes ?? []);
@@ -32,8 +52,8 @@ export function shardSummary(shards: readonly ShardStatus[]): string {
     (id) => `${id} leads ${leaders.filter((one) => one === id).length}`,
   );
   const size = sizes.length === shards.length ? `, ${sizeText(sizes.reduce((a, b) => a + b))}` : '';
-  const degraded = shards.filter(({ hosts }) =>
-    hosts.some(({ state }) => state !== 'voting' && state !== 'learner'),
+  const degraded = shards.filter(({ hosts, move }) =>
+    hosts.some(({ id, state }) => state !== 'voting' && state !== 'learner' && !(id === move?.to && state === 'catchingUp')),
   );
   return [
     line`${countText(shards)}${size}${counts.length > 0 ? `: ${counts.join(', ')}` : ''}`,
@@ -42,17 +62,21 @@ export function shardSummary(shards: readonly ShardStatus[]): string {
       'without a leader',
     ),
     problemText(degraded, 'with an unavailable replica'),
+    problemText(shards.filter(({ move }) => move?.waitsFor === null), 'moving'),
+    problemText(shards.filter(({ move }) => typeof move?.waitsFor === 'string'), 'waiting to move'),
   ].join('');
 }
 
 const countText = ({ length }: readonly unknown[]): string => (length === 1 ? '1 shard' : `${length} shards`);
 
-function problemText(shards: readonly ShardStatus[], problem: string): string {
-  if (shards.length === 0) return '';
+function namesText(shards: readonly ShardStatus[]): string {
   const names = shards.slice(0, namedMax).map(({ name }) => name);
   const more = shards.length > namedMax ? ` and ${shards.length - namedMax} more` : '';
-  return line`${countText(shards)} ${problem}: ${names.join(', ')}${more}. For details: cluster shards`;
+  return `${names.join(', ')}${more}`;
 }
+
+const problemText = (shards: readonly ShardStatus[], problem: string): string =>
+  shards.length === 0 ? '' : line`${countText(shards)} ${problem}: ${namesText(shards)}. For details: cluster shards`;
 
 type Logs = readonly { readonly groupId: number }[];
 

@@ -15,6 +15,7 @@ import { lossyLinks } from './link-figures.ts';
 import type { PathView } from './ports.ts';
 import type { ShardStatus } from './shard-status.ts';
 import { type Pace, surveyTimeoutMs } from './survey-pace.ts';
+import type { DrainStatus } from '../reconfiguration/drain/drains.ts';
 
 /** A node of the cluster. */
 export interface NodeStatus {
@@ -49,6 +50,8 @@ export interface ClusterStatus {
   readonly survives?: Survival;
   /** Sorted by group, without the main database. Absent in a response from a release before 0.8. */
   readonly shards?: readonly ShardStatus[];
+  /** The hosts that are being removed. Absent unless `shards.replicas` is a number. */
+  readonly drains?: readonly DrainStatus[];
 }
 
 const checkText = ({ name, detail }: HealthCheck): string => `${name}: ${detail}`;
@@ -194,3 +197,9 @@ export const snapshotsTo = (nodeId: string, { nodes }: ClusterStatus): string =>
       one.type === 'snapshot' && one.to === nodeId ? `${one.database} ${one.phase} ${one.bytes}` : [],
     )
     .join();
+
+/** The progress of a drain, as a string that changes with it; null if the node is not draining. Its moves may queue behind any others. */
+export function drainProgress(nodeId: string, status: ClusterStatus): string | null {
+  const drain = status.drains?.find((one) => one.nodeId === nodeId);
+  return drain === undefined ? null : `${drain.groups.length} ${status.nodes.map(({ id }) => snapshotsTo(id, status)).join('')}`;
+}

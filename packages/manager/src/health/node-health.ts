@@ -39,11 +39,12 @@ import { surveyPaths } from './path-survey.ts';
 import type { PathsPort } from './ports.ts';
 import { type Readiness, ReadinessAnnouncer } from './readiness-announcer.ts';
 import { contactOf, type Contacts } from './link-diagnosis.ts';
-import { shardReportOf, type ShardStatus, surveyShards } from './shard-status.ts';
+import { type PlannedMove, shardReportOf, type ShardStatus, surveyShards, withMove } from './shard-status.ts';
 import { surveyPace, surveyTimeoutMs } from './survey-pace.ts';
 import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
 import { affectsReadiness, shardReadiness } from './shard-readiness.ts';
+import type { Drains } from '../reconfiguration/drain/drains.ts';
 
 /** What health reporting reads of a running node. */
 export interface MonitoredNode {
@@ -66,6 +67,8 @@ export interface MonitoredNode {
   readonly sessions: NodeSessions | null;
   readonly transactions: NodeTransactions | null;
   readonly departure: Departure;
+  readonly reconfiguration: { readonly drains: Pick<Drains, 'status'> };
+  readonly placement?: { status(call: CallOptions): Promise<readonly PlannedMove[]> } | null;
   readonly autopilot: { readonly isWithdrawn: boolean } | null;
 }
 
@@ -307,7 +310,16 @@ export class HealthReporter {
       .filter(({ health }) => (health?.certificateExpiresSeconds ?? 0) < 0)
       .map(({ id }) => id);
     const survives = this.survives(node, expired, paths);
-    return { ...status, survives, shards: await this.#shards(node, status, options) };
+    const surveying = this.#shards(node, status, options);
+    if (reports.placement === null) return { ...status, survives, shards: await surveying };
+    const call = { ...options, timeoutMs: options.timeoutMs ?? surveyTimeoutMs(status.nodes.length) };
+    const [shards, drains, moves = []] = await Promise.all([
+      surveying,
+      node.reconfiguration.drains.status(call),
+      node.placement?.status(call),
+    ]);
+    const activities = status.nodes.flatMap((one) => one.activities ?? []);
+    return { ...status, survives, shards: shards.map((shard) => withMove(shard, moves, activities)), drains };
   }
 
   #shards(
@@ -327,6 +339,7 @@ export class HealthReporter {
       ),
       sets: reports.voterSets(),
       reports: reports.all,
+      placement: reports.placement,
       messenger: components.messenger,
       pace: surveyPace(clock),
     };

@@ -1,16 +1,18 @@
 /** The shards in `status()`. Voters and margins come from the voter reports, and leaders and sizes from one request to each replica's node. */
 import type { CallOptions, MetricsRegistry } from '@cluster/core';
 import { controlMessages } from '../messaging/control-messages.ts';
-import type { ShardReport } from '../messaging/health-schemas.ts';
+import type { NodeActivity, ShardReport } from '../messaging/health-schemas.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import type { ShardInfo } from '../replication/catalogue/catalogue.ts';
+import { numberedShard, type ShardInfo } from '../replication/catalogue/catalogue.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import {
   groupName,
   marginOf,
   type PeerReport,
+  newestOf,
   replicaIn,
+  type ReportedPlacement,
   shardGroupOf,
   type VoterSet,
 } from '../replication/fault-tolerance.ts';
@@ -33,6 +35,23 @@ export interface ShardHost {
     | 'unreachable';
 }
 
+/** A change of a placed shard's hosts that is in flight, or has to wait. */
+export interface ShardMove {
+  /** Such as `repair`, `drain`, `spread` or `balance`. */
+  readonly reason: string;
+  /** The host that loses its replica; null if none does. */
+  readonly from: string | null;
+  /** The host that gets one; null if none does, or none is chosen yet. */
+  readonly to: string | null;
+  /** Why it waits; null if it does not. */
+  readonly waitsFor: string | null;
+  /** The progress of the snapshot that `to` is being sent; null if there is none, or it is being prepared. */
+  readonly snapshot: { readonly bytes: number; readonly totalBytes: number } | null;
+}
+
+/** A move as the planner reports it. */
+export type PlannedMove = Omit<ShardMove, 'snapshot'> & { readonly group: number };
+
 /** A shard in the result of `status()`. */
 export interface ShardStatus {
   readonly group: number;
@@ -46,6 +65,20 @@ export interface ShardStatus {
   readonly sizeBytes: number | null;
   /** How many more of its voters may fail. Negative: that many are missing for a quorum. */
   readonly failureMargin: number;
+  /** Absent if there is none, or the leader of the main group did not respond. */
+  readonly move?: ShardMove;
+}
+
+export function withMove(shard: ShardStatus, moves: readonly PlannedMove[], activities: readonly NodeActivity[]): ShardStatus {
+  const move = moves.find(({ group }) => group === shard.group);
+  if (move === undefined) return shard;
+  const { reason, from, to, waitsFor } = move;
+  const [snapshot = null] = activities.flatMap((one) =>
+    one.type === 'snapshot' && one.database === shard.name && one.to === to && one.phase !== 'preparing'
+      ? { bytes: one.bytes, totalBytes: one.totalBytes }
+      : [],
+  );
+  return { ...shard, move: { reason, from, to, waitsFor, snapshot } };
 }
 
 export const shardReportOf = (replicas: Replicas, metrics: Pick<MetricsRegistry, 'value'>): ShardReport =>
@@ -73,6 +106,7 @@ export interface ShardSurvey {
   readonly reports: ReadonlyMap<string, PeerReport>;
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly pace: Pace;
+  readonly placement: ReportedPlacement | null;
 }
 
 type HostedReplica = ShardReport[number] & { readonly id: string };
@@ -119,8 +153,8 @@ export async function surveyShards(
 
 function statusOf(
   group: number,
-  replicas: readonly HostedReplica[],
-  { known, reports, sets }: ShardSurvey,
+  hosted: readonly HostedReplica[],
+  { known, placement, reports, sets }: ShardSurvey,
 ): ShardStatus {
   const label = groupName(group);
   const reported = sets.filter((set) => set.group === label);
@@ -128,6 +162,11 @@ function statusOf(
   const assumed = { ...sets[0], available: sets[0].voters.filter((id) => reports.get(id) === 'unknown') };
   const inEffect = reported.length > 0 ? reported : [assumed];
   const voters = inEffect.flatMap((set) => set.voters);
+  // A replica that was removed, or is of another generation, may not know that yet.
+  const placed = placement?.shards.get(label);
+  const listed = [...voters, ...(newestOf(placed ?? [])?.staging ?? [])];
+  const replicas = hosted.filter(({ id }) => placed?.some(({ nodeId }) => nodeId === id && listed.includes(id)) ?? true);
+  const failed = (placed ?? []).flatMap(({ nodeId, state }) => (state === 'failed' ? nodeId : []));
   const stateOf = (id: string): ShardHost['state'] => {
     const report = reports.get(id);
     const state = report === 'unknown' ? 'voting' : (replicaIn(report, label)?.state ?? 'none');
@@ -138,8 +177,8 @@ function statusOf(
   const term = Math.max(...replicas.map((one) => one.term));
   return {
     group,
-    name: (replicas[0] ?? known.find((one) => one.group === group))?.name ?? String(group),
-    hosts: [...new Set([...voters, ...replicas.map(({ id }) => id)])]
+    name: (replicas[0] ?? known.find((one) => one.group === group))?.name ?? (placed ? numberedShard(group).name : String(group)),
+    hosts: [...new Set([...voters, ...failed, ...replicas.map(({ id }) => id)])]
       .toSorted()
       .map((id) => ({ id, state: stateOf(id) })),
     leaderId: replicas.find((one) => one.term === term && one.leaderId !== null)?.leaderId ?? null,

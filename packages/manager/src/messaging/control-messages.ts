@@ -26,6 +26,7 @@ import {
 import * as schemas from './control-schemas.ts';
 import { extended } from './extended-types.ts';
 import { deletionRequestSchema, deletionResponseSchema } from './deletion-schemas.ts';
+import * as drain from './drain-schemas.ts';
 import * as health from './health-schemas.ts';
 import { sessionSchema } from './messages.ts';
 import { rowsPage, rowsRequest, workRequest, workResponse } from './query-wire.ts';
@@ -366,6 +367,27 @@ export const controlMessages = {
     from: nodes,
     request: json('write gate request', z.object({ lockId: z.string().max(256), isClosed: z.boolean() })),
     response: empty,
+  }),
+  /** To the leader of the main group: `reconfiguration/drain/`. */
+  drain: since('0.8', {
+    id: extended(66),
+    from: nodes,
+    request: json('drain request', drain.drainRequestSchema),
+    response: result(json('drain list', drain.drainListSchema, perGroupBytesMax)),
+  }),
+  /** The replicas that a draining node has yet to delete. */
+  drainedReplicas: since('0.8', {
+    id: extended(67),
+    from: nodes,
+    request: empty,
+    response: json('stored replicas', drain.drainedReplicasSchema, perGroupBytesMax),
+  }),
+  /** Proves that a draining node has left a shard. */
+  shardMembers: since('0.8', {
+    id: extended(68),
+    from: nodes,
+    request: json('shard members request', drain.shardMembersRequestSchema),
+    response: json('shard members', drain.shardMembersSchema, perGroupBytesMax),
   }),
   /** Replaces `extendedVoterReport` between nodes of 0.8 or later. */
   placedVoterReport: since('0.8', {

@@ -79,6 +79,7 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
     '/remove': call(bodies.remove, async ({ id, ...options }) =>
       manager.removeNode(id, { ...given(options), mustExist: options.bar !== true }),
     ),
+    '/cancel-drain': call(bodies.node, async ({ id, ...options }) => manager.cancelDrain(id, given(options))),
     '/revoke': call(bodies.certificate, async ({ id, ...options }) => manager.revoke(id, given(options))),
     '/readmit': call(bodies.certificate, async ({ id, ...options }) => manager.readmit(id, given(options))),
     '/shard': call(bodies.shard, (selector) => manager.shardOf(given(selector))),

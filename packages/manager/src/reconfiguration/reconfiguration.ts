@@ -31,6 +31,8 @@ import {
 } from './new-node.ts';
 import { whileProgressing } from './while-progressing.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
+import type { ShardHostComponent } from '../replication/hosting/ports.ts';
+import { Drains } from './drain/drains.ts';
 
 export interface ReconfigurationOptions {
   readonly context: CompleteContext;
@@ -48,6 +50,10 @@ export interface ReconfigurationOptions {
   readonly removals: Pick<Removals, 'known' | 'record'>;
   /** Describes the snapshots that a node is being sent, with their progress; empty if there are none. */
   readonly snapshotsTo: (nodeId: string) => Promise<string>;
+  /** Describes the drain of a node, as a string that changes with its progress; null if it is not draining. */
+  readonly drainProgress: (nodeId: string) => Promise<string | null>;
+  readonly shardHost: ShardHostComponent;
+  readonly onBug: (error: unknown) => void;
 }
 
 type RemoveOptions = CallOptions & { readonly bar?: boolean; readonly mustExist?: boolean };
@@ -81,12 +87,20 @@ function costsQuorum(nodeId: string, { available, voters }: VoterSet): ClusterEr
 }
 
 export class Reconfiguration {
+  readonly drains: Drains;
   readonly #options: ReconfigurationOptions;
   /** Names that were removed through this node, so that a repeated `removeNode` is not taken for a typo. */
   readonly #removed = new Set<string>();
 
   constructor(options: ReconfigurationOptions) {
     this.#options = options;
+    this.drains = new Drains({
+      ...options,
+      remove: async (nodeId, deadline) => {
+        await this.#removeMember(nodeId, deadline);
+        await options.removals.record(nodeId, options.members.isGone(nodeId));
+      },
+    });
     handleControl(options.messenger, controlMessages.roster, (request, { signal }) =>
       orFailure(() => this.#serve(request, signal)),
     );
@@ -131,8 +145,19 @@ export class Reconfiguration {
     const attempt = (): Promise<void> => this.#change(change, this.#deadline(options));
     if (!(await this.#forgotLostNode(change)))
       await (options.timeoutMs === undefined
-        ? whileProgressing(attempt, () => this.#successorProgress())
+        ? whileProgressing(attempt, () => this.#options.reports.placement === null ? this.#successorProgress() : this.#options.drainProgress(nodeId))
         : attempt());
+    this.#remember(nodeId);
+  }
+
+  async cancelDrain(nodeId: string, call: CallOptions): Promise<void> {
+    if (await this.drains.cancel(nodeId, this.#deadline(call))) return;
+    throw managerError('MANAGER_NODE_UNKNOWN', `Cannot cancel the drain of ${nodeId}: it is not a host.`, {
+      advice: 'Check the node ID. If it has been removed already, add it again.',
+    });
+  }
+
+  #remember(nodeId: string): void {
     if (this.#removed.size === removedMax) this.#removed.clear();
     this.#removed.add(nodeId);
   }
@@ -189,6 +214,7 @@ export class Reconfiguration {
     if (await bootstrap.isRunningForeign(change.nodeId)) throw twoClusters([change.nodeId]);
     const report = reports.all.get(change.nodeId);
     if (typeof report === 'object' && report.replicas.length === 0) throw configuredAsGateway(change.nodeId);
+    if (this.#options.catalogue.replicas !== null) await this.drains.cancel(change.nodeId, deadline);
     await roster.add(change.nodeId, change.voter, deadline).catch(async (error: unknown) => {
       // The caller may not have known of the revocation yet.
       await refuseIfRevoked(revocations, change.nodeId, deadline);
@@ -209,15 +235,26 @@ export class Reconfiguration {
       if (mustExist) throw unknownNode(nodeId, known);
       context.logger.log('warn', 'removeNode: unknown node', { node: nodeId });
     }
+    const isPlaced = replicas.data !== null && this.#options.catalogue.replicas !== null;
+    if (isPlaced) await this.#drain(nodeId, deadline);
     const isGone = members.isGone(nodeId);
     const voters = knownVoters.all();
     // A gateway only has to forget the node, unless it is a voter of a Raft group that is still running.
     const votesElsewhere =
       voters.includes(nodeId) && voters.some((id) => id !== nodeId && !members.isGone(id));
-    if (replicas.data !== null || !isGone || votesElsewhere) await this.#removeMember(nodeId, deadline);
+    if (!isPlaced && (replicas.data !== null || !isGone || votesElsewhere)) await this.#removeMember(nodeId, deadline);
     if (bar)
       await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
     await removals.record(nodeId, isGone);
+  }
+
+  async #drain(nodeId: string, deadline: Deadline): Promise<void> {
+    const { members, membership, messenger, reports } = this.#options;
+    // The leader may complete the removal between two calls.
+    this.#remember(nodeId);
+    // A spare is about to become a host.
+    if (!members.isGone(nodeId) && !reports.hosts().includes(nodeId)) await withdraw(messenger, membership, nodeId);
+    await this.drains.drain(nodeId, deadline);
   }
 
   async #removeMember(nodeId: string, deadline: Deadline): Promise<void> {

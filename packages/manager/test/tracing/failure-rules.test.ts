@@ -30,6 +30,8 @@ const routine: Readonly<Record<string, string>> = {
   // LOCK_FAILED, CONFLICT: the transaction that fails records it.
   'transactions.writeQueue':
     'REQUESTED, LOCK_ACQUIRED, LOCK_FAILED, CONTENDED, after keepTime, DRAINED, after lockTimeout, CONFLICT, after timeSlice, COMMIT_DELAYED, GROUP_COMPLETE, after commitDelay',
+  // BLOCKED: a drain waits for its moves, and `status()` shows why.
+  'manager.drain': 'RECORDED, PASSED, BLOCKED, after retry',
   'manager.leavePermits': 'ELECTED, PERMIT_REQUESTED, DEPOSED, after earlierPermitsExpire',
   // DENIED, LEADER_MISSING: retried, and the last reason is recorded when the wait times out.
   'manager.leave':

@@ -4,8 +4,9 @@ import type { ClusterStatus, NodeActivity, NodeStatus, Survival } from '@cluster
 import { Command, Option } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { localDataDir } from '../database.ts';
+import { removeWithProgress } from '../drain-progress.ts';
 import { line } from '../safe-output.ts';
-import { shardSummary } from '../shard-text.ts';
+import { drainLine, shardSummary } from '../shard-text.ts';
 import { table } from '../table.ts';
 import { integer } from '../usage.ts';
 
@@ -62,7 +63,7 @@ function roleText({ votes, isSpare, health }: NodeStatus): string {
   return isSpare === true ? 'spare' : 'gateway';
 }
 
-export function statusText({ nodeId, nodes, shards = [], survives }: ClusterStatus): string {
+export function statusText({ drains = [], nodeId, nodes, shards = [], survives }: ClusterStatus): string {
   const rows = nodes.map((node) => {
     const { id, addr, state, health } = node;
     return [
@@ -84,6 +85,7 @@ export function statusText({ nodeId, nodes, shards = [], survives }: ClusterStat
     ...nodes.flatMap(slowLines),
     ...nodes.flatMap(({ id, activities = [] }) => activities.map((activity) => activityText(id, activity))),
     shardSummary(shards),
+    ...drains.map(drainLine),
     survives === undefined ? '' : survivalText(survives),
   ].join('');
 }
@@ -169,6 +171,8 @@ async function untilMember(id: string, data: string, timeout: number, say: Conte
   }
 }
 
+type ChangeOptions = Options & { readonly cancel?: true; readonly revoke?: true };
+
 const nodeChange =
   (
     name: 'add' | 'remove' | 'revoke' | 'readmit',
@@ -181,22 +185,27 @@ const nodeChange =
       .description(description)
       .argument('<id>', argument)
       .option('--timeout <seconds>', 'timeout', integer(1, 86_400), 60)
-      .action(async (id: string, { data, json, revoke, timeout }: Options & { readonly revoke?: true }) => {
+      .action(async (id: string, { cancel, data, json, revoke, timeout }: ChangeOptions, given: Command) => {
         const { askRunning } = await import('@cluster/manager/node');
         if (name === 'add') await untilMember(id, data, timeout, err);
-        await askRunning(
+        const request = (): Promise<string> => askRunning(
           data,
-          `/${name}`,
+          cancel ? '/cancel-drain' : `/${name}`,
           { id, timeoutMs: 1000 * timeout, ...(revoke && { bar: true }) },
           { timeoutMs: 1000 * timeout + responseMs },
         );
-        out(json ? `${JSON.stringify({ id })}\n` : line`${id} ${isDone}`);
+        const status = async (): Promise<ClusterStatus> =>
+          JSON.parse(await askRunning(data, '/status', undefined, { timeoutMs: responseMs })) as ClusterStatus;
+        const mayRenew = given.getOptionValueSource('timeout') === 'default';
+        await (name === 'remove' && !cancel ? removeWithProgress(id, { request, status, mayRenew, say: err }) : request());
+        out(json ? `${JSON.stringify({ id })}\n` : line`${id} ${cancel ? 'is not draining' : isDone}`);
         done(0);
       });
     return name === 'remove'
       ? command
           .option('--revoke', 'also revoke its certificates, for example because the machine is compromised')
           .addOption(new Option('--bar', 'the former name of --revoke').implies({ revoke: true }))
+          .addOption(new Option('--cancel', 'cancel its drain instead, so that it stays a host of shards').conflicts(['revoke', 'bar']))
       : command;
   };
 
@@ -210,7 +219,7 @@ export const addCommand = nodeChange(
 /** Removes a voter. */
 export const removeCommand = nodeChange(
   'remove',
-  'remove a node from the voters, after promoting a spare if there is one; a dead node is also dropped from the member list',
+  'remove a node from the voters, after draining its placed shards and promoting a spare if there is one; a dead node is also dropped from the member list',
   'is no longer a voter',
 );
 

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
 import { nodeOutdated, shardOfRunning } from '../shard-flag.ts';
-import { shardTable } from '../shard-text.ts';
+import { drainLine, moveLines, shardTable } from '../shard-text.ts';
 import { renderJson } from '../table.ts';
 import { integer } from '../usage.ts';
 import { onNode } from './operate.ts';
@@ -19,7 +19,7 @@ interface Options {
 export const shardsCommand: MakeCommand = ({ out }, done) =>
   onNode(new Command('shards'))
     .description(
-      'show the leader, size, failure margin and hosts of every shard; exits with 1 if one has no leader',
+      'show the leader, size, failure margin, hosts and move of every shard; exits with 1 if one has no leader',
     )
     .option('--of <key>', 'print only the name of the shard that a shard key selects')
     .option('--timeout <seconds>', 'timeout', integer(1, 86_400), 30)
@@ -31,11 +31,11 @@ export const shardsCommand: MakeCommand = ({ out }, done) =>
         return done(0);
       }
       const { askRunning } = await import('@cluster/manager/node');
-      const { shards } = JSON.parse(
+      const { drains = [], shards } = JSON.parse(
         await askRunning(data, '/status', undefined, { timeoutMs }),
       ) as ClusterStatus;
       if (shards === undefined) throw nodeOutdated(data);
       if (json) out(renderJson(shards));
-      else out(shards.length === 0 ? 'no shards\n' : shardTable(shards));
+      else out(shards.length === 0 ? 'no shards\n' : [shardTable(shards), ...moveLines(shards), ...drains.map(drainLine)].join(''));
       done(shards.every(({ leaderId }) => leaderId !== null) ? 0 : 1);
     });

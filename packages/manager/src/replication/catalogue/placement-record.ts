@@ -1,5 +1,5 @@
 /** Reads and changes what the main log records about placement: the shards' generations and the draining nodes. */
-import { toPromise } from '@cluster/core';
+import { type ClusterError, toPromise } from '@cluster/core';
 import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import { decodeFoundings, withFoundings } from '../founding/founding-record.ts';
@@ -20,6 +20,16 @@ export function factsIn(annotations: Annotations | undefined): PlacementFacts {
   };
 }
 
+const tooFewHosts = (nodeId: string, remaining: number, replicas: number, draining: readonly string[]): ClusterError =>
+  managerError(
+    'MANAGER_CHANGE_UNFINISHED',
+    `Cannot remove ${nodeId}: only ${remaining} hosts would remain, and each shard needs ${replicas}.`,
+    {
+      advice: `Start another node first${draining.length > 0 ? `, or cancel the drain of ${draining.join(', ')}` : ''}. No state changed.`,
+      stateChanged: false,
+    },
+  );
+
 export class PlacementRecord {
   readonly #mainLog: () => FoundingLog | null;
 
@@ -32,11 +42,15 @@ export class PlacementRecord {
   }
 
   setDraining(nodeId: string, isDraining: boolean, deadline: Deadline): Promise<void> {
-    return this.#change(deadline, (annotations) =>
-      drainingIn(annotations).includes(nodeId) === isDraining
-        ? null
-        : withDraining(annotations, nodeId, isDraining),
-    );
+    return this.#change(deadline, (annotations, members) => {
+      const draining = drainingIn(annotations);
+      if (draining.includes(nodeId) === isDraining || (isDraining && !members.includes(nodeId))) return null;
+      // The check and the write are one step, so that concurrent drains count each other.
+      const remaining = members.filter((id) => id !== nodeId && !draining.includes(id)).length;
+      const replicas = replicasIn(annotations) ?? 0;
+      if (isDraining && remaining < replicas) throw tooFewHosts(nodeId, remaining, replicas, draining);
+      return withDraining(annotations, nodeId, isDraining);
+    });
   }
 
   recordGeneration(group: number, expected: number, log: string, deadline: Deadline): Promise<void> {
@@ -56,11 +70,11 @@ export class PlacementRecord {
   /** @param next null once the committed annotations have the change. */
   async #change(
     deadline: Deadline,
-    next: (annotations: Annotations | undefined) => Annotations | null,
+    next: (annotations: Annotations | undefined, members: readonly string[]) => Annotations | null,
   ): Promise<void> {
     let stateChanged = false;
-    await this.#afterBarrier(deadline, ({ annotations, isLeader }, log) => {
-      const changed = next(annotations);
+    await this.#afterBarrier(deadline, ({ annotations, isLeader, learners, voters }, log) => {
+      const changed = next(annotations, [...voters, ...learners]);
       if (changed === null) return true;
       if (!isLeader)
         throw managerError('MANAGER_NO_LEADER', 'This node does not lead the main group.', {

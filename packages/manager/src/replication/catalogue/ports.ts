@@ -31,7 +31,10 @@ export interface CatalogueComponent extends CatalogueSource, PlacementFacts {
   onChange(listener: () => void): () => void;
   /** The facts after a read barrier of the main group. @throws ClusterError `MANAGER_NO_LEADER`, `MANAGER_NOT_VOTER` */
   confirmed(deadline: Deadline): Promise<PlacementFacts>;
-  /** Call it on the main leader. Resolves once the change is committed. @throws ClusterError as `confirmed`. */
+  /**
+   * Call it on the main leader. Resolves once the change is committed. A node outside the main group is not marked.
+   * @throws ClusterError as `confirmed`; `MANAGER_CHANGE_UNFINISHED` if fewer than `replicas` hosts would remain.
+   */
   setDraining(nodeId: string, isDraining: boolean, deadline: Deadline): Promise<void>;
   /**
    * Gives a shard its next generation, unless it has this log ID already. Otherwise as `setDraining`.

@@ -22,7 +22,7 @@ export interface ReplicaRequest {
 }
 
 export interface ReplicaRequestParts {
-  readonly catalogue: Pick<CatalogueComponent, 'foundingOf'>;
+  readonly catalogue: Pick<CatalogueComponent, 'draining' | 'foundingOf'>;
   readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly messenger: Pick<MessengerComponent, 'handle'>;
   readonly shardHost: ShardHostComponent;
@@ -40,7 +40,7 @@ export async function requestReplica(
 }
 
 export function serveReplicaRequests(
-  { clock, logger }: Pick<CompleteContext, 'clock' | 'logger'>,
+  { clock, logger, nodeId }: Pick<CompleteContext, 'clock' | 'logger' | 'nodeId'>,
   { catalogue, logs, messenger, shardHost }: ReplicaRequestParts,
 ): void {
   const failures = new Map<number, { readonly problem: string; readonly untilMs: number }>();
@@ -53,6 +53,7 @@ export function serveReplicaRequests(
     if (catalogue.foundingOf(group)?.log !== log) return 'does not know this generation of the shard';
     if ((logs.get(group)?.status().log ?? log) !== log) return 'has a replica of another generation';
     if (logs.get(group)?.hasFailed() === true) return 'has a replica that has failed';
+    if (shardHost.stateOf(group) === 'absent' && catalogue.draining.includes(nodeId)) return 'is draining';
     if (shardHost.stateOf(group) === 'closed') return 'has closed its replica';
     return failure !== undefined && clock.nowMs() < failure.untilMs ? failure.problem : null;
   };
