@@ -3,7 +3,12 @@ import { expect, it } from 'vitest';
 import { removeWithProgress } from '../src/node/drain-progress.ts';
 
 const shard = (group: number, move: Partial<ShardMove>): ShardStatus => ({
-  group, name: `shard-${group}`, hosts: [], leaderId: 'n1', sizeBytes: null, failureMargin: 1,
+  group,
+  name: `shard-${group}`,
+  hosts: [],
+  leaderId: 'n1',
+  sizeBytes: null,
+  failureMargin: 1,
   move: { reason: 'drain', from: 'n4', to: null, waitsFor: null, snapshot: null, ...move },
 });
 
@@ -11,7 +16,9 @@ const shard = (group: number, move: Partial<ShardMove>): ShardStatus => ({
 async function remove(timeouts: number, sentBytes: (requests: number) => number, mayRenew = true) {
   let [requests, text] = [0, ''];
   const status = async (): Promise<ClusterStatus> => ({
-    nodeId: 'n1', leaderId: 'n1', nodes: [],
+    nodeId: 'n1',
+    leaderId: 'n1',
+    nodes: [],
     drains: [{ nodeId: 'n4', groups: [3, 4, 5], waitsFor: '' }],
     shards: [
       shard(3, { to: 'n2', snapshot: { bytes: sentBytes(requests), totalBytes: 50e6 } }),
@@ -19,10 +26,18 @@ async function remove(timeouts: number, sentBytes: (requests: number) => number,
     ],
   });
   const request = async (): Promise<void> => {
-    if (++requests <= timeouts) throw Object.assign(new Error('timed out'), { code: 'MANAGER_CHANGE_UNFINISHED' });
+    if (++requests <= timeouts)
+      throw Object.assign(new Error('timed out'), { code: 'MANAGER_CHANGE_UNFINISHED' });
   };
   const removal = removeWithProgress('n4', { request, status, mayRenew, say: (more) => void (text += more) });
-  return { isDone: await removal.then(() => true, () => false), requests, text };
+  return {
+    isDone: await removal.then(
+      () => true,
+      () => false,
+    ),
+    requests,
+    text,
+  };
 }
 
 it('prints each change of a drain once', async () => {

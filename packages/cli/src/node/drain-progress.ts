@@ -14,7 +14,10 @@ const pollMs = 2000;
 /** Preparing and installing a snapshot report no bytes, so the progress may stay the same for this many timeouts. */
 const unchangedMax = 10;
 
-export async function removeWithProgress(id: string, { mayRenew, request, say, status }: Removal): Promise<void> {
+export async function removeWithProgress(
+  id: string,
+  { mayRenew, request, say, status }: Removal,
+): Promise<void> {
   let shown: readonly string[] = [];
   let [unchanged, isOver] = [0, false];
   /** @returns whether the node is draining; null if the cluster has no placed shards. */
@@ -22,7 +25,10 @@ export async function removeWithProgress(id: string, { mayRenew, request, say, s
     const { drains, shards = [] } = await status();
     const drain = drains?.find(({ nodeId }) => nodeId === id);
     if (drain === undefined || isOver) return drains === undefined ? null : false;
-    const lines = [drainLine(drain), ...moveLines(shards.filter(({ group }) => drain.groups.includes(group)))];
+    const lines = [
+      drainLine(drain),
+      ...moveLines(shards.filter(({ group }) => drain.groups.includes(group))),
+    ];
     const news = lines.filter((one) => !shown.includes(one));
     shown = lines;
     if (news.length === 0) return true;
@@ -41,7 +47,8 @@ export async function removeWithProgress(id: string, { mayRenew, request, say, s
         await request();
         return;
       } catch (error) {
-        const mayWait = mayRenew && (error as { readonly code?: string }).code === 'MANAGER_CHANGE_UNFINISHED';
+        const mayWait =
+          mayRenew && (error as { readonly code?: string }).code === 'MANAGER_CHANGE_UNFINISHED';
         if (!mayWait || (await show().catch(() => false)) !== true || ++unchanged > unchangedMax) throw error;
       }
     }

@@ -25,7 +25,8 @@ export const shardTable = (shards: readonly ShardStatus[]): string =>
 
 function moveText({ from, reason, snapshot, to, waitsFor }: ShardMove): string {
   const route = `${from === null ? '' : ` from ${from}`}${to === null ? '' : ` to ${to}`}`;
-  const progress = snapshot === null ? '' : `, ${sizeText(snapshot.bytes)} of ${sizeText(snapshot.totalBytes)} sent`;
+  const progress =
+    snapshot === null ? '' : `, ${sizeText(snapshot.bytes)} of ${sizeText(snapshot.totalBytes)} sent`;
   return `move${route} (${reason})${progress}${waitsFor === null ? '' : `, waiting: ${waitsFor}`}`;
 }
 
@@ -53,7 +54,10 @@ export function shardSummary(shards: readonly ShardStatus[]): string {
   );
   const size = sizes.length === shards.length ? `, ${sizeText(sizes.reduce((a, b) => a + b))}` : '';
   const degraded = shards.filter(({ hosts, move }) =>
-    hosts.some(({ id, state }) => state !== 'voting' && state !== 'learner' && !(id === move?.to && state === 'catchingUp')),
+    hosts.some(
+      ({ id, state }) =>
+        state !== 'voting' && state !== 'learner' && !(id === move?.to && state === 'catchingUp'),
+    ),
   );
   return [
     line`${countText(shards)}${size}${counts.length > 0 ? `: ${counts.join(', ')}` : ''}`,
@@ -62,8 +66,14 @@ export function shardSummary(shards: readonly ShardStatus[]): string {
       'without a leader',
     ),
     problemText(degraded, 'with an unavailable replica'),
-    problemText(shards.filter(({ move }) => move?.waitsFor === null), 'moving'),
-    problemText(shards.filter(({ move }) => typeof move?.waitsFor === 'string'), 'waiting to move'),
+    problemText(
+      shards.filter(({ move }) => move?.waitsFor === null),
+      'moving',
+    ),
+    problemText(
+      shards.filter(({ move }) => typeof move?.waitsFor === 'string'),
+      'waiting to move',
+    ),
   ].join('');
 }
 
@@ -76,7 +86,9 @@ function namesText(shards: readonly ShardStatus[]): string {
 }
 
 const problemText = (shards: readonly ShardStatus[], problem: string): string =>
-  shards.length === 0 ? '' : line`${countText(shards)} ${problem}: ${namesText(shards)}. For details: cluster shards`;
+  shards.length === 0
+    ? ''
+    : line`${countText(shards)} ${problem}: ${namesText(shards)}. For details: cluster shards`;
 
 type Logs = readonly { readonly groupId: number }[];
 

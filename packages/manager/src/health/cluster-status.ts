@@ -201,5 +201,7 @@ export const snapshotsTo = (nodeId: string, { nodes }: ClusterStatus): string =>
 /** The progress of a drain, as a string that changes with it; null if the node is not draining. Its moves may queue behind any others. */
 export function drainProgress(nodeId: string, status: ClusterStatus): string | null {
   const drain = status.drains?.find((one) => one.nodeId === nodeId);
-  return drain === undefined ? null : `${drain.groups.length} ${status.nodes.map(({ id }) => snapshotsTo(id, status)).join('')}`;
+  return drain === undefined
+    ? null
+    : `${drain.groups.length} ${status.nodes.map(({ id }) => snapshotsTo(id, status)).join('')}`;
 }

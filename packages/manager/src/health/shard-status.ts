@@ -69,7 +69,11 @@ export interface ShardStatus {
   readonly move?: ShardMove;
 }
 
-export function withMove(shard: ShardStatus, moves: readonly PlannedMove[], activities: readonly NodeActivity[]): ShardStatus {
+export function withMove(
+  shard: ShardStatus,
+  moves: readonly PlannedMove[],
+  activities: readonly NodeActivity[],
+): ShardStatus {
   const move = moves.find(({ group }) => group === shard.group);
   if (move === undefined) return shard;
   const { reason, from, to, waitsFor } = move;
@@ -165,7 +169,9 @@ function statusOf(
   // A replica that was removed, or is of another generation, may not know that yet.
   const placed = placement?.shards.get(label);
   const listed = [...voters, ...(newestOf(placed ?? [])?.staging ?? [])];
-  const replicas = hosted.filter(({ id }) => placed?.some(({ nodeId }) => nodeId === id && listed.includes(id)) ?? true);
+  const replicas = hosted.filter(
+    ({ id }) => placed?.some(({ nodeId }) => nodeId === id && listed.includes(id)) ?? true,
+  );
   const failed = (placed ?? []).flatMap(({ nodeId, state }) => (state === 'failed' ? nodeId : []));
   const stateOf = (id: string): ShardHost['state'] => {
     const report = reports.get(id);
@@ -177,7 +183,9 @@ function statusOf(
   const term = Math.max(...replicas.map((one) => one.term));
   return {
     group,
-    name: (replicas[0] ?? known.find((one) => one.group === group))?.name ?? (placed ? numberedShard(group).name : String(group)),
+    name:
+      (replicas[0] ?? known.find((one) => one.group === group))?.name ??
+      (placed ? numberedShard(group).name : String(group)),
     hosts: [...new Set([...voters, ...failed, ...replicas.map(({ id }) => id)])]
       .toSorted()
       .map((id) => ({ id, state: stateOf(id) })),

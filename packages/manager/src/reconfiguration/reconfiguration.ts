@@ -98,6 +98,7 @@ export class Reconfiguration {
       ...options,
       remove: async (nodeId, deadline) => {
         await this.#removeMember(nodeId, deadline);
+        deadline.check('MANAGER_CHANGE_UNFINISHED');
         await options.removals.record(nodeId, options.members.isGone(nodeId));
       },
     });
@@ -145,7 +146,11 @@ export class Reconfiguration {
     const attempt = (): Promise<void> => this.#change(change, this.#deadline(options));
     if (!(await this.#forgotLostNode(change)))
       await (options.timeoutMs === undefined
-        ? whileProgressing(attempt, () => this.#options.reports.placement === null ? this.#successorProgress() : this.#options.drainProgress(nodeId))
+        ? whileProgressing(attempt, () =>
+            this.#options.reports.placement === null
+              ? this.#successorProgress()
+              : this.#options.drainProgress(nodeId),
+          )
         : attempt());
     this.#remember(nodeId);
   }
@@ -242,7 +247,8 @@ export class Reconfiguration {
     // A gateway only has to forget the node, unless it is a voter of a Raft group that is still running.
     const votesElsewhere =
       voters.includes(nodeId) && voters.some((id) => id !== nodeId && !members.isGone(id));
-    if (!isPlaced && (replicas.data !== null || !isGone || votesElsewhere)) await this.#removeMember(nodeId, deadline);
+    if (!isPlaced && (replicas.data !== null || !isGone || votesElsewhere))
+      await this.#removeMember(nodeId, deadline);
     if (bar)
       await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
     await removals.record(nodeId, isGone);
@@ -253,7 +259,8 @@ export class Reconfiguration {
     // The leader may complete the removal between two calls.
     this.#remember(nodeId);
     // A spare is about to become a host.
-    if (!members.isGone(nodeId) && !reports.hosts().includes(nodeId)) await withdraw(messenger, membership, nodeId);
+    if (!members.isGone(nodeId) && !reports.hosts().includes(nodeId))
+      await withdraw(messenger, membership, nodeId);
     await this.drains.drain(nodeId, deadline);
   }
 

@@ -4,8 +4,10 @@ import type { ClusterStatus } from '../../src/health/cluster-status.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
 
 const names = ['n1', 'n2', 'n3', 'n4'];
-const statusAt = (cluster: PlacedCluster, id: string): Promise<ClusterStatus> => cluster.world.settle(cluster.at(id).status());
-const stores = (cluster: PlacedCluster, id: string): boolean => cluster.groups.some((group) => cluster.hostsOf(group).includes(id));
+const statusAt = (cluster: PlacedCluster, id: string): Promise<ClusterStatus> =>
+  cluster.world.settle(cluster.at(id).status());
+const stores = (cluster: PlacedCluster, id: string): boolean =>
+  cluster.groups.some((group) => cluster.hostsOf(group).includes(id));
 
 /** Three voters and a learner, each with a replica. */
 async function started() {
@@ -13,7 +15,10 @@ async function started() {
   for (const group of cluster.groups) await cluster.queryShard('n1', group, 'ADD a 1');
   await cluster.until('all nodes are hosts', async () => {
     const { shards = [] } = await statusAt(cluster, 'n1');
-    return names.every((id) => stores(cluster, id)) && shards.every(({ group, move }) => !move && cluster.hostsOf(group).length === 3);
+    return (
+      names.every((id) => stores(cluster, id)) &&
+      shards.every(({ group, move }) => !move && cluster.hostsOf(group).length === 3)
+    );
   });
   const { leaderId, nodes } = await statusAt(cluster, 'n1');
   const [learner = ''] = nodes.flatMap(({ id, votes }) => (votes ? [] : id));
@@ -35,11 +40,20 @@ async function expectRemoved(cluster: PlacedCluster, removed: string): Promise<v
 
 it('the leader drains itself and deletes its replicas, and a concurrent drain is refused', async () => {
   const { cluster, follower, leader, learner } = await started();
-  const first = cluster.at(leader).removeNode(leader).then(() => stores(cluster, leader));
-  const second = cluster.at(follower).removeNode(learner).catch((error: unknown) => error);
+  const first = cluster
+    .at(leader)
+    .removeNode(leader)
+    .then(() => stores(cluster, leader));
+  const second = cluster
+    .at(follower)
+    .removeNode(learner)
+    .catch((error: unknown) => error);
   expect(await cluster.world.settle(Promise.all([first, second]))).toMatchObject([
     false,
-    { message: `Cannot remove ${learner}: only 2 hosts would remain, and each shard needs 3.`, stateChanged: false },
+    {
+      message: `Cannot remove ${learner}: only 2 hosts would remain, and each shard needs 3.`,
+      stateChanged: false,
+    },
   ]);
   await expectRemoved(cluster, leader);
 });
@@ -47,7 +61,9 @@ it('the leader drains itself and deletes its replicas, and a concurrent drain is
 it('a drain outlives its caller and its leader', async () => {
   const { cluster, follower, leader, learner } = await started();
   const call = cluster.at(leader).removeNode(learner, { timeoutMs: 100 });
-  expect(await cluster.world.settle(call.catch(({ message }: Error) => message))).toContain(`${learner} was draining: it is still a member of`);
+  expect(await cluster.world.settle(call.catch(({ message }: Error) => message))).toContain(
+    `${learner} was draining: it is still a member of`,
+  );
   await cluster.start(leader);
   await cluster.until('the drain ends', async () => (await statusAt(cluster, follower)).drains?.length === 0);
   expect(stores(cluster, learner)).toBe(false);
@@ -57,7 +73,10 @@ it('a drain outlives its caller and its leader', async () => {
 it('the drain of a dead node can be cancelled and repeated', async () => {
   const { cluster, follower, leader, learner } = await started();
   cluster.world.crash(learner);
-  const call = cluster.at(leader).removeNode(learner).catch((error: unknown) => error);
+  const call = cluster
+    .at(leader)
+    .removeNode(learner)
+    .catch((error: unknown) => error);
   await cluster.world.pass(100);
   expect((await statusAt(cluster, follower)).drains).toMatchObject([{ nodeId: learner }]);
   await cluster.world.settle(cluster.at(follower).cancelDrain(learner));
@@ -65,12 +84,18 @@ it('the drain of a dead node can be cancelled and repeated', async () => {
   expect((await statusAt(cluster, follower)).drains).toEqual([]);
   await cluster.world.settle(cluster.at(follower).removeNode(learner));
   await expectRemoved(cluster, learner);
-  expect((await cluster.outcome(cluster.at(follower).cancelDrain(learner))).code).toBe('MANAGER_NODE_UNKNOWN');
+  expect((await cluster.outcome(cluster.at(follower).cancelDrain(learner))).code).toBe(
+    'MANAGER_NODE_UNKNOWN',
+  );
 });
 
 it('a learner gets no leave permit while one of its shards needs it', async () => {
   const { cluster, leader, learner } = await started();
-  await cluster.start(learner, { join: cluster.seeds(leader), voters: { expect: 3 }, leaveQuorumWaitMs: 60_000 });
+  await cluster.start(learner, {
+    join: cluster.seeds(leader),
+    voters: { expect: 3 },
+    leaveQuorumWaitMs: 60_000,
+  });
   await cluster.untilReady(learner);
   const hosts = cluster.groups.map((group) => cluster.hostsOf(group)).find((all) => all.includes(learner));
   const other = hosts?.find((id) => id !== learner && id !== leader) as string;
@@ -78,7 +103,9 @@ it('a learner gets no leave permit while one of its shards needs it', async () =
   await cluster.world.pass(5000);
   const leaving = cluster.at(learner).leave();
   await cluster.world.pass(3000);
-  expect((await cluster.failing(learner))['lifecycle']).toContain('only 1 of 3 voters would remain, and the quorum is 2 (Raft group shard');
+  expect((await cluster.failing(learner))['lifecycle']).toContain(
+    'only 1 of 3 voters would remain, and the quorum is 2 (Raft group shard',
+  );
   await cluster.start(other);
   expect((await cluster.outcome(leaving)).tookMs).toBeLessThan(20_000);
 });

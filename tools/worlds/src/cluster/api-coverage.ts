@@ -62,7 +62,9 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
     ...of('manager', 'shards shardOf'),
     ...of('client', 'shards shardOf'),
   ],
-  'It needs placed shards. The drain tests of the manager call it on simulated nodes.': ['manager.cancelDrain'],
+  'It needs placed shards. The drain tests of the manager call it on simulated nodes.': [
+    'manager.cancelDrain',
+  ],
   'It is a deprecated alias.': ['manager.subscribeToEvents', 'client.close'],
   'It is not for applications.': [
     ...of('manager', 'assertOpen forShard leadership.publish leadership.close'),

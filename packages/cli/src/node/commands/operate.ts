@@ -188,16 +188,21 @@ const nodeChange =
       .action(async (id: string, { cancel, data, json, revoke, timeout }: ChangeOptions, given: Command) => {
         const { askRunning } = await import('@cluster/manager/node');
         if (name === 'add') await untilMember(id, data, timeout, err);
-        const request = (): Promise<string> => askRunning(
-          data,
-          cancel ? '/cancel-drain' : `/${name}`,
-          { id, timeoutMs: 1000 * timeout, ...(revoke && { bar: true }) },
-          { timeoutMs: 1000 * timeout + responseMs },
-        );
+        const request = (): Promise<string> =>
+          askRunning(
+            data,
+            cancel ? '/cancel-drain' : `/${name}`,
+            { id, timeoutMs: 1000 * timeout, ...(revoke && { bar: true }) },
+            { timeoutMs: 1000 * timeout + responseMs },
+          );
         const status = async (): Promise<ClusterStatus> =>
-          JSON.parse(await askRunning(data, '/status', undefined, { timeoutMs: responseMs })) as ClusterStatus;
+          JSON.parse(
+            await askRunning(data, '/status', undefined, { timeoutMs: responseMs }),
+          ) as ClusterStatus;
         const mayRenew = given.getOptionValueSource('timeout') === 'default';
-        await (name === 'remove' && !cancel ? removeWithProgress(id, { request, status, mayRenew, say: err }) : request());
+        await (name === 'remove' && !cancel
+          ? removeWithProgress(id, { request, status, mayRenew, say: err })
+          : request());
         out(json ? `${JSON.stringify({ id })}\n` : line`${id} ${cancel ? 'is not draining' : isDone}`);
         done(0);
       });
@@ -205,7 +210,12 @@ const nodeChange =
       ? command
           .option('--revoke', 'also revoke its certificates, for example because the machine is compromised')
           .addOption(new Option('--bar', 'the former name of --revoke').implies({ revoke: true }))
-          .addOption(new Option('--cancel', 'cancel its drain instead, so that it stays a host of shards').conflicts(['revoke', 'bar']))
+          .addOption(
+            new Option('--cancel', 'cancel its drain instead, so that it stays a host of shards').conflicts([
+              'revoke',
+              'bar',
+            ]),
+          )
       : command;
   };
 

@@ -36,6 +36,11 @@ export const shardsCommand: MakeCommand = ({ out }, done) =>
       ) as ClusterStatus;
       if (shards === undefined) throw nodeOutdated(data);
       if (json) out(renderJson(shards));
-      else out(shards.length === 0 ? 'no shards\n' : [shardTable(shards), ...moveLines(shards), ...drains.map(drainLine)].join(''));
+      else
+        out(
+          shards.length === 0
+            ? 'no shards\n'
+            : [shardTable(shards), ...moveLines(shards), ...drains.map(drainLine)].join(''),
+        );
       done(shards.every(({ leaderId }) => leaderId !== null) ? 0 : 1);
     });

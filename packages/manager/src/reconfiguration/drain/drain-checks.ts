@@ -42,7 +42,9 @@ export class DrainChecks {
   constructor(options: DrainCheckOptions) {
     this.#options = options;
     handleControl(options.messenger, controlMessages.drainedReplicas, () => this.#ownReplicas());
-    handleControl(options.messenger, controlMessages.shardMembers, ({ group, log }) => this.#ownMembers(group, log));
+    handleControl(options.messenger, controlMessages.shardMembers, ({ group, log }) =>
+      this.#ownMembers(group, log),
+    );
   }
 
   /** The shards whose reported configuration lists the node. */
@@ -60,7 +62,9 @@ export class DrainChecks {
   async checkDisk(nodeId: string): Promise<string | null> {
     const { context, members, messenger, reports } = this.#options;
     const describe = (stored: readonly number[] | null): string | null =>
-      stored === null ? 'it has not learned of the drain' : obstacle('it has yet to delete its replica of', stored);
+      stored === null
+        ? 'it has not learned of the drain'
+        : obstacle('it has yet to delete its replica of', stored);
     if (nodeId === context.nodeId) return describe(this.#ownReplicas());
     if (members.isGone(nodeId) && !messenger.isConnected(nodeId))
       return reports.lostMsAgo(nodeId) >= restartMs
@@ -77,10 +81,18 @@ export class DrainChecks {
     // A new leader may not have applied a cancellation yet.
     if (!facts.draining.includes(nodeId)) return 'the drain was cancelled';
     const groups = this.#groups;
-    const members = await Promise.all(groups.map((group) => this.#members(group, facts.foundingOf(group)?.log ?? null)));
+    const members = await Promise.all(
+      groups.map((group) => this.#members(group, facts.foundingOf(group)?.log ?? null)),
+    );
     return (
-      obstacle('no quorum confirms the members of', groups.filter((_, at) => members[at] === null)) ??
-      obstacle('it is still a member of', groups.filter((_, at) => members[at]?.includes(nodeId)))
+      obstacle(
+        'no quorum confirms the members of',
+        groups.filter((_, at) => members[at] === null),
+      ) ??
+      obstacle(
+        'it is still a member of',
+        groups.filter((_, at) => members[at]?.includes(nodeId)),
+      )
     );
   }
 

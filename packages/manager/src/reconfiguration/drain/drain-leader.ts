@@ -53,7 +53,9 @@ export class DrainLeader {
     else if (request !== null) await this.#cancel(request.nodeId, deadline);
     const { draining } = await catalogue.confirmed(deadline);
     if (this.#term === null)
-      throw managerError('MANAGER_NO_LEADER', `${context.nodeId} does not lead the main group.`, { retry: 'safe' });
+      throw managerError('MANAGER_NO_LEADER', `${context.nodeId} does not lead the main group.`, {
+        retry: 'safe',
+      });
     this.#refresh();
     return { members: this.#members, drains: this.describe(draining, 'the catalogue is changing') };
   }
@@ -109,7 +111,8 @@ export class DrainLeader {
     }
     if (term === null) return;
     for (const nodeId of draining)
-      if (!this.#runs.has(nodeId) && !this.#cancellations.has(nodeId)) this.#runs.set(nodeId, this.#start(nodeId, term));
+      if (!this.#runs.has(nodeId) && !this.#cancellations.has(nodeId))
+        this.#runs.set(nodeId, this.#start(nodeId, term));
   }
 
   #start(nodeId: string, term: number): Run {
@@ -123,7 +126,8 @@ export class DrainLeader {
       const reason = await this.#step(type, nodeId, deadline).catch((error: unknown) =>
         asClusterError(error).message.replace(/\.$/, ''),
       );
-      if (!stopping.signal.aborted) driver.dispatch(reason === null ? { type: 'PASSED' } : { type: 'BLOCKED', reason });
+      if (!stopping.signal.aborted)
+        driver.dispatch(reason === null ? { type: 'PASSED' } : { type: 'BLOCKED', reason });
     };
     const driver: Driver<DrainEvent, DrainEffect> = new Driver({
       node: context.nodeId,
@@ -138,7 +142,8 @@ export class DrainLeader {
     driver.dispatch({ type: 'RECORDED' });
     return {
       term,
-      reason: () => (core.state === 'removing' ? 'it is leaving the main group' : (core.view['reason'] as string)),
+      reason: () =>
+        core.state === 'removing' ? 'it is leaving the main group' : (core.view['reason'] as string),
       stop: () => {
         driver.stop();
         stopping.abort();
@@ -159,6 +164,8 @@ export class DrainLeader {
     // An earlier leader has removed it, and only the mark is left.
     if (!this.#members.includes(nodeId)) return null;
     if (type === 'checkReports') return this.#checks.checkReports(nodeId);
-    return type === 'checkDisk' ? this.#checks.checkDisk(nodeId) : this.#checks.confirmShards(nodeId, deadline);
+    return type === 'checkDisk'
+      ? this.#checks.checkDisk(nodeId)
+      : this.#checks.confirmShards(nodeId, deadline);
   }
 }

@@ -37,17 +37,20 @@ export const drainMachine = setup({
       on: { PASSED: 'deleting' },
     },
     deleting: {
-      description: 'Asking the node whether it has deleted its replicas, and accepts no new ones. A dead node is excused.',
+      description:
+        'Asking the node whether it has deleted its replicas, and accepts no new ones. A dead node is excused.',
       entry: 'checkDisk',
       on: { PASSED: 'confirming' },
     },
     confirming: {
-      description: 'Reports may be outdated, so every shard proves with a read barrier that its committed configuration omits the node.',
+      description:
+        'Reports may be outdated, so every shard proves with a read barrier that its committed configuration omits the node.',
       entry: 'confirmShards',
       on: { PASSED: 'removing' },
     },
     removing: {
-      description: 'Another host takes its vote, if it has one. The node leaves the main group, and then the catalogue.',
+      description:
+        'Another host takes its vote, if it has one. The node leaves the main group, and then the catalogue.',
       entry: 'removeMember',
       on: { PASSED: 'removed' },
     },

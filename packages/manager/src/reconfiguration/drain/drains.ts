@@ -47,11 +47,13 @@ export class Drains {
       const drain = drains.find((one) => one.nodeId === nodeId);
       if (drain === undefined) break;
       await deadline.sleep(pollMs);
-      ({ drains, members } = await this.#request(null, deadline.with(continues)).catch((cause: ClusterError) => {
-        if (cause.code !== 'MANAGER_CHANGE_UNFINISHED') throw cause;
-        const problem = `The call timed out while ${nodeId} was draining: ${drain.waitsFor}.`;
-        throw managerError('MANAGER_CHANGE_UNFINISHED', problem, { ...continues, cause });
-      }));
+      ({ drains, members } = await this.#request(null, deadline.with(continues)).catch(
+        (cause: ClusterError) => {
+          if (cause.code !== 'MANAGER_CHANGE_UNFINISHED') throw cause;
+          const problem = `The call timed out while ${nodeId} was draining: ${drain.waitsFor}.`;
+          throw managerError('MANAGER_CHANGE_UNFINISHED', problem, { ...continues, cause });
+        },
+      ));
     }
     if (members.includes(nodeId))
       throw managerError('MANAGER_ROSTER_CHANGED', `The drain of ${nodeId} was cancelled.`, {
@@ -78,7 +80,9 @@ export class Drains {
       const deadline = new Deadline(context.clock, timeoutMs, signal);
       return (await deadline.limit(this.#ask(null), 'MANAGER_NO_LEADER')).drains;
     } catch {
-      return replicas.data === null ? [] : this.#leader.describe(catalogue.draining, 'the leader of the main group does not respond');
+      return replicas.data === null
+        ? []
+        : this.#leader.describe(catalogue.draining, 'the leader of the main group does not respond');
     }
   }
 
@@ -104,12 +108,14 @@ export class Drains {
   async #ask(request: DrainRequest): Promise<DrainList> {
     const { context, messenger, replicas } = this.#options;
     const leaderId = replicas.dataLocator.report().leaderId ?? (await replicas.dataLocator.findLeader());
-    if (leaderId === null) throw managerError('MANAGER_NO_LEADER', 'This node does not know the current leader.');
+    if (leaderId === null)
+      throw managerError('MANAGER_NO_LEADER', 'This node does not know the current leader.');
     if (leaderId === context.nodeId) return this.#leader.serve(request);
     const call = { timeoutMs: drainRequestMs + 1000, failFast: true };
     const reply = await tryControl(messenger, leaderId, controlMessages.drain, request, call);
     // Under a leader before 0.8, there is no drain to cancel.
-    if (reply.type === 'unsupported' && request?.isDraining === false) return { members: [request.nodeId], drains: [] };
+    if (reply.type === 'unsupported' && request?.isDraining === false)
+      return { members: [request.nodeId], drains: [] };
     return unwrap(orThrow(reply));
   }
 }

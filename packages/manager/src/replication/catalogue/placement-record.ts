@@ -20,7 +20,12 @@ export function factsIn(annotations: Annotations | undefined): PlacementFacts {
   };
 }
 
-const tooFewHosts = (nodeId: string, remaining: number, replicas: number, draining: readonly string[]): ClusterError =>
+const tooFewHosts = (
+  nodeId: string,
+  remaining: number,
+  replicas: number,
+  draining: readonly string[],
+): ClusterError =>
   managerError(
     'MANAGER_CHANGE_UNFINISHED',
     `Cannot remove ${nodeId}: only ${remaining} hosts would remain, and each shard needs ${replicas}.`,
