@@ -6,6 +6,7 @@
  * that log installs it without the coordinator, and every other staged log is void.
  */
 import { effect } from '@cluster/core';
+import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
 export type ShardRecoveryEvent =
@@ -33,6 +34,11 @@ export const shardRecoveryMachine = setup({
   },
 }).createMachine({
   id: 'manager.shardRecovery',
+  meta: failures({
+    what: 'shard recovery failed',
+    code: 'MANAGER_RECOVERY_UNFINISHED',
+    on: { STEP_FAILED: 'one of its steps failed' },
+  }),
   initial: 'idle',
   on: { STEP_FAILED: { target: '.idle', actions: 'reportUnfinished' } },
   states: {

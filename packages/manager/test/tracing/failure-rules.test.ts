@@ -58,6 +58,7 @@ const routine: Readonly<Record<string, string>> = {
   'manager.autopilot': 'OBSERVED, CHANGE_COMMITTED, after backoff',
   'manager.lifecycle': 'START, JOIN, LEAVE, STOP, OPENED, MEMBER_SEEN, JOINED, LEFT, CLOSED',
   'manager.rollingRestart': 'BEGUN, RESUMED, READY, DRAINED, RESTARTED, RETURNED, HEALTHY, after pause',
+  'manager.shardRecovery': 'CONFIRMED, PLANNED, REVOKED, FENCED, STAGED, RECORDED, INSTALLED',
   'manager.slot': 'OWNED, MOVED, WANTED, COPIED, UNWANTED, QUIET',
 };
 
