@@ -11,7 +11,7 @@ import { shardName } from './host.ts';
 import { invariants } from './invariants.ts';
 import { type Contents, decodeContents } from './list-database.ts';
 import { detectionMs } from './observer.ts';
-import { namesOf, withoutTransfers } from './operations.ts';
+import { mostlyOnLearners, namesOf, withoutTransfers } from './operations.ts';
 import { type Action, readList, type Workload } from './workload.ts';
 
 interface Backup {
@@ -154,7 +154,7 @@ async function recoverOnline(fleet: Fleet, group: number, options: ShardRecovery
 /** As many hosts fail as the main group tolerates. Each shard without a quorum is recovered, and they return with or without their disks. */
 const recoverShard: Action = async (fleet, workload) => {
   const { groups, observer, prng, world } = fleet;
-  const [main, voters] = [fleet.votersOf(0), prng.shuffle(fleet.votersOf(pick(prng, groups)))];
+  const [main, voters] = [fleet.votersOf(0), prng.shuffle(fleet.votersOf(mostlyOnLearners(fleet)))];
   const spared = voters.filter((host) => main.includes(host)).slice(observer.marginOf(0));
   const victims = voters.filter((host) => !spared.includes(host));
   if (2 * victims.length < voters.length) return;

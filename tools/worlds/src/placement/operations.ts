@@ -13,6 +13,12 @@ export const namesOf = (hosts: readonly Host[]): string => hosts.map(({ name }) 
 
 const anyReplica = (fleet: Fleet): Host => pick(fleet.prng, fleet.votersOf(pick(fleet.prng, fleet.groups)));
 
+/** The shard that is the most likely to lose its quorum while the main group keeps its own. */
+export function mostlyOnLearners({ groups, observer, prng }: Fleet): number {
+const shared = (group: number): number => observer.votersOf(group).filter((id) => observer.votersOf(0).includes(id)).length;
+return prng.shuffle([...groups]).toSorted((a, b) => shared(a) - shared(b))[0] as number;
+}
+
 /** Starts new machines until so many hosts run. */
 export function provide(fleet: Fleet, hosts: number): void {
   while (fleet.hosts.length < Math.min(hostsMax, hosts)) fleet.add().start();
@@ -211,13 +217,13 @@ const rollingRestart: Action = async (fleet) => {
 /** Some or all voters of one shard are down for a while. */
 const shardOutage: Action = async (fleet, workload) => {
   const { groups, observer, prng, world } = fleet;
-  const group = pick(prng, groups);
-  const main = observer.votersOf(0);
+  const group = mostlyOnLearners(fleet);
+const main = observer.votersOf(0);
   // The learners go first, so that the main group often keeps its quorum.
   const voters = prng
     .shuffle(fleet.votersOf(group))
     .toSorted((a, b) => Number(main.includes(a.name)) - Number(main.includes(b.name)));
-  const victims = voters.slice(0, prng.between(1, Math.min(voters.length, fleet.hosts.length - 1)));
+  const victims = voters.slice(0, Math.min(pick(prng, [1, 2, 2, 3]), fleet.hosts.length - 1));
   await withoutTransfers(fleet, workload);
   fleet.disturb('shardOutage', `${namesOf(victims)} of group ${group}`);
   for (const host of victims) host.kill();

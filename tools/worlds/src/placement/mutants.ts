@@ -1,0 +1,125 @@
+/** At least one planted bug for each safety rule of placement. Each patches the sources while they are bundled. */
+import type { Patch } from '../cluster/build.ts';
+import { prepend } from '../cluster/mutants.ts';
+import { invariants } from './invariants.ts';
+import type { ActionName, Plan, Round } from './scenario.ts';
+
+export interface PlacementMutant {
+  readonly name: string;
+  readonly patches: readonly Patch[];
+  /** It shows as a violation of one of these. */
+  readonly breaks: readonly string[];
+  /** Overrides what a seed draws, so that a few seeds find the bug. */
+  readonly plan: Partial<Plan>;
+}
+
+const patch = (file: string, find: Patch['find'], replace: string): Patch[] => [{ file, find, replace }];
+
+const during = (action: ActionName, more: Partial<Plan> = {}, faults: Round['faults'] = 'none'): Partial<Plan> => ({
+  replicas: 3, hosts: 4, voters: 3, racks: 1, foundingFaults: 'none', rounds: [{ actions: [action], faults }], ...more,
+});
+
+export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
+  directoryShared: {
+    name: 'identity: two shards get the same directory',
+    patches: patch('replication/databases.ts', 'directoryOf(shard.name)', "directoryOf('shard-3')"),
+    breaks: [invariants.ownDirectory],
+    plan: during('grow'),
+  },
+  removedBeforeReplaced: {
+    name: 'removal: a voter is removed before its replacement votes',
+    patches: [prepend('targets/next-step.ts', 'function nextPlacedStep', "for (const id of status.voters) if (!target.voters.includes(id)) return { kind: 'remove', nodeId: id, changes: [{ nodeId: id, becomes: 'removed' }] }")],
+    breaks: [invariants.replacedFirst],
+    plan: during('grow', { hosts: 3 }),
+  },
+  timeoutDeletes: {
+    name: 'deletion: a host that finds no leader deletes its replica',
+    patches: patch('deletion/deletions.ts', "    return 'noLeader';", "    return 'confirmed';"),
+    breaks: [invariants.voterKept],
+    plan: during('shardOutage'),
+  },
+  foundedAgain: {
+    name: 'founding: a shard that every host reports absent is founded again',
+    patches: patch('founding/group-foundings.ts', /const foundings = decodeFoundings\(view.annotations\);/g, 'const foundings = new Map([...decodeFoundings(view.annotations)].filter(([g, f]) => g < 3 || f.log === null));'),
+    breaks: [invariants.oneLog],
+    plan: during('destroyShards'),
+  },
+  newReplicaVotes: {
+    name: 'wiped nodes: a new replica opens with itself as the voter',
+    patches: patch('replication/raft-groups.ts', 'ofEmptyLog: mayCofound ? this.#cofounders : [],', 'ofEmptyLog: mayCofound ? this.#cofounders : [this.#options.nodeId],'),
+    breaks: [invariants.oneLog],
+    plan: during('wipeHost'),
+  },
+  formerGenerationServes: {
+    name: "loss of a shard's quorum: returning hosts serve the former generation",
+    patches: patch('catalogue/node-catalogue.ts', "this.#firstBarrier === 'passed'", 'true'),
+    breaks: [invariants.appliedOnce, invariants.serializable],
+    plan: during('recoverShard'),
+  },
+  lostShardFailsReadiness: {
+    name: "loss of a shard's quorum: the nodes become unready",
+    patches: patch('health/shard-readiness.ts', 'lost.push(group)', "needed.set(group, 'none')"),
+    breaks: [invariants.failsAlone],
+    plan: during('shardOutage', { hosts: 5, voters: 5 }),
+  },
+  resetForgetsNumber: {
+    name: 'control store reset: the number of replicas is lost with the control store',
+    patches: [prepend('catalogue/node-catalogue.ts', 'get hostsEveryShard', 'if (this.foundingOf(2)?.generation > 1) return true')],
+    breaks: [invariants.converges, invariants.movesStop],
+    plan: during('resetControlStore'),
+  },
+  deletesWithoutMain: {
+    name: 'loss of the main quorum: a leader permits a deletion by its own copy of the catalogue',
+    patches: patch('deletion/deletion-permits.ts', /await catalogue.confirmed\(.*;/, 'catalogue;'),
+    breaks: [invariants.frozenWithoutMain],
+    plan: during('mainOutage', { hosts: 7, shards: 3 }),
+  },
+  recoveryDropsShards: {
+    name: "loss of the main quorum: the recovery omits a host's shards",
+    patches: patch('node/recovery-plan.ts', 'copyShards(nodeId, own, directory)', 'Promise.resolve()'),
+    breaks: [invariants.converges],
+    plan: during('recoverMain'),
+  },
+  removedUndrained: {
+    name: 'drain: a host leaves the main group before its shards',
+    patches: patch('drain/drain-leader.ts', 'if (!this.#members.includes(nodeId)) return null;', 'return null;'),
+    breaks: [invariants.drainedFirst],
+    plan: during('drain'),
+  },
+  lastHostsDrained: {
+    name: 'drain: it is accepted although too few hosts would remain',
+    patches: patch('catalogue/placement-record.ts', 'isDraining && remaining < replicas', 'false'),
+    breaks: [invariants.tooFewRefused],
+    plan: during('drainTooMany', { hosts: 3 }),
+  },
+  learnerLeavesFreely: {
+    name: 'drain: a host without a vote in the main group needs no leave permit',
+    patches: patch('leave/graceful-leave.ts', 'this.#options.isHost?.() !== true', 'true'),
+    breaks: [invariants.quorumKept],
+    plan: during('leaveTogether', { hosts: 5 }),
+  },
+  marginOfMainOnly: {
+    name: 'drain: fault tolerance ignores the shards',
+    patches: [prepend('replication/voter-reports.ts', 'voterSets', 'return voterSetsOf(this.#options.knownVoters.all(), this.all, this.placement).slice(0, 1)')],
+    breaks: [invariants.survivesHonest],
+    plan: during('shardOutage', { hosts: 5 }),
+  },
+  backupWithoutCut: {
+    name: 'backup: it takes no locks, so it has no single cut',
+    patches: patch('backup/backup-cut.ts', /isStale \|\| !isSeveral\s+\? \[\]/, 'true ? []'),
+    breaks: [invariants.backupComplete],
+    plan: during('backup'),
+  },
+  numberBeforeAgreement: {
+    name: 'old nodes: the number takes effect before every member supports it',
+    patches: patch('catalogue/catalogue-plan.ts', 'replicas !== undefined && isAgreed', 'replicas !== undefined'),
+    breaks: [invariants.oldNodesFirst],
+    plan: during('setNumber', { replicas: 'all' }),
+  },
+  balancesForever: {
+    name: 'balance: the planner makes moves that do not reduce the imbalance',
+    patches: patch('planner/rebalance.ts', 'imbalanceOf(swap) < -epsilon', 'imbalanceOf(swap) < epsilon'),
+    breaks: [invariants.movesStop, invariants.converges, invariants.noStorm],
+    plan: during('grow', { hosts: 3, shards: 2 }),
+  },
+};
