@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { clusterMutants } from '../src/cluster/mutants.ts';
+import { placementMutants } from '../src/placement/mutants.ts';
 
 const packages = fileURLToPath(new URL('../../../packages', import.meta.url));
 const sources = readdirSync(packages).flatMap((name) => {
@@ -11,7 +12,7 @@ const sources = readdirSync(packages).flatMap((name) => {
   return readdirSync(src, { recursive: true, encoding: 'utf8' }).map((path) => join(src, path));
 });
 
-test.each(Object.entries(clusterMutants))(
+test.each(Object.entries({ ...clusterMutants, ...placementMutants }))(
   'each patch of %s changes exactly one file',
   (_name, { patches }) => {
     for (const { file, find, replace } of patches) {

@@ -15,8 +15,18 @@ export interface PlacementMutant {
 
 const patch = (file: string, find: Patch['find'], replace: string): Patch[] => [{ file, find, replace }];
 
-const during = (action: ActionName, more: Partial<Plan> = {}, faults: Round['faults'] = 'none'): Partial<Plan> => ({
-  replicas: 3, hosts: 4, voters: 3, racks: 1, foundingFaults: 'none', rounds: [{ actions: [action], faults }], ...more,
+const during = (
+  action: ActionName,
+  more: Partial<Plan> = {},
+  faults: Round['faults'] = 'none',
+): Partial<Plan> => ({
+  replicas: 3,
+  hosts: 4,
+  voters: 3,
+  racks: 1,
+  foundingFaults: 'none',
+  rounds: [{ actions: [action], faults }],
+  ...more,
 });
 
 export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
@@ -28,7 +38,13 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   },
   removedBeforeReplaced: {
     name: 'removal: a voter is removed before its replacement votes',
-    patches: [prepend('targets/next-step.ts', 'function nextPlacedStep', "for (const id of status.voters) if (!target.voters.includes(id)) return { kind: 'remove', nodeId: id, changes: [{ nodeId: id, becomes: 'removed' }] }")],
+    patches: [
+      prepend(
+        'targets/next-step.ts',
+        'function nextPlacedStep',
+        "for (const id of status.voters) if (!target.voters.includes(id)) return { kind: 'remove', nodeId: id, changes: [{ nodeId: id, becomes: 'removed' }] }",
+      ),
+    ],
     breaks: [invariants.replacedFirst],
     plan: during('grow', { hosts: 3 }),
   },
@@ -40,13 +56,21 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   },
   foundedAgain: {
     name: 'founding: a shard that every host reports absent is founded again',
-    patches: patch('founding/group-foundings.ts', /const foundings = decodeFoundings\(view.annotations\);/g, 'const foundings = new Map([...decodeFoundings(view.annotations)].filter(([g, f]) => g < 3 || f.log === null));'),
+    patches: patch(
+      'founding/group-foundings.ts',
+      /const foundings = decodeFoundings\(view.annotations\);/g,
+      'const foundings = new Map([...decodeFoundings(view.annotations)].filter(([g, f]) => g < 3 || f.log === null));',
+    ),
     breaks: [invariants.oneLog],
     plan: during('destroyShards'),
   },
   newReplicaVotes: {
     name: 'wiped nodes: a new replica opens with itself as the voter',
-    patches: patch('replication/raft-groups.ts', 'ofEmptyLog: mayCofound ? this.#cofounders : [],', 'ofEmptyLog: mayCofound ? this.#cofounders : [this.#options.nodeId],'),
+    patches: patch(
+      'replication/raft-groups.ts',
+      'ofEmptyLog: mayCofound ? this.#cofounders : [],',
+      'ofEmptyLog: mayCofound ? this.#cofounders : [this.#options.nodeId],',
+    ),
     breaks: [invariants.oneLog],
     plan: during('wipeHost'),
   },
@@ -64,7 +88,13 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   },
   resetForgetsNumber: {
     name: 'control store reset: the number of replicas is lost with the control store',
-    patches: [prepend('catalogue/node-catalogue.ts', 'get hostsEveryShard', 'if (this.foundingOf(2)?.generation > 1) return true')],
+    patches: [
+      prepend(
+        'catalogue/node-catalogue.ts',
+        'get hostsEveryShard',
+        'if (this.foundingOf(2)?.generation > 1) return true',
+      ),
+    ],
     breaks: [invariants.converges, invariants.movesStop],
     plan: during('resetControlStore'),
   },
@@ -82,7 +112,11 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   },
   removedUndrained: {
     name: 'drain: a host leaves the main group before its shards',
-    patches: patch('drain/drain-leader.ts', 'if (!this.#members.includes(nodeId)) return null;', 'return null;'),
+    patches: patch(
+      'drain/drain-leader.ts',
+      'if (!this.#members.includes(nodeId)) return null;',
+      'return null;',
+    ),
     breaks: [invariants.drainedFirst],
     plan: during('drain'),
   },
@@ -100,7 +134,13 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   },
   marginOfMainOnly: {
     name: 'drain: fault tolerance ignores the shards',
-    patches: [prepend('replication/voter-reports.ts', 'voterSets', 'return voterSetsOf(this.#options.knownVoters.all(), this.all, this.placement).slice(0, 1)')],
+    patches: [
+      prepend(
+        'replication/voter-reports.ts',
+        'voterSets',
+        'return voterSetsOf(this.#options.knownVoters.all(), this.all, this.placement).slice(0, 1)',
+      ),
+    ],
     breaks: [invariants.survivesHonest],
     plan: during('shardOutage', { hosts: 5 }),
   },
@@ -112,7 +152,11 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   },
   numberBeforeAgreement: {
     name: 'old nodes: the number takes effect before every member supports it',
-    patches: patch('catalogue/catalogue-plan.ts', 'replicas !== undefined && isAgreed', 'replicas !== undefined'),
+    patches: patch(
+      'catalogue/catalogue-plan.ts',
+      'replicas !== undefined && isAgreed',
+      'replicas !== undefined',
+    ),
     breaks: [invariants.oldNodesFirst],
     plan: during('setNumber', { replicas: 'all' }),
   },

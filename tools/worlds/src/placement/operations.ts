@@ -15,8 +15,9 @@ const anyReplica = (fleet: Fleet): Host => pick(fleet.prng, fleet.votersOf(pick(
 
 /** The shard that is the most likely to lose its quorum while the main group keeps its own. */
 export function mostlyOnLearners({ groups, observer, prng }: Fleet): number {
-const shared = (group: number): number => observer.votersOf(group).filter((id) => observer.votersOf(0).includes(id)).length;
-return prng.shuffle([...groups]).toSorted((a, b) => shared(a) - shared(b))[0] as number;
+  const shared = (group: number): number =>
+    observer.votersOf(group).filter((id) => observer.votersOf(0).includes(id)).length;
+  return prng.shuffle([...groups]).toSorted((a, b) => shared(a) - shared(b))[0] as number;
 }
 
 /** Starts new machines until so many hosts run. */
@@ -218,7 +219,7 @@ const rollingRestart: Action = async (fleet) => {
 const shardOutage: Action = async (fleet, workload) => {
   const { groups, observer, prng, world } = fleet;
   const group = mostlyOnLearners(fleet);
-const main = observer.votersOf(0);
+  const main = observer.votersOf(0);
   // The learners go first, so that the main group often keeps its quorum.
   const voters = prng
     .shuffle(fleet.votersOf(group))
@@ -311,6 +312,12 @@ const resetControlStore: Action = async (fleet, workload) => {
   workload.hasTransfers = true;
 };
 
+/** Until its cluster has confirmed a catalogue, the file has only the node's own setting. */
+function hasRecordedNumber({ disk }: Host): boolean {
+  const text = Buffer.from(disk.readFiles().get('shards.json') ?? []).toString();
+  return text.includes('"replicas"') && /"isConfirmed": ?true/.test(text);
+}
+
 /** Changes `replicas` from 'all' to 3, one node after the other. One voter is late. */
 const setNumber: Action = async (fleet) => {
   const { hosts, observer, prng, world } = fleet;
@@ -328,9 +335,7 @@ const setNumber: Action = async (fleet) => {
     await world.wait(prng.between(200, 2000));
   }
   await world.wait(4000);
-  const early = hosts.find(({ disk }) =>
-    Buffer.from(disk.readFiles().get('shards.json') ?? []).includes('"replicas"'),
-  );
+  const early = hosts.find(hasRecordedNumber);
   if (early !== undefined && observer.membersOf(0).includes(last.name))
     await fleet.fail(
       invariants.oldNodesFirst,
