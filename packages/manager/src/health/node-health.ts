@@ -68,7 +68,7 @@ export interface MonitoredNode {
   readonly transactions: NodeTransactions | null;
   readonly departure: Departure;
   readonly reconfiguration: { readonly drains: Pick<Drains, 'status'> };
-  readonly placement?: { status(call: CallOptions): Promise<readonly PlannedMove[]> } | null;
+  readonly placement: { status(call: CallOptions): Promise<readonly PlannedMove[]> };
   readonly autopilot: { readonly isWithdrawn: boolean } | null;
 }
 
@@ -313,10 +313,10 @@ export class HealthReporter {
     const surveying = this.#shards(node, status, options);
     if (reports.placement === null) return { ...status, survives, shards: await surveying };
     const call = { ...options, timeoutMs: options.timeoutMs ?? surveyTimeoutMs(status.nodes.length) };
-    const [shards, drains, moves = []] = await Promise.all([
+    const [shards, drains, moves] = await Promise.all([
       surveying,
       node.reconfiguration.drains.status(call),
-      node.placement?.status(call),
+      node.placement.status(call),
     ]);
     const activities = status.nodes.flatMap((one) => one.activities ?? []);
     return { ...status, survives, shards: shards.map((shard) => withMove(shard, moves, activities)), drains };
