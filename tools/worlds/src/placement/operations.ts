@@ -245,7 +245,10 @@ const shardOutage: Action = async (fleet, workload) => {
     const refusal = await caller.call((api) =>
       api.query('READ 0', { group, consistency: 'linearizable', timeoutMs: 1500 }),
     );
-    if (refusal.ok || !refusal.error.includes(shardName(group)))
+    if (
+      refusal.ok ||
+      ![shardName(group), `shard with Raft group ${group}`].some((text) => refusal.error.includes(text))
+    )
       await fleet.fail(
         invariants.failsAlone,
         `a read of group ${group} at ${caller.name}: ${refusal.ok ? 'it succeeds' : refusal.error}`,
